@@ -32,9 +32,7 @@ Result<std::string> AuthorizationOf(const Credentials& with) {
   if (!with.token_file.empty())
     return ReadToken(with.token_file).map([](const auto& token) { return "Bearer " + token; });
   if (with.user.empty()) return "";
-  const auto text = ReadSmallFile(with.password_file);
-  if (!text) return Fail(text.error());
-  const auto password = PasswordIn(*text, with.password_file);
+  const auto password = ReadPassword(with.password_file);
   if (!password) return Fail(password.error());
   return "Basic " + Base64Encode(with.user + ":" + *password);
 }

@@ -112,4 +112,9 @@ Result<std::string> PasswordIn(std::string_view text, const std::string& name) {
   return decoded;
 }
 
+Result<std::string> ReadPassword(const std::string& path) {
+  const auto text = ReadSmallFile(path);
+  return text ? PasswordIn(*text, path) : Fail(text.error());
+}
+
 }  // namespace dynamo

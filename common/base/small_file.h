@@ -22,5 +22,7 @@ Result<std::string> ReadToken(const std::string& path);
 
 // Returns the first line of `text`, including trailing spaces. kInvalidArgument: it is empty.
 Result<std::string> PasswordIn(std::string_view text, const std::string& name);
+// The same of a file.
+Result<std::string> ReadPassword(const std::string& path);
 
 }  // namespace dynamo

@@ -1,16 +1,11 @@
 #include "tools/bench/driver.h"
 
-#include <arpa/inet.h>
-#include <fmt/format.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-#include <cerrno>
+#include <algorithm>
 #include <chrono>
-#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -31,46 +26,10 @@ struct Request {
 
 // A connection with at most one request in progress.
 struct Client {
-  int socket = -1;
+  Stream stream;
   std::string in;
   std::optional<Request> request;
 };
-
-Result<int> Dial(const Endpoint& endpoint) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(endpoint.port);
-  if (inet_pton(AF_INET, endpoint.host.c_str(), &address.sin_addr) != 1) {
-    return Fail(Errc::kInvalidArgument, fmt::format("'{}' is not a numeric IPv4 address", endpoint.host));
-  }
-  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (socket < 0 || ::connect(socket, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
-    const std::string why = std::strerror(errno);
-    if (socket >= 0) ::close(socket);
-    return Fail(Errc::kUnavailable, fmt::format("cannot connect to {}:{}: {}", endpoint.host, endpoint.port, why));
-  }
-  const int on = 1;
-  ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  return socket;
-}
-
-Status SendAll(int socket, const std::string& frame) {
-  size_t sent = 0;
-  while (sent < frame.size()) {
-    const ssize_t wrote = ::send(socket, frame.data() + sent, frame.size() - sent, MSG_NOSIGNAL);
-    if (wrote < 0) return Fail(Errc::kUnavailable, fmt::format("connection lost: {}", std::strerror(errno)));
-    sent += static_cast<size_t>(wrote);
-  }
-  return {};
-}
-
-Status ReceiveSome(int socket, std::string* in) {
-  char chunk[65536];
-  const ssize_t got = ::recv(socket, chunk, sizeof chunk, 0);
-  if (got <= 0) return Fail(Errc::kUnavailable, "the server closed a connection");
-  in->append(chunk, static_cast<size_t>(got));
-  return {};
-}
 
 }  // namespace
 
@@ -82,31 +41,32 @@ struct Driver::State {
   // Of the current run.
   Tally tally;
   std::function<std::optional<Request>()> source;
+  std::optional<Clock::time_point> next_due;  // Of an open loop that has sent all that is due.
 
   ~State() {
-    for (const Client& client : clients) ::close(client.socket);
     if (epoll >= 0) ::close(epoll);
   }
 
   Status Send(size_t index, Request request) {
     Client& client = clients[index];
     client.request = std::move(request);
-    return SendAll(client.socket, client.request->frame);
+    return client.stream.Send(client.request->frame);
   }
 
   // On a connection that has no other request.
-  Result<std::string> Ask(int socket, const std::string& request) const {
-    if (Status sent = SendAll(socket, request); !sent) return Fail(std::move(sent.error()));
+  Result<std::string> Ask(Stream& stream, const std::string& request) const {
+    if (Status sent = stream.Send(request); !sent) return Fail(std::move(sent.error()));
     std::string response;
     while (protocol->ResponseSize(response, /*read=*/true) == 0) {
-      if (Status received = ReceiveSome(socket, &response); !received) return Fail(std::move(received.error()));
+      if (Status received = stream.Receive(&response); !received) return Fail(std::move(received.error()));
     }
     return response;
   }
 
   Status OnReadable(size_t index) {
     Client& client = clients[index];
-    if (Status received = ReceiveSome(client.socket, &client.in); !received) return received;
+    if (Status received = client.stream.Receive(&client.in); !received) return received;
+    if (!client.request) return {};
     const size_t size = protocol->ResponseSize(client.in, client.request->read);
     if (size == 0) return {};
     Finish(client, size);
@@ -140,8 +100,18 @@ struct Driver::State {
     return {};
   }
 
+  // Sleeps until a response arrives or the next request is due. epoll_wait alone counts in milliseconds.
+  int Wait(epoll_event* events, int count) {
+    const std::optional<Clock::time_point> due = std::exchange(next_due, std::nullopt);
+    if (!due) return ::epoll_wait(epoll, events, count, 100);
+    const int64_t ns = std::clamp<int64_t>(std::chrono::nanoseconds(*due - Clock::now()).count(), 0, 100'000'000);
+    const timespec timeout{0, ns};
+    pollfd any{epoll, POLLIN, 0};
+    return ::ppoll(&any, 1, &timeout, nullptr) > 0 ? ::epoll_wait(epoll, events, count, 0) : 0;
+  }
+
   // Runs until `done` returns true and no request is in progress.
-  Result<Tally> Drive(const std::function<bool()>& done, bool paced, const Progress& progress) {
+  Result<Tally> Drive(const std::function<bool()>& done, const Progress& progress) {
     tally = {};
     const auto start = Clock::now();
     auto next_report = start + std::chrono::seconds(1);
@@ -151,8 +121,7 @@ struct Driver::State {
         if (auto fed = Feed(); !fed) return Fail(fed.error());
       }
       epoll_event events[256];
-      // An open loop polls, so that it does not miss the next arrival.
-      const int ready = ::epoll_wait(epoll, events, 256, paced ? 0 : 100);
+      const int ready = Wait(events, 256);
       for (int i = 0; i < ready; ++i) {
         if (auto read = OnReadable(events[i].data.u64); !read) return Fail(read.error());
       }
@@ -172,22 +141,25 @@ Driver::Driver(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Driver::~Driver() = default;
 
 Result<std::unique_ptr<Driver>> Driver::Connect(std::unique_ptr<Protocol> protocol,
-                                                const std::vector<Endpoint>& endpoints, int connections) {
+                                                const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls) {
   auto state = std::make_unique<State>();
   state->protocol = std::move(protocol);
   state->epoll = ::epoll_create1(EPOLL_CLOEXEC);
   for (int i = 0; i < connections; ++i) {
-    const auto socket = Dial(endpoints[static_cast<size_t>(i) % endpoints.size()]);
-    if (!socket) return Fail(socket.error());
+    const Endpoint& endpoint = endpoints[static_cast<size_t>(i) % endpoints.size()];
+    Result<Stream> stream = Stream::Connect(endpoint);
+    if (!stream) return Fail(stream.error());
+    const auto ask = [&](const std::string& request) { return state->Ask(*stream, request); };
+    Status ready = tls == nullptr ? Status{} : state->protocol->AskForTls(ask);
+    if (ready && tls != nullptr) ready = stream->Secure(tls, endpoint);
+    if (ready) ready = state->protocol->Greet(ask);
+    if (!ready) return Fail(ready.error());
     epoll_event event{};
     event.events = EPOLLIN;
     event.data.u64 = state->clients.size();
-    ::epoll_ctl(state->epoll, EPOLL_CTL_ADD, *socket, &event);
+    ::epoll_ctl(state->epoll, EPOLL_CTL_ADD, stream->socket(), &event);
     state->idle.push_back(state->clients.size());
-    state->clients.push_back({*socket, {}, std::nullopt});
-    const Status greeted =
-        state->protocol->Greet([&](const std::string& request) { return state->Ask(*socket, request); });
-    if (!greeted) return Fail(greeted.error());
+    state->clients.push_back({std::move(*stream), {}, std::nullopt});
   }
   return std::unique_ptr<Driver>(new Driver(std::move(state)));
 }
@@ -199,7 +171,7 @@ Result<Tally> Driver::Load(Workload& workload, const Progress& progress) {
     if (next == keys) return std::nullopt;
     return Request{false, state_->protocol->Put(KeyName(next++), workload.NextValue()), Clock::now()};
   };
-  return state_->Drive([&] { return next == keys; }, /*paced=*/false, progress);
+  return state_->Drive([&] { return next == keys; }, progress);
 }
 
 Result<Tally> Driver::Run(Workload& workload, double seconds, double rate_per_second, const Progress& progress) {
@@ -216,11 +188,14 @@ Result<Tally> Driver::Run(Workload& workload, double seconds, double rate_per_se
     if (rate_per_second == 0) return make(Clock::now());
     const auto due =
         start + std::chrono::microseconds(static_cast<int64_t>(1e6 * static_cast<double>(arrived) / rate_per_second));
-    if (due > Clock::now()) return std::nullopt;
+    if (due > Clock::now()) {
+      state_->next_due = due;
+      return std::nullopt;
+    }
     ++arrived;
     return make(due);
   };
-  return state_->Drive([&] { return Clock::now() >= end; }, /*paced=*/rate_per_second > 0, progress);
+  return state_->Drive([&] { return Clock::now() >= end; }, progress);
 }
 
 }  // namespace dynamo::bench

@@ -12,14 +12,10 @@
 #include "common/base/result.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/stream.h"
 #include "tools/bench/workload.h"
 
 namespace dynamo::bench {
-
-struct Endpoint {
-  std::string host;  // A numeric address.
-  uint16_t port = 8087;
-};
 
 struct Tally {
   LatencyHistogram reads, writes;
@@ -33,9 +29,9 @@ struct Tally {
 class Driver {
  public:
   // Distributes the connections over the endpoints in turn. kUnavailable: an endpoint cannot be
-  // reached; the message names it.
+  // reached; the message names it. `tls` may be nullptr.
   static Result<std::unique_ptr<Driver>> Connect(std::unique_ptr<Protocol> protocol,
-                                                 const std::vector<Endpoint>& endpoints, int connections);
+                                                 const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls);
   ~Driver();
 
   // Called each second with the number of operations so far and in the last second.

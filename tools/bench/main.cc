@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <csignal>
 #include <cstdio>
 #include <iostream>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/small_file.h"
 #include "common/cli/generate_option.h"
 #include "tools/bench/cpu.h"
 #include "tools/bench/driver.h"
@@ -28,6 +30,7 @@ struct Options {
   double seconds = 10, warm_up_seconds = 2, rate = 0;
   std::string distribution = "uniform", output = "text";
   std::string protocol = "riak", bucket_type = "lww", bucket = "bench";
+  std::string ca_file, user, password_file;
   double reads_percent = 50;
   bool no_load = false, quiet = false;
   std::vector<pid_t> server_pids;
@@ -35,7 +38,7 @@ struct Options {
 
 void Declare(CLI::App& app, Options* options) {
   app.add_option("--endpoints", options->endpoints,
-                 "Protocol Buffers ports of the nodes: HOST:PORT,... with numeric IPv4 addresses")
+                 "Ports of the nodes for --protocol: HOST:PORT,... with numeric IPv4 addresses")
       ->delimiter(',')
       ->capture_default_str();
   app.add_option("--connections", options->connections, "Number of connections, distributed over the endpoints")
@@ -63,10 +66,17 @@ void Declare(CLI::App& app, Options* options) {
       ->check(CLI::IsMember({"uniform", "zipfian"}))
       ->capture_default_str();
   app.add_option("--protocol", options->protocol,
-                 "Store to compare with: riak (this one), redis, redis-wait (a write ends when a replica has it) or "
-                 "cassandra; give its ports as --endpoints")
-      ->check(CLI::IsMember({"riak", "redis", "redis-wait", "cassandra"}))
+                 "riak (Protocol Buffers), http or redis; to compare with other stores also redis-wait (a write ends "
+                 "when a replica has it) or cassandra")
+      ->check(CLI::IsMember({"riak", "http", "redis", "redis-wait", "cassandra"}))
       ->capture_default_str();
+  app.add_option(
+         "--tls-ca", options->ca_file,
+         "Use TLS, and trust the certificate authorities in this PEM file; certificates must name the addresses")
+      ->check(CLI::ExistingFile);
+  CLI::Option* password =
+      app.add_option("--password-file", options->password_file, "File with the password of --user in its first line");
+  app.add_option("--user", options->user, "User name to log in with")->needs(password);
   app.add_option("--type", options->bucket_type,
                  "Bucket type; with the type siblings, each write adds a sibling until the limit is reached")
       ->capture_default_str();
@@ -82,10 +92,18 @@ void Declare(CLI::App& app, Options* options) {
       ->capture_default_str();
 }
 
-std::unique_ptr<Protocol> MakeProtocol(const Options& options) {
+Result<std::unique_ptr<Protocol>> MakeProtocol(const Options& options) {
+  User user{options.user, {}};
+  if (!user.name.empty()) {
+    if (options.protocol == "cassandra") return Fail(Errc::kInvalidArgument, "--user does not work with cassandra");
+    const Result<std::string> password = ReadPassword(options.password_file);
+    if (!password) return Fail(password.error());
+    user.password = *password;
+  }
   if (options.protocol == "cassandra") return CassandraProtocol();
-  if (options.protocol == "riak") return RiakProtocol(options.bucket_type, options.bucket);
-  return RedisProtocol(/*waits=*/options.protocol == "redis-wait");
+  if (options.protocol == "riak") return RiakProtocol(options.bucket_type, options.bucket, user);
+  if (options.protocol == "http") return HttpProtocol(options.bucket_type, options.bucket, user);
+  return RedisProtocol(/*waits=*/options.protocol == "redis-wait", user);
 }
 
 Result<std::vector<Endpoint>> ParseEndpoints(const std::vector<std::string>& texts) {
@@ -166,7 +184,11 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs) {
 Status Bench(const Options& options) {
   const auto endpoints = ParseEndpoints(options.endpoints);
   if (!endpoints) return Fail(endpoints.error());
-  auto driver = Driver::Connect(MakeProtocol(options), *endpoints, options.connections);
+  auto protocol = MakeProtocol(options);
+  if (!protocol) return Fail(protocol.error());
+  const Result<TlsSettings> tls = options.ca_file.empty() ? TlsSettings() : Trusting(options.ca_file);
+  if (!tls) return Fail(tls.error());
+  auto driver = Driver::Connect(std::move(*protocol), *endpoints, options.connections, tls->get());
   if (!driver) return Fail(driver.error());
   Workload workload(options.workload);
   if (!options.no_load) {
@@ -211,7 +233,7 @@ Status Bench(const Options& options) {
 
 int main(int argc, char** argv) {
   CLI::App app{
-      "Generates load on a Dynamo cluster through its Protocol Buffers API, and reports throughput and latencies.",
+      "Generates load on a Dynamo cluster through one of its client APIs, and reports throughput and latencies.",
       "dynamo-bench"};
   dynamo::bench::Options options;
   dynamo::bench::Declare(app, &options);
@@ -223,6 +245,7 @@ int main(int argc, char** argv) {
   }
   options.workload.read_fraction = options.reads_percent / 100;
   options.workload.zipfian = options.distribution == "zipfian";
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
   const dynamo::Status done = dynamo::bench::Bench(options);
   if (done) return 0;
   std::cerr << "dynamo-bench: " << done.error().message << '\n';

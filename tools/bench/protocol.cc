@@ -8,14 +8,26 @@
 #include <utility>
 
 #include "common/base/bytes.h"
+#include "common/base/text.h"
 
 namespace dynamo::bench {
 namespace {
 
+Status WithoutValue(const Result<std::string>& response) { return response ? Status{} : Fail(response.error()); }
+
 class Riak : public Protocol {
  public:
-  Riak(std::string bucket_type, std::string bucket) : type_(std::move(bucket_type)), bucket_(std::move(bucket)) {}
+  Riak(std::string bucket_type, std::string bucket, User user)
+      : type_(std::move(bucket_type)), bucket_(std::move(bucket)), user_(std::move(user)) {}
 
+  Status AskForTls(const Ask& ask) override { return WithoutValue(Succeed(ask, Frame(kStartTls, {}))); }
+  Status Greet(const Ask& ask) override {
+    if (user_.name.empty()) return {};
+    std::string body;
+    Field(&body, 1, user_.name);
+    Field(&body, 2, user_.password);
+    return WithoutValue(Succeed(ask, Frame(kAuthRequest, body)));
+  }
   std::string Get(std::string_view key) const override {
     std::string body;
     Field(&body, 1, bucket_);
@@ -39,13 +51,15 @@ class Riak : public Protocol {
   }
   std::optional<std::string> ErrorIn(std::string_view response) const override {
     if (response[kLengthBytes] != kErrorResponse) return std::nullopt;
-    return std::string(response.substr(kLengthBytes + 1));
+    ByteReader fields(response.substr(kLengthBytes + 1));
+    fields.U8();  // The message is the first field.
+    return std::string(fields.String());
   }
 
  private:
   static constexpr size_t kLengthBytes = 4;
   static constexpr char kErrorResponse = 0;
-  static constexpr uint8_t kGetRequest = 9, kPutRequest = 11;
+  static constexpr uint8_t kGetRequest = 9, kPutRequest = 11, kAuthRequest = 253, kStartTls = 255;
 
   // Appends a length-delimited Protocol Buffers field.
   static void Field(std::string* out, uint32_t number, std::string_view value) {
@@ -63,12 +77,58 @@ class Riak : public Protocol {
   }
 
   std::string type_, bucket_;
+  User user_;
+};
+
+// Understands the responses of a node, not all that HTTP allows.
+class Http : public Protocol {
+ public:
+  Http(std::string_view bucket_type, std::string_view bucket, const User& user)
+      : path_(fmt::format("/types/{}/buckets/{}/keys/", PercentEncode(bucket_type), PercentEncode(bucket))) {
+    if (user.name.empty()) return;
+    header_ += fmt::format("Authorization: Basic {}\r\n", Base64Encode(user.name + ':' + user.password));
+  }
+
+  std::string Get(std::string_view key) const override {
+    return fmt::format("GET {}{} HTTP/1.1\r\n{}\r\n", path_, key, header_);
+  }
+  std::string Put(std::string_view key, std::string_view value) const override {
+    return fmt::format("PUT {}{} HTTP/1.1\r\n{}Content-Type: text/plain\r\nContent-Length: {}\r\n\r\n{}", path_, key,
+                       header_, value.size(), value);
+  }
+  size_t ResponseSize(std::string_view in, bool /*read*/) const override {
+    constexpr std::string_view kLength = "\r\nContent-Length: ";
+    const size_t end = in.find(kHeadEnd);
+    if (end == std::string_view::npos) return 0;
+    size_t length = 0;
+    if (const size_t field = in.substr(0, end).find(kLength); field != std::string_view::npos) {
+      std::from_chars(in.data() + field + kLength.size(), in.data() + end, length);
+    }
+    const size_t size = end + kHeadEnd.size() + length;
+    return in.size() < size ? 0 : size;
+  }
+  // As over the other protocols, siblings and a key without a value are answers.
+  std::optional<std::string> ErrorIn(std::string_view response) const override {
+    const std::string_view status = response.substr(response.find(' ') + 1, 3);
+    if (status.starts_with('2') || status == "300") return std::nullopt;
+    const std::string_view body = Trimmed(response.substr(response.find(kHeadEnd)));
+    if (status == "404" && body == "not found") return std::nullopt;
+    return fmt::format("{} {}", status, body);
+  }
+
+ private:
+  static constexpr std::string_view kHeadEnd = "\r\n\r\n";
+
+  std::string path_, header_ = "Host: dynamo\r\n";
 };
 
 class Redis : public Protocol {
  public:
-  explicit Redis(bool waits) : waits_(waits) {}
+  Redis(bool waits, User user) : waits_(waits), user_(std::move(user)) {}
 
+  Status Greet(const Ask& ask) override {
+    return user_.name.empty() ? Status{} : WithoutValue(Succeed(ask, Command({"AUTH", user_.name, user_.password})));
+  }
   std::string Get(std::string_view key) const override { return Command({"GET", key}); }
   std::string Put(std::string_view key, std::string_view value) const override {
     const std::string set = Command({"SET", key, value});
@@ -102,6 +162,7 @@ class Redis : public Protocol {
   }
 
   bool waits_;
+  User user_;
 };
 
 class Cassandra : public Protocol {
@@ -114,7 +175,7 @@ class Cassandra : public Protocol {
       Short(writer, word.size());
       writer.Raw(word);
     }
-    if (const auto ready = Answer(ask, kStartup, version); !ready) return Fail(ready.error());
+    if (const auto ready = Succeed(ask, Frame(kStartup, version)); !ready) return Fail(ready.error());
     if (get_.empty()) {
       for (const std::string_view statement :
            {"CREATE KEYSPACE IF NOT EXISTS bench WITH replication = {'class': 'SimpleStrategy', 'replication_factor': "
@@ -124,7 +185,7 @@ class Cassandra : public Protocol {
         ByteWriter rest(&query);
         Short(rest, kQuorum);
         rest.U8(0);
-        if (const auto created = Answer(ask, kQuery, query); !created) return Fail(created.error());
+        if (const auto created = Succeed(ask, Frame(kQuery, query)); !created) return Fail(created.error());
       }
     }
     const Result<std::string> get = Prepare(ask, "SELECT value FROM bench.kv WHERE key = ?");
@@ -178,17 +239,11 @@ class Cassandra : public Protocol {
     writer.Raw(body);
     return out;
   }
-  Result<std::string> Answer(const Ask& ask, uint8_t opcode, std::string_view body) const {
-    Result<std::string> response = ask(Frame(opcode, body));
-    if (!response) return response;
-    if (auto error = ErrorIn(*response)) return Fail(Errc::kUnavailable, std::move(*error));
-    return response;
-  }
   // Another node may learn of the table a little later.
   Result<std::string> Prepare(const Ask& ask, std::string_view statement) const {
     constexpr size_t kKindBytes = 4;
     for (int attempt = 1;; ++attempt) {
-      const Result<std::string> prepared = Answer(ask, kPrepare, LongText(statement));
+      const Result<std::string> prepared = Succeed(ask, Frame(kPrepare, LongText(statement)));
       if (prepared) {
         const std::string_view id = std::string_view(*prepared).substr(kHeaderBytes + kKindBytes);
         return std::string(id.substr(0, 2 + static_cast<uint8_t>(id[1])));
@@ -212,12 +267,25 @@ class Cassandra : public Protocol {
 
 }  // namespace
 
+Status Protocol::AskForTls(const Ask& /*ask*/) { return {}; }
 Status Protocol::Greet(const Ask& /*ask*/) { return {}; }
 
-std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string bucket) {
-  return std::make_unique<Riak>(std::move(bucket_type), std::move(bucket));
+Result<std::string> Protocol::Succeed(const Ask& ask, const std::string& request) const {
+  Result<std::string> response = ask(request);
+  if (!response) return response;
+  if (auto error = ErrorIn(*response)) return Fail(Errc::kUnavailable, std::move(*error));
+  return response;
 }
-std::unique_ptr<Protocol> RedisProtocol(bool waits) { return std::make_unique<Redis>(waits); }
+
+std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string bucket, User user) {
+  return std::make_unique<Riak>(std::move(bucket_type), std::move(bucket), std::move(user));
+}
+std::unique_ptr<Protocol> HttpProtocol(std::string_view bucket_type, std::string_view bucket, const User& user) {
+  return std::make_unique<Http>(bucket_type, bucket, user);
+}
+std::unique_ptr<Protocol> RedisProtocol(bool waits, User user) {
+  return std::make_unique<Redis>(waits, std::move(user));
+}
 std::unique_ptr<Protocol> CassandraProtocol() { return std::make_unique<Cassandra>(); }
 
 }  // namespace dynamo::bench

@@ -11,13 +11,20 @@
 
 namespace dynamo::bench {
 
+// Without a name, connections do not log in.
+struct User {
+  std::string name, password;
+};
+
 class Protocol {
  public:
   virtual ~Protocol() = default;
 
   // Sends a request and returns its response.
   using Ask = std::function<Result<std::string>(const std::string& request)>;
-  // What a new connection says first.
+  // What a connection says before the handshake of TLS, if there is one.
+  virtual Status AskForTls(const Ask& ask);
+  // What it says before its first request.
   virtual Status Greet(const Ask& ask);
 
   virtual std::string Get(std::string_view key) const = 0;
@@ -26,12 +33,18 @@ class Protocol {
   virtual size_t ResponseSize(std::string_view in, bool read) const = 0;
   // nullopt: the request succeeded.
   virtual std::optional<std::string> ErrorIn(std::string_view response) const = 0;
+
+ protected:
+  // As `ask`, but an error in the response is kUnavailable.
+  Result<std::string> Succeed(const Ask& ask, const std::string& request) const;
 };
 
 // Riak's Protocol Buffers.
-std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string bucket);
+std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string bucket, User user = {});
+// Riak's HTTP API.
+std::unique_ptr<Protocol> HttpProtocol(std::string_view bucket_type, std::string_view bucket, const User& user = {});
 // `waits`: a write ends when a replica has it (WAIT 1).
-std::unique_ptr<Protocol> RedisProtocol(bool waits);
+std::unique_ptr<Protocol> RedisProtocol(bool waits, User user = {});
 // CQL, at the consistency level QUORUM. Creates the keyspace `bench` with three copies if there is none.
 std::unique_ptr<Protocol> CassandraProtocol();
 

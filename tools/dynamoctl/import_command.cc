@@ -239,18 +239,13 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
   return Fail(Errc::kCorrupt, "the import is incomplete: see the messages above");
 }
 
-Result<std::string> PasswordOf(const std::string& file) {
-  if (file.empty()) return "";
-  const auto text = ReadSmallFile(file);
-  return text ? PasswordIn(*text, file) : Fail(text.error());
-}
-
 // The port for clients of Redis of the node that the command talks to, with the same user.
 Result<RedisAddress> RedisPortOf(const Settings& settings, uint16_t port) {
   auto server = admin::ParseAddress(settings.http.url);
   if (!server) return Fail(server.error());
   server->port = port;
-  auto password = PasswordOf(settings.http.with.password_file);
+  const std::string& file = settings.http.with.password_file;
+  auto password = file.empty() ? std::string() : ReadPassword(file);
   if (!password) return Fail(password.error());
   return RedisAddress{
       *std::move(server), settings.http.with.ca_file, settings.http.with.user, *std::move(password), {}};
@@ -266,7 +261,7 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
   source.ca_file = settings.http.with.ca_file;
   if (!arguments.source_user.empty()) source.user = arguments.source_user;
   if (!arguments.source_password_file.empty()) {
-    auto password = PasswordOf(arguments.source_password_file);
+    auto password = ReadPassword(arguments.source_password_file);
     if (!password) return Fail(password.error());
     source.password = *std::move(password);
   }

@@ -77,10 +77,35 @@ TEST(Protocol, SpeaksToRiak) {
   EXPECT_EQ(get[4], 9);
   EXPECT_NE(get.find("user7"), std::string::npos);
   EXPECT_NE(riak->Put("user7", "abc").find("\x22\x05\x0a\x03"), std::string::npos);
-  const std::string stored("\0\0\0\x01\x0c", 5), error("\0\0\0\x04\0why", 8);
+  const std::string stored("\0\0\0\x01\x0c", 5), error("\0\0\0\x08\0\x0a\x03why\x10\0", 12);
   ExpectResponse(*riak, stored, false);
   EXPECT_EQ(riak->ErrorIn(stored), std::nullopt);
   EXPECT_EQ(riak->ErrorIn(error), "why");
+}
+
+TEST(Protocol, SpeaksHttp) {
+  const auto http = HttpProtocol("lww", "a/b", {"ann", "secret"});
+  EXPECT_EQ(http->Get("k"),
+            "GET /types/lww/buckets/a%2Fb/keys/k HTTP/1.1\r\nHost: dynamo\r\n"
+            "Authorization: Basic YW5uOnNlY3JldA==\r\n\r\n");
+  EXPECT_TRUE(http->Put("k", "abc").ends_with("Content-Length: 3\r\n\r\nabc"));
+  const std::string found = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nETag: 1\r\n\r\n\r\n\r\n";
+  ExpectResponse(*http, found, true);
+  ExpectResponse(*http, "HTTP/1.1 204 No Content\r\nDate: today\r\n\r\n", false);
+  EXPECT_EQ(http->ErrorIn(found), std::nullopt);
+  EXPECT_EQ(http->ErrorIn("HTTP/1.1 404 Not Found\r\n\r\nnot found\n"), std::nullopt);
+  EXPECT_EQ(http->ErrorIn("HTTP/1.1 404 Not Found\r\n\r\nno such type\n"), "404 no such type");
+}
+
+TEST(Protocol, ReportsARefusedUser) {
+  std::string asked;
+  const Status greeted = RedisProtocol(/*waits=*/false, {"ann", "no"})->Greet([&](const std::string& request) {
+    asked = request;
+    return "-WRONGPASS invalid\r\n";
+  });
+  EXPECT_EQ(asked, "*3\r\n$4\r\nAUTH\r\n$3\r\nann\r\n$2\r\nno\r\n");
+  ASSERT_FALSE(greeted);
+  EXPECT_EQ(greeted.error().message, "WRONGPASS invalid");
 }
 
 TEST(Protocol, SpeaksToRedis) {

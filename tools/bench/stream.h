@@ -1,0 +1,47 @@
+// A blocking connection of the benchmark: plaintext at first, TLS after Secure.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/result.h"
+#include "common/tls/openssl.h"
+
+namespace dynamo::bench {
+
+struct Endpoint {
+  std::string host;  // A numeric address.
+  uint16_t port = 8087;
+};
+
+using TlsSettings = openssl::Owned<SSL_CTX, SSL_CTX_free>;
+// kInvalidArgument: the file has no certificate.
+Result<TlsSettings> Trusting(const std::string& ca_file);
+
+// kUnavailable: the connection was lost or could not be made.
+class Stream {
+ public:
+  static Result<Stream> Connect(const Endpoint& endpoint);
+  Stream(Stream&& other) noexcept : socket_(std::exchange(other.socket_, -1)), tls_(std::move(other.tls_)) {}
+  Stream& operator=(Stream&&) = delete;
+  ~Stream();
+
+  int socket() const { return socket_; }
+  // The server's certificate must name the address of `endpoint`.
+  Status Secure(SSL_CTX* settings, const Endpoint& endpoint);
+  Status Send(std::string_view bytes);
+  // Waits for the socket and appends what it has, which is nothing if that was a message of TLS itself.
+  Status Receive(std::string* in);
+
+ private:
+  explicit Stream(int socket) : socket_(socket) {}
+
+  int socket_;
+  openssl::Owned<SSL, SSL_free> tls_;
+};
+
+}  // namespace dynamo::bench
