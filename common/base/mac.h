@@ -10,6 +10,9 @@ namespace dynamo {
 
 using MacTag = std::array<uint8_t, 16>;
 
+// Compares in constant time.
+bool SameSecret(std::string_view a, std::string_view b);
+
 // A prepared key, because preparing one costs far more than computing a tag. Not thread-safe.
 class MacKey {
  public:

@@ -1,9 +1,8 @@
 #include "node/api/admin_auth.h"
 
-#include <openssl/crypto.h>
-
 #include <utility>
 
+#include "common/base/mac.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "node/api/console_files.h"
@@ -12,11 +11,6 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view kBearer = "Bearer ";
-
-// Compares in constant time.
-bool Same(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
-}
 
 }  // namespace
 
@@ -69,7 +63,7 @@ std::optional<HttpResponse> AdminAuth::Refuse(const HttpRequest& request, bool i
   if (is_admin || NeedsNoCredentials(request.target())) return std::nullopt;
   const std::string_view given = request[http::field::authorization];
   const bool right = !token_.empty() && SameWord(given.substr(0, kBearer.size()), kBearer) &&
-                     Same(Trimmed(given.substr(kBearer.size())), token_);
+                     SameSecret(Trimmed(given.substr(kBearer.size())), token_);
   if (right) return std::nullopt;
   refused_total_.Add();
   HttpResponse response =

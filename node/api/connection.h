@@ -24,6 +24,8 @@ enum class TlsStart : uint8_t {
   kEnded,
 };
 
+struct HttpLogin;
+
 class Connection {
  public:
   using Socket = ClientStream::Socket;
@@ -31,6 +33,8 @@ class Connection {
   explicit Connection(Socket socket) : stream_(std::move(socket)) {}
 
   ClientStream& stream() { return stream_; }
+  // Of the last HTTP request that had the right password; nullptr: there was none.
+  std::shared_ptr<const HttpLogin>& http_login() { return http_login_; }
   // Closes the connection at that time, unless the deadline is changed before.
   void SetDeadline(std::chrono::milliseconds from_now) {
     deadline_ = std::chrono::steady_clock::now() + (refused_ ? std::min(from_now, kRefusalTime) : from_now);
@@ -69,6 +73,7 @@ class Connection {
   static constexpr std::chrono::milliseconds kRefusalTime{5000};
 
   ClientStream stream_;
+  std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;
   bool refused_ = false;

@@ -95,9 +95,7 @@ Async<std::optional<HttpResponse>> HttpApi::Screen(std::shared_ptr<Connection> c
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");
   }
   if (env_.auth == nullptr) co_return std::nullopt;
-  HttpCaller caller{head.method(), std::string(head.target()), std::string(head[http::field::authorization]),
-                    connection->stream().secured(), connection->stream().Client()};
-  co_return co_await RefuseHttp(&env_, std::move(caller));
+  co_return co_await RefuseHttp(&env_, connection.get(), &head);
 }
 
 Async<HttpAnswer> HttpApi::AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request) {

@@ -2,11 +2,19 @@
 
 #include <boost/beast/core/string.hpp>
 
+#include "common/base/mac.h"
 #include "common/base/text.h"
 #include "node/api/client_auth.h"
 #include "node/api/http_api.h"
 
 namespace dynamo {
+
+// Spares further requests the check of the password, which takes a lock that all shards share.
+struct HttpLogin {
+  std::string authorization;
+  UserIdentity user;
+};
+
 namespace {
 
 namespace http = boost::beast::http;
@@ -83,25 +91,32 @@ std::optional<Permission> PermissionOf(HttpRoute::Kind kind, verb method) {
   return std::nullopt;
 }
 
-Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, HttpCaller caller) {
+Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head) {
   constexpr auto kApi = ClientAuth::Api::kHttp;
-  if (!caller.secured && !env->auth->allows_plaintext()) {
-    if (env->tls != nullptr) env->tls->Refused({TlsReason::kPlaintext, "expected HTTPS"}, caller.client);
+  const ClientStream& stream = connection->stream();
+  if (!stream.secured() && !env->auth->allows_plaintext()) {
+    if (env->tls != nullptr) env->tls->Refused({TlsReason::kPlaintext, "expected HTTPS"}, stream.Client());
     co_return UpgradeToTls();
   }
-  auto given = ParseBasic(caller.authorization);
-  if (!given) {
-    env->auth->CountFailure(kApi);
-    co_return Unauthorized();
+  const std::string_view authorization = (*head)[http::field::authorization];
+  std::shared_ptr<const HttpLogin>& login = connection->http_login();
+  // A proxy may send the requests of several clients on one connection.
+  if (!login || !SameSecret(login->authorization, authorization) || !env->auth->IsValid(login->user)) {
+    auto given = ParseBasic(authorization);
+    if (!given) {
+      env->auth->CountFailure(kApi);
+      co_return Unauthorized();
+    }
+    const auto user = co_await env->auth->Authenticate(
+        env->scope, {kApi, stream.Client(), std::move(given->first), std::move(given->second)});
+    if (!user) co_return ErrorResponse(user.error());
+    if (!*user) co_return Unauthorized();
+    login = std::make_shared<HttpLogin>(HttpLogin{std::string(authorization), **user});
   }
-  const auto user = co_await env->auth->Authenticate(
-      env->scope, {kApi, std::move(caller.client), std::move(given->first), std::move(given->second)});
-  if (!user) co_return ErrorResponse(user.error());
-  if (!*user) co_return Unauthorized();
-  const HttpRoute route = ParseTarget(caller.target);
-  const auto permission = PermissionOf(route.kind, caller.method);
+  const HttpRoute route = ParseTarget(head->target());
+  const auto permission = PermissionOf(route.kind, head->method());
   if (!permission) co_return std::nullopt;
-  const auto denial = env->auth->Deny(kApi, **user, *permission, {route.key.type, route.key.bucket});
+  const auto denial = env->auth->Deny(kApi, login->user, *permission, {route.key.type, route.key.bucket});
   if (!denial) co_return std::nullopt;
   co_return TextResponse(HttpStatus::forbidden, *denial);
 }

@@ -15,16 +15,9 @@
 
 namespace dynamo {
 
-struct HttpCaller {
-  boost::beast::http::verb method;
-  std::string target, authorization;  // Unparsed.
-  bool secured = false;               // Whether the connection uses TLS.
-  std::string client;                 // Address of the client.
-};
-
 // nullopt: the request is allowed. Otherwise a response 401, 403, 426, or 503 if too many passwords are being
-// checked. `env->auth` must be set, and `env` must outlive the call.
-Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, HttpCaller caller);
+// checked. `env->auth` must be set, and all arguments outlive the call.
+Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head);
 
 // Whether a browser sends the request for a page of another site (cross-site request forgery), by the rules of
 // Riak. `check_referer`: false if a proxy passes on Referer headers of another site.

@@ -244,6 +244,26 @@ TEST_F(UsersApiTest, AReloadAppliesFromTheNextRequest) {
   EXPECT_EQ(Status("GET /ping", "app:changed"), "200");
 }
 
+TEST_F(UsersApiTest, EachRequestOnOneHttpConnectionNeedsThePresentPassword) {
+  ASSERT_NO_FATAL_FAILURE(ServeHttpApi(TlsMode::kOff, true));
+  const auto client = Connect();
+  const auto status = [&](const std::string& user) {
+    const std::string header = user.empty() ? "" : "Authorization: Basic " + Base64Encode(user) + "\r\n";
+    EXPECT_TRUE(client->Send("HEAD /ping HTTP/1.1\r\nHost: h\r\n" + header + "\r\n"));
+    std::string head;
+    for (std::string next = "?"; !next.empty() && !head.ends_with("\r\n\r\n"); head += next) next = client->Read(1);
+    return head.substr(9, 3);
+  };
+  EXPECT_EQ(status("app:sesame"), "200");
+  EXPECT_EQ(status("app:sesamE"), "401");
+  EXPECT_EQ(status(""), "401");
+  EXPECT_EQ(status("app:sesame"), "200");
+  Write(UsersFile("other"));
+  auth_->Reload();
+  EXPECT_EQ(status("app:sesame"), "401");
+  EXPECT_EQ(status("app:other"), "200");
+}
+
 TEST_F(UsersApiTest, CachesCorrectPasswords) {
   ServeHttpApi(TlsMode::kOff, true);
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Status("GET /ping", "app:sesame"), "200");
