@@ -112,6 +112,9 @@ std::vector<Setting> ResourceSettings() {
       Advanced("clock-cache-entries", DYNAMO_FIELD(service.vclock_cache_entries),
                "Number of version vectors that each shard caches; the default grows with the memory, up to 1048576", 0,
                uint64_t{1} << 32),
+      Common("background-bytes-per-second-min", DYNAMO_FIELD(service.background_bytes_per_second_min),
+             "Rate that moves, backups, restores and requested repairs of a node keep although clients notice them, in "
+             "bytes per second; each shard keeps 4 MiB/s in any case"),
       Advanced("sync-interval-ms", DYNAMO_FIELD(sync_interval),
                "Maximum time until a write that was acknowledged before its sync is synced to disk, in milliseconds; "
                "0: the operating system decides",

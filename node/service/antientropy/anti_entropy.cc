@@ -20,8 +20,9 @@ bool InitiatesExchange(NodeId self, NodeId peer, PartitionId partition) {
 
 AntiEntropy::AntiEntropy(DataPath parts, PeerHandlers* handlers)
     : parts_(parts),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->anti_entropy_bytes_per_second),
-      awaited_(&parts.shard->env, &parts.shard->admission, /*bytes_per_second=*/0),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kScheduled,
+                parts.shard->config->anti_entropy_bytes_per_second),
+      awaited_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited, /*bytes_per_second=*/0),
       trees_(parts.shard, &throttle_, &awaited_),
       server_(parts.shard, &trees_, handlers),
       wake_(*parts.shard->env.scope) {

@@ -19,10 +19,6 @@
 
 namespace dynamo {
 
-// Whether somebody waits for a comparison: a transfer, a backup or an administrator. Scheduled ones have a limit of
-// their own, which must not delay others.
-enum class Urgency : uint8_t { kScheduled, kAwaited };
-
 class MerkleTrees {
  public:
   // All outlive it. `scheduled`, `awaited`: the limits for what is read.

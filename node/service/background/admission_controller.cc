@@ -19,10 +19,11 @@ Labels ShardLabel(const ShardEnv& env) { return {{"shard", std::to_string(env.li
 
 }  // namespace
 
-AdmissionController::AdmissionController(const ShardEnv& env, bool gives_way)
+AdmissionController::AdmissionController(const ShardEnv& env, bool gives_way, uint64_t awaited_rate_min)
     : scope_(env.scope),
       clock_(env.clock),
       gives_way_(gives_way),
+      awaited_rate_min_(awaited_rate_min / env.link->count()),
       last_request_(env.clock->Now() - kIdleAfter),
       bytes_(env.metrics->counter("dynamo_background_bytes_total", "Bytes read or sent by background work")),
       rate_gauge_(env.metrics->gauge("dynamo_background_bytes_per_second_allowed",
@@ -52,8 +53,10 @@ void AdmissionController::Advance(TimePoint now) {
   if (now - window_began_ < kWindow) return;
   const double used = spent_ - spent_before_;
   const bool wanted = used > 0 || granted_ < spent_;
-  BeginWindow(now, admission_.OnWindow(wanted, static_cast<uint64_t>(used / Seconds(now - window_began_))));
-  rate_gauge_.Set(static_cast<int64_t>(admission_.rate()));
+  const uint64_t next = admission_.OnWindow(wanted, static_cast<uint64_t>(used / Seconds(now - window_began_)));
+  const uint64_t least = awaited_ > std::min(spent_before_, granted_) ? awaited_rate_min_ : 0;
+  BeginWindow(now, next == 0 ? 0 : std::max(next, least));
+  rate_gauge_.Set(static_cast<int64_t>(std::max(admission_.rate(), least)));
   p99_gauge_.Set(admission_.p99().count());
 }
 
@@ -63,12 +66,13 @@ void AdmissionController::BeginWindow(TimePoint now, uint64_t rate) {
   spent_before_ = spent_;
 }
 
-Async<> AdmissionController::Spend(uint64_t bytes) {
+Async<> AdmissionController::Spend(uint64_t bytes, Urgency urgency) {
   bytes_.Add(bytes);
   TimePoint now = clock_->Now();
   Advance(now);
   spent_ += static_cast<double>(bytes);
   const double mine = spent_;
+  if (urgency == Urgency::kAwaited) awaited_ = mine;
   const TimePoint latest = now + kLongestWait;
   while (!IsIdle(now) && granted_ < mine && now < latest) {
     const TimePoint due = WhenGranted(mine);

@@ -18,15 +18,20 @@
 
 namespace dynamo {
 
+// kAwaited: somebody waits for the work, as for a join, a backup or a repair that was asked for. Scheduled work has
+// limits of its own, which must not delay that.
+enum class Urgency : uint8_t { kScheduled, kAwaited };
+
 class AdmissionController {
  public:
-  // `gives_way`: false turns the limit off.
-  AdmissionController(const ShardEnv& env, bool gives_way);
+  // `gives_way`: false turns the limit off. `awaited_rate_min`: bytes per second of all shards together that remain
+  // while awaited work runs. On a busy host so many windows are slow by chance that the rate stays at its minimum.
+  AdmissionController(const ShardEnv& env, bool gives_way, uint64_t awaited_rate_min);
 
   // Reports the latency of a coordinated client request.
   void OnForeground(Duration latency);
   // Call after reading or sending `bytes`: waits until the rate allows more.
-  Async<> Spend(uint64_t bytes);
+  Async<> Spend(uint64_t bytes, Urgency urgency = Urgency::kScheduled);
 
  private:
   bool IsIdle(TimePoint now) const;
@@ -39,12 +44,14 @@ class AdmissionController {
   Scope* scope_;
   Clock* clock_;
   bool gives_way_;
+  uint64_t awaited_rate_min_;
   Admission admission_{{}};
   uint64_t rate_ = 0;  // Bytes per second in the current window; 0: paused.
   TimePoint window_began_{}, advanced_{}, last_request_{};
   // Total bytes since the start. Spend waits until granted_ catches up with spent_.
   double spent_ = 0, granted_ = 0;
   double spent_before_ = 0;  // spent_ at the start of the window.
+  double awaited_ = 0;       // spent_ after the last awaited work.
   Counter& bytes_;
   Gauge& rate_gauge_;
   Gauge& p99_gauge_;

@@ -18,8 +18,8 @@ inline constexpr size_t kBytesAmongClients = 64u << 10;
 class Throttle {
  public:
   // All arguments outlive this object. `bytes_per_second` 0: no limit of its own.
-  Throttle(const ShardEnv* env, AdmissionController* admission, uint64_t bytes_per_second)
-      : env_(env), admission_(admission), bytes_per_second_(bytes_per_second) {}
+  Throttle(const ShardEnv* env, AdmissionController* admission, Urgency urgency, uint64_t bytes_per_second)
+      : env_(env), admission_(admission), urgency_(urgency), bytes_per_second_(bytes_per_second) {}
 
   // Call after reading or sending `bytes`: waits until the average is within the limit.
   Async<> Spend(uint64_t bytes) { return SpendUntil(bytes, TimePoint::max()); }
@@ -41,12 +41,13 @@ class Throttle {
     const TimePoint paid = std::min(paid_until_, latest);
     // Requests of peers must not block this node's own work for hours.
     if (latest != TimePoint::max()) paid_until_ = std::min(paid_until_, latest + kPeerWaitsMax);
-    co_await admission_->Spend(bytes);
+    co_await admission_->Spend(bytes, urgency_);
     if (paid - env_->clock->Now() >= kWorthWaiting) co_await SleepUntil(*env_->scope, *env_->clock, paid);
   }
 
   const ShardEnv* env_;
   AdmissionController* admission_;
+  Urgency urgency_;
   uint64_t bytes_per_second_;
   TimePoint paid_until_{};
 };

@@ -14,7 +14,8 @@ constexpr size_t kWaitingMax = 1024;
 BackupSource::BackupSource(DataPath parts, AntiEntropy* anti_entropy, PeerHandlers* handlers)
     : parts_(parts),
       anti_entropy_(anti_entropy),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->backup_bytes_per_second),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
+                parts.shard->config->backup_bytes_per_second),
       turns_(parts.shard->env.scope, kWaitingMax) {
   handlers->Add(this, &BackupSource::OnBackupTree);
 }

@@ -56,7 +56,8 @@ RestoreServer::RestoreServer(DataPath parts, Coordinator* coordinator, PeerHandl
     : parts_(parts),
       coordinator_(coordinator),
       keys_(parts, coordinator),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->backup_bytes_per_second),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
+                parts.shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
   handlers->Add(this, &RestoreServer::OnHold);
   handlers->Add(this, &RestoreServer::OnTree);

@@ -43,6 +43,7 @@ struct ServiceConfig {
   // Whether background work is slowed down to protect client latency. Its own limits below
   // apply in any case.
   bool background_gives_way = true;
+  uint64_t background_bytes_per_second_min = 20u << 20;  // Per node, of work that somebody waits for.
   // Bytes of objects that background work reads at a time, between client requests.
   size_t background_page_bytes = 256u << 10;
   size_t listing_page_names = 1000;  // That a node reads for one page of a listing.

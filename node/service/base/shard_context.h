@@ -24,7 +24,10 @@ class ShardContext {
  public:
   // All arguments outlive this object.
   ShardContext(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics)
-      : env(std::move(env)), config(config), metrics(metrics), admission(this->env, config->background_gives_way) {}
+      : env(std::move(env)),
+        config(config),
+        metrics(metrics),
+        admission(this->env, config->background_gives_way, config->background_bytes_per_second_min) {}
 
   const ShardEnv env;
   const ServiceConfig* const config;

@@ -28,7 +28,8 @@ bool IsOn(const ServiceConfig& config) {
 
 Reaper::Reaper(DataPath parts, PeerHandlers* handlers)
     : parts_(parts),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->reap_bytes_per_second),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kScheduled,
+                parts.shard->config->reap_bytes_per_second),
       participant_(parts, &throttle_, handlers) {}
 
 // ---- Start on a new volume

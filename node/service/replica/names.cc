@@ -19,7 +19,8 @@ constexpr Duration kCollectAgainAfter{30'000'000};
 }  // namespace
 
 Names::Names(ShardContext* shard)
-    : shard_(shard), throttle_(&shard->env, &shard->admission, shard->config->transfer_bytes_per_second) {}
+    : shard_(shard),
+      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->transfer_bytes_per_second) {}
 
 Async<Status> Names::Load() {
   const Result<uint64_t> first_boot = co_await FirstBootOfNames(shard_->env);

@@ -25,7 +25,8 @@ constexpr Duration kRetryAfter{2'000'000};
 
 OwnershipCleanup::OwnershipCleanup(DataPath parts)
     : parts_(parts),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->transfer_bytes_per_second),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
+                parts.shard->config->transfer_bytes_per_second),
       wake_(*parts.shard->env.scope) {}
 
 // Most changes concern few partitions, or none.

@@ -47,7 +47,8 @@ std::vector<LeafRun> RunsOf(const std::vector<LeafIndex>& leaves) {
 Transfer::Transfer(DataPath parts, MerkleTrees* trees, PeerHandlers* handlers)
     : parts_(parts),
       trees_(trees),
-      throttle_(&parts.shard->env, &parts.shard->admission, parts.shard->config->transfer_bytes_per_second),
+      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
+                parts.shard->config->transfer_bytes_per_second),
       turns_(parts.shard->env.scope),
       source_(parts, &throttle_, handlers),
       wake_(*parts.shard->env.scope) {

@@ -112,7 +112,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
   const TimePoint read = shard.Now();
   co_await throttle_->SpendForPeer(bytes);
   // The asking node writes it. It may have no clients of its own yet that would show that it is busy.
-  co_await shard.admission.Spend(bytes);
+  co_await shard.admission.Spend(bytes, Urgency::kAwaited);
   clients_wait_ = shard.Now() - read >= kGivesWay;
   peer::TransferChunk message;
   ToProto(std::move(chunk), &message);

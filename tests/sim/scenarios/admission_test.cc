@@ -23,6 +23,7 @@ SimClusterConfig OnLimitedDisks(bool gives_way) {
   config.disk.bytes_per_second = 12'000'000;
   config.service.transfer_max_concurrent = 8;
   config.service.background_gives_way = gives_way;
+  config.service.background_bytes_per_second_min = 0;  // As the manual advises for such disks.
   // Only clients and the disk slow the transfer down.
   config.service.transfer_bytes_per_second = 0;
   config.service.anti_entropy_interval = Duration(0);

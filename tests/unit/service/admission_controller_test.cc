@@ -1,5 +1,6 @@
 #include "node/service/background/admission_controller.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -34,7 +35,7 @@ class AdmissionControllerTest : public ::testing::Test {
     for (;;) {
       co_await SleepUntil(test->scope_, test->clock_, test->clock_.Now() + Duration(1'000));
       const TimePoint before = test->clock_.Now();
-      co_await test->controller_.Spend(kPage);
+      co_await test->controller_.Spend(kPage, test->urgency_);
       test->pages_.push_back(test->clock_.Now());
       test->longest_ = std::max(test->longest_, test->clock_.Now() - before);
     }
@@ -58,7 +59,8 @@ class AdmissionControllerTest : public ::testing::Test {
   sim::SimClock clock_{&world_, sim::kNobody, TimePoint{}, 0};
   sim::SimShardLink link_{&world_, sim::kNobody, world_.MakeRng("link"), 0, 1};
   Metrics metrics_;
-  AdmissionController controller_{Env(), /*gives_way=*/true};
+  AdmissionController controller_{Env(), /*gives_way=*/true, /*awaited_rate_min=*/20'000'000};
+  Urgency urgency_ = Urgency::kScheduled;
   std::vector<TimePoint> pages_;
   Duration longest_{0};
 };
@@ -81,6 +83,21 @@ TEST_F(AdmissionControllerTest, LimitsWorkWithinOneSecondAndReleasesItWithinTwo)
   const TimePoint alone = clock_.Now();
   world_.RunFor(1s);
   EXPECT_GT(BytesSince(alone), 90'000'000u);
+}
+
+TEST_F(AdmissionControllerTest, LeavesAwaitedWorkItsMinimumWhileItRuns) {
+  urgency_ = Urgency::kAwaited;
+  scope_.Spawn(Work(this));
+  const auto bytes_of_five_seconds = [this] {
+    Serve(500, Duration(9'000), 2s);
+    const TimePoint began = clock_.Now();
+    Serve(500, Duration(9'000), 5s);
+    return BytesSince(began);
+  };
+  // A ninth of the time is pauses.
+  EXPECT_THAT(bytes_of_five_seconds(), testing::AllOf(testing::Gt(5 * 16'000'000u), testing::Lt(5 * 20'000'000u)));
+  urgency_ = Urgency::kScheduled;
+  EXPECT_LT(bytes_of_five_seconds(), 5 * 5'000'000u);
 }
 
 TEST_F(AdmissionControllerTest, BoundsWaitWithManyWaiters) {
