@@ -49,39 +49,88 @@ std::vector<std::string> WriteWhileHintsArrive(std::string_view planted) {
   return lost;
 }
 
-// A client's write meets an object that waits for its table. Returns the values that the node has in the end.
-std::vector<std::string> WriteBesideTables(std::string_view planted) {
-  SimClusterConfig config;
-  config.nodes = config.n_val = 2;
-  config.service.hint_bytes_max = 0;
-  config.service.anti_entropy_interval = Duration(0);
-  config.planted = planted;
-  TestCluster cluster(config);
-  const ObjectKey key{"siblings", "b", "k"};
-  cluster.Crash({1});
-  WriteOptions by_one;
-  by_one.w = by_one.dw = QuorumValue::One();
-  Must(cluster.Put(0, key, "milk", {}, by_one));
-  cluster.StartAll();
-  EXPECT_TRUE(cluster.AwaitWhole());
-  Replica& replica = *cluster.node(1).service().shard(0).parts().replica;
-  Replica::Bulk bulk = replica.NewBulk();
-  const KeyPtr placed = Place(key, *cluster.TopologyAt(1));
-  Must(cluster.Await(replica.AddToBulk(&bulk, {{placed, *cluster.StoredAt(0, key), 0}})));
+// Node 1 has missed a write of node 0, and gets it in a table.
+class ClusterWithTable : public TestCluster {
+ public:
+  explicit ClusterWithTable(std::string_view planted) : TestCluster(WithoutRepairs(planted)) {
+    Crash({1});
+    WriteOptions by_one;
+    by_one.w = by_one.dw = QuorumValue::One();
+    Must(Put(0, kKey, "milk", {}, by_one));
+    missed_ = *StoredAt(0, kKey);
+    StartAll();
+    EXPECT_TRUE(AwaitWhole());
+  }
+
+  Replica& replica() { return *node(1).service().shard(0).parts().replica; }
+  KeyPtr placed() { return Place(kKey, *TopologyAt(1)); }
+  Replica::Bulk BeginTable() {
+    Replica::Bulk bulk = replica().NewBulk();
+    Must(Await(replica().AddToBulk(&bulk, {{placed(), missed_, 0}})));
+    return bulk;
+  }
+  bool FinishTable(Replica::Bulk bulk) {
+    return Await(replica().FinishBulk(std::move(bulk), [] { return true; })).has_value();
+  }
+  std::vector<std::string> Values() { return ValuesOf(Must(DecodeObject(*StoredAt(1, kKey)))); }
+
+ private:
+  static SimClusterConfig WithoutRepairs(std::string_view planted) {
+    SimClusterConfig config;
+    config.nodes = config.n_val = 2;
+    config.service.hint_bytes_max = 0;
+    config.service.anti_entropy_interval = Duration(0);
+    config.service.vclock_cache_entries = 0;
+    config.planted = planted;
+    return config;
+  }
+
+  Bytes missed_;
+};
+
+// A client's write meets an object that waits for its table.
+std::vector<std::string> WriteBesideTable(std::string_view planted) {
+  ClusterWithTable cluster(planted);
+  Replica::Bulk bulk = cluster.BeginTable();
   PutRequest put;
-  put.key = key;
+  put.key = kKey;
   put.content.value = "bread";
   const auto written = cluster.Begin(cluster.Put(0, std::move(put), std::chrono::seconds(10)));
   cluster.RunFor(std::chrono::milliseconds(100));
-  Must(cluster.Await(replica.FinishBulk(std::move(bulk), [] { return true; })));
+  EXPECT_TRUE(cluster.FinishTable(std::move(bulk)));
   EXPECT_TRUE(cluster.RunUntil([&] { return written->has_value(); }));
   cluster.RunFor(std::chrono::seconds(1));
-  return ValuesOf(Must(DecodeObject(*cluster.StoredAt(1, key))));
+  return cluster.Values();
+}
+
+std::vector<std::string> WriteBeforeTable(std::string_view planted) {
+  ClusterWithTable cluster(planted);
+  Must(cluster.Put(1, kKey, "bread"));
+  EXPECT_TRUE(cluster.FinishTable(cluster.BeginTable()));
+  return cluster.Values();
+}
+
+bool StoresTableAfterReaping(std::string_view planted) {
+  ClusterWithTable cluster(planted);
+  Replica::Bulk bulk = cluster.BeginTable();
+  Must(cluster.Await(cluster.replica().generations().Raise(cluster.placed()->partition, 1)));
+  const bool finished = cluster.FinishTable(std::move(bulk));
+  return finished || cluster.StoredAt(1, kKey) != nullptr;
 }
 
 TEST(Batches, TablesReplaceNothingThatClientsWrite) {
-  EXPECT_THAT(WriteBesideTables(kNoBug), UnorderedElementsAre("bread", "milk"));
-  EXPECT_THAT(WriteBesideTables("tables-without-locks"), ElementsAre("milk"));
+  EXPECT_THAT(WriteBesideTable(kNoBug), UnorderedElementsAre("bread", "milk"));
+  EXPECT_THAT(WriteBesideTable("tables-without-locks"), ElementsAre("milk"));
+}
+
+TEST(Batches, TablesReplaceNothingThatWasThere) {
+  EXPECT_THAT(WriteBeforeTable(kNoBug), UnorderedElementsAre("bread", "milk"));
+  EXPECT_THAT(WriteBeforeTable("table-without-join"), ElementsAre("milk"));
+}
+
+TEST(Batches, TablesBringNothingBackThatWasReapedMeanwhile) {
+  EXPECT_FALSE(StoresTableAfterReaping(kNoBug));
+  EXPECT_TRUE(StoresTableAfterReaping("table-at-old-generation"));
 }
 
 TEST(Batches, ReplaceNothingThatClientsWrite) {

@@ -132,6 +132,33 @@ std::vector<std::string> GoOnWithARestore(std::string_view planted) {
   return Wrong(cluster, allowed);
 }
 
+// Nothing is left of the keys, so that owners restore them many at a time.
+std::vector<std::string> RestoreTwiceAtOnce(std::string_view planted) {
+  SimClusterConfig config = ReapingOften(planted);
+  config.disk.memtable_min = config.disk.memtable_max = std::chrono::milliseconds(50);  // Both look before one writes.
+  TestCluster cluster(config);
+  const std::vector<ObjectKey> keys = SomeKeys(24);
+  Allowed allowed;
+  for (const ObjectKey& key : keys) {
+    Must(cluster.Put(0, key, "old"));
+    allowed[key] = {{"old"}};
+  }
+  cluster.RunFor(std::chrono::seconds(5));
+  BackUp(cluster);
+  for (const ObjectKey& key : keys) Must(cluster.Delete(1, key));
+  EXPECT_TRUE(AwaitGone(cluster, keys));
+  BeginRestore(cluster, 0);
+  const std::string other = StartJob(cluster, 1, JobOf(BackupJob::Kind::kRestore, "monday"));
+  AwaitRestore(cluster, 0);
+  EXPECT_EQ(AwaitJob(cluster, 1, other).error, "");
+  return Wrong(cluster, allowed);
+}
+
+TEST(Restore, TwoAtOnceMakeNoSiblings) {
+  EXPECT_THAT(RestoreTwiceAtOnce(kNoBug), IsEmpty());
+  EXPECT_THAT(RestoreTwiceAtOnce("restore-batch-unlocked"), Not(IsEmpty()));
+}
+
 TEST(Restore, EachKeyHasTheRightValueAfterwards) {
   const uint64_t seeds = FormOfThisRun() == TestForm::kLong ? 1000 : 20 / static_cast<uint64_t>(CaseStride());
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
