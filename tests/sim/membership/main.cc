@@ -43,6 +43,10 @@ constexpr Row kRows[] = {
     {"a host is lost: seconds until the first member suspects it", &ScaleResults::suspect_seconds, "{:.2f}"},
     {"... until all members mark it down", &ScaleResults::all_down_seconds, "{:.2f}"},
     {"... until all members declare it dead", &ScaleResults::all_dead_seconds, "{:.2f}"},
+    {"a write of 1 KiB: messages between nodes", &ScaleResults::write_messages, "{:.1f}"},
+    {"... their bytes", &ScaleResults::write_bytes, "{:.0f}"},
+    {"a read of it: messages between nodes", &ScaleResults::read_messages, "{:.1f}"},
+    {"... their bytes", &ScaleResults::read_bytes, "{:.0f}"},
 };
 
 void PrintTable(const std::vector<ScaleResults>& all) {

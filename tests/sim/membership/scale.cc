@@ -19,7 +19,7 @@ constexpr Duration kStep = 50ms;
 constexpr Duration kLimit = 10min;
 const Duration kRound = MembershipConfig{}.gossip_interval;
 
-// Only membership sends messages.
+// Without clients, only membership sends messages.
 SimClusterConfig WithoutData(int members) {
   SimClusterConfig config = EmptyNodes(static_cast<size_t>(members));
   config.service.anti_entropy_interval = config.service.reap_interval = Duration(0);
@@ -42,6 +42,7 @@ class Scale {
     Return();
     ChangeRing();
     Lose();
+    ServeClients();
     LoseHost();
     return results_;
   }
@@ -147,6 +148,30 @@ class Scale {
     Until([this] { return Converged(); });
   }
 
+  // One request after the other, each at the next node. What the nodes send when idle is taken off.
+  void Count(const std::function<void(size_t at, const ObjectKey&)>& request, double* messages, double* bytes) {
+    constexpr size_t kRequests = 1'000;
+    const TimePoint began = cluster_.now();
+    const NetworkCounts before = cluster_.network().counts();
+    for (size_t i = 0; i < kRequests; ++i) request(i % cluster_.size(), {"lww", "bucket", std::to_string(i)});
+    const NetworkCounts busy = cluster_.network().counts();
+    cluster_.RunFor(cluster_.now() - began);
+    const NetworkCounts idle = cluster_.network().counts();
+    const auto each = [&](uint64_t NetworkCounts::* count) {
+      return (static_cast<double>(busy.*count - before.*count) - static_cast<double>(idle.*count - busy.*count)) /
+             kRequests;
+    };
+    *messages = each(&NetworkCounts::messages);
+    *bytes = each(&NetworkCounts::bytes);
+  }
+  void ServeClients() {
+    const std::string value(1024, 'x');
+    Count([&](size_t at, const ObjectKey& key) { Must(cluster_.Put(at, key, value)); }, &results_.write_messages,
+          &results_.write_bytes);
+    Count([&](size_t at, const ObjectKey& key) { Must(cluster_.Get(at, key)); }, &results_.read_messages,
+          &results_.read_bytes);
+  }
+
   void LoseHost() {
     const size_t victim = cluster_.size() / 2;
     const NodeId id = cluster_.IdOf(victim);
@@ -207,6 +232,9 @@ std::vector<std::string> BrokenBounds(const ScaleResults& results) {
   // members, and the update takes time to spread.
   at_most("seconds until all members mark a lost host down", results.all_down_seconds, 6 + rounds / 2);
   at_most("seconds until all members declare a lost host dead", results.all_dead_seconds, 10 + rounds);
+  // A request and its answer for each of three owners, however many members there are. Half a message is for chance.
+  at_most("messages for a write", results.write_messages, 6.5);
+  at_most("messages for a read", results.read_messages, 6.5);
   return broken;
 }
 

@@ -36,6 +36,8 @@ struct ScaleResults {
   double suspect_seconds = 0;   // From the loss of a host until the first member suspects it.
   double all_down_seconds = 0;  // From the loss of a host until all members mark it down.
   double all_dead_seconds = 0;  // From the loss of a host until all members declare it dead.
+  // Between nodes, for each request of a client with 1 KiB.
+  double write_messages = 0, write_bytes = 0, read_messages = 0, read_bytes = 0;
 };
 
 // Aborts if a step takes more than ten simulated minutes.
