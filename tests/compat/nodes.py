@@ -2,40 +2,70 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import shutil
 import signal
 import subprocess
 import tempfile
 import time
+import urllib.request
+from collections.abc import Callable, Sequence
 
 HTTP_PORT, PB_PORT, REDIS_PORT, PEER_PORT, ADMIN_PORT = 8098, 8087, 6379, 8099, 8091
 # On all nodes before a client starts, so that each listing must have them.
 READY = ["siblings/compat/ready {é}", "default/compat/ready {é}"]
+WITH_REDIS = ("--redis-port", str(REDIS_PORT))
+
+
+def wait_until(done: Callable[[], bool], every: float = 0.05) -> None:
+    deadline = time.monotonic() + 600
+    while not done():
+        if time.monotonic() > deadline:
+            raise RuntimeError("it takes longer than ten minutes")
+        time.sleep(every)
 
 
 class Node:
-    def __init__(self, binaries: pathlib.Path, directory: pathlib.Path, address: str, seeds: list[str]) -> None:
-        self.address = address
-        self._log = open(directory / f"{address}.log", "ab")
-        self._command = [
-            binaries / "dynamo-node",
-            *("--data-dir", directory / address),
-            *("--name", f"node-{address}"),
-            *("--listen-address", address),
-            *("--redis-port", str(REDIS_PORT)),
-            *("--seeds", ",".join(f"{seed}:{PEER_PORT}" for seed in seeds)),
-        ]
-        self._process: subprocess.Popen | None = None
+    """`binaries` and `options` may be changed for the next start."""
+
+    def __init__(self, binaries: pathlib.Path, directory: pathlib.Path, address: str, options: Sequence[str]) -> None:
+        self.binaries, self.address, self.options = binaries, address, list(options)
+        self._directory = directory
+        self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        self._process = subprocess.Popen(self._command, stdout=self._log, stderr=self._log)
+        command = [str(self.binaries / "dynamo-node"), "--data-dir", str(self._directory / self.address)]
+        command += ["--name", f"node-{self.address}", "--listen-address", self.address, *self.options]
+        with open(self._directory / f"{self.address}.log", "ab") as log:
+            self._process = subprocess.Popen(command, stdout=log, stderr=log)
 
-    def kill(self) -> None:
+    def kill(self, how: signal.Signals = signal.SIGKILL) -> None:
         if self._process is not None:
-            self._process.send_signal(signal.SIGKILL)
+            self._process.send_signal(how)
             self._process.wait()
             self._process = None
+
+    def metric(self, name: str) -> float:
+        """The sum over all labels."""
+        with urllib.request.urlopen(f"http://{self.address}:{ADMIN_PORT}/metrics", timeout=60) as answer:
+            lines = answer.read().decode().splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith((name + " ", name + "{")))
+
+    def table_bytes(self) -> int:
+        total = 0
+        for table in (self._directory / self.address).rglob("*.sst"):
+            with contextlib.suppress(FileNotFoundError):  # A compaction has deleted it.
+                total += table.stat().st_size
+        return total
+
+    def is_ready(self) -> bool:
+        self.check_alive()
+        try:
+            urllib.request.urlopen(f"http://{self.address}:{ADMIN_PORT}/readyz", timeout=60).close()
+        except OSError:
+            return False
+        return True
 
     @property
     def pid(self) -> int:
@@ -50,21 +80,40 @@ class Node:
 class Cluster:
     """`with Cluster(...) as cluster` starts the nodes, and stops and removes them at the end."""
 
-    def __init__(self, binaries: pathlib.Path, addresses: list[str], partitions: int = 256) -> None:
+    def __init__(
+        self, binaries: pathlib.Path, addresses: list[str], partitions: int = 256, options: Sequence[str] = WITH_REDIS
+    ) -> None:
         self._binaries = binaries
         self._partitions = str(partitions)
+        self._options = ["--seeds", ",".join(f"{seed}:{PEER_PORT}" for seed in addresses), *options]
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="dynamo-compat-"))
-        self.nodes = [Node(binaries, self._directory, address, addresses) for address in addresses]
+        self.nodes = [Node(binaries, self._directory, address, self._options) for address in addresses]
 
-    def add_node(self, address: str) -> Node:
-        """Starts a node that is no member yet."""
-        node = Node(self._binaries, self._directory, address, [other.address for other in self.nodes])
+    def add_node(self, address: str, binaries: pathlib.Path | None = None) -> Node:
+        """Starts a node that is no member yet, and waits until the first node knows it."""
+        node = Node(binaries or self._binaries, self._directory, address, self._options)
         node.start()
         self.nodes.append(node)
+        wait_until(lambda: address in self.administer("members"))
         return node
 
-    def ctl(self, *arguments: str) -> subprocess.CompletedProcess:
+    def restart(self, nodes: list[Node]) -> None:
+        """Lets them drain first, and waits until they are ready again."""
+        for node in nodes:
+            node.kill(signal.SIGTERM)
+        for node in nodes:
+            node.start()
+        wait_until(lambda: all(node.is_ready() for node in nodes))
+
+    def ctl(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([self._binaries / "dynamoctl", *arguments], capture_output=True, text=True)
+
+    def administer(self, *arguments: str) -> str:
+        """Runs a command of dynamoctl at the first node, and returns what it printed."""
+        done = self.ctl(*arguments, "--admin", f"{self.nodes[0].address}:{ADMIN_PORT}")
+        if done.returncode != 0:
+            raise RuntimeError(f"{' '.join(arguments)}: {done.stderr}")
+        return done.stdout
 
     def __enter__(self) -> Cluster:
         try:
