@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Compares the store with its neighbours on this machine: the same keys, values and connections, one store at a time.
 
-usage: tests/bench/compare.py BINARIES [--quick] [--seconds S] [--output FOLDER]
+usage: tests/bench/compare.py BINARIES [--quick | --only STORE...] [--seconds S] [--output FOLDER]
 
 BINARIES is the directory of dynamo-node, dynamoctl, dynamo-bench and relay; `./packages install compare` brings Redis.
 Each store has three nodes and gets 100,000 keys of 1 KiB, then reads, writes and half of both through 64 connections, and
-reads and writes through 1, 16 and 1,000, which is many times what keeps the nodes busy:
+reads and writes through 1 and 16, and through 1,000 at three times the rate that 64 have reached:
 
   dynamo        as shipped: N=3, R=W=2, each acknowledged write synced
   dynamo-redis  the same nodes, by Redis' protocol: synced each second, reads of one copy (r=1)
@@ -13,8 +13,15 @@ reads and writes through 1, 16 and 1,000, which is many times what keeps the nod
   redis-synced  the same, and each write is synced (appendfsync always)
   cassandra     version 5 at QUORUM, after five minutes of load, without which it does a tenth
 
-and before and after each of them the relay: three processes that only pass requests on. A store's share of what the relay
-reaches is comparable between machines. --quick leaves out Redis, Cassandra and all but 64 connections.
+Through 64 connections only, the store `dynamo` with one difference each:
+
+  http, tls, https   over HTTP; with TLS for clients and between nodes, and a user; both
+  6-nodes, 12-nodes  on the same processors
+  2-shards           in each node
+  large              with ten times as much data as a node's memory budget; also says how soon a node answers after a start
+
+Before and after each store runs the relay: three processes that only pass requests on. A store's share of what the relay
+reaches is comparable between machines. --quick measures the first two stores through 64 connections.
 
 Prints a table, and writes results.json and results.svg to FOLDER (default: the current one).
 """
@@ -23,42 +30,31 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import dataclasses
+import functools
 import json
 import pathlib
-import socket
-import subprocess
+import resource
+import signal
 import sys
-import tempfile
 import time
 import urllib.request
-from collections.abc import Iterator
-from dataclasses import dataclass, field
-from typing import Any
+from collections.abc import Callable, Iterator
 
-import cassandra
+import stores
+from stores import Store
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import HTTP_PORT, PB_PORT, Cluster  # noqa: E402
+from nodes import HTTP_PORT, Cluster, Node, wait_until  # noqa: E402
 
-ADDRESSES = [f"127.0.15.{number}" for number in range(1, 4)]
-REDIS_PORT = 6379
-WARM_UP = 300
 MIXES = {"reads": 100, "half reads": 50, "writes": 0}
 CONNECTIONS = 64
-OTHER_CONNECTIONS = (1, 16, 1000)
-KEYS = 100_000
+FEW_CONNECTIONS = (1, 16)
+OVERLOAD_CONNECTIONS, OVERLOAD = 1000, 3
+SMALL_BUDGET = 128 << 20
 
 
-@dataclass
-class Store:
-    """A running store, as dynamo-bench drives it."""
-
-    protocol: str
-    endpoints: list[str]
-    pids: list[int]
-
-
-@dataclass
+@dataclasses.dataclass
 class Result:
     store: str
     mix: str
@@ -70,113 +66,59 @@ class Result:
     cpu_us: float
     memory_mib: float
     errors: int
-    share: float = field(default=0)  # Of what the relay reaches.
+    share: float = 0  # Of what the relay reaches.
 
 
-def await_port(address: str, port: int) -> None:
-    deadline = time.monotonic() + 120
-    while True:
-        try:
-            socket.create_connection((address, port), timeout=1).close()
-            return
-        except OSError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.02)
-
-
-@contextlib.contextmanager
-def processes(commands: list[list[str]], port: int, in_turn: bool = False) -> Iterator[list[int]]:
-    """Runs a command for each address, and continues once all accept connections. `in_turn`: each starts after the last."""
-    running: list[subprocess.Popen[bytes]] = []
+def answers(node: Node) -> bool:
     try:
-        for address, command in zip(ADDRESSES, commands):
-            running.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-            if in_turn:
-                await_port(address, port)
-        for address in ADDRESSES:
-            await_port(address, port)
-        yield [process.pid for process in running]
-    finally:
-        for process in running:
-            process.kill()
-        for process in running:
-            process.wait()
+        urllib.request.urlopen(f"http://{node.address}:{HTTP_PORT}/buckets/bench/keys/user000000000000").close()
+    except OSError:
+        return False
+    return True
 
 
 @contextlib.contextmanager
-def relay(binaries: pathlib.Path) -> Iterator[Store]:
-    commands = [[str(binaries / "relay"), str(index), *ADDRESSES] for index in range(len(ADDRESSES))]
-    with processes(commands, PB_PORT) as pids:
-        yield Store("riak", [f"{address}:{PB_PORT}" for address in ADDRESSES], pids)
+def large(binaries: pathlib.Path) -> Iterator[Store]:
+    keys = 10 * SMALL_BUDGET // 1024
+    with Cluster(binaries, stores.ADDRESSES, options=()) as cluster:
+        stores.store_of(binaries, cluster, keys=keys).fill()
+        node = cluster.nodes[0]
+        for how in (signal.SIGKILL, signal.SIGTERM):
+            stores.store_of(binaries, cluster, keys=keys).run(0, "--no-load", "--seconds", "3", "--warm-up", "0")
+            node.kill(how)
+            began = time.monotonic()
+            node.start()
+            wait_until(lambda: answers(node), every=0.01)
+            print(f"after {how.name} a node with {keys:,} keys answers {time.monotonic() - began:.2f} s after its start", flush=True)
+        for node in cluster.nodes:
+            node.options += ["--memory-budget-bytes", str(SMALL_BUDGET)]
+        cluster.restart(cluster.nodes)
+        yield dataclasses.replace(stores.store_of(binaries, cluster, keys=keys), filled=True)
 
 
-@contextlib.contextmanager
-def dynamo(binaries: pathlib.Path) -> Iterator[Store]:
-    with Cluster(binaries, ADDRESSES) as cluster:
-        yield Store("riak", [f"{address}:{PB_PORT}" for address in ADDRESSES], [node.pid for node in cluster.nodes])
+Start = Callable[[pathlib.Path], contextlib.AbstractContextManager[Store]]
+STORES: dict[str, Start] = {
+    "dynamo": stores.dynamo,
+    "dynamo-redis": stores.dynamo_redis,
+    "redis": functools.partial(stores.redis, fsync="everysec"),
+    "redis-synced": functools.partial(stores.redis, fsync="always"),
+    "cassandra": stores.cassandra_nodes,
+}
+VARIANTS: dict[str, Start] = {
+    "http": functools.partial(stores.dynamo, protocol="http"),
+    "tls": functools.partial(stores.dynamo_secured, protocol="riak"),
+    "https": functools.partial(stores.dynamo_secured, protocol="http"),
+    "6-nodes": functools.partial(stores.dynamo, nodes=6),
+    "12-nodes": functools.partial(stores.dynamo, nodes=12),
+    "2-shards": functools.partial(stores.dynamo, options=["--shards", "2"]),
+    "large": large,
+}
 
 
-@contextlib.contextmanager
-def dynamo_redis(binaries: pathlib.Path) -> Iterator[Store]:
-    with Cluster(binaries, ADDRESSES) as cluster:
-        properties = urllib.request.Request(
-            f"http://{ADDRESSES[0]}:{HTTP_PORT}/types/redis/buckets/%000/props",
-            data=json.dumps({"props": {"r": 1}}).encode(),
-            headers={"Content-Type": "application/json"},
-            method="PUT",
-        )
-        urllib.request.urlopen(properties).close()
-        yield Store("redis", [f"{address}:{REDIS_PORT}" for address in ADDRESSES], [node.pid for node in cluster.nodes])
-
-
-def await_replicas() -> None:
-    """Returns once both replicas of Redis have a write."""
-    with socket.create_connection((ADDRESSES[0], REDIS_PORT)) as primary, primary.makefile("rb") as answers:
-        primary.sendall(b"SET ready yes\r\nWAIT 2 0\r\n")
-        if [answers.readline(), answers.readline()] != [b"+OK\r\n", b":2\r\n"]:
-            raise RuntimeError("the replicas of Redis do not follow")
-
-
-@contextlib.contextmanager
-def redis(fsync: str) -> Iterator[Store]:
-    with tempfile.TemporaryDirectory(prefix="dynamo-redis-") as folder:
-        commands = []
-        for address in ADDRESSES:
-            pathlib.Path(folder, address).mkdir()
-            command = ["redis-server", "--bind", address, "--port", str(REDIS_PORT), "--dir", f"{folder}/{address}"]
-            command += ["--appendonly", "yes", "--appendfsync", fsync, "--save", "", "--protected-mode", "no"]
-            if address != ADDRESSES[0]:
-                command += ["--replicaof", ADDRESSES[0], str(REDIS_PORT)]
-            commands.append(command)
-        with processes(commands, REDIS_PORT) as pids:
-            await_replicas()
-            yield Store("redis-wait", [f"{ADDRESSES[0]}:{REDIS_PORT}"], pids)
-
-
-@contextlib.contextmanager
-def cassandra_nodes(binaries: pathlib.Path) -> Iterator[Store]:
-    with tempfile.TemporaryDirectory(prefix="dynamo-cassandra-") as name:
-        folder = pathlib.Path(name)
-        cassandra.download(folder)
-        commands = [cassandra.command(folder, address, ADDRESSES[0]) for address in ADDRESSES]
-        with processes(commands, cassandra.CQL_PORT, in_turn=True) as pids:
-            store = Store("cassandra", [f"{address}:{cassandra.CQL_PORT}" for address in ADDRESSES], pids)
-            run(binaries, store, 50, ["--seconds", str(WARM_UP), "--warm-up", "0"])
-            yield store
-
-
-def run(binaries: pathlib.Path, store: Store, reads: int, arguments: list[str]) -> dict[str, Any]:
-    command = [str(binaries / "dynamo-bench"), "--protocol", store.protocol, "--endpoints", ",".join(store.endpoints)]
-    command += ["--type", "default", "--keys", str(KEYS), "--reads", str(reads), "--quiet", "--output", "json"]
-    command += ["--server-pids", ",".join(map(str, store.pids)), *arguments]
-    outcome: dict[str, Any] = json.loads(subprocess.check_output(command, text=True))
-    return outcome
-
-
-def measure(binaries: pathlib.Path, name: str, store: Store, mix: str, connections: int, seconds: float) -> Result:
+def measure(name: str, store: Store, mix: str, connections: int, seconds: float, rate: float = 0) -> Result:
     reads = MIXES[mix]
-    outcome = run(binaries, store, reads, ["--no-load", "--seconds", str(seconds), "--connections", str(connections)])
+    load = ["--seconds", str(seconds), "--warm-up", str(seconds / 5), "--connections", str(connections), "--rate", str(rate)]
+    outcome = store.run(reads, "--no-load", *load)
     latency = outcome["reads" if reads == 100 else "writes"]
     return Result(
         store=name,
@@ -192,9 +134,22 @@ def measure(binaries: pathlib.Path, name: str, store: Store, mix: str, connectio
     )
 
 
+def measure_store(name: str, store: Store, seconds: float, quick: bool) -> list[Result]:
+    if not store.filled:
+        store.fill()
+    if name in VARIANTS:
+        return [measure(name, store, mix, CONNECTIONS, seconds / 2) for mix in ("reads", "writes")]
+    results = {mix: measure(name, store, mix, CONNECTIONS, seconds) for mix in MIXES}
+    others = []
+    for mix in () if quick else ("reads", "writes"):
+        others += [measure(name, store, mix, connections, seconds / 2) for connections in FEW_CONNECTIONS]
+        others.append(measure(name, store, mix, OVERLOAD_CONNECTIONS, seconds, OVERLOAD * results[mix].per_second))
+    return [*results.values(), *others]
+
+
 def measure_relay(binaries: pathlib.Path, seconds: float, connections: int = CONNECTIONS) -> Result:
-    with relay(binaries) as store:
-        return measure(binaries, "relay", store, "writes", connections, seconds)
+    with stores.relay(binaries) as store:
+        return measure("relay", store, "writes", connections, seconds / 3)
 
 
 def show(result: Result) -> None:
@@ -223,29 +178,26 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=pathlib.Path)
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--only", nargs="+", choices=[*STORES, *VARIANTS], metavar="STORE")
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--output", type=pathlib.Path, default=pathlib.Path("."))
     arguments = parser.parse_args()
     binaries, seconds = arguments.binaries.resolve(), arguments.seconds
     if missing := [name for name in ("dynamo-node", "dynamo-bench", "relay") if not (binaries / name).exists()]:
         parser.error(f"{binaries} has no {', '.join(missing)}; build with --target {' '.join(missing)}")
-    stores = {"dynamo": lambda: dynamo(binaries), "dynamo-redis": lambda: dynamo_redis(binaries)}
-    if not arguments.quick:
-        stores |= {"redis": lambda: redis("everysec"), "redis-synced": lambda: redis("always")}
-        stores |= {"cassandra": lambda: cassandra_nodes(binaries)}
+    names = arguments.only or (["dynamo", "dynamo-redis"] if arguments.quick else [*STORES, *VARIANTS])
+    _, descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors, descriptors))
     results: list[Result] = []
     head = f"{'store, load, connections':32} {'op/s':>8} {'share':>6} {'p50':>7} {'p99':>7} {'p99.9 us':>9}"
     print(f"{head} {'CPU us':>7} {'MiB':>6} errors")
     if not arguments.quick:
-        show(measure_relay(binaries, seconds / 2, connections=1))
-    before = measure_relay(binaries, seconds / 2)
-    for name, start in stores.items():
-        with start() as store:
-            run(binaries, store, 100, ["--seconds", "0.1", "--warm-up", "0"])  # Writes every key.
-            measured = [measure(binaries, name, store, mix, CONNECTIONS, seconds) for mix in MIXES]
-            for connections in () if arguments.quick else OTHER_CONNECTIONS:
-                measured += [measure(binaries, name, store, mix, connections, seconds) for mix in ("reads", "writes")]
-        after = measure_relay(binaries, seconds / 2)
+        show(measure_relay(binaries, seconds, connections=1))
+    before = measure_relay(binaries, seconds)
+    for name in names:
+        with (STORES | VARIANTS)[name](binaries) as store:
+            measured = measure_store(name, store, seconds, arguments.quick)
+        after = measure_relay(binaries, seconds)
         for result in measured:
             result.share = 2 * result.per_second / (before.per_second + after.per_second)
             show(result)

@@ -6,7 +6,7 @@ usage: tests/bench/moving.py BINARIES [--objects N] [--partitions N] [--load] [-
 BINARIES is the directory of dynamo-node, dynamoctl and dynamo-bench. Prints seconds, MiB/s and the processor seconds of all
 nodes for each of these, with N objects of 1 KiB (default 300,000):
 
-  join      a fourth node joins three; with --load, while clients send half as many operations as the cluster can do
+  join      a fourth node joins three; with --load, while clients send half as many operations as the four can do
   clean-up  until the old owners have deleted what has moved
   backup    of the four nodes, to a folder
   restore   of it, into three new nodes
@@ -27,20 +27,13 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from collections.abc import Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import ADMIN_PORT, PB_PORT, Cluster, Node  # noqa: E402
+from nodes import PB_PORT, Cluster, Node, wait_until  # noqa: E402
 
 MIB = 1 << 20
 OBJECT_BYTES = 1024
-
-
-def metric(node: Node, name: str) -> float:
-    with urllib.request.urlopen(f"http://{node.address}:{ADMIN_PORT}/metrics", timeout=60) as answer:
-        lines = answer.read().decode().splitlines()
-    return sum(float(line.split()[-1]) for line in lines if line.startswith((name + " ", name + "{")))
 
 
 def processor_seconds(nodes: list[Node]) -> list[float]:
@@ -71,14 +64,6 @@ def fill(binaries: pathlib.Path, nodes: list[Node], objects: int, bucket: str = 
         raise RuntimeError("the objects could not be written")
 
 
-def wait_until(done: Callable[[], bool], seconds: float = 600) -> None:
-    deadline = time.monotonic() + seconds
-    while not done():
-        if time.monotonic() > deadline:
-            raise RuntimeError("it takes longer than ten minutes")
-        time.sleep(0.05)
-
-
 def wait_until_idle(nodes: list[Node]) -> None:
     """Until they compact no more what was written before."""
 
@@ -90,19 +75,14 @@ def wait_until_idle(nodes: list[Node]) -> None:
     wait_until(idle)
 
 
-def run(cluster: Cluster, *arguments: str) -> None:
-    done = cluster.ctl(*arguments, "--admin", f"{cluster.nodes[0].address}:{ADMIN_PORT}")
-    if done.returncode != 0:
-        raise RuntimeError(f"{' '.join(arguments)}: {done.stderr}")
-
-
 class Clients:
     """Send operations at a steady rate, in rounds of five seconds."""
 
-    def __init__(self, binaries: pathlib.Path, nodes: list[Node], objects: int) -> None:
+    def __init__(self, binaries: pathlib.Path, nodes: list[Node], objects: int, rate: float) -> None:
+        """`rate` 0: as fast as possible."""
         self._binaries, self._nodes = binaries, nodes
         self._arguments = ["--no-load", "--keys", str(objects), "--connections", "64", "--seconds", "5", "--warm-up", "1"]
-        self._rate = 0.0  # As fast as possible.
+        self._rate = rate
         self.errors = 0
 
     def one_round(self) -> dict:
@@ -110,45 +90,59 @@ class Clients:
         self.errors += result["errors"]
         return result
 
-    def slow_down(self) -> None:
-        self._rate = self.one_round()["operations_per_second"] / 2
-        print(f"clients: {self._rate:.0f} operations a second, half of what the cluster can do", flush=True)
+    def rounds(self) -> list[dict]:
+        return [self.one_round() for _ in range(3)]
 
-    def compare(self, work: Callable[[], None]) -> None:
-        """Prints the median of the rounds without and during `work`."""
-        quiet = [self.one_round() for _ in range(3)]
+    def rounds_during(self, work: Callable[[], None]) -> list[dict]:
         with concurrent.futures.ThreadPoolExecutor() as threads:
             working = threads.submit(work)
             busy = [self.one_round()]
             while not working.done():
                 busy.append(self.one_round())
             working.result()
-        for kind in ("reads", "writes"):
-            before, during = (statistics.median(one[kind]["p99_us"] for one in rounds) for rounds in (quiet, busy))
-            print(f"p99 of {kind}: {before:.0f} us, meanwhile {during:.0f} us, {during / before:.1f} times", flush=True)
+        return busy
 
 
-def join(cluster: Cluster, binaries: pathlib.Path, objects: int, with_load: bool) -> int:
-    """Returns how many operations of clients failed."""
+def half_of_capacity(binaries: pathlib.Path, objects: int) -> float:
+    """Of four nodes: on the same processors they do less than three, which have every key."""
+    with Cluster(binaries, [f"127.0.15.{number}" for number in range(1, 5)], options=()) as cluster:
+        fill(binaries, cluster.nodes, objects)
+        wait_until_idle(cluster.nodes)
+        rate: float = Clients(binaries, cluster.nodes[:3], objects, 0).one_round()["operations_per_second"] / 2
+    print(f"clients: {rate:.0f} operations a second, half of what four nodes can do", flush=True)
+    return rate
+
+
+def compare(*phases: list[dict]) -> None:
+    """Prints the medians of the rounds before, during and after a join."""
+    for kind in ("reads", "writes"):
+        before, during, after = (statistics.median(one[kind]["p99_us"] for one in rounds) for rounds in phases)
+        print(f"p99 of {kind}: {before:.0f} us, meanwhile {during:.0f} us, {during / before:.1f} times; afterwards {after:.0f} us")
+
+
+def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) -> int:
+    """Beside clients, unless their `rate` is 0. Returns how many operations of clients failed."""
     old, newcomer = cluster.nodes[:3], cluster.add_node("127.0.15.4")
-    wait_until(lambda: newcomer.address in cluster.ctl("members", "--admin", f"{old[0].address}:{ADMIN_PORT}").stdout)
 
     def copy() -> float:
-        run(cluster, "cluster", "join", f"node-{newcomer.address}", "--wait")
-        return metric(newcomer, "dynamo_transfer_bytes_total")
+        cluster.administer("cluster", "join", f"node-{newcomer.address}", "--wait")
+        return newcomer.metric("dynamo_transfer_bytes_total")
 
     def clean_up() -> float:
-        moved = metric(newcomer, "dynamo_transfer_objects_total")
-        wait_until(lambda: sum(metric(node, "dynamo_strays_dropped_total") for node in old) >= moved)
-        return metric(newcomer, "dynamo_transfer_bytes_total")
+        moved = newcomer.metric("dynamo_transfer_objects_total")
+        wait_until(lambda: sum(node.metric("dynamo_strays_dropped_total") for node in old) >= moved)
+        return newcomer.metric("dynamo_transfer_bytes_total")
 
-    clients = Clients(binaries, old, objects)
-    if with_load:
-        clients.slow_down()
-        clients.compare(lambda: measure("join", cluster.nodes, copy))
-    else:
+    if not rate:
         measure("join", cluster.nodes, copy)
+        measure("clean-up", cluster.nodes, clean_up)
+        return 0
+    clients = Clients(binaries, old, objects, rate)
+    before = clients.rounds()
+    during = clients.rounds_during(lambda: measure("join", cluster.nodes, copy))
     measure("clean-up", cluster.nodes, clean_up)
+    compare(before, during, clients.rounds())
+    print(f"{clients.errors} operations failed")
     return clients.errors
 
 
@@ -162,33 +156,33 @@ def main() -> int:
     arguments = parser.parse_args()
     binaries, objects = arguments.binaries.resolve(), arguments.objects
     wanted = arguments.only or ["join", "backup", "hints"]
-    failed = 0
+    failed, rate = 0, half_of_capacity(binaries, objects) if arguments.load else 0
     if "join" in wanted or "backup" in wanted:
         with tempfile.TemporaryDirectory(prefix="dynamo-moving-") as folder:
             url = f"file://{folder}/backups"
             pathlib.Path(folder, "backups").mkdir()
-            with Cluster(binaries, [f"127.0.15.{number}" for number in range(1, 4)], arguments.partitions) as cluster:
+            with Cluster(binaries, [f"127.0.15.{number}" for number in range(1, 4)], arguments.partitions, options=()) as cluster:
                 fill(binaries, cluster.nodes, objects)
                 wait_until_idle(cluster.nodes)
                 if "join" in wanted:
-                    failed = join(cluster, binaries, objects, arguments.load)
+                    failed = join(cluster, binaries, objects, rate)
                 if "backup" in wanted:
 
                     def back_up() -> float:
-                        run(cluster, "backup", "create", url)
+                        cluster.administer("backup", "create", url)
                         return objects * OBJECT_BYTES
 
                     measure("backup", cluster.nodes, back_up)
             if "backup" in wanted:
-                with Cluster(binaries, [f"127.0.16.{number}" for number in range(1, 4)]) as cluster:
+                with Cluster(binaries, [f"127.0.16.{number}" for number in range(1, 4)], options=()) as cluster:
 
                     def restore() -> float:
-                        run(cluster, "backup", "restore", url)
+                        cluster.administer("backup", "restore", url)
                         return objects * OBJECT_BYTES
 
                     measure("restore", cluster.nodes, restore)
     if "hints" in wanted:
-        with Cluster(binaries, [f"127.0.17.{number}" for number in range(1, 4)]) as cluster:
+        with Cluster(binaries, [f"127.0.17.{number}" for number in range(1, 4)], options=()) as cluster:
             *others, away = cluster.nodes
             missed = objects * 2 // 3
             away.kill()
@@ -197,7 +191,7 @@ def main() -> int:
 
             def deliver() -> float:
                 away.start()
-                wait_until(lambda: sum(metric(node, "dynamo_hints_pending") for node in others) == 0)
+                wait_until(lambda: sum(node.metric("dynamo_hints_pending") for node in others) == 0)
                 return missed * OBJECT_BYTES
 
             measure("hints", others, deliver)
