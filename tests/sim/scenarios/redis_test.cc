@@ -1,4 +1,5 @@
 // Redis commands while nodes fail and the network is cut.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -119,6 +120,37 @@ TEST(Redis, BothSidesOfACutAreInTheSum) {
   EXPECT_TRUE(cluster.AwaitDelivered());
   for (size_t node = 0; node < cluster.size(); ++node) {
     EXPECT_EQ(cluster.Do(node, kKeyName, {{"get", ""}}), "$2\r\n80\r\n");
+  }
+}
+
+// Each client adds to five bits of its own, so that the sum shows how many of its commands took effect.
+TEST(Redis, TwelveClientsCountExactlyWhileTheNetworkIsCutAndHeals) {
+  constexpr size_t kClients = 12, kBits = 5, kRounds = 30;
+  RedisCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  std::vector<std::vector<Answer<Result<CommandsReply>>>> answers(kClients);
+  for (size_t round = 0; round < kRounds; ++round) {
+    for (size_t client = 0; client < kClients; ++client) {
+      const Command add{"incrby", "", std::to_string(uint64_t{1} << (kBits * client))};
+      answers[client].push_back(cluster.Begin(cluster.Send(client % cluster.size(), kKeyName, {add})));
+    }
+    cluster.RunFor(std::chrono::milliseconds(2));  // The commands are under way.
+    if (round == 5) cluster.CutOff({walk[0], walk[3]});
+    if (round == 22) cluster.network().HealAll();
+    cluster.RunFor(std::chrono::seconds(2));
+  }
+  EXPECT_TRUE(cluster.AwaitDelivered());
+  const std::string reply = cluster.Do(0, kKeyName, {{"get", ""}});
+  const uint64_t sum = std::stoull(reply.substr(reply.find('\n')));
+  for (size_t client = 0; client < kClients; ++client) {
+    const auto is_acknowledged = [](const auto& answer) { return answer->value().has_value(); };
+    const auto acknowledged = static_cast<uint64_t>(std::ranges::count_if(answers[client], is_acknowledged));
+    const uint64_t counted = (sum >> (kBits * client)) % (1u << kBits);
+    fmt::print("client={} sent={} acknowledged={} counted={}\n", client, kRounds, acknowledged, counted);
+    // Commands that fail until the nodes notice the cut may take effect.
+    EXPECT_GE(acknowledged, kRounds - 5);
+    EXPECT_GE(counted, acknowledged);
+    EXPECT_LE(counted, kRounds);
   }
 }
 
