@@ -1,9 +1,10 @@
 #include "node/api/body_budget.h"
 
-#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/basic_waitable_timer.hpp>
 #include <boost/asio/post.hpp>
 #include <utility>
+
+#include "node/api/await_io.h"
 
 namespace dynamo {
 
@@ -77,7 +78,7 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
   waiter_->timer.expires_after(budget_->wait_max_);
   budget_->Enter(waiter_.get());
   // Returns at once if the request is admitted already.
-  co_await waiter_->timer.async_wait(asio::as_tuple(kUseAwaitable));
+  co_await AwaitIo([this](IoHandler done) { waiter_->timer.async_wait(std::move(done)); });
   const auto waited = std::exchange(waiter_, nullptr);
   if (budget_->Leave(waited.get())) co_return Refuse();
   taken_ = bytes;

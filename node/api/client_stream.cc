@@ -7,12 +7,30 @@
 #include <sys/socket.h>
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/asio/ssl/error.hpp>
+#include <boost/asio/write.hpp>
 
 #include "node/env/peer_name.h"
 
 namespace dynamo {
+
+Async<IoResult> ClientStream::WaitForBytes() {
+  return AwaitIo([this](IoHandler done) { socket_.async_wait(asio::socket_base::wait_read, std::move(done)); });
+}
+
+Async<IoResult> ClientStream::ReadSome(asio::mutable_buffer buffer) {
+  return AwaitIo([this, buffer](IoHandler done) {
+    if (tls_) return tls_->async_read_some(buffer, std::move(done));
+    socket_.async_read_some(buffer, std::move(done));
+  });
+}
+
+Async<IoResult> ClientStream::WriteAll(asio::const_buffer buffer) {
+  return AwaitIo([this, buffer](IoHandler done) {
+    if (tls_) return asio::async_write(*tls_, buffer, std::move(done));
+    asio::async_write(socket_, buffer, std::move(done));
+  });
+}
 
 size_t ClientStream::SendNow(std::string_view bytes) {
   boost::system::error_code error;
@@ -33,8 +51,8 @@ bool ClientStream::Disconnected() {
 
 Async<bool> ClientStream::Secure(TlsReloader* reloader) {
   tls_ = std::make_unique<asio::ssl::stream<Socket&>>(socket_, reloader->context()->NewSession().release());
-  boost::system::error_code error;
-  co_await tls_->async_handshake(asio::ssl::stream_base::server, asio::redirect_error(kUseAwaitable, error));
+  const auto [error, bytes] = co_await AwaitIo(
+      [this](IoHandler done) { tls_->async_handshake(asio::ssl::stream_base::server, std::move(done)); });
   if (error) {
     const bool of_tls = error.category() == asio::error::get_ssl_category();
     TlsRefusal why = TlsRefusalOf(tls_->native_handle(), of_tls ? static_cast<unsigned>(error.value()) : 0u);

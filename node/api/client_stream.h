@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/tls/tls_reloader.h"
-#include "node/env/async.h"
+#include "node/api/await_io.h"
 
 namespace dynamo {
 
@@ -19,7 +19,6 @@ namespace dynamo {
 class ClientStream {
  public:
   using Socket = asio::basic_stream_socket<asio::ip::tcp, Executor>;
-  using executor_type = Executor;  // Required by Asio.
 
   explicit ClientStream(Socket socket) : socket_(std::move(socket)) {
     boost::system::error_code ignored;
@@ -29,16 +28,10 @@ class ClientStream {
   Executor get_executor() { return socket_.get_executor(); }
   Socket& socket() { return socket_; }
 
-  template <class Buffers, class Token>
-  auto async_read_some(const Buffers& buffers, Token&& token) {
-    if (tls_) return tls_->async_read_some(buffers, std::forward<Token>(token));
-    return socket_.async_read_some(buffers, std::forward<Token>(token));
-  }
-  template <class Buffers, class Token>
-  auto async_write_some(const Buffers& buffers, Token&& token) {
-    if (tls_) return tls_->async_write_some(buffers, std::forward<Token>(token));
-    return socket_.async_write_some(buffers, std::forward<Token>(token));
-  }
+  // Resumes when there is something to read on the socket.
+  Async<IoResult> WaitForBytes();
+  Async<IoResult> ReadSome(asio::mutable_buffer buffer);
+  Async<IoResult> WriteAll(asio::const_buffer buffer);
 
   // Sends what the socket takes at once, which is all of most responses, and returns how much. 0 with TLS, and after an
   // error, which the next asynchronous write reports.

@@ -6,11 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/ip/v6_only.hpp>
-#include <boost/asio/redirect_error.hpp>
-#include <boost/asio/write.hpp>
-#include <exception>
 #include <utility>
 #include <vector>
 
@@ -43,9 +39,8 @@ void Connection::EndSoon() {
 
 Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
   SetIdle(limits.idle_timeout);
-  boost::system::error_code error;
-  co_await stream_.socket().async_wait(asio::socket_base::wait_read, asio::redirect_error(kUseAwaitable, error));
-  const auto first = error ? std::nullopt : stream_.Peek();
+  const IoResult waited = co_await stream_.WaitForBytes();
+  const auto first = waited.error ? std::nullopt : stream_.Peek();
   if (!first) co_return TlsStart::kEnded;
   if (*first == kTlsFirstByte) {
     SetDeadline(limits.handshake_timeout);
@@ -60,9 +55,7 @@ Async<bool> Connection::Write(Bytes bytes, std::chrono::milliseconds timeout) {
   const size_t sent = stream_.SendNow(bytes);
   if (sent == bytes.size()) co_return true;
   SetDeadline(timeout);
-  boost::system::error_code error;
-  co_await asio::async_write(stream_, asio::buffer(bytes) + sent, asio::redirect_error(kUseAwaitable, error));
-  co_return !error;
+  co_return !(co_await stream_.WriteAll(asio::buffer(bytes) + sent)).error;
 }
 
 Async<> Connection::Linger(std::chrono::milliseconds timeout) {
@@ -72,7 +65,9 @@ Async<> Connection::Linger(std::chrono::milliseconds timeout) {
   SetDeadline(std::min(kLingerTime, timeout));
   std::array<char, 16 << 10> sink;
   for (size_t read = 0; !error && read < kLingerBytesMax;) {
-    read += co_await stream_.async_read_some(asio::buffer(sink), asio::redirect_error(kUseAwaitable, error));
+    const IoResult came = co_await stream_.ReadSome(asio::buffer(sink));
+    error = came.error;
+    read += came.bytes;
   }
 }
 
@@ -124,18 +119,13 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     return limits.connections == nullptr ? ConnectionShare::Slot::kServed : limits.connections->Take(descriptor);
   }
 
-  void Run(std::shared_ptr<Connection> connection, ConnectionShare::Slot place) {
-    connections.insert(connection);
-    open->Set(static_cast<int64_t>(connections.size()));
-    const auto end = [self = shared_from_this(), connection, place](std::exception_ptr failure) {
-      connection->Close();
-      if (self->limits.connections != nullptr) self->limits.connections->Return(place);
-      self->connections.erase(connection);
-      self->open->Set(static_cast<int64_t>(self->connections.size()));
-      if (failure) std::terminate();
-      self->NotifyWhenEmpty();
-    };
-    asio::co_spawn(executor, serve(connection), end);
+  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection, ConnectionShare::Slot place) {
+    co_await self->serve(connection);
+    connection->Close();
+    if (self->limits.connections != nullptr) self->limits.connections->Return(place);
+    self->connections.erase(connection);
+    self->open->Set(static_cast<int64_t>(self->connections.size()));
+    self->NotifyWhenEmpty();
   }
 
   void NotifyWhenEmpty() {
@@ -178,7 +168,9 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();
   if (place == ConnectionShare::Slot::kRefused) connection->Refuse();
-  state_->Run(std::move(connection), place);
+  state_->connections.insert(connection);
+  state_->open->Set(static_cast<int64_t>(state_->connections.size()));
+  Detach(state_->executor, State::Run(state_, std::move(connection), place));
 }
 
 void ConnectionSet::Drain(std::function<void()> done) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/parser.hpp>
@@ -115,19 +114,13 @@ class HttpSession {
   }
 
  private:
-  Async<bool> WaitForBytes() {
-    boost::system::error_code error;
-    co_await connection_->stream().socket().async_wait(asio::socket_base::wait_read,
-                                                       asio::redirect_error(kUseAwaitable, error));
-    co_return !error;
-  }
+  Async<bool> WaitForBytes() { co_return !(co_await connection_->stream().WaitForBytes()).error; }
 
   Async<boost::system::error_code> ReadMore() {
-    boost::system::error_code error;
     const size_t size = boost::beast::read_size(buffer_, limits_.header_bytes_max);
     if (size == 0) co_return http::error::buffer_overflow;
-    buffer_.commit(co_await connection_->stream().async_read_some(buffer_.prepare(size),
-                                                                  asio::redirect_error(kUseAwaitable, error)));
+    const auto [error, came] = co_await connection_->stream().ReadSome(buffer_.prepare(size));
+    buffer_.commit(came);
     co_return error;
   }
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/read.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <utility>
 
 #include "node/api/body_budget.h"
@@ -33,9 +31,7 @@ class PbReader {
     while (!Has(size)) {
       if (begin_ == end_) begin_ = end_ = 0;
       if (buffer_.size() - end_ < std::min(size - (end_ - begin_), Step())) MakeRoom(size);
-      boost::system::error_code error;
-      const size_t came = co_await connection_->stream().async_read_some(
-          asio::buffer(buffer_.data() + end_, buffer_.size() - end_), asio::redirect_error(kUseAwaitable, error));
+      const auto [error, came] = co_await connection_->stream().ReadSome(asio::buffer(buffer_) + end_);
       end_ += came;
       if (error || !room->Add(came)) co_return false;
     }

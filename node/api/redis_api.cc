@@ -2,7 +2,6 @@
 
 #include <array>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <utility>
 #include <vector>
 
@@ -62,9 +61,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisMetr
       } else if (connection->idle()) {
         connection->SetDeadline(env.limits.transfer_timeout);
       }
-      boost::system::error_code error;
-      const size_t came = co_await connection->stream().async_read_some(asio::buffer(received),
-                                                                        asio::redirect_error(kUseAwaitable, error));
+      const auto [error, came] = co_await connection->stream().ReadSome(asio::buffer(received));
       if (error) co_return;
       reader.Append({received.data(), came});
       if (room.Add(came)) continue;

@@ -1,21 +1,18 @@
 #include "node/env/scope.h"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
-#include <exception>
 
 namespace dynamo {
 
 void Scope::Spawn(Async<> work) {
-  if (killed_) return;
-  asio::co_spawn(executor_, std::move(work), [](std::exception_ptr failure) {
-    if (failure) std::terminate();
-  });
+  if (!killed_) Detach(executor_, std::move(work));
 }
 
 Scope::Ticket Scope::Hold(Resumption resumption) {
-  // After Kill the resumption, and with it the coroutine frame, is destroyed on return.
-  if (killed_) return {};
+  if (killed_) {
+    asio::post(executor_, [doomed = std::move(resumption)] {});
+    return {};
+  }
   if (free_.empty()) {
     free_.push_back(static_cast<uint32_t>(slots_.size()));
     slots_.emplace_back();
@@ -23,9 +20,9 @@ Scope::Ticket Scope::Hold(Resumption resumption) {
   const uint32_t index = free_.back();
   free_.pop_back();
   Slot& slot = slots_[index];
-  slot.resumption.emplace(std::move(resumption));
+  slot.resumption = std::move(resumption);
   ++slot.generation;
-  ++live_;
+  if (live_++ == 0) work_.emplace(executor_);
   return {index, slot.generation};
 }
 
@@ -33,20 +30,18 @@ void Scope::Resume(Ticket ticket) {
   if (ticket.generation == 0 || ticket.slot >= slots_.size()) return;
   Slot& slot = slots_[ticket.slot];
   if (slot.generation != ticket.generation || !slot.resumption) return;
-  Resumption resumption = std::move(*slot.resumption);
-  slot.resumption.reset();
+  asio::post(executor_, std::move(slot.resumption));
   free_.push_back(ticket.slot);
-  --live_;
-  asio::post(executor_, std::move(resumption));
+  if (--live_ == 0) work_.reset();
 }
 
 void Scope::Kill() {
   killed_ = true;
-  live_ = 0;
   free_.clear();
   // Destroying a frame may call Resume for others, which finds no slots any more.
-  std::vector<Slot> doomed = std::move(slots_);
-  slots_.clear();
+  std::vector<Slot> doomed = std::exchange(slots_, {});
+  if (std::exchange(live_, 0) > 0) asio::post(executor_, [doomed = std::move(doomed)] {});
+  work_.reset();
 }
 
 void Event::Set() {

@@ -5,6 +5,7 @@
 // the Scope destroys the resumptions, and with them the frames and everything that these own.
 #pragma once
 
+#include <boost/asio/executor_work_guard.hpp>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -43,8 +44,7 @@ class Scope {
   //   co_await scope.Suspend([&](Scope::Ticket ticket) { waiter_ = ticket; });
   template <class Store>
   auto Suspend(Store store) {
-    return asio::async_initiate<const UseAwaitable, void()>(
-        [this](auto handler, Store keep) { keep(Hold(std::move(handler))); }, kUseAwaitable, std::move(store));
+    return Suspension{[this, store = std::move(store)](Resumption resumption) { store(Hold(std::move(resumption))); }};
   }
 
   // Posts the resumption. Does nothing if the ticket was already resumed or the scope was killed.
@@ -55,10 +55,9 @@ class Scope {
   size_t suspended() const { return live_; }
 
  private:
-  using Resumption = asio::async_result<UseAwaitable, void()>::handler_type;
   struct Slot {
     uint64_t generation = 0;
-    std::optional<Resumption> resumption;
+    Resumption resumption;
   };
   Ticket Hold(Resumption resumption);
 
@@ -66,6 +65,7 @@ class Scope {
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_;
   size_t live_ = 0;
+  std::optional<asio::executor_work_guard<Executor>> work_;  // While a coroutine is suspended.
   bool killed_ = false;
 };
 

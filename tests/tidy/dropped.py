@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from tree import SourceFile, Tree, Violation
 
-_DECLARED = re.compile(r"\b(?:Async|asio::awaitable)<(?P<type>[^;(){}]*)>\s+(?:\w+::)*(?P<name>\w+)\s*\(")
+_DECLARED = re.compile(r"\bAsync<(?P<type>[^;(){}]*)>\s+(?:\w+::)*(?P<name>\w+)\s*\(")
 _STATEMENT = re.compile(r"(?:^|[;{}]|\belse|(?<!\(void)\))\s*(?P<call>co_await\s+(?:[\w\]\[()*]+(?:\.|->|::))*(?P<name>\w+)\s*\()")
 
 

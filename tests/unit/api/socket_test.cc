@@ -5,7 +5,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
-#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/basic_waitable_timer.hpp>
 #include <boost/asio/post.hpp>
 #include <chrono>
@@ -168,7 +167,7 @@ class DrainTest : public SocketTest {
   }
   Async<HttpAnswer> AnswerWhenTold() {
     started_.set_value();
-    co_await resume_.async_wait(asio::as_tuple(kUseAwaitable));
+    co_await AwaitIo([this](IoHandler done) { resume_.async_wait(std::move(done)); });
     co_return TextResponse(HttpStatus::ok, "held");
   }
   void Resume() {
