@@ -47,6 +47,11 @@ class Scope {
     return Suspension{[this, store = std::move(store)](Resumption resumption) { store(Hold(std::move(resumption))); }};
   }
 
+  // Suspends the calling coroutine until all that is ready now has run.
+  auto Yield() {
+    return Suspend([this](Ticket ticket) { Resume(ticket); });
+  }
+
   // Posts the resumption. Does nothing if the ticket was already resumed or the scope was killed.
   void Resume(Ticket ticket);
 

@@ -8,7 +8,7 @@
 //   stored                  for a hint, or by a node that owns the key           count it
 //   wrong epoch             newer than the request's, and sent to an owner       SendAtEpoch
 //   stale reap generation                                                        SendFresh
-//   ready, after these two  before the deadline, if an owner still owns the key  Send, to the same node
+//   ready, after these (3)  before the deadline, if an owner still owns the key  Send, to the same node
 //   timed out               the first time; no verdict yet, no fallback left     KeepHint, and Send to the same node
 //   anything else           a fallback is left and may be asked (1)              Send, a hint to the fallback
 //                           else, if another node failed                         KeepHint
@@ -23,6 +23,7 @@
 //
 //   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict.
 //   (2) A pending owner, or an owner that the plan did not include.
+//   (3) Also if the request was one of many in a message, and was not stored.
 //
 // Guarantees:
 //  - Each request is counted once: when it is stored, or has failed. The fallback that replaces a failed node is

@@ -53,6 +53,10 @@ bool ShardContext::Speaks(NodeId node, uint32_t version) const {
   return info != view_->nodes.end() && info->second.protocol_version >= version;
 }
 
+ShardIndex ShardContext::ShardAt(NodeId member, PartitionId partition) const {
+  return partition % std::max(view_->nodes.at(member).shards, 1u);
+}
+
 const BucketType* ShardContext::TypeOf(const ObjectKey& key) const {
   const auto type = topology().types.find(key.type);
   return type == topology().types.end() ? nullptr : &type->second;

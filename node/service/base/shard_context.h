@@ -73,6 +73,8 @@ class ShardContext {
   // The N that places the key: that of its type, or a combination while N changes (PlacedBy).
   uint32_t NOf(const ObjectKey& key) const;
   ShardIndex ShardOf(PartitionId partition) const { return partition % env.link->count(); }
+  // The shard of another member that has the partition, as far as gossip tells.
+  ShardIndex ShardAt(NodeId member, PartitionId partition) const;
   // The current owners of the partition and their fallbacks.
   const PreferenceList& ListOf(PartitionId partition, uint32_t n) { return lists_->For(partition, n); }
   const std::vector<NodeId>& OwnersOf(PartitionId partition, uint32_t n) { return ListOf(partition, n).owners; }

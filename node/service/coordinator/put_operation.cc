@@ -71,9 +71,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   }
   Status stored = written ? Status{} : Fail(written.error());
   if (stored && op->plan_.sync) stored = co_await replica->Sync(*written);
-  ReplicaReply own;
-  if (stored) own.kind = op->plan_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored;
-  op->OnReply({.to = {op->parts_.shard->self, op->roles_.self_for}}, own);
+  op->OnReply({.to = {op->parts_.shard->self, op->roles_.self_for}}, stored ? op->ReplyOfStored() : ReplicaReply{});
 }
 
 // Hints are whole objects.
@@ -155,7 +153,22 @@ void PutOperation::PerformAll(const ReplicatedWrite::Actions& actions) {
   }
 }
 
+bool PutOperation::SendInBatch(const Send& request) {
+  // Pending owners, which are not counted, must be sent the write first.
+  if (alone_ || !request.counted || request.patient || request.to.fallback_for) return false;
+  if (!parts_.write_batches->Takes(request.to.node, *message_, plan_.deadline)) return false;
+  auto done = [op = shared_from_this(), request](const Result<bool>& stored) {
+    if (!stored) return op->OnReply(request, ReplyOf(Fail(stored.error())));
+    if (*stored) return op->OnReply(request, op->ReplyOfStored());
+    op->alone_ = true;
+    op->OnReady(request, /*ready=*/true);
+  };
+  parts_.write_batches->Add(request.to.node, {plan_.key, message_, reap_generation_, plan_.sync, std::move(done)});
+  return true;
+}
+
 void PutOperation::Perform(const Send& request) {
+  if (SendInBatch(request)) return;
   const ShardContext& shard = *parts_.shard;
   const NodeId hint_for = request.to.fallback_for;
   SharedBytes body = hint_for ? nullptr : owners_body_;

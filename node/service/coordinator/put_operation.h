@@ -43,6 +43,9 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // Replaces a patch that not all nodes could apply by the whole object.
   Async<Status> SendWholeIfNeeded();
   WriteOwners OwnersNow() const;
+  ReplicaReply ReplyOfStored() const {
+    return {plan_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
+  }
 
   // ---- Events
   void Start() { PerformAll(write_.Start(roles_.plan, OwnersNow())); }
@@ -54,6 +57,8 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // ---- Actions
   void PerformAll(const ReplicatedWrite::Actions& actions);
   void Perform(const Send& request);
+  // False: it must be sent alone.
+  bool SendInBatch(const Send& request);
   void Perform(const ReplicatedWrite::Decided& /*action*/) { decided_.Set(); }
   // The others take time.
   template <class Action>
@@ -80,6 +85,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   SharedBytes owners_body_;             // The request to owners at this epoch.
   std::vector<NodeId> stored_by_;       // Before the verdict.
   std::optional<Error> refused_;
+  bool alone_ = false;  // A batch has not stored it.
   bool unbegun_ = false;
 };
 

@@ -10,29 +10,20 @@ ActorId ActorIds::For(PartitionId partition) {
   return actor;
 }
 
-uint64_t ActorIds::FloorOf(PartitionId partition) const {
-  const auto actor_state = actors_.find(partition);
-  return actor_state == actors_.end() ? 0 : actor_state->second.floor;
-}
+uint64_t ActorIds::FloorOf(PartitionId partition) const { return actors_.Of(partition).floor; }
 
 void ActorIds::OnReaped(PartitionId partition, const VersionVector& vector) {
-  const auto actor_state = actors_.find(partition);
-  if (actor_state == actors_.end()) return;
-  actor_state->second.floor = std::max(actor_state->second.floor, vector.Get(actor_state->second.actor));
+  ActorState& state = actors_[partition];
+  if (state.actor.value != 0) state.floor = std::max(state.floor, vector.Get(state.actor));
 }
 
-uint64_t ActorIds::OperationFloorOf(PartitionId partition) const {
-  const auto actor_state = actors_.find(partition);
-  return actor_state == actors_.end() ? 0 : actor_state->second.operation_floor;
-}
+uint64_t ActorIds::OperationFloorOf(PartitionId partition) const { return actors_.Of(partition).operation_floor; }
 
 void ActorIds::OnDataReaped(PartitionId partition, const DotSet& applied) {
-  if (const auto known = actors_.find(partition); known != actors_.end()) {
-    uint64_t& floor = known->second.operation_floor;
-    floor = std::max(floor, applied.Last(known->second.actor));
-  }
+  ActorState& state = actors_[partition];
+  if (state.actor.value != 0) state.operation_floor = std::max(state.operation_floor, applied.Last(state.actor));
 }
 
-void ActorIds::Invalidate(PartitionId partition) { actors_.erase(partition); }
+void ActorIds::Invalidate(PartitionId partition) { actors_[partition] = {}; }
 
 }  // namespace dynamo

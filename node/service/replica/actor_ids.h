@@ -5,11 +5,9 @@
 // reaped.
 #pragma once
 
-#include <map>
-
 #include "common/base/ids.h"
 #include "node/core/datatype/dot_set.h"
-#include "node/core/ring/token_map.h"
+#include "node/core/ring/by_partition.h"
 #include "node/core/version/version_vector.h"
 #include "node/env/random.h"
 
@@ -35,7 +33,7 @@ class ActorIds {
   // there. The reasons: hints were delivered, a read or a write failed, ownership changed.
   void Invalidate(PartitionId partition);
   // Later increments get entries of their own in counters, so that a restore can remove those before.
-  void InvalidateAll() { actors_.clear(); }
+  void InvalidateAll() { actors_ = {}; }
 
  private:
   struct ActorState {
@@ -44,7 +42,7 @@ class ActorIds {
   };
 
   Random* random_;
-  std::map<PartitionId, ActorState> actors_;
+  ByPartition<ActorState> actors_;
 };
 
 }  // namespace dynamo

@@ -7,6 +7,7 @@
 #include "node/service/base/tree_name.h"
 #include "node/service/replica/digest_checks.h"
 #include "node/service/replica/replica.h"
+#include "node/service/replica/write_batches.h"
 
 namespace dynamo {
 
@@ -21,6 +22,7 @@ struct DataPath {
   Replica* replica = nullptr;
   Peers* peers = nullptr;
   DigestChecks* digest_checks = nullptr;
+  WriteBatches* write_batches = nullptr;
 };
 
 // As PlanReplicas over the nodes that are up, without those in `unavailable`, which this request found unreachable.

@@ -36,8 +36,7 @@ Async<bool> DigestChecks::AllHave(KeyPtr key, Hash128 digest, std::vector<NodeId
   const auto check = std::make_shared<Check>(Check{Event(*shard_->env.scope), owners.size()});
   if (batches_.empty()) shard_->env.scope->Spawn(SendSoon(this));
   for (const NodeId owner : owners) {
-    const uint32_t shards = std::max(shard_->view()->nodes.at(owner).shards, 1u);
-    Batch& batch = batches_[{owner, key->partition % shards}];
+    Batch& batch = batches_[{owner, shard_->ShardAt(owner, key->partition)}];
     if (batch.checks.empty()) batch.partition = key->partition;
     ByteWriter objects(&batch.objects);
     objects.Hash(key->position);
@@ -51,8 +50,7 @@ Async<bool> DigestChecks::AllHave(KeyPtr key, Hash128 digest, std::vector<NodeId
 
 // After all that is ready now, which may have more questions.
 Async<> DigestChecks::SendSoon(DigestChecks* self) {
-  Scope* scope = self->shard_->env.scope;
-  co_await scope->Suspend([scope](Scope::Ticket ticket) { scope->Resume(ticket); });
+  co_await self->shard_->env.scope->Yield();
   for (auto& [to, batch] : std::exchange(self->batches_, {})) self->Send(to.first, std::move(batch));
 }
 

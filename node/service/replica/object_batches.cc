@@ -22,7 +22,6 @@ using Group = std::vector<size_t>;
 
 template <class Items, class BytesOfItem>
 std::vector<Group> GroupsFor(const ShardContext& shard, NodeId peer, const Items& items, BytesOfItem bytes_of) {
-  const uint32_t shards = std::max(shard.view()->nodes.at(peer).shards, 1u);
   struct Open {
     Group group;
     size_t bytes = 0;
@@ -31,7 +30,7 @@ std::vector<Group> GroupsFor(const ShardContext& shard, NodeId peer, const Items
   std::vector<Group> groups;
   for (size_t i = 0; i < items.size(); ++i) {
     const auto& [partition, bytes] = bytes_of(items[i]);
-    Open& last = open[partition % shards];
+    Open& last = open[shard.ShardAt(peer, partition)];
     const bool full = last.bytes + bytes > kMessageBytesMax || last.group.size() == kMessageObjectsMax;
     if (full && !last.group.empty()) groups.push_back(std::exchange(last, {}).group);
     last.group.push_back(i);
@@ -77,8 +76,10 @@ Async<> SendGroup(DataPath parts, NodeId owner, const std::vector<SentObject>* o
   }
 }
 
-Async<std::vector<Status>> StoreHere(DataPath parts, std::vector<SentObject> objects) {
-  std::vector<Status> merged = co_await parts.replica->MergeAll(std::move(objects));
+Async<std::vector<Status>> StoreHere(DataPath parts, std::vector<SentObject> objects, Replica::Caching caching,
+                                     bool sync) {
+  std::vector<Status> merged = co_await parts.replica->MergeAll(std::move(objects), caching);
+  if (!sync) co_return merged;
   const Status synced = co_await parts.replica->SyncAll();
   if (!synced) co_return std::vector<Status>(merged.size(), synced);
   co_return merged;
@@ -112,7 +113,8 @@ Async<Result<std::vector<bool>>> AreAbsentHere(DataPath parts, std::vector<KeyPt
 
 Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<SentObject> objects) {
   ShardContext& shard = *parts.shard;
-  if (owner == shard.self) co_return co_await StoreHere(parts, std::move(objects));
+  if (owner == shard.self)
+    co_return co_await StoreHere(parts, std::move(objects), Replica::Caching::kNone, /*sync=*/true);
   std::vector<Status> results(objects.size());
   Group alone;
   if (shard.Speaks(owner, kManyObjectsVersion)) {
@@ -194,7 +196,8 @@ Async<Result<peer::ReplicaStoredMany>> ObjectBatches::Store(peer::ReplicaPutMany
     places.push_back(place);
     objects.push_back({std::move(key), std::move(*sent.mutable_object()), sent.reap_generation()});
   }
-  const std::vector<Status> merged = co_await StoreHere(parts_, std::move(objects));
+  const auto caching = put.of_clients() ? Replica::Caching::kKeep : Replica::Caching::kNone;
+  const std::vector<Status> merged = co_await StoreHere(parts_, std::move(objects), caching, !put.without_sync());
   Bytes stored(static_cast<size_t>(put.objects_size()), '\0');
   bool any = false;
   for (size_t i = 0; i < merged.size(); ++i) {

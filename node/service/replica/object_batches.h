@@ -1,4 +1,5 @@
-// Many objects in one message to one of their owners: hints, unowned objects, and those of a restore.
+// Many objects in one message to one of their owners: hints, unowned objects, and those of a restore. The receiving
+// side also serves WriteBatches.
 #pragma once
 
 #include <vector>

@@ -52,7 +52,7 @@ Async<Status> ReapGenerations::Load() {
     const ReapGeneration generation = value.U64();
     if (!key.at_end() || !value.at_end())
       co_return Fail(Errc::kCorrupt, "a reap generation on this volume is malformed");
-    if (shard_->ShardOf(partition) == shard_->env.link->self()) states_[partition] = {generation, generation, false};
+    if (shard_->ShardOf(partition) == shard_->env.link->self()) Set(partition, generation);
   }
   co_return Status{};
 }
@@ -61,7 +61,7 @@ std::vector<PartitionId> ReapGenerations::Unknown() const {
   std::vector<PartitionId> unknown;
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     const bool here = shard_->ShardOf(partition) == shard_->env.link->self();
-    if (here && !states_.contains(partition)) unknown.push_back(partition);
+    if (here && !states_.Of(partition).known) unknown.push_back(partition);
   }
   return unknown;
 }
@@ -71,7 +71,7 @@ Async<Status> ReapGenerations::SetFirst(std::map<PartitionId, ReapGeneration> ge
   for (const auto& [partition, generation] : generations) ops.push_back(GenerationOp(partition, generation));
   const Status stored = co_await StoreGenerations(shard_->env.storage, std::move(ops));
   if (!stored) co_return stored;
-  for (const auto& [partition, generation] : generations) states_[partition] = {generation, generation, false};
+  for (const auto& [partition, generation] : generations) Set(partition, generation);
   co_return Status{};
 }
 
@@ -83,14 +83,11 @@ Async<Result<bool>> ReapGenerations::HoldsNothing(PartitionId partition) {
   co_return any->empty() && !hints_->HasIn(partition);
 }
 
-ReapGeneration ReapGenerations::Of(PartitionId partition) const {
-  const auto found = states_.find(partition);
-  return found == states_.end() ? 0 : found->second.generation;
-}
-
-ReapGeneration ReapGenerations::LeastOf(PartitionId partition) const {
-  const auto found = states_.find(partition);
-  return found == states_.end() ? 0 : found->second.refuses_below;
+void ReapGenerations::Set(PartitionId partition, ReapGeneration generation) {
+  State& state = states_[partition];
+  state.generation = state.refuses_below = generation;
+  state.known = true;
+  state.clean = false;
 }
 
 Status ReapGenerations::Admit(PartitionId partition, ReapGeneration reap_generation) const {
@@ -101,13 +98,8 @@ Status ReapGenerations::Admit(PartitionId partition, ReapGeneration reap_generat
                                            reap_generation, partition, least));
 }
 
-bool ReapGenerations::clean(PartitionId partition) const {
-  const auto found = states_.find(partition);
-  return found != states_.end() && found->second.clean;
-}
-
 bool ReapGenerations::HasHints(PartitionId partition) const {
-  return hints_->HasIn(partition) || hints_being_written_.contains(partition);
+  return hints_->HasIn(partition) || states_.Of(partition).hints_being_written > 0;
 }
 
 bool ReapGenerations::held() const {
@@ -130,6 +122,7 @@ Async<Status> ReapGenerations::Raise(PartitionId partition, ReapGeneration to) {
 Async<Status> ReapGenerations::RaiseAlone(PartitionId partition, ReapGeneration to) {
   // From here on older reads are rejected. Writes that were admitted before are counted.
   states_[partition].refuses_below = to;
+  states_[partition].known = true;
   WriteOps ops;
   ops.push_back(GenerationOp(partition, to));
   const Status stored = co_await StoreGenerations(shard_->env.storage, std::move(ops));
@@ -137,7 +130,7 @@ Async<Status> ReapGenerations::RaiseAlone(PartitionId partition, ReapGeneration 
     states_[partition].refuses_below = states_[partition].generation;
     co_return stored;
   }
-  const bool being_written = objects_being_written_.contains(partition) && !OwnsAll(partition);
+  const bool being_written = states_.Of(partition).objects_being_written > 0 && !OwnsAll(partition);
   const Result<bool> unowned = co_await HasUnowned(partition);
   State& state = states_[partition];
   // Without a suspension in between: no old data is stored here, and reads have the new generation.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/core/reap/generation.h"
+#include "node/core/ring/by_partition.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/replica/hint_store.h"
 #include "node/service/replica/key_locks.h"
@@ -33,7 +34,7 @@ class ReapGenerations {
   Async<Result<bool>> HoldsNothing(PartitionId partition);
 
   // The generation to mark reads with.
-  ReapGeneration Of(PartitionId partition) const;
+  ReapGeneration Of(PartitionId partition) const { return states_.Of(partition).generation; }
   // Whether the holder of the key's lock may write an object that was read at this generation. kConflict: it is older
   // than this node's, and nothing of the object may be stored.
   Status Admit(PartitionId partition, ReapGeneration reap_generation) const;
@@ -49,7 +50,7 @@ class ReapGenerations {
   Async<Result<KeyLocks::Guard>> KeepStill(PartitionId partition) { return raising_.Acquire(Hash128{partition, 0}); }
 
   // When the present generation was adopted, this node had neither hints nor unowned objects of the partition.
-  bool clean(PartitionId partition) const;
+  bool clean(PartitionId partition) const { return states_.Of(partition).clean; }
   bool HasHints(PartitionId partition) const;
   // While a restore runs, this member lets no round of tombstone removal end: what the restore has found deleted must
   // stay so. A restore that is not heard of until `until` is over.
@@ -66,33 +67,33 @@ class ReapGenerations {
   // Counts a write that may have been admitted and is not visible yet.
   class Writing {
    public:
-    Writing(std::map<PartitionId, uint32_t>* counts, PartitionId partition) : counts_(counts), partition_(partition) {
-      ++(*counts_)[partition_];
-    }
+    explicit Writing(uint32_t* count) : count_(count) { ++*count_; }
     ~Writing() {
-      if (counts_ != nullptr && --(*counts_)[partition_] == 0) counts_->erase(partition_);
+      if (count_ != nullptr) --*count_;
     }
     Writing(const Writing&) = delete;
     Writing& operator=(const Writing&) = delete;
-    Writing(Writing&& other) noexcept : counts_(std::exchange(other.counts_, nullptr)), partition_(other.partition_) {}
+    Writing(Writing&& other) noexcept : count_(std::exchange(other.count_, nullptr)) {}
     Writing& operator=(Writing&&) = delete;
 
    private:
-    std::map<PartitionId, uint32_t>* counts_;
-    PartitionId partition_;
+    uint32_t* count_;
   };
   // Held from before Admit until the write of a hint, or of an object, is visible.
-  Writing WritingHint(PartitionId partition) { return {&hints_being_written_, partition}; }
-  Writing WritingObject(PartitionId partition) { return {&objects_being_written_, partition}; }
+  Writing WritingHint(PartitionId partition) { return Writing(&states_[partition].hints_being_written); }
+  Writing WritingObject(PartitionId partition) { return Writing(&states_[partition].objects_being_written); }
 
  private:
   struct State {
     ReapGeneration generation = 0;
     ReapGeneration refuses_below = 0;  // Equal to it, or the next one while that is being adopted.
+    bool known = false;
     bool clean = false;
+    uint32_t hints_being_written = 0, objects_being_written = 0;
   };
 
-  ReapGeneration LeastOf(PartitionId partition) const;
+  ReapGeneration LeastOf(PartitionId partition) const { return states_.Of(partition).refuses_below; }
+  void Set(PartitionId partition, ReapGeneration generation);
   Async<Status> RaiseAlone(PartitionId partition, ReapGeneration to);
   // Whether this node stores objects of the partition that it does not own.
   Async<Result<bool>> HasUnowned(PartitionId partition);
@@ -102,8 +103,7 @@ class ReapGenerations {
   const HintStore* hints_;
   KeyLocks raising_;
   uint64_t run_;
-  std::map<PartitionId, State> states_;
-  std::map<PartitionId, uint32_t> hints_being_written_, objects_being_written_;
+  ByPartition<State> states_;
   std::map<uint64_t, TimePoint> held_until_;  // By restore.
   std::function<void()> stale_volume_;
   std::function<bool(PartitionId)> without_unowned_;

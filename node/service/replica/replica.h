@@ -106,7 +106,8 @@ class Replica {
   Async<Result<Patched>> MergePatch(KeyPtr key, Bytes patch, ReapGeneration reap_generation, bool sync);
   // Merge of many, without a sync. Those that memory knows enough about go into few batches. Errors as for Merge, in
   // the order of the objects.
-  Async<std::vector<Status>> MergeAll(std::vector<SentObject> objects);
+  enum class Caching : uint8_t { kNone, kKeep };
+  Async<std::vector<Status>> MergeAll(std::vector<SentObject> objects, Caching caching = Caching::kNone);
   // The same for many MiB of one partition, beside the log. Writers wait for the keys until FinishBulk. Objects must be
   // added in the order of their keys.
   struct Bulk;
@@ -254,12 +255,18 @@ class Replica {
     WriteOps ops;
     std::vector<KeyPtr> objects;  // That the operations change.
     std::vector<KeyLocks::Guard> guards;
-    std::map<PartitionId, ReapGenerations::Writing> writing;
+    std::vector<ReapGenerations::Writing> writing;
+    struct Kept {
+      Hash128 position;
+      CachedState state;
+      EncodedObject object;
+    };
+    std::vector<Kept> kept;  // For the cache.
   };
   void Add(KeyPtr key, WriteOps ops, ValueChange change, Batch* batch);
   Async<Status> RaiseGenerations(const std::vector<SentObject>& objects);
   // False: memory does not know enough, or a writer has the key.
-  bool AddMerged(SentObject* sent, Batch* batch);
+  bool AddMerged(SentObject* sent, Caching caching, Batch* batch);
   Async<Status> WriteBatch(Batch batch);
   void OnBatchWritten(const std::vector<KeyPtr>& objects, bool written);
   // Follows every write. `needs_space`: it cannot succeed on a full disk.

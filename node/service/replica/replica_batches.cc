@@ -33,7 +33,9 @@ Async<Status> Replica::WriteBatch(Batch batch) {
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(batch.ops));
   OnBatchWritten(batch.objects, written.has_value());
   written = OnWritten(std::move(written), needs_space);
-  co_return written ? Status{} : Fail(std::move(written.error()));
+  if (!written) co_return Fail(std::move(written.error()));
+  for (Batch::Kept& kept : batch.kept) cache_.Store(kept.position, kept.state, std::move(kept.object));
+  co_return Status{};
 }
 
 void Replica::OnBatchWritten(const std::vector<KeyPtr>& objects, bool written) {
@@ -48,6 +50,7 @@ void Replica::OnBatchWritten(const std::vector<KeyPtr>& objects, bool written) {
 Async<Status> Replica::RaiseGenerations(const std::vector<SentObject>& objects) {
   std::map<PartitionId, ReapGeneration> generations;
   for (const SentObject& sent : objects) {
+    if (sent.reap_generation <= generations_.Of(sent.key->partition)) continue;
     ReapGeneration& newest = generations[sent.key->partition];
     newest = std::max(newest, sent.reap_generation);
   }
@@ -58,7 +61,7 @@ Async<Status> Replica::RaiseGenerations(const std::vector<SentObject>& objects) 
   co_return Status{};
 }
 
-Async<std::vector<Status>> Replica::MergeAll(std::vector<SentObject> objects) {
+Async<std::vector<Status>> Replica::MergeAll(std::vector<SentObject> objects, Caching caching) {
   const Status raised = co_await RaiseGenerations(objects);
   if (!raised) co_return std::vector<Status>(objects.size(), raised);
   std::vector<Status> results(objects.size());
@@ -68,7 +71,7 @@ Async<std::vector<Status>> Replica::MergeAll(std::vector<SentObject> objects) {
     const size_t alone_before = alone.size();
     Batch batch;
     for (size_t i = first; i < end; ++i) {
-      if (!AddMerged(&objects[i], &batch)) alone.push_back(i);
+      if (!AddMerged(&objects[i], caching, &batch)) alone.push_back(i);
     }
     const Status written = co_await WriteBatch(std::move(batch));
     if (written) continue;
@@ -96,7 +99,7 @@ Async<Status> Replica::AddToBulk(Bulk* bulk, std::vector<SentObject> objects) {
     const size_t end = std::min(first + kMergedAtOnce, objects.size());
     for (size_t i = first; i < end; ++i) {
       bulk->oldest = std::min(bulk->oldest, objects[i].reap_generation);
-      if (!AddMerged(&objects[i], &bulk->batch)) bulk->alone.push_back(std::move(objects[i]));
+      if (!AddMerged(&objects[i], Caching::kNone, &bulk->batch)) bulk->alone.push_back(std::move(objects[i]));
     }
     const Status added = co_await bulk->write->Add(std::exchange(bulk->batch.ops, {}));
     if (!added) co_return added;
@@ -123,7 +126,7 @@ Async<Result<std::vector<Status>>> Replica::FinishBulk(Bulk bulk, std::function<
   co_return co_await MergeAll(std::move(bulk.alone));
 }
 
-bool Replica::AddMerged(SentObject* sent, Batch* batch) {
+bool Replica::AddMerged(SentObject* sent, Caching caching, Batch* batch) {
   const PlacedKey& key = *sent->key;
   if (IsData(sent->object) || cuts_.Of(key.position, shard_->Now()) != nullptr) return false;
   std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key.position);
@@ -131,7 +134,7 @@ bool Replica::AddMerged(SentObject* sent, Batch* batch) {
   const Result<ObjectHeader> header = DecodeObjectHeader(sent->object);
   if (!header) return false;
   bool had_value = false;
-  if (const std::optional<CachedState> known = cache_.Lookup(key.position)) {
+  if (const std::optional<CachedState> known = Cached(key.position)) {
     const Relation relation = RelationOf(known->header, *header);
     if (relation != Relation::kNewer) return relation == Relation::kContained;
     if (known->has_records) return false;
@@ -145,8 +148,10 @@ bool Replica::AddMerged(SentObject* sent, Batch* batch) {
   // The key may have records that are not known here.
   if (redis::HeadOf(sent->object)) return false;
   Observe(header->timestamp);
-  if (!batch->writing.contains(key.partition)) {
-    batch->writing.emplace(key.partition, generations_.WritingObject(key.partition));
+  batch->writing.push_back(generations_.WritingObject(key.partition));
+  if (caching == Caching::kKeep) {
+    batch->kept.push_back(
+        {key.position, CachedStateOf(*header, sent->object), std::make_shared<const Bytes>(sent->object)});
   }
   batch->guards.push_back(std::move(*guard));
   Add(sent->key, ObjectOps(key, std::move(sent->object)), {had_value, header->has_value}, batch);

@@ -84,6 +84,7 @@ class Shard {
   Peers peers_;
   PeerHandlers peer_handlers_;
   DigestChecks digest_checks_;
+  WriteBatches write_batches_;
   DataPath parts_;
   ObjectBatches object_batches_;
   Coordinator coordinator_;

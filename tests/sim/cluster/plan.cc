@@ -179,7 +179,9 @@ void DrawSizes(Rng rng, Plan* plan) {
   // Half of the seeds read without the cache of objects, and thus without comparing digests first.
   constexpr size_t kFew = 2'000;
   service.object_cache_bytes = rng.Chance(0.5) ? 0 : rng.Chance(0.5) ? kFew : service.object_cache_bytes;
-  // Half of them write what they copy as tables.
+  // The same seeds send each write alone. The others send even one as a batch: here writes rarely begin together.
+  service.write_batch_min = service.object_cache_bytes == 0 ? 0 : 1;
+  // Half of the seeds write what they copy as tables.
   if (rng.Chance(0.5)) service.transfer_table_bytes = 0;
 }
 

@@ -1,0 +1,68 @@
+#include "node/service/replica/write_batches.h"
+
+#include <utility>
+
+#include "node/core/datatype/data_codec.h"
+#include "node/core/redis/large_key.h"
+#include "node/protocol/spoken_versions.h"
+
+namespace dynamo {
+namespace {
+
+// A larger object gains nothing, and would delay the others.
+constexpr size_t kBatchedObjectBytesMax = 16u << 10;
+constexpr size_t kBatchBytes = 256u << 10;
+
+}  // namespace
+
+bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) const {
+  // Operations and patches make the owner read what they change.
+  const bool ordinary = object.size() <= kBatchedObjectBytesMax && !IsData(object) && !redis::IsPatch(object);
+  return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
+         shard_->Speaks(owner, kManyObjectsVersion);
+}
+
+void WriteBatches::Add(NodeId owner, Write write) {
+  const bool first = batches_.empty();
+  const Address to{owner, shard_->ShardAt(owner, write.key->partition), shard_->epoch(), write.sync};
+  Batch& batch = batches_[to];
+  if (batch.bytes >= kBatchBytes) Send(to, std::exchange(batch, {}));
+  batch.bytes += write.key->storage_key.size() + write.object->size();
+  batch.writes.push_back(std::move(write));
+  if (first) shard_->env.scope->Spawn(SendSoon(this));
+}
+
+Async<> WriteBatches::SendSoon(WriteBatches* self) {
+  co_await self->shard_->env.scope->Yield();
+  for (auto& [to, batch] : std::exchange(self->batches_, {})) {
+    if (batch.writes.size() >= self->shard_->config->write_batch_min) {
+      self->Send(to, std::move(batch));
+    } else {
+      for (const Write& write : batch.writes) write.done(false);
+    }
+  }
+}
+
+void WriteBatches::Send(const Address& to, Batch batch) {
+  peer::Request request;
+  peer::ReplicaPutMany* put = request.mutable_replica_put_many();
+  put->mutable_tree()->set_partition(batch.writes.front().key->partition);
+  put->mutable_tree()->set_epoch(to.epoch);
+  put->set_of_clients(true);
+  put->set_without_sync(!to.sync);
+  for (const Write& write : batch.writes) {
+    peer::SentObject* sent = put->add_objects();
+    sent->set_storage_key(write.key->storage_key);
+    sent->set_object(*write.object);
+    sent->set_reap_generation(write.reap_generation);
+  }
+  peers_->Call<peer::ReplicaStoredMany>(
+      to.owner, EncodeRequest(request), shard_->ReplicaDeadline(batch.bytes),
+      [writes = std::move(batch.writes)](const Result<peer::ReplicaStoredMany>& answer) {
+        for (size_t i = 0; i < writes.size(); ++i) {
+          writes[i].done(answer.map([i](const auto& all) { return i < all.stored().size() && all.stored()[i] == 1; }));
+        }
+      });
+}
+
+}  // namespace dynamo
