@@ -81,10 +81,10 @@ def answers(node: Node) -> bool:
 def large(binaries: pathlib.Path) -> Iterator[Store]:
     keys = 10 * SMALL_BUDGET // 1024
     with Cluster(binaries, stores.ADDRESSES, options=()) as cluster:
-        stores.store_of(binaries, cluster, keys=keys).fill()
+        stores.store_of(binaries, cluster.nodes, keys=keys).fill()
         node = cluster.nodes[0]
         for how in (signal.SIGKILL, signal.SIGTERM):
-            stores.store_of(binaries, cluster, keys=keys).run(0, "--no-load", "--seconds", "3", "--warm-up", "0")
+            stores.store_of(binaries, cluster.nodes, keys=keys).run(0, "--no-load", "--seconds", "3", "--warm-up", "0")
             node.kill(how)
             began = time.monotonic()
             node.start()
@@ -93,7 +93,7 @@ def large(binaries: pathlib.Path) -> Iterator[Store]:
         for node in cluster.nodes:
             node.options += ["--memory-budget-bytes", str(SMALL_BUDGET)]
         cluster.restart(cluster.nodes)
-        yield dataclasses.replace(stores.store_of(binaries, cluster, keys=keys), filled=True)
+        yield dataclasses.replace(stores.store_of(binaries, cluster.nodes, keys=keys), filled=True)
 
 
 Start = Callable[[pathlib.Path], contextlib.AbstractContextManager[Store]]

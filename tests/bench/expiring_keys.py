@@ -4,7 +4,8 @@
 usage: tests/bench/expiring_keys.py BINARIES [--minutes N]   BINARIES is the directory of dynamo-node and dynamoctl
 
 Prints for each minute (default 20) the keys that were written and removed, and the size of a node's tables. The exit code is 1 if a
-command fails, or if the tables of the second half are half as large again as those of the first.
+command fails, if the nodes fall behind by more than a tenth, or if the tables of the second half are half as large again as those of
+the first.
 """
 
 from __future__ import annotations
@@ -51,8 +52,9 @@ def main() -> int:
             sizes.append(node.table_bytes() >> 20)
             keys = f"{RATE * 60 * (minute + 1):,} keys written, {node.metric('dynamo_tombstones_reaped_total'):,.0f} removed"
             print(f"{time.monotonic() - began:.0f} s: {keys}, {sizes[-1]} MiB of tables, {failed} errors", flush=True)
+        late = time.monotonic() - began > 1.1 * 60 * arguments.minutes
     half = len(sizes) // 2
-    return 1 if failed or max(sizes[half:]) > 1.5 * max(sizes[:half]) else 0
+    return 1 if failed or late or max(sizes[half:]) > 1.5 * max(sizes[:half]) else 0
 
 
 if __name__ == "__main__":

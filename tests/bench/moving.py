@@ -19,21 +19,21 @@ from __future__ import annotations
 
 import argparse
 import concurrent.futures
-import json
 import os
 import pathlib
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable
 
+import stores
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import PB_PORT, Cluster, Node, wait_until  # noqa: E402
+from nodes import Cluster, Node, wait_until  # noqa: E402
 
 MIB = 1 << 20
-OBJECT_BYTES = 1024
+OBJECT_BYTES = 1024  # As dynamo-bench writes them.
 
 
 def processor_seconds(nodes: list[Node]) -> list[float]:
@@ -52,16 +52,8 @@ def measure(what: str, nodes: list[Node], work: Callable[[], float]) -> None:
     print(f"{what}: {seconds:.1f} s, {moved / MIB / seconds:.1f} MiB/s, processor {sum(used):.1f} s ({each})", flush=True)
 
 
-def load(binaries: pathlib.Path, nodes: list[Node], *arguments: str) -> subprocess.Popen:
-    endpoints = ",".join(f"{node.address}:{PB_PORT}" for node in nodes)
-    command = [binaries / "dynamo-bench", "--endpoints", endpoints, "--type", "default", "--quiet", "-o", "json", *arguments]
-    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-
-
 def fill(binaries: pathlib.Path, nodes: list[Node], objects: int, bucket: str = "bench") -> None:
-    once = ["--connections", "64", "--value-bytes", str(OBJECT_BYTES), "--seconds", "0.1", "--warm-up", "0", "--reads", "100"]
-    if load(binaries, nodes, *once, "--keys", str(objects), "--bucket", bucket).wait() != 0:
-        raise RuntimeError("the objects could not be written")
+    stores.store_of(binaries, nodes, keys=objects).fill(bucket)
 
 
 def wait_until_idle(nodes: list[Node]) -> None:
@@ -80,13 +72,12 @@ class Clients:
 
     def __init__(self, binaries: pathlib.Path, nodes: list[Node], objects: int, rate: float) -> None:
         """`rate` 0: as fast as possible."""
-        self._binaries, self._nodes = binaries, nodes
-        self._arguments = ["--no-load", "--keys", str(objects), "--connections", "64", "--seconds", "5", "--warm-up", "1"]
+        self._store = stores.store_of(binaries, nodes, keys=objects)
         self._rate = rate
         self.errors = 0
 
     def one_round(self) -> dict:
-        result = json.loads(load(self._binaries, self._nodes, *self._arguments, "--rate", str(self._rate)).communicate()[0])
+        result = self._store.run(50, "--no-load", "--connections", "64", "--seconds", "5", "--warm-up", "1", "--rate", str(self._rate))
         self.errors += result["errors"]
         return result
 

@@ -1,4 +1,4 @@
-"""The stores that compare.py measures, each as a context manager."""
+"""A store as dynamo-bench drives it, and those that compare.py measures, each as a context manager."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any
 import cassandra
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import HTTP_PORT, PB_PORT, REDIS_PORT, Cluster, wait_until  # noqa: E402
+from nodes import HTTP_PORT, PB_PORT, REDIS_PORT, Cluster, Node, wait_until  # noqa: E402
 
 ADDRESSES = [f"127.0.15.{number}" for number in range(1, 4)]
 PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT}
@@ -44,8 +44,8 @@ class Store:
         outcome: dict[str, Any] = json.loads(subprocess.check_output(command, text=True))
         return outcome
 
-    def fill(self) -> None:
-        self.run(100, "--seconds", "0.1", "--warm-up", "0")
+    def fill(self, bucket: str = "bench") -> None:
+        self.run(100, "--seconds", "0.1", "--warm-up", "0", "--bucket", bucket)
 
 
 def accepts(address: str, port: int) -> bool:
@@ -86,15 +86,15 @@ def relay(binaries: pathlib.Path) -> Iterator[Store]:
         yield Store(binaries, "riak", [f"{address}:{PB_PORT}" for address in ADDRESSES], pids)
 
 
-def store_of(binaries: pathlib.Path, cluster: Cluster, protocol: str = "riak", keys: int = KEYS) -> Store:
-    endpoints = [f"{node.address}:{PORTS[protocol]}" for node in cluster.nodes]
-    return Store(binaries, protocol, endpoints, [node.pid for node in cluster.nodes], keys)
+def store_of(binaries: pathlib.Path, nodes: list[Node], protocol: str = "riak", keys: int = KEYS) -> Store:
+    endpoints = [f"{node.address}:{PORTS[protocol]}" for node in nodes]
+    return Store(binaries, protocol, endpoints, [node.pid for node in nodes], keys)
 
 
 @contextlib.contextmanager
 def dynamo(binaries: pathlib.Path, protocol: str = "riak", nodes: int = 3, options: Sequence[str] = ()) -> Iterator[Store]:
     with Cluster(binaries, [f"127.0.15.{number + 1}" for number in range(nodes)], options=options) as cluster:
-        yield store_of(binaries, cluster, protocol)
+        yield store_of(binaries, cluster.nodes, protocol)
 
 
 @contextlib.contextmanager
@@ -116,7 +116,7 @@ def dynamo_secured(binaries: pathlib.Path, protocol: str) -> Iterator[Store]:
             node.options += ["--tls-client", "required", "--tls-client-folder", folder, "--auth-users-file", f"{folder}/users.yaml"]
             node.options += ["--tls-peer", "required", "--tls-peer-folder", folder]
         cluster.restart(cluster.nodes)
-        store = store_of(binaries, cluster, protocol)
+        store = store_of(binaries, cluster.nodes, protocol)
         store.arguments = ["--tls-ca", f"{folder}/ca.crt", "--user", "bench", "--password-file", f"{folder}/password"]
         yield store
 
@@ -131,7 +131,7 @@ def dynamo_redis(binaries: pathlib.Path) -> Iterator[Store]:
             method="PUT",
         )
         urllib.request.urlopen(properties).close()
-        yield store_of(binaries, cluster, "redis")
+        yield store_of(binaries, cluster.nodes, "redis")
 
 
 def await_replicas() -> None:

@@ -27,8 +27,10 @@ import tempfile
 import time
 from collections.abc import Iterator
 
+import stores
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import ADMIN_PORT, HTTP_PORT, PB_PORT, Cluster  # noqa: E402
+from nodes import ADMIN_PORT, HTTP_PORT, Cluster  # noqa: E402
 
 BEFORE = [f"127.0.13.{number}" for number in range(1, 4)]
 AFTER = [f"127.0.14.{number}" for number in range(1, 6)]
@@ -72,12 +74,6 @@ def resident_bytes(cluster: Cluster) -> list[int]:
     return sizes
 
 
-def load(binaries: pathlib.Path, addresses: list[str], arguments: list[str]) -> dict:
-    endpoints = ",".join(f"{address}:{PB_PORT}" for address in addresses)
-    command = [binaries / "dynamo-bench", "--endpoints", endpoints, "--type", "default", "--quiet", "-o", "json", *arguments]
-    return json.loads(subprocess.check_output(command, text=True))
-
-
 def digest_of(address: str, file: pathlib.Path, binaries: pathlib.Path) -> tuple[int, str]:
     """Exports the store and returns the number of objects and a digest of them in any order."""
     command = [binaries / "dynamoctl", "export", str(file), "--http", f"{address}:{HTTP_PORT}", "--admin", f"{address}:{ADMIN_PORT}"]
@@ -118,16 +114,17 @@ def list_store(cluster: Cluster, objects: int, failures: Failures) -> None:
 
 
 def backup_under_load(cluster: Cluster, binaries: pathlib.Path, url: str, objects: int, failures: Failures) -> None:
-    clients = ["--no-load", "--keys", str(objects), "--value-bytes", "1024", "--connections", "16", "--rate", "1000"]
-    quiet = [load(binaries, BEFORE, [*clients, "--seconds", "20"])]
+    store = stores.store_of(binaries, cluster.nodes, keys=objects)
+    clients = ["--no-load", "--connections", "16", "--rate", "1000"]
+    quiet = [store.run(50, *clients, "--seconds", "20")]
     busy = []
     admin = ["--admin", f"{BEFORE[0]}:{ADMIN_PORT}"]
     began = time.monotonic()
     backup = subprocess.Popen([binaries / "dynamoctl", "backup", "create", url, *admin], stdout=subprocess.DEVNULL)
     while backup.poll() is None:
-        busy.append(load(binaries, BEFORE, [*clients, "--seconds", "10", "--warm-up", "0"]))
+        busy.append(store.run(50, *clients, "--seconds", "10", "--warm-up", "0"))
     failures.check(backup.returncode == 0, f"backup of the store under load in {time.monotonic() - began:.0f} s")
-    quiet.append(load(binaries, BEFORE, [*clients, "--seconds", "20"]))
+    quiet.append(store.run(50, *clients, "--seconds", "20"))
     errors = sum(part["errors"] for part in [*quiet, *busy])
     failures.check(errors == 0, f"{errors} operations of clients failed")
     for kind in ("reads", "writes"):
@@ -150,10 +147,9 @@ def main() -> int:
         url, export = f"file://{folder}/backups", pathlib.Path(folder) / "export.jsonl"
         pathlib.Path(folder, "backups").mkdir()
         with Cluster(binaries, BEFORE) as cluster:
-            fill = ["--connections", "64", "--value-bytes", "1024", "--seconds", "0.1", "--warm-up", "0", "--reads", "100"]
-            load(binaries, BEFORE, [*fill, "--keys", str(SMALL_BUCKET), "--bucket", "small"])
+            stores.store_of(binaries, cluster.nodes, keys=SMALL_BUCKET).fill("small")
             began = time.monotonic()
-            load(binaries, BEFORE, [*fill, "--keys", str(objects)])
+            stores.store_of(binaries, cluster.nodes, keys=objects).fill()
             print(f"wrote {objects:,} objects in {time.monotonic() - began:.0f} s", flush=True)
             list_store(cluster, objects, failures)
             backup_under_load(cluster, binaries, url, objects, failures)
