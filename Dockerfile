@@ -1,6 +1,6 @@
 # The image of all programs: dynamo-node (the entry point), dynamo-operator and dynamoctl.
 #
-#   docker build --tag dynamo:0.1.0 .
+#   docker build --tag dynamo:0.1.0 .      with --build-arg PRESET=optimized: by packaging/optimize
 #
 # It runs as user 65532, needs no capability and no writable root file system: only the
 # data folder, /var/lib/dynamo, is written to. The storage and transport contract tests
@@ -14,6 +14,7 @@ RUN ./packages install build test
 COPY . .
 ENV CCACHE_DIR=/ccache
 RUN --mount=type=cache,id=dynamo-ccache,target=/ccache \
+    if [ ${PRESET} = optimized ]; then CMAKE_BUILD_PARALLEL_LEVEL=${JOBS} packaging/optimize; fi && \
     cmake --preset ${PRESET} && \
     cmake --build build/${PRESET} --parallel ${JOBS} --target programs contract_test && \
     build/${PRESET}/tests/contract/contract_test --gtest_brief=1

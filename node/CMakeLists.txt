@@ -15,3 +15,6 @@ target_compile_definitions(dynamo_node PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}
 
 add_executable(dynamo-node main.cc)
 target_link_libraries(dynamo-node PRIVATE dynamo_node)
+if(DYNAMO_SANITIZE MATCHES "address" OR DYNAMO_PROFILE STREQUAL "generate")
+  target_compile_definitions(dynamo-node PRIVATE DYNAMO_REPORTS_AT_EXIT)
+endif()

@@ -90,10 +90,8 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
   (*node)->Drain();
   node->reset();
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer)
-  return 0;  // The leak check runs in the exit handlers.
-#endif
+#ifdef DYNAMO_REPORTS_AT_EXIT
+  return 0;  // Exit handlers check for leaks, or write a profile.
 #endif
   // A thread may still wait for a DNS server (node/adapter/blocking_calls.h), and exit handlers would destroy objects
   // that it uses.
