@@ -44,6 +44,14 @@ class RedisCluster : public TestCluster {
     for (const Bytes& reply : Must(Await(Send(at, key, std::move(commands)))).replies) all += reply;
     return all;
   }
+  // The first owner and the first fallback of a key are one side. They have one copy, so R becomes 1.
+  void CutOffOneOwner(const std::vector<size_t>& walk) {
+    BucketChange one_copy{"redis", redis::ObjectOf(0, "").bucket, {}};
+    one_copy.change.r = QuorumValue::One();
+    Must(Await(SetProperties(walk[0], one_copy, std::chrono::seconds(10))));
+    CutOff({walk[0], walk[3]});
+    RunFor(std::chrono::seconds(30));
+  }
 };
 
 const std::string kKeyName = "visits";
@@ -110,8 +118,7 @@ TEST(Redis, BothSidesOfACutAreInTheSum) {
   RedisCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
   cluster.Do(0, kKeyName, {{"set", "", "100"}});
-  cluster.CutOff({walk[0], walk[3]});
-  cluster.RunFor(std::chrono::seconds(30));
+  cluster.CutOffOneOwner(walk);
   for (int i = 0; i < 10; ++i) {
     cluster.Do(walk[3], kKeyName, {{"incr", ""}});
     cluster.Do(walk[4], kKeyName, {{"incrby", "", "-3"}});
@@ -160,8 +167,7 @@ std::string StringOverAHash(std::string_view bug) {
   RedisCluster cluster(bug);
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
   cluster.Do(0, kKeyName, {{"hset", "", "field", "old"}});
-  cluster.CutOff({walk[0], walk[3]});
-  cluster.RunFor(std::chrono::seconds(30));
+  cluster.CutOffOneOwner(walk);
   cluster.Do(walk[3], kKeyName, {{"hset", "", "field", "new"}});
   cluster.Do(walk[1], kKeyName, {{"set", "", "text"}});
   cluster.network().HealAll();
@@ -181,8 +187,7 @@ std::string CounterOverAnEmptiedHash(std::string_view bug) {
   RedisCluster cluster(bug);
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
   cluster.Do(0, kKeyName, {{"hset", "", "a", "1", "b", "2"}, {"expire", "", "200"}});
-  cluster.CutOff({walk[0], walk[3]});
-  cluster.RunFor(std::chrono::seconds(30));
+  cluster.CutOffOneOwner(walk);
   cluster.Do(walk[3], kKeyName, {{"hdel", "", "a"}});
   cluster.Do(walk[1], kKeyName, {{"hdel", "", "b"}});
   cluster.network().HealAll();
