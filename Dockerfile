@@ -1,6 +1,7 @@
 # The image of all programs: dynamo-node (the entry point), dynamo-operator and dynamoctl.
 #
-#   docker build --tag dynamo:0.1.0 .      with --build-arg PRESET=optimized: by packaging/optimize
+#   docker build --tag dynamo:0.1.0 .
+#   docker build --tag dynamo:0.1.0 --build-arg PRESET=optimized .     by packaging/optimize
 #
 # It runs as user 65532, needs no capability and no writable root file system: only the
 # data folder, /var/lib/dynamo, is written to. The storage and transport contract tests
