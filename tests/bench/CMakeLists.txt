@@ -12,4 +12,4 @@ add_executable(relay relay.cc)
 set_target_properties(relay PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 
 dynamo_program_test(training_runs bench NEEDS programs
-  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/training.py" "${PROJECT_BINARY_DIR}/bin" --keys 500 --seconds 0.3)
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/training.py" "${PROJECT_BINARY_DIR}/bin" --keys 500)
