@@ -52,6 +52,8 @@ class ReapGenerations {
   // When the present generation was adopted, this node had neither hints nor unowned objects of the partition.
   bool clean(PartitionId partition) const { return states_.Of(partition).clean; }
   bool HasHints(PartitionId partition) const;
+  // Whether this node stores objects of the partition that it does not own.
+  Async<Result<bool>> HasUnowned(PartitionId partition);
   // While a restore runs, this member lets no round of tombstone removal end: what the restore has found deleted must
   // stay so. A restore that is not heard of until `until` is over.
   void Hold(uint64_t restore, TimePoint until) { held_until_[restore] = until; }
@@ -95,8 +97,6 @@ class ReapGenerations {
   ReapGeneration LeastOf(PartitionId partition) const { return states_.Of(partition).refuses_below; }
   void Set(PartitionId partition, ReapGeneration generation);
   Async<Status> RaiseAlone(PartitionId partition, ReapGeneration to);
-  // Whether this node stores objects of the partition that it does not own.
-  Async<Result<bool>> HasUnowned(PartitionId partition);
   bool OwnsAll(PartitionId partition);
 
   ShardContext* shard_;

@@ -10,7 +10,7 @@ using ::testing::ElementsAre;
 // Of four nodes, one owns nothing of the key.
 class UnownedTest : public testing::Test {
  protected:
-  explicit UnownedTest(uint32_t n_val = 3) : cluster_(ConfigOf(n_val)), walk_(cluster_.WalkOf(kKey)) {
+  explicit UnownedTest(const SimClusterConfig& config = ConfigOf(3)) : cluster_(config), walk_(cluster_.WalkOf(kKey)) {
     cluster_.RunFor(10s);  // Until the first scans have ended.
   }
   static SimClusterConfig ConfigOf(uint32_t n_val) {
@@ -76,6 +76,30 @@ TEST_F(UnownedTest, KeepsObjectsWhileAnOwnerIsDown) {
   EXPECT_THAT(Stored(cluster_, walk_[2], kKey), ElementsAre("unowned"));
 }
 
+class SlowUnownedTest : public UnownedTest {
+ protected:
+  SlowUnownedTest() : UnownedTest(SlowerThanReaping()) {}
+  static SimClusterConfig SlowerThanReaping() {
+    SimClusterConfig config = ConfigOf(3);
+    config.service.transfer_bytes_per_second = 5;
+    config.service.reap_interval = 2s;
+    config.service.reap_age_min = Duration(0);
+    config.service.anti_entropy_interval = 1h;
+    return config;
+  }
+};
+
+// Each round that began would raise the reap generation, and owners would reject what was read before it.
+TEST_F(SlowUnownedTest, GetsToOwnersThatWantToReap) {
+  Plant(kKey, ObjectOf("unowned"));
+  Scan(1s);
+  Must(cluster_.Put(walk_[0], kKey, "milk"));
+  Must(cluster_.Delete(walk_[0], kKey));
+  cluster_.RunFor(300s);
+  EXPECT_FALSE(IsThere());
+  EXPECT_THAT(Stored(cluster_, walk_[0], kKey), ElementsAre("unowned"));
+}
+
 TEST_F(UnownedTest, KeepsCorruptObjectUntilItIsRepairedFromOwners) {
   Plant(kKey, "rotten");
   Scan();
@@ -126,7 +150,7 @@ TEST_F(UnownedTest, RejectsProofForAnotherOwner) {
 
 class UnownedWithOneCopy : public UnownedTest {
  protected:
-  UnownedWithOneCopy() : UnownedTest(1) {}
+  UnownedWithOneCopy() : UnownedTest(ConfigOf(1)) {}
 };
 
 TEST_F(UnownedWithOneCopy, SilentOwnerDoesNotDelayTheOthers) {
