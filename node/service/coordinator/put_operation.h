@@ -85,7 +85,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   SharedBytes owners_body_;             // The request to owners at this epoch.
   std::vector<NodeId> stored_by_;       // Before the verdict.
   std::optional<Error> refused_;
-  bool alone_ = false;  // A batch has not stored it.
+  bool alone_ = false;  // No batch has stored it: it was refused, or had no company.
   bool unbegun_ = false;
 };
 

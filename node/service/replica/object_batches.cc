@@ -59,10 +59,7 @@ Async<> SendGroup(DataPath parts, NodeId owner, const std::vector<SentObject>* o
   size_t bytes = 0;
   for (const size_t i : group) {
     const SentObject& sent = (*objects)[i];
-    peer::SentObject* added = put.add_objects();
-    added->set_storage_key(sent.key->storage_key);
-    added->set_object(sent.object);
-    added->set_reap_generation(sent.reap_generation);
+    AddObject(*sent.key, {sent.object, sent.reap_generation}, &put);
     bytes += sent.object.size();
   }
   const TimePoint deadline = shard.DeadlineAfter(shard.config->transfer_timeout, bytes);
@@ -70,7 +67,7 @@ Async<> SendGroup(DataPath parts, NodeId owner, const std::vector<SentObject>* o
   for (size_t place = 0; place < group.size(); ++place) {
     if (!answer) {
       (*results)[group[place]] = Fail(answer.error());
-    } else if (place >= answer->stored().size() || answer->stored()[place] != 1) {
+    } else if (!WasStored(*answer, place)) {
       alone->push_back(group[place]);
     }
   }
@@ -110,6 +107,17 @@ Async<Result<std::vector<bool>>> AreAbsentHere(DataPath parts, std::vector<KeyPt
 }
 
 }  // namespace
+
+void AddObject(const PlacedKey& key, ObjectAtGeneration object, peer::ReplicaPutMany* put) {
+  peer::SentObject* added = put->add_objects();
+  added->set_storage_key(key.storage_key);
+  added->set_object(object.object);
+  added->set_reap_generation(object.reap_generation);
+}
+
+bool WasStored(const peer::ReplicaStoredMany& answer, size_t place) {
+  return place < answer.stored().size() && answer.stored()[place] == 1;
+}
 
 Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<SentObject> objects) {
   ShardContext& shard = *parts.shard;

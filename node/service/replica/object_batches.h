@@ -17,6 +17,10 @@ Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<Sen
 // read count as present. kUnsupported: it is of an earlier release.
 Async<Result<std::vector<bool>>> AreAbsent(DataPath parts, NodeId owner, std::vector<KeyPtr> keys);
 
+// The parts of ReplicaPutMany and of its answer.
+void AddObject(const PlacedKey& key, ObjectAtGeneration object, peer::ReplicaPutMany* put);
+bool WasStored(const peer::ReplicaStoredMany& answer, size_t place);
+
 // The receiving side.
 class ObjectBatches {
  public:

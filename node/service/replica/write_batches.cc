@@ -5,6 +5,7 @@
 #include "node/core/datatype/data_codec.h"
 #include "node/core/redis/large_key.h"
 #include "node/protocol/spoken_versions.h"
+#include "node/service/replica/object_batches.h"
 
 namespace dynamo {
 namespace {
@@ -50,17 +51,12 @@ void WriteBatches::Send(const Address& to, Batch batch) {
   put->mutable_tree()->set_epoch(to.epoch);
   put->set_of_clients(true);
   put->set_without_sync(!to.sync);
-  for (const Write& write : batch.writes) {
-    peer::SentObject* sent = put->add_objects();
-    sent->set_storage_key(write.key->storage_key);
-    sent->set_object(*write.object);
-    sent->set_reap_generation(write.reap_generation);
-  }
+  for (const Write& write : batch.writes) AddObject(*write.key, {*write.object, write.reap_generation}, put);
   peers_->Call<peer::ReplicaStoredMany>(
       to.owner, EncodeRequest(request), shard_->ReplicaDeadline(batch.bytes),
       [writes = std::move(batch.writes)](const Result<peer::ReplicaStoredMany>& answer) {
         for (size_t i = 0; i < writes.size(); ++i) {
-          writes[i].done(answer.map([i](const auto& all) { return i < all.stored().size() && all.stored()[i] == 1; }));
+          writes[i].done(answer.map([i](const auto& all) { return WasStored(all, i); }));
         }
       });
 }
