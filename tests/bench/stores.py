@@ -45,7 +45,7 @@ class Store:
         return outcome
 
     def fill(self, bucket: str = "bench") -> None:
-        self.run(100, "--seconds", "0.1", "--warm-up", "0", "--bucket", bucket)
+        self.run(100, "--seconds", "1", "--warm-up", "0", "--bucket", bucket)
 
 
 def accepts(address: str, port: int) -> bool:

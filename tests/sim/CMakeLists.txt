@@ -59,6 +59,7 @@ endif()
 # (DYNAMO_TEST_FORM).
 dynamo_program_test(sim_seeds sim NEEDS simulate PROPERTIES PROCESSORS 2
   COMMAND simulate --jobs 2 --summary "${CMAKE_CURRENT_BINARY_DIR}/seeds.json")
+dynamo_program_test(sim_seeds_other_paths sim PROPERTIES PROCESSORS 2 COMMAND simulate --jobs 2 --only quick=other)
 
 # Bucket types get another N as well, while members come and go and all else fails.
 set(every 1)

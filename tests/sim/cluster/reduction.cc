@@ -59,6 +59,12 @@ void Reduction::ApplyTo(Plan* plan) const {
   plan->chaos.changes_n = (plan->chaos.changes_n || n_changes) && plan->chaos.ChangesRing();
   if (always_synced) plan->workload.durability = BucketType::Durability::kSync;
   if (blind_deletes) plan->workload.blind_deletes = WorkloadPlan().blind_deletes;
+  if (other_paths) {
+    ServiceConfig& service = plan->cluster.service;
+    const bool quick = service.object_cache_bytes > 0;
+    service.object_cache_bytes = quick ? 0 : ServiceConfig().object_cache_bytes;
+    service.write_batch_min = quick ? 0 : ServiceConfig().write_batch_min;
+  }
   if (faults) plan->chaos.only_faults = faults;
   if (operations) {
     plan->workload.only_operations = operations;
@@ -75,6 +81,7 @@ std::string Reduction::ToString() const {
   if (ring_always) add("ring=always");
   if (n_changes) add("n=changes");
   if (usual_sizes) add("sizes=usual");
+  if (other_paths) add("quick=other");
   if (no_rare_faults) add("rare=none");
   if (always_synced) add("durability=sync");
   if (blind_deletes) add("deletes=blind");
@@ -111,6 +118,7 @@ Status Reduction::Read(std::string_view word) {
   if (word == "ring=always") read = ring_always = true;
   if (word == "n=changes") read = n_changes = true;
   if (word == "sizes=usual") read = usual_sizes = true;
+  if (word == "quick=other") read = other_paths = true;
   if (word == "rare=none") read = no_rare_faults = true;
   if (word == "durability=sync") read = always_synced = true;
   if (word == "deletes=blind") read = blind_deletes = true;

@@ -24,6 +24,8 @@ struct Reduction {
   bool n_changes = false;
   // "sizes=usual": without the draws of DrawSizes.
   bool usual_sizes = false;
+  // "quick=other": seeds that read from memory and send writes in batches do neither; the others do both.
+  bool other_paths = false;
   // "rare=none": without the draws of DrawRareFaults.
   bool no_rare_faults = false;
   // "durability=sync": all keys are always synced.

@@ -43,6 +43,17 @@ TEST(Reduction, ReadsWhatItWrites) {
   EXPECT_EQ(ReadAll(none.ToString()), none);
 }
 
+TEST(Reduction, GivesEachSeedTheOtherPaths) {
+  const Reduction other = ReadAll("quick=other");
+  EXPECT_EQ(other.ToString(), "quick=other");
+  Plan plan;
+  for (const bool quick : {false, true}) {
+    other.ApplyTo(&plan);
+    EXPECT_EQ(plan.cluster.service.object_cache_bytes > 0, quick);
+    EXPECT_EQ(plan.cluster.service.write_batch_min > 0, quick);
+  }
+}
+
 TEST(Reduction, EmptyListOfFaultsDiffersFromNoList) {
   EXPECT_EQ(Reduction().ToString(), "");
   const Reduction none = ReadAll("faults=");
