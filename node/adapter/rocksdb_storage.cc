@@ -151,6 +151,10 @@ class RocksdbStorage::Bulk final : public BulkWrite {
 
 std::unique_ptr<BulkWrite> RocksdbStorage::NewBulkWrite() { return std::make_unique<Bulk>(this); }
 
+void RocksdbStorage::ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) {
+  store_->compactor().Request({store_->family(family), begin, end.empty() ? Bytes(kNamesPrefix) : end, live_bytes});
+}
+
 // Limit of the writes queued in memory while RocksDB accepts none.
 size_t RocksdbStorage::HeldBytesMax() const {
   constexpr uint64_t kLeast = 4u << 20;

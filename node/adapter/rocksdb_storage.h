@@ -32,6 +32,7 @@ class RocksdbStorage final : public Storage {
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   Async<Status> Sync(WriteSequence sequence) override;
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
+  void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
   bool refuses_writes() const override { return store_->health().refuses_writes(); }
 
   // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.

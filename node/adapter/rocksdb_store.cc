@@ -86,6 +86,7 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), health_.get(), metrics);
   health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
   syncer_->Wake();  // The store may already be read-only.
+  compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), health_.get(), std::move(log));
   readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
   return {};
 }
@@ -117,6 +118,7 @@ RocksdbStore::~RocksdbStore() {
   if (!db_) return;
   health_->set_on_read_only(nullptr);
   syncer_.reset();
+  compactor_.reset();
   for (rocksdb::ColumnFamilyHandle* family : families_) db_->DestroyColumnFamilyHandle(family);
   db_.reset();
 }

@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/result.h"
+#include "node/adapter/rocksdb_compactor.h"
 #include "node/adapter/rocksdb_damage.h"
 #include "node/adapter/rocksdb_directory.h"
 #include "node/adapter/rocksdb_health.h"
@@ -27,8 +28,9 @@ struct StoreSettings {
   std::string directory;
   StoreMemory memory;
   SyncerSettings syncer;
-  int cores = 2;           // Processors that the process may use.
-  int reader_threads = 4;  // Number of concurrent disk reads.
+  Duration compactor_pause = std::chrono::seconds(2);  // See RocksdbCompactor.
+  int cores = 2;                                       // Processors that the process may use.
+  int reader_threads = 4;                              // Number of concurrent disk reads.
 };
 
 struct StoreSpace {
@@ -80,6 +82,7 @@ class RocksdbStore {
   bool HoldsWriters();
   StoreSpace Space();
   RocksdbSyncer& syncer() { return *syncer_; }
+  RocksdbCompactor& compactor() { return *compactor_; }
   // Threads for reads that may wait for the disk.
   asio::thread_pool& readers() { return *readers_; }
 
@@ -96,6 +99,7 @@ class RocksdbStore {
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   std::atomic<uint64_t> new_tables_{0};
   std::unique_ptr<RocksdbSyncer> syncer_;
+  std::unique_ptr<RocksdbCompactor> compactor_;
   std::unique_ptr<asio::thread_pool> readers_;
 };
 

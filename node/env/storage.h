@@ -81,6 +81,10 @@ class Storage {
 
   virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
 
+  // Reports that all keys in [begin, end) are deleted, except for about `live_bytes`. The space of the others is given
+  // back soon, unless the process ends first. Changes no value. Not for names.
+  virtual void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) = 0;
+
   // True after damage that the engine cannot repair: it rejects all writes from then on, while reads still work.
   // A full disk does not count, because it can recover.
   virtual bool refuses_writes() const = 0;

@@ -8,6 +8,7 @@ nodes for each of these, with N objects of 1 KiB (default 300,000):
 
   join      a fourth node joins three; with --load, while clients send half as many operations as the four can do
   clean-up  until the old owners have deleted what has moved
+  space     until they have compacted their tables, and are idle
   backup    of the four nodes, to a folder
   restore   of it, into three new nodes
   hints     a node that was down gets two thirds as many objects, which it missed
@@ -34,6 +35,7 @@ from nodes import Cluster, Node, wait_until  # noqa: E402
 
 MIB = 1 << 20
 OBJECT_BYTES = 1024  # As dynamo-bench writes them.
+COMPACTOR_PAUSE = 2  # Seconds after a clean-up in which nodes are idle before they compact.
 
 
 def processor_seconds(nodes: list[Node]) -> list[float]:
@@ -50,6 +52,10 @@ def measure(what: str, nodes: list[Node], work: Callable[[], float]) -> None:
     used = [after - earlier for earlier, after in zip(before, processor_seconds(nodes))]
     each = " + ".join(f"{one:.1f}" for one in used)
     print(f"{what}: {seconds:.1f} s, {moved / MIB / seconds:.1f} MiB/s, processor {sum(used):.1f} s ({each})", flush=True)
+
+
+def table_bytes(nodes: list[Node]) -> int:
+    return sum(node.table_bytes() for node in nodes)
 
 
 def fill(binaries: pathlib.Path, nodes: list[Node], objects: int, bucket: str = "bench") -> None:
@@ -114,6 +120,7 @@ def compare(*phases: list[dict]) -> None:
 def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) -> int:
     """Beside clients, unless their `rate` is 0. Returns how many operations of clients failed."""
     old, newcomer = cluster.nodes[:3], cluster.add_node("127.0.15.4")
+    on_disks = table_bytes(old)
 
     def copy() -> float:
         cluster.administer("cluster", "join", f"node-{newcomer.address}", "--wait")
@@ -124,9 +131,16 @@ def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) ->
         wait_until(lambda: sum(node.metric("dynamo_strays_dropped_total") for node in old) >= moved)
         return newcomer.metric("dynamo_transfer_bytes_total")
 
+    def release() -> float:
+        time.sleep(COMPACTOR_PAUSE)
+        wait_until_idle(old)
+        return newcomer.metric("dynamo_transfer_bytes_total")
+
     if not rate:
         measure("join", cluster.nodes, copy)
         measure("clean-up", cluster.nodes, clean_up)
+        measure("space", cluster.nodes, release)
+        print(f"tables of the old nodes: {on_disks / MIB:.0f} MiB before, {table_bytes(old) / MIB:.0f} MiB afterwards", flush=True)
         return 0
     clients = Clients(binaries, old, objects, rate)
     before = clients.rounds()

@@ -72,6 +72,9 @@ class SimDisk {
   LogIndex log_end() const { return log_begin_ + log_.size(); }
   const Family& applied(ColumnFamily family) const { return applied_[static_cast<size_t>(family)]; }
   const Family& durable(ColumnFamily family) const { return durable_[static_cast<size_t>(family)]; }
+  // What Storage::ReleaseSpace was told last: live bytes by the begin of the range.
+  using Released = std::map<std::pair<ColumnFamily, Bytes>, uint64_t>;
+  Released& released() { return released_; }
 
   // ---- Faults of the device; they persist when the contents are replaced.
 
@@ -181,6 +184,7 @@ class SimDisk {
   std::vector<std::function<void()>> served_;   // Waiting for the running sync.
   DiskWatch watch_;
   Contents contents_;
+  Released released_;
   bool full_ = false;
   std::optional<uint64_t> tombstone_bytes_left_;
   bool refuses_writes_ = false;

@@ -26,6 +26,9 @@ class SimStorage : public Storage {
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   Async<Status> Sync(WriteSequence sequence) override;
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
+  void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& /*end*/, uint64_t live_bytes) override {
+    disk_->released()[{family, begin}] = live_bytes;
+  }
   bool refuses_writes() const override { return disk_->refuses_writes(); }
 
  private:

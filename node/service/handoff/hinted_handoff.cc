@@ -113,6 +113,7 @@ Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
     if (!co_await DeliverBatch(std::move(page->hints), reap_generation)) all = false;
     co_await parts_.shard->admission.Spend(bytes);
   } while (!after.empty());
+  parts_.replica->hints().ReleaseSpace(partition);
   co_return all;
 }
 

@@ -115,9 +115,9 @@ Async<Result<std::vector<Hint>>> HintStore::ReadOne(Bytes storage_key, NodeId ow
 Async<Result<HintStore::Page>> HintStore::ReadPage(PartitionId partition, Bytes after, size_t max_items,
                                                    size_t max_bytes) {
   const uint32_t partitions = shard_->topology().partitions;
-  Bytes begin = after.empty() ? ToBytes(PartitionRange(partition, partitions).first) : after + '\0';
-  Bytes end = partition + 1 == partitions ? Bytes() : ToBytes(PartitionRange(partition + 1, partitions).first);
-  RangeScan scan(shard_->env.storage, ColumnFamily::kHints, partitions, {std::move(begin), std::move(end)});
+  KeyRange range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
+  if (!after.empty()) range.begin = after + '\0';
+  RangeScan scan(shard_->env.storage, ColumnFamily::kHints, partitions, std::move(range));
   auto found = co_await scan.Next(max_items, max_bytes);
   if (!found) co_return Fail(std::move(found.error()));
   Page page;
@@ -129,6 +129,12 @@ Async<Result<HintStore::Page>> HintStore::ReadPage(PartitionId partition, Bytes 
     page.hints.push_back(std::move(*hint));
   }
   co_return page;
+}
+
+void HintStore::ReleaseSpace(PartitionId partition) {
+  if (HasIn(partition)) return;
+  const KeyRange range = LeafKeyRange(partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
+  shard_->env.storage->ReleaseSpace(ColumnFamily::kHints, range.begin, range.end, /*live_bytes=*/0);
 }
 
 Result<HintChange> HintStore::Add(const PlacedKey& key, NodeId owner, const Bytes& object,

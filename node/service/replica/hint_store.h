@@ -51,6 +51,8 @@ class HintStore {
     uint32_t unreadable = 0;  // Leaves of the Merkle tree.
   };
   Async<Result<Page>> ReadPage(PartitionId partition, Bytes after, size_t max_items, size_t max_bytes);
+  // Gives back the space of the partition's delivered hints, unless others are left.
+  void ReleaseSpace(PartitionId partition);
 
   // `existing`: the result of ReadAll. The change also removes older hints for the same owner that the new one covers.
   // It is empty if an existing hint covers the new one. kOverloaded: the size limit is reached.

@@ -21,6 +21,10 @@ namespace {
 constexpr Duration kScanAgain{60'000'000};
 constexpr Duration kRetryAfter{2'000'000};
 
+uint64_t BytesWithRecords(const KeyValue& stored) {
+  return stored.key.size() + (IsHeadOfRecords(stored.value) ? DigestStateOf(stored.value).bytes : stored.value.size());
+}
+
 }  // namespace
 
 OwnershipCleanup::OwnershipCleanup(DataPath parts)
@@ -115,10 +119,12 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   scanning_ = cleaning_ = partition;
   written_.clear();
   const uint32_t partitions = shard.topology().partitions;
-  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, partitions,
-                 LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1));
+  const KeyRange range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
+  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, partitions, range);
   std::vector<KeyValue> read;
   ReapGeneration last_generation = 0;
+  const uint64_t left_before = left->objects;
+  uint64_t owned_bytes = 0;
   while (!scan.at_end()) {
     // Of the oldest page that `read` has a part of.
     const ReapGeneration now = parts_.replica->generations().Of(partition);
@@ -142,7 +148,10 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
       KeyValue& item = read[i];
       const Result<KeyPtr> key = PlaceStorageKey(item.key, shard.topology());
       const uint32_t n_val = key ? shard.NOf((*key)->key) : 0;
-      if (key && !IsUnowned(partition, n_val)) continue;
+      if (key && !IsUnowned(partition, n_val)) {
+        owned_bytes += BytesWithRecords(item);
+        continue;
+      }
       scanning_.reset();
       if (!key || !DecodeObjectHeader(item.value)) {
         // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
@@ -166,6 +175,12 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   cleaning_.reset();
   left->leaves += scan.unreadable();
   if (scanning_ == partition && scan.unreadable() == 0) scanned_.insert(partition);
+  // Also if nothing was found: the last process may have ended before the space was free.
+  if (left->objects == left_before && scan.unreadable() == 0) {
+    for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kElements}) {
+      shard.env.storage->ReleaseSpace(family, range.begin, range.end, owned_bytes);
+    }
+  }
   co_return true;
 }
 

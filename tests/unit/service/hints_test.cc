@@ -39,6 +39,17 @@ TEST_F(Hints, FallbackStoresServesAndDeliversWrite) {
   EXPECT_THAT(Stored(cluster_, walk_[0], kKey), ElementsAre("milk"));
 }
 
+TEST_F(Hints, ReleaseTheirSpaceOnceAllOfAPartitionAreDelivered) {
+  cluster_.Crash({walk_[0]});
+  Must(cluster_.Put(walk_[1], kKey, "milk", {}, kAll));
+  cluster_.RunFor(30s);
+  EXPECT_EQ(ReleasedAt(cluster_, walk_[3], ColumnFamily::kHints, kKey), std::nullopt);
+  cluster_.StartAll();
+  EXPECT_TRUE(cluster_.AwaitDelivered());
+  cluster_.RunFor(1s);
+  EXPECT_EQ(ReleasedAt(cluster_, walk_[3], ColumnFamily::kHints, kKey), uint64_t{0});
+}
+
 TEST_F(Hints, ReplacesOwnerThatCrashedUnnoticed) {
   cluster_.node(walk_[2]).Crash();
   Must(cluster_.Put(walk_[0], kKey, "milk", {}, kAll));

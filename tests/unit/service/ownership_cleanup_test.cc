@@ -76,6 +76,26 @@ TEST_F(UnownedTest, KeepsObjectsWhileAnOwnerIsDown) {
   EXPECT_THAT(Stored(cluster_, walk_[2], kKey), ElementsAre("unowned"));
 }
 
+TEST_F(UnownedTest, ReleasesTheSpaceOfObjectsAndElementsOnceAllAreDeleted) {
+  Plant(kKey, ObjectOf("unowned"));
+  cluster_.Crash({walk_[2]});
+  cluster_.node(outsider()).disk().released().clear();
+  Scan();
+  EXPECT_EQ(ReleasedAt(cluster_, outsider(), ColumnFamily::kObjects, kKey), std::nullopt);
+  cluster_.StartAll();
+  cluster_.RunFor(30s);
+  for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kElements}) {
+    EXPECT_EQ(ReleasedAt(cluster_, outsider(), family, kKey), uint64_t{0});
+  }
+}
+
+TEST_F(UnownedTest, TellsTheStorageHowMuchOfAPartitionIsStillOwned) {
+  const std::string value(1000, 'v');
+  Must(cluster_.Put(walk_[0], kKey, value));
+  Scan();  // With N=1 the second owner has no keys of the new type.
+  EXPECT_GT(ReleasedAt(cluster_, walk_[1], ColumnFamily::kObjects, kKey), value.size());
+}
+
 class SlowUnownedTest : public UnownedTest {
  protected:
   SlowUnownedTest() : UnownedTest(SlowerThanReaping()) {}

@@ -1,0 +1,67 @@
+// The thread that compacts key ranges whose content was deleted. RocksDB compacts when levels grow, and deletions are
+// small: by itself it would keep the deleted data until as much is written again.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "common/base/bytes.h"
+#include "common/base/log.h"
+#include "common/base/time.h"
+#include "node/adapter/rocksdb_health.h"
+
+namespace dynamo {
+
+// Thread-safe.
+class RocksdbCompactor {
+ public:
+  struct Range {
+    rocksdb::ColumnFamilyHandle* family = nullptr;
+    Bytes begin;
+    Bytes end;
+    uint64_t live_bytes = 0;  // Of what is not deleted.
+  };
+
+  // Begins once no request has come for `pause`, since one flush and one pass over a table then serve many ranges. The
+  // database and the health object must outlive this.
+  RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log);
+  // Ends all background work of the database.
+  ~RocksdbCompactor();
+  RocksdbCompactor(const RocksdbCompactor&) = delete;
+  RocksdbCompactor& operator=(const RocksdbCompactor&) = delete;
+
+  // Compacts the range if at least half of what tables have of it is deleted. Does not block.
+  void Request(Range range);
+  // Returns once all requests are served.
+  void WaitUntilIdle();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  using Ranges = std::map<std::pair<uint32_t, Bytes>, Range>;  // By family and begin.
+
+  void Run();
+  void CompactAll(const Ranges& ranges);
+  uint64_t TableBytes(const Range& range);
+
+  const Duration pause_;
+  rocksdb::DB* const db_;
+  const StoreHealth* const health_;
+  const Logger log_;
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  Ranges requested_;  // Guarded by mutex_, like the next four members.
+  Clock::time_point first_request_, last_request_;
+  bool busy_ = false;
+  bool stop_ = false;
+  std::thread thread_;
+};
+
+}  // namespace dynamo
