@@ -20,6 +20,9 @@ namespace {
 // Finds, at the latest, delayed writes that arrived after the last scan.
 constexpr Duration kScanAgain{60'000'000};
 constexpr Duration kRetryAfter{2'000'000};
+// While this node sends partitions, the clean-up of each is followed by a rest that is so many times as long.
+constexpr int kRestsPerWork = 3;
+constexpr Duration kRestStep{100'000};
 
 uint64_t BytesWithRecords(const KeyValue& stored) {
   return stored.key.size() + (IsHeadOfRecords(stored.value) ? DigestStateOf(stored.value).bytes : stored.value.size());
@@ -27,8 +30,9 @@ uint64_t BytesWithRecords(const KeyValue& stored) {
 
 }  // namespace
 
-OwnershipCleanup::OwnershipCleanup(DataPath parts)
+OwnershipCleanup::OwnershipCleanup(DataPath parts, const TransferSource* source)
     : parts_(parts),
+      source_(source),
       throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
                 parts.shard->config->transfer_bytes_per_second),
       wake_(*parts.shard->env.scope) {}
@@ -95,6 +99,15 @@ Async<> OwnershipCleanup::Pause() {
   } while (!waits_for_.empty() && std::ranges::none_of(waits_for_, is_up) && shard.Now() < latest);
 }
 
+// Somebody waits for a transfer, and both need the same disks and processors. A full disk needs the clean-up more.
+Async<> OwnershipCleanup::LetTransfersGoFirst(Duration worked) {
+  const ShardContext& shard = *parts_.shard;
+  const TimePoint latest = shard.Now() + kRestsPerWork * worked;
+  while (source_->is_sending() && !parts_.replica->read_only() && shard.Now() < latest) {
+    co_await SleepUntil(*shard.env.scope, *shard.env.clock, std::min(latest, shard.Now() + kRestStep));
+  }
+}
+
 Async<std::optional<OwnershipCleanup::Left>> OwnershipCleanup::CleanUpAll() {
   ShardContext& shard = *parts_.shard;
   Left left;
@@ -102,7 +115,9 @@ Async<std::optional<OwnershipCleanup::Left>> OwnershipCleanup::CleanUpAll() {
   waits_for_.clear();
   for (PartitionId partition = 0; partition < shard.topology().partitions; ++partition) {
     if (shard.ShardOf(partition) != shard.env.link->self()) continue;
+    const TimePoint began = shard.Now();
     if (!co_await CleanUpPartition(partition, &left)) all = false;
+    co_await LetTransfersGoFirst(shard.Now() - began);
   }
   co_return all ? std::optional(left) : std::nullopt;
 }

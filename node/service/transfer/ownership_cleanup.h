@@ -17,13 +17,15 @@
 #include "node/service/background/throttle.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/replica/data_path.h"
+#include "node/service/transfer/transfer_source.h"
 
 namespace dynamo {
 
 // One for each shard.
 class OwnershipCleanup {
  public:
-  explicit OwnershipCleanup(DataPath parts);
+  // All outlive it.
+  OwnershipCleanup(DataPath parts, const TransferSource* source);
 
   // Ends with the shard's scope. Needs a topology, as all below.
   Async<> Run();
@@ -64,6 +66,7 @@ class OwnershipCleanup {
 
   void Forget(PartitionId partition);
   Async<> Pause();
+  Async<> LetTransfersGoFirst(Duration worked);
   // nullopt: not all partitions could be scanned.
   Async<std::optional<Left>> CleanUpAll();
   Async<bool> CleanUpPartition(PartitionId partition, Left* left);
@@ -79,6 +82,7 @@ class OwnershipCleanup {
   bool IsUnowned(PartitionId partition, uint32_t n_val);
 
   DataPath parts_;
+  const TransferSource* source_;
   Throttle throttle_;
   bool clients_wait_ = true;  // Until a page need not give way to them.
   Event wake_;

@@ -45,6 +45,7 @@ class Transfer {
   // What this process has copied, and has to copy, for the change under way.
   CopyShares Copies();
   uint64_t copied_per_second() const { return rate_.PerSecond(parts_.shard->Now()); }
+  const TransferSource& source() const { return source_; }
 
  private:
   // The state of a moving partition. Kept for all of the shard, because any future owner may have to propose the change

@@ -15,6 +15,7 @@ namespace dynamo {
 namespace {
 
 constexpr Duration kWaitsForTopology{1'000'000};
+constexpr Duration kNextChunkWithin{1'000'000};
 
 }  // namespace
 
@@ -114,6 +115,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
   // The asking node writes it. It may have no clients of its own yet that would show that it is busy.
   co_await shard.admission.Spend(bytes, Urgency::kAwaited);
   clients_wait_ = shard.Now() - read >= kGivesWay;
+  sending_until_ = shard.Now() + kNextChunkWithin;
   peer::TransferChunk message;
   ToProto(std::move(chunk), &message);
   message.set_reap_generation(reap_generation);

@@ -14,6 +14,9 @@ class TransferSource {
   // All outlive it. `throttle` is shared with Transfer: one limit for what is sent and received.
   TransferSource(DataPath parts, Throttle* throttle, PeerHandlers* handlers);
 
+  // A node has asked for a chunk within the last second.
+  bool is_sending() const { return parts_.shard->Now() < sending_until_; }
+
  private:
   void OnGet(NodeId from, peer::TransferGet get, PeerReply<peer::TransferChunk> reply);
   void OnConfirm(NodeId from, peer::TransferConfirm confirm, PeerReply<peer::Done> reply);
@@ -28,6 +31,7 @@ class TransferSource {
 
   DataPath parts_;
   Throttle* throttle_;
+  TimePoint sending_until_{};
   bool clients_wait_ = true;  // Until a chunk need not give way to them.
 };
 

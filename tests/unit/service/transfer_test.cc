@@ -51,6 +51,30 @@ TEST_F(TransferTest, FinishesWithSlowOwners) {
   RunUntilMoved(60min);
 }
 
+class LongTransferTest : public TransferTest {
+ protected:
+  static SimClusterConfig ManySlowPartitions() {
+    SimClusterConfig config = ThreeAndASpare();
+    config.partitions = 64;
+    config.service.transfer_bytes_per_second = 2'000;
+    config.service.transfer_max_concurrent = 6;
+    config.disk.read_min = config.disk.read_max = 100ms;
+    return config;
+  }
+  LongTransferTest() : TransferTest(ManySlowPartitions()) {}
+};
+
+TEST_F(LongTransferTest, CleanUpGivesWayButGoesOn) {
+  PutAll(std::string(200, 'm'));
+  Grow();
+  RunUntilMoved(10min);
+  const uint64_t dropped = cluster_.Sample("dynamo_strays_dropped_total");
+  EXPECT_GT(dropped, 0u);
+  EXPECT_LT(dropped, SampleAt(3, "dynamo_transfer_objects_total") * 2 / 3);
+  cluster_.RunFor(60s);
+  ExpectAllInPlace();
+}
+
 class SlowTransferTest : public TransferTest {
  protected:
   static SimClusterConfig At(uint64_t bytes_per_second) {
