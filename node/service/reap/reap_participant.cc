@@ -76,9 +76,6 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   // follows the removal of a tombstone must be later than the tombstone: nothing else makes older values obsolete.
   const Status observed = co_await parts_.replica->ObserveClock(request.clock);
   if (!observed) co_return Fail(observed.error());
-  // Owners reject unowned objects on their way to them if a round raises the generation, again and again.
-  Result<bool> unowned = false;
-  if (request.phase == ReapRound::Phase::kCheck) unowned = co_await generations.HasUnowned(partition);
   ReapAnswer answer;
   answer.generation = generations.Of(partition);
   answer.version = shard.topology().version;
@@ -95,7 +92,7 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   }
   const bool held = generations.held();
   answer.clean = generations.clean(partition) && !held;
-  answer.hints = generations.HasHints(partition) || held || unowned.value_or(true);
+  answer.hints = generations.HasHints(partition) || generations.cleaning(partition) || held;
   answer.run = generations.run();
   answer.clock = parts_.replica->hybrid_clock().last();
   co_return answer;

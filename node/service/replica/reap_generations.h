@@ -52,8 +52,10 @@ class ReapGenerations {
   // When the present generation was adopted, this node had neither hints nor unowned objects of the partition.
   bool clean(PartitionId partition) const { return states_.Of(partition).clean; }
   bool HasHints(PartitionId partition) const;
-  // Whether this node stores objects of the partition that it does not own.
-  Async<Result<bool>> HasUnowned(PartitionId partition);
+  // The clean-up has found unowned objects that are still here. A round that began now would fail, and its new
+  // generation would make the owners reject these objects on their way to them, round after round.
+  bool cleaning(PartitionId partition) const { return states_.Of(partition).cleaning; }
+  void SetCleaning(PartitionId partition, bool cleaning) { states_[partition].cleaning = cleaning; }
   // While a restore runs, this member lets no round of tombstone removal end: what the restore has found deleted must
   // stay so. A restore that is not heard of until `until` is over.
   void Hold(uint64_t restore, TimePoint until) { held_until_[restore] = until; }
@@ -91,12 +93,15 @@ class ReapGenerations {
     ReapGeneration refuses_below = 0;  // Equal to it, or the next one while that is being adopted.
     bool known = false;
     bool clean = false;
+    bool cleaning = false;
     uint32_t hints_being_written = 0, objects_being_written = 0;
   };
 
   ReapGeneration LeastOf(PartitionId partition) const { return states_.Of(partition).refuses_below; }
   void Set(PartitionId partition, ReapGeneration generation);
   Async<Status> RaiseAlone(PartitionId partition, ReapGeneration to);
+  // Whether this node stores objects of the partition that it does not own.
+  Async<Result<bool>> HasUnowned(PartitionId partition);
   bool OwnsAll(PartitionId partition);
 
   ShardContext* shard_;

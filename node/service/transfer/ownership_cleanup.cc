@@ -130,7 +130,11 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   ShardContext& shard = *parts_.shard;
   const std::set<uint32_t> n_vals = NsInUse(shard.topology());
   const auto owned = [&](uint32_t n_val) { return !IsUnowned(partition, n_val); };
-  if (HasNone(partition) || std::all_of(n_vals.begin(), n_vals.end(), owned)) co_return true;
+  ReapGenerations& generations = parts_.replica->generations();
+  if (HasNone(partition) || std::ranges::all_of(n_vals, owned)) {
+    generations.SetCleaning(partition, false);
+    co_return true;
+  }
   scanning_ = cleaning_ = partition;
   written_.clear();
   const uint32_t partitions = shard.topology().partitions;
@@ -142,7 +146,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   uint64_t owned_bytes = 0;
   while (!scan.at_end()) {
     // Of the oldest page that `read` has a part of.
-    const ReapGeneration now = parts_.replica->generations().Of(partition);
+    const ReapGeneration now = generations.Of(partition);
     const ReapGeneration reap_generation = read.empty() ? now : last_generation;
     last_generation = now;
     auto page = co_await scan.Next(kProofKeysMax - read.size(),
@@ -168,6 +172,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
         continue;
       }
       scanning_.reset();
+      generations.SetCleaning(partition, true);
       if (!key || !DecodeObjectHeader(item.value)) {
         // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
         ++left->objects;
@@ -190,6 +195,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   cleaning_.reset();
   left->leaves += scan.unreadable();
   if (scanning_ == partition && scan.unreadable() == 0) scanned_.insert(partition);
+  generations.SetCleaning(partition, left->objects > left_before);
   // Also if nothing was found: the last process may have ended before the space was free.
   if (left->objects == left_before && scan.unreadable() == 0) {
     for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kElements}) {
