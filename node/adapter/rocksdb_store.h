@@ -28,7 +28,7 @@ struct StoreSettings {
   std::string directory;
   StoreMemory memory;
   SyncerSettings syncer;
-  Duration compactor_pause = std::chrono::seconds(2);  // See RocksdbCompactor.
+  Duration compactor_pause = std::chrono::seconds(10);  // See RocksdbCompactor.
   int cores = 2;                                       // Processors that the process may use.
   int reader_threads = 4;                              // Number of concurrent disk reads.
 };

@@ -35,7 +35,7 @@ from nodes import Cluster, Node, wait_until  # noqa: E402
 
 MIB = 1 << 20
 OBJECT_BYTES = 1024  # As dynamo-bench writes them.
-COMPACTOR_PAUSE = 2  # Seconds after a clean-up in which nodes are idle before they compact.
+COMPACTOR_PAUSE = 10  # Seconds after a clean-up in which nodes are idle before they compact.
 
 
 def processor_seconds(nodes: list[Node]) -> list[float]:
