@@ -29,8 +29,8 @@ struct StoreSettings {
   StoreMemory memory;
   SyncerSettings syncer;
   Duration compactor_pause = std::chrono::seconds(10);  // See RocksdbCompactor.
-  int cores = 2;                                       // Processors that the process may use.
-  int reader_threads = 4;                              // Number of concurrent disk reads.
+  int cores = 2;                                        // Processors that the process may use.
+  int reader_threads = 4;                               // Number of concurrent disk reads.
 };
 
 struct StoreSpace {
