@@ -6,7 +6,10 @@
 #include <chrono>
 #include <cmath>
 #include <iostream>
+#include <stdexcept>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "common/admin/client.h"
 #include "tests/cluster/load.h"
@@ -39,17 +42,26 @@ class Grow : public testing::Test {
 
   admin::Client Admin(size_t node) { return admin::Client(cluster_.node(node).admin(), seconds(20)); }
   std::string IdOf(size_t node) { return Admin(node).GetIdentity().value().node_id; }
-  // Repeats the operation while the node does not know yet that the previous change has ended. Then waits until this
-  // one has ended, or has moved so many partitions.
-  void Change(const std::string& id, const std::string& type, const admin::MemberOperation& operation,
-              uint32_t moved = kAllMoved) {
+  // Repeats the operation while the node does not know yet that the previous change has ended.
+  void Start(const std::string& id, const std::string& type, const admin::MemberOperation& operation) {
+    Result<admin::Operation> started = Fail(Errc::kUnavailable, "not asked");
+    Eventually(seconds(30), [&] { return (started = Admin(0).Start(id, type, operation)).has_value(); });
+    if (!started) throw std::runtime_error(fmt::format("{} was refused: {}", id, started.error().message));
+  }
+  // Waits until the operation is done, or has moved so many partitions.
+  void Await(const std::string& id, uint32_t moved = kAllMoved) {
     admin::Operation last;
-    ASSERT_TRUE(Eventually(seconds(30), [&] { return Admin(0).Start(id, type, operation).has_value(); })) << id;
     EXPECT_TRUE(Eventually(seconds(180), [&] {
       last = Admin(0).GetOperation(id).value_or(admin::Operation{});
-      return last.state == "done" || last.state == "cancelled" || (last.state == "running" && last.moved >= moved);
+      return last.state == "done" || (last.state == "running" && last.moved >= moved);
     })) << last.message;
     std::cout << fmt::format("{}: {}\n", id, last.message);
+  }
+  void Restart(size_t node, std::vector<std::string> arguments) {
+    ASSERT_EQ(cluster_.node(node).Terminate(), 0);
+    cluster_.node(node).set_arguments(std::move(arguments));
+    cluster_.node(node).Start();
+    ASSERT_TRUE(Eventually(seconds(30), [&] { return cluster_.IsWhole(); }));
   }
   void ExpectBalance(size_t members) {
     const admin::Topology topology = Admin(0).GetTopology().value();
@@ -72,14 +84,28 @@ TEST_F(Grow, GrowingAndShrinkingUnderLoadLosesNoAcknowledgedWrite) {
 
   admin::MemberOperation grow, leave, shrink;
   for (size_t i = kFirst; i < kNodes; ++i) grow.join.push_back({IdOf(i), "", 0});
-  Change("grow", "change", grow);
+  Start("grow", "change", grow);
+  Await("grow");
   ExpectBalance(6);
+
+  // One member receives nothing, so that the leave cannot end before it is cancelled. It is not the member with the
+  // lowest id, which proposes the moves of the others.
+  const size_t paused = IdOf(3) > IdOf(5) ? 3 : 5;
+  const std::vector<std::string> usual = cluster_.node(paused).arguments();
+  std::vector<std::string> without_transfers = usual;
+  without_transfers.insert(without_transfers.end(), {"--transfer-max-concurrent", "0"});
+  Restart(paused, without_transfers);
   leave.node_id = IdOf(4);
-  Change("leave", "leave", leave, /*moved=*/3);
-  Change("reverse", "cancel", {});
+  Start("leave", "leave", leave);
+  Await("leave", /*moved=*/3);
+  Start("reverse", "cancel", {});
+  Restart(paused, usual);
+  Await("reverse");
   ExpectBalance(6);
+
   shrink.leave = {IdOf(4), IdOf(5)};
-  Change("shrink", "change", shrink);
+  Start("shrink", "change", shrink);
+  Await("shrink");
   ExpectBalance(4);
 
   load.Stop();
