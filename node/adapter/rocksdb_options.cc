@@ -39,7 +39,7 @@ class LogBridge final : public rocksdb::Logger {
 rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
   table.format_version = 5;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   // Indexes and filters take up to 1 % of the data. They are partitioned and share the cache: on the heap they
