@@ -60,11 +60,15 @@ Async<Status> HintStore::Load() {
   Uncount();
   const auto any = co_await shard_->env.storage->Scan(ColumnFamily::kHints, {}, {}, 1, kPageBytes);
   if (!any && any.error().code != Errc::kCorrupt) co_return Fail(any.error());
-  if (any && any->empty()) co_return Status{};
+  const bool none = any && any->empty();
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
-    Status loaded = co_await LoadPartition(partition);
-    if (!loaded) co_return loaded;
+    if (!none) {
+      Status loaded = co_await LoadPartition(partition);
+      if (!loaded) co_return loaded;
+    }
+    // The last process may have ended before the space was free.
+    ReleaseSpace(partition);
   }
   co_return Status{};
 }

@@ -41,6 +41,7 @@ TEST_F(Hints, FallbackStoresServesAndDeliversWrite) {
 
 TEST_F(Hints, ReleaseTheirSpaceOnceAllOfAPartitionAreDelivered) {
   cluster_.Crash({walk_[0]});
+  cluster_.node(walk_[3]).disk().released().clear();
   Must(cluster_.Put(walk_[1], kKey, "milk", {}, kAll));
   cluster_.RunFor(30s);
   EXPECT_EQ(ReleasedAt(cluster_, walk_[3], ColumnFamily::kHints, kKey), std::nullopt);
@@ -48,6 +49,20 @@ TEST_F(Hints, ReleaseTheirSpaceOnceAllOfAPartitionAreDelivered) {
   EXPECT_TRUE(cluster_.AwaitDelivered());
   cluster_.RunFor(1s);
   EXPECT_EQ(ReleasedAt(cluster_, walk_[3], ColumnFamily::kHints, kKey), uint64_t{0});
+}
+
+TEST_F(Hints, ReleaseTheirSpaceAgainAtAStartUnlessSomeAreLeft) {
+  const auto released_at_start = [this] {
+    cluster_.Crash({walk_[3]});
+    cluster_.node(walk_[3]).disk().released().clear();
+    cluster_.node(walk_[3]).Start();
+    cluster_.RunFor(30s);
+    return ReleasedAt(cluster_, walk_[3], ColumnFamily::kHints, kKey);
+  };
+  EXPECT_EQ(released_at_start(), uint64_t{0});
+  cluster_.Crash({walk_[0]});
+  Must(cluster_.Put(walk_[1], kKey, "milk", {}, kAll));
+  EXPECT_EQ(released_at_start(), std::nullopt);
 }
 
 TEST_F(Hints, ReplacesOwnerThatCrashedUnnoticed) {
