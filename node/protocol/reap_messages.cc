@@ -62,7 +62,7 @@ Result<ReapItems> ItemsToReap(const LeafKeysProto& keys, const ReapVectorsProto&
 void ToProto(const ReapAnswer& answer, peer::ReapState* out) {
   out->set_reap_generation(answer.generation);
   out->set_clean(answer.clean);
-  out->set_hints(answer.hints);
+  out->set_hints(answer.busy);
   out->set_run(answer.run);
   out->set_clock(answer.clock);
   out->set_generation(answer.version.generation);
@@ -77,7 +77,7 @@ Result<ReapAnswer> AnswerOf(const peer::ReapState& state, size_t objects, size_t
   ReapAnswer answer;
   answer.generation = state.reap_generation();
   answer.clean = state.clean();
-  answer.hints = state.hints();
+  answer.busy = state.hints();
   answer.run = state.run();
   answer.clock = state.clock();
   answer.version = {state.generation(), state.epoch()};

@@ -70,7 +70,7 @@ void ReapRound::EndCheck() {
   for (const auto& [node, answer] : answers_) {
     lowest = std::min(lowest, answer.generation);
     highest = std::max(highest, answer.generation);
-    if (answer.hints) return Abandon("a member has hints or unowned objects");
+    if (answer.busy) return Abandon("a member has hints or unowned objects, or restores a backup");
     runs_[node] = answer.run;
   }
   DropDiffering();

@@ -25,7 +25,7 @@ struct ReapAnswer {
   // The member had no hint for the partition and no unowned object of it when it adopted the generation. False after
   // a restart, because the process no longer knows.
   bool clean = false;
-  bool hints = false;               // It has hints or unowned objects now, so the round would fail.
+  bool busy = false;                // It has hints or unowned objects now, or a restore runs: the round would fail.
   uint64_t run = 0;                 // Identifies the process start.
   uint64_t clock = 0;               // Its hybrid clock, for a new member.
   TopologyVersion version;          // Of its topology.

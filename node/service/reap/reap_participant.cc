@@ -92,7 +92,7 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   }
   const bool held = generations.held();
   answer.clean = generations.clean(partition) && !held;
-  answer.hints = generations.HasHints(partition) || generations.cleaning(partition) || held;
+  answer.busy = generations.HasHints(partition) || generations.cleaning(partition) || held;
   answer.run = generations.run();
   answer.clock = parts_.replica->hybrid_clock().last();
   co_return answer;

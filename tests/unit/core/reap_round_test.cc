@@ -105,7 +105,7 @@ TEST(ReapRound, EndsEarlyWithoutEqualItems) {
 TEST(ReapRound, EndsEarlyWhenAMemberHasHints) {
   ReapRound round = NewRound();
   ReapAnswer odd = At(4);
-  odd.hints = true;
+  odd.busy = true;
   AnswerAll(round, At(4), NodeId{4}, odd);
   EXPECT_EQ(round.phase(), RoundPhase::kOver);
 }
@@ -255,11 +255,11 @@ class ReapModel {
     ReapAnswer answer;
     answer.generation = node.generation;
     answer.clean = node.clean;
-    answer.hints = !node.hints.empty();
+    answer.busy = !node.hints.empty();
     answer.run = node.run;
     answer.version = kVersion;
     const bool again = phase == RoundPhase::kCheckAgain;
-    if (!second_check_) answer.hints = false;
+    if (!second_check_) answer.busy = false;
     if (!second_check_ && again) answer.clean = true;
     if (!round_->IsOwner(id)) return answer;
     const bool checks = phase == RoundPhase::kCheck || (again && second_check_);

@@ -212,7 +212,7 @@ class VectorModel {
     ReapAnswer answer;
     answer.generation = node.generation;
     answer.clean = node.clean;
-    answer.hints = at == kOwnerCount && !node.state.object.never_written();
+    answer.busy = at == kOwnerCount && !node.state.object.never_written();
     answer.run = node.run;
     if (at == kOwnerCount) return answer;
     const Items left = Left();
