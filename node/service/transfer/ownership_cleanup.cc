@@ -6,6 +6,7 @@
 #include <iterator>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "node/env/task_group.h"
@@ -22,10 +23,20 @@ constexpr Duration kScanAgain{60'000'000};
 constexpr Duration kRetryAfter{2'000'000};
 // While this node sends partitions, the clean-up of each is followed by a rest that is so many times as long.
 constexpr int kRestsPerWork = 3;
-constexpr Duration kRestStep{100'000};
 
 uint64_t BytesWithRecords(const KeyValue& stored) {
   return stored.key.size() + (IsHeadOfRecords(stored.value) ? DigestStateOf(stored.value).bytes : stored.value.size());
+}
+
+LeafIndex LeafOfItem(const KeyValue& item, uint32_t partitions) {
+  return LeafOf(PositionOfStorageKey(item.key), partitions);
+}
+
+// How many of the items are not in the last leaf, which may go on in the next page; all if there is no other leaf.
+size_t InWholeLeaves(const std::vector<KeyValue>& items, uint32_t partitions) {
+  size_t end = items.size();
+  while (end > 0 && LeafOfItem(items[end - 1], partitions) == LeafOfItem(items.back(), partitions)) --end;
+  return end == 0 ? items.size() : end;
 }
 
 }  // namespace
@@ -103,8 +114,9 @@ Async<> OwnershipCleanup::Pause() {
 Async<> OwnershipCleanup::LetTransfersGoFirst(Duration worked) {
   const ShardContext& shard = *parts_.shard;
   const TimePoint latest = shard.Now() + kRestsPerWork * worked;
-  while (source_->is_sending() && !parts_.replica->read_only() && shard.Now() < latest) {
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, std::min(latest, shard.Now() + kRestStep));
+  const auto rest_ends = [&] { return std::min(latest, source_->sending_until()); };
+  while (!parts_.replica->read_only() && shard.Now() < rest_ends()) {
+    co_await SleepUntil(*shard.env.scope, *shard.env.clock, rest_ends());
   }
 }
 
@@ -157,34 +169,12 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
     }
     const uint64_t bytes = BytesOf(*page);
     std::ranges::move(*page, std::back_inserter(read));
-    // The last leaf is left to the next page, since owners compare whole ones.
-    const auto leaf_of = [&](const KeyValue& item) { return LeafOf(PositionOfStorageKey(item.key), partitions); };
-    size_t end = read.size();
-    while (!scan.at_end() && end > 0 && leaf_of(read[end - 1]) == leaf_of(read.back())) --end;
-    if (end == 0) end = read.size();
-    std::map<uint32_t, std::vector<Unowned>> unowned;  // By N.
-    for (size_t i = 0; i < end; ++i) {
-      KeyValue& item = read[i];
-      const Result<KeyPtr> key = PlaceStorageKey(item.key, shard.topology());
-      const uint32_t n_val = key ? shard.NOf((*key)->key) : 0;
-      if (key && !IsUnowned(partition, n_val)) {
-        owned_bytes += BytesWithRecords(item);
-        continue;
-      }
-      scanning_.reset();
-      generations.SetCleaning(partition, true);
-      if (!key || !DecodeObjectHeader(item.value)) {
-        // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
-        ++left->objects;
-        ++left->unreadable;
-        if (key && corrupt_) corrupt_(item.key);
-      } else {
-        const Hash128 digest = DigestOf(item.value);
-        unowned[n_val].push_back({*key, std::move(item.value), reap_generation, leaf_of(item), digest});
-      }
-    }
-    for (auto& [n_val, of_n] : unowned) {
-      left->objects += co_await CleanUp({partition, n_val}, std::move(of_n));
+    // Owners compare whole leaves.
+    const size_t end = scan.at_end() ? read.size() : InWholeLeaves(read, partitions);
+    Page taken = TakeUnowned(partition, std::span(read).first(end), reap_generation, left);
+    owned_bytes += taken.owned_bytes;
+    for (auto& [n_val, unowned] : taken.unowned) {
+      left->objects += co_await CleanUp({partition, n_val}, std::move(unowned));
     }
     if (end > 0) written_.erase(written_.begin(), written_.upper_bound(PositionOfStorageKey(read[end - 1].key)));
     read.erase(read.begin(), read.begin() + static_cast<ptrdiff_t>(end));
@@ -203,6 +193,33 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
     }
   }
   co_return true;
+}
+
+OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std::span<KeyValue> items,
+                                                     ReapGeneration reap_generation, Left* left) {
+  const ShardContext& shard = *parts_.shard;
+  Page page;
+  for (KeyValue& item : items) {
+    const Result<KeyPtr> key = PlaceStorageKey(item.key, shard.topology());
+    const uint32_t n_val = key ? shard.NOf((*key)->key) : 0;
+    if (key && !IsUnowned(partition, n_val)) {
+      page.owned_bytes += BytesWithRecords(item);
+      continue;
+    }
+    scanning_.reset();
+    parts_.replica->generations().SetCleaning(partition, true);
+    if (!key || !DecodeObjectHeader(item.value)) {
+      // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
+      ++left->objects;
+      ++left->unreadable;
+      if (key && corrupt_) corrupt_(item.key);
+      continue;
+    }
+    const Hash128 digest = DigestOf(item.value);
+    const LeafIndex leaf = LeafOfItem(item, shard.topology().partitions);
+    page.unowned[n_val].push_back({*key, std::move(item.value), reap_generation, leaf, digest});
+  }
+  return page;
 }
 
 Async<uint64_t> OwnershipCleanup::CleanUp(TreeName tree, std::vector<Unowned> unowned) {

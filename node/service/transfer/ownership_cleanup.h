@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,11 @@ class OwnershipCleanup {
     Hash128 digest;
   };
 
+  struct Page {
+    std::map<uint32_t, std::vector<Unowned>> unowned;  // By N.
+    uint64_t owned_bytes = 0;
+  };
+
   struct Left {
     uint64_t objects = 0;
     uint64_t unreadable = 0;  // Of these: they fail their checksum.
@@ -70,6 +76,8 @@ class OwnershipCleanup {
   // nullopt: not all partitions could be scanned.
   Async<std::optional<Left>> CleanUpAll();
   Async<bool> CleanUpPartition(PartitionId partition, Left* left);
+  // Takes the values of unowned objects out of `items`, and adds those that are unreadable to `left`.
+  Page TakeUnowned(PartitionId partition, std::span<KeyValue> items, ReapGeneration reap_generation, Left* left);
   Async<uint64_t> CleanUp(TreeName tree, std::vector<Unowned> unowned);
   // Afterwards the owner has the objects on stable storage. Returns the indices of those that it rejected.
   Async<Result<std::set<uint32_t>>> Prove(TreeName tree, const std::vector<Unowned>* unowned, NodeId owner);

@@ -14,8 +14,8 @@ class TransferSource {
   // All outlive it. `throttle` is shared with Transfer: one limit for what is sent and received.
   TransferSource(DataPath parts, Throttle* throttle, PeerHandlers* handlers);
 
-  // A node has asked for a chunk within the last second.
-  bool is_sending() const { return parts_.shard->Now() < sending_until_; }
+  // A second after a node has last asked for a chunk.
+  TimePoint sending_until() const { return sending_until_; }
 
  private:
   void OnGet(NodeId from, peer::TransferGet get, PeerReply<peer::TransferChunk> reply);
