@@ -16,8 +16,15 @@ constexpr int kPausesMax = 30;
 
 }  // namespace
 
-RocksdbCompactor::RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log)
-    : pause_(pause), db_(db), health_(health), log_(std::move(log)), thread_([this] { Run(); }) {}
+RocksdbCompactor::RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log,
+                                   Metrics* metrics)
+    : pause_(pause),
+      db_(db),
+      health_(health),
+      log_(std::move(log)),
+      pending_(&metrics->gauge("dynamo_storage_ranges_to_release",
+                               "Key ranges that wait for a compaction to give back the space of deleted data")),
+      thread_([this] { Run(); }) {}
 
 RocksdbCompactor::~RocksdbCompactor() {
   {
@@ -40,11 +47,12 @@ void RocksdbCompactor::Request(Range range) {
   }
   Range& requested = requested_[{range.family->GetID(), range.begin}];
   requested = std::move(range);
+  pending_->Set(static_cast<int64_t>(Pending()));
 }
 
 void RocksdbCompactor::WaitUntilIdle() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return requested_.empty() && !busy_; });
+  changed_.wait(lock, [this] { return Pending() == 0; });
 }
 
 void RocksdbCompactor::Run() {
@@ -57,11 +65,12 @@ void RocksdbCompactor::Run() {
       changed_.wait_until(lock, due);
     } else {
       const Ranges ranges = std::exchange(requested_, {});
-      busy_ = true;
+      compacting_ = ranges.size();
       lock.unlock();
       CompactAll(ranges);
       lock.lock();
-      busy_ = false;
+      compacting_ = 0;
+      pending_->Set(static_cast<int64_t>(Pending()));
       changed_.notify_all();
     }
   }

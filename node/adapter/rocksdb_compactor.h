@@ -14,6 +14,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/log.h"
+#include "common/base/metrics.h"
 #include "common/base/time.h"
 #include "node/adapter/rocksdb_health.h"
 
@@ -31,7 +32,7 @@ class RocksdbCompactor {
 
   // Begins once no request has come for `pause`, since one flush and one pass over a table then serve many ranges. The
   // database and the health object must outlive this.
-  RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log);
+  RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log, Metrics* metrics);
   // Ends all background work of the database.
   ~RocksdbCompactor();
   RocksdbCompactor(const RocksdbCompactor&) = delete;
@@ -47,6 +48,7 @@ class RocksdbCompactor {
   using Ranges = std::map<std::pair<uint32_t, Bytes>, Range>;  // By family and begin.
 
   void Run();
+  size_t Pending() const { return requested_.size() + compacting_; }
   void CompactAll(const Ranges& ranges);
   uint64_t TableBytes(const Range& range);
 
@@ -54,12 +56,13 @@ class RocksdbCompactor {
   rocksdb::DB* const db_;
   const StoreHealth* const health_;
   const Logger log_;
+  Gauge* const pending_;
 
   std::mutex mutex_;
   std::condition_variable changed_;
   Ranges requested_;  // Guarded by mutex_, like the next four members.
   Clock::time_point first_request_, last_request_;
-  bool busy_ = false;
+  size_t compacting_ = 0;  // Ranges that the thread has taken.
   bool stop_ = false;
   std::thread thread_;
 };

@@ -39,6 +39,7 @@ class LogBridge final : public rocksdb::Logger {
 rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
+  // One absent key in a thousand passes the filter of a table. Each costs a change of threads, and a read of the disk.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
   table.format_version = 5;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;

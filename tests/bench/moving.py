@@ -8,7 +8,7 @@ nodes for each of these, with N objects of 1 KiB (default 300,000):
 
   join      a fourth node joins three; with --load, while clients send half as many operations as the four can do
   clean-up  until the old owners have deleted what has moved
-  space     until they have compacted their tables, and are idle
+  space     until they have compacted their tables, which they begin ten seconds later, and are idle
   backup    of the four nodes, to a folder
   restore   of it, into three new nodes
   hints     a node that was down gets two thirds as many objects, which it missed
@@ -35,7 +35,6 @@ from nodes import Cluster, Node, wait_until  # noqa: E402
 
 MIB = 1 << 20
 OBJECT_BYTES = 1024  # As dynamo-bench writes them.
-COMPACTOR_PAUSE = 10  # Seconds after a clean-up in which nodes are idle before they compact.
 
 
 def processor_seconds(nodes: list[Node]) -> list[float]:
@@ -114,7 +113,8 @@ def compare(*phases: list[dict]) -> None:
     """Prints the medians of the rounds before, during and after a join."""
     for kind in ("reads", "writes"):
         before, during, after = (statistics.median(one[kind]["p99_us"] for one in rounds) for rounds in phases)
-        print(f"p99 of {kind}: {before:.0f} us, meanwhile {during:.0f} us, {during / before:.1f} times; afterwards {after:.0f} us")
+        ratios = f"{during / before:.1f} times that of three nodes before, {during / after:.1f} times that of four afterwards"
+        print(f"p99 of {kind}: {before:.0f}, {during:.0f} and {after:.0f} us; during the join {ratios}")
 
 
 def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) -> int:
@@ -132,7 +132,7 @@ def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) ->
         return newcomer.metric("dynamo_transfer_bytes_total")
 
     def release() -> float:
-        time.sleep(COMPACTOR_PAUSE)
+        wait_until(lambda: sum(node.metric("dynamo_storage_ranges_to_release") for node in old) == 0)
         wait_until_idle(old)
         return newcomer.metric("dynamo_transfer_bytes_total")
 
@@ -146,6 +146,7 @@ def join(cluster: Cluster, binaries: pathlib.Path, objects: int, rate: float) ->
     before = clients.rounds()
     during = clients.rounds_during(lambda: measure("join", cluster.nodes, copy))
     measure("clean-up", cluster.nodes, clean_up)
+    measure("space", cluster.nodes, release)
     compare(before, during, clients.rounds())
     print(f"{clients.errors} operations failed")
     return clients.errors

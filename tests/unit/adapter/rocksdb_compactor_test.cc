@@ -37,6 +37,7 @@ class CompactorTest : public ::testing::TestWithParam<ColumnFamily> {
     fixture_.store().compactor().WaitUntilIdle();
     return static_cast<double>(fixture_.store().Space().data_bytes) / (kStoredKeys * kStoredValueBytes);
   }
+  int64_t RangesToRelease() { return GaugeValue(fixture_.metrics(), "dynamo_storage_ranges_to_release"); }
   size_t KeysLeft() {
     return fixture_.shard().Run(fixture_.shard().storage().Scan(GetParam(), "", "", kStoredKeys, 1u << 30))->size();
   }
@@ -49,6 +50,7 @@ TEST_P(CompactorTest, GivesBackTheSpaceOfDeletedKeys) {
   Release(/*live_bytes=*/0);
   EXPECT_NEAR(ShareStored(), 0.5, 0.05);
   EXPECT_EQ(KeysLeft(), kStoredKeys / 2u);
+  EXPECT_EQ(RangesToRelease(), 0);
 }
 
 TEST_P(CompactorTest, LeavesARangeThatIsMostlyLive) {
@@ -56,6 +58,16 @@ TEST_P(CompactorTest, LeavesARangeThatIsMostlyLive) {
   EXPECT_GT(ShareStored(), 1);
 }
 
+TEST_P(CompactorTest, CountsRangesThatWaitForThePause) {
+  fixture_.Close();
+  fixture_.settings().compactor_pause = std::chrono::hours(1);
+  ASSERT_TRUE(fixture_.Open());
+  Release(/*live_bytes=*/0);
+  Release(/*live_bytes=*/0);
+  EXPECT_EQ(RangesToRelease(), 1);
+}
+
+// The stop comes before, during or after the compaction.
 TEST_P(CompactorTest, DeletionsSurviveAStopAndAreReleasedLater) {
   Release(/*live_bytes=*/0);
   fixture_.Close();
