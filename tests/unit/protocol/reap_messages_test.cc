@@ -93,7 +93,7 @@ TEST(ReapMessages, RejectsTooManyItems) {
 TEST(ReapMessages, AnswerRoundTrips) {
   ReapAnswer answer;
   answer.generation = 9;
-  answer.clean = answer.hints = true;
+  answer.clean = answer.busy = true;
   answer.run = 0xfedcba9876543210u;
   answer.clock = 0x0123456789abcdefu;
   answer.version = {2, 30};
@@ -104,7 +104,7 @@ TEST(ReapMessages, AnswerRoundTrips) {
   ASSERT_TRUE(read.has_value());
   EXPECT_EQ(read->generation, 9u);
   EXPECT_TRUE(read->clean);
-  EXPECT_TRUE(read->hints);
+  EXPECT_TRUE(read->busy);
   EXPECT_EQ(read->run, answer.run);
   EXPECT_EQ(read->clock, answer.clock);
   EXPECT_EQ(read->version, answer.version);
