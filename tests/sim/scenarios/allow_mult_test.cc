@@ -56,6 +56,7 @@ class SwitchedBucket {
     while (!AllHave(allow_mult)) cluster_.RunFor(milliseconds(100));
     ++era_;
     keeps_siblings_ = allow_mult;
+    siblings_since_ = allow_mult ? cluster_.now() : TimePoint::max();
   }
 
   // Ends the clients, and waits until all replicas have all writes.
@@ -77,7 +78,8 @@ class SwitchedBucket {
       if (write.outcome != oracle::Outcome::kOk || !write.keeps_siblings) continue;
       const bool replaced = std::ranges::any_of(writes_, [&](const ClientWrite& other) {
         if (&other == &write || other.outcome == oracle::Outcome::kFailed) return false;
-        return other.seen.contains(id) || (!other.keeps_siblings && other.ended >= write.began);
+        const TimePoint may_replace_until = std::min(other.ended, siblings_since_);
+        return other.seen.contains(id) || (!other.keeps_siblings && may_replace_until >= write.began);
       });
       if (!replaced) promised.insert(id);
     }
@@ -150,6 +152,8 @@ class SwitchedBucket {
   std::vector<ClientWrite> writes_;
   uint64_t era_ = 0;  // Changes whenever nodes may begin or cease to disagree on the property.
   bool keeps_siblings_ = false;
+  // A write with an unknown outcome that takes effect later than this keeps siblings.
+  TimePoint siblings_since_ = TimePoint::max();
   bool stopping_ = false;
   int running_ = 0;
 };
