@@ -2,6 +2,8 @@
 
 #include <bit>
 
+#include "node/core/version/object_key.h"
+
 namespace dynamo {
 namespace {
 
@@ -25,6 +27,10 @@ uint32_t NodesOfLevel(uint32_t level) {
 LeafIndex LeafOf(const Hash128& position, uint32_t partitions) {
   const int bits = std::countr_zero(partitions) + kLeafBits;
   return static_cast<LeafIndex>(position.high >> (64 - bits)) & (kTreeLeaves - 1);
+}
+
+LeafIndex LeafOfStorageKey(std::string_view storage_key, uint32_t partitions) {
+  return LeafOf(PositionOfStorageKey(storage_key), partitions);
 }
 
 KeyRange LeafKeyRange(PartitionId partition, uint32_t partitions, LeafIndex first, LeafIndex last) {

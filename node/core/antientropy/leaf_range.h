@@ -25,6 +25,7 @@ uint32_t NodesOfLevel(uint32_t level);
 
 // The leaf that contains a position, in the tree of the position's partition.
 LeafIndex LeafOf(const Hash128& position, uint32_t partitions);
+LeafIndex LeafOfStorageKey(std::string_view storage_key, uint32_t partitions);
 
 // Stored keys in [begin, end). An empty `end` is the end of the store.
 struct KeyRange {

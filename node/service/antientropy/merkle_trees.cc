@@ -122,7 +122,7 @@ Async<Status> MerkleTrees::ScanRun(TreeName name, TreePtr tree, LeafIndex first,
                                                    shard_->config->background_page_bytes);
     if (!page) co_return Fail(std::move(page.error()));
     for (const KeyValue& stored : *page) {
-      const LeafIndex leaf = LeafOf(PositionOfStorageKey(stored.key), partitions);
+      const LeafIndex leaf = LeafOfStorageKey(stored.key, partitions);
       // Also for an object of another tree: this page has read the leaf, and no later one will.
       progress.AdvanceTo(leaf, page_began);
       const std::optional<LeafEntry> entry = EntryOf(name, stored);

@@ -44,7 +44,7 @@ Async<Result<std::vector<KeyValue>>> RangeScan::Next(size_t max_items, size_t ma
     auto page = co_await storage_->Scan(family_, range_.begin, end, max_items, max_bytes);
     if (!page && page.error().code == Errc::kCorrupt) {
       if (step_ == 1) {
-        unreadable_.push_back(LeafOf(PositionOfStorageKey(range_.begin), partitions_));
+        unreadable_.push_back(LeafOfStorageKey(range_.begin, partitions_));
         GoOnFrom(std::move(end));
       }
       step_ = std::max<LeafIndex>(step_ / 2, 1);

@@ -28,14 +28,11 @@ uint64_t BytesWithRecords(const KeyValue& stored) {
   return stored.key.size() + (IsHeadOfRecords(stored.value) ? DigestStateOf(stored.value).bytes : stored.value.size());
 }
 
-LeafIndex LeafOfItem(const KeyValue& item, uint32_t partitions) {
-  return LeafOf(PositionOfStorageKey(item.key), partitions);
-}
-
 // How many of the items are not in the last leaf, which may go on in the next page; all if there is no other leaf.
 size_t InWholeLeaves(const std::vector<KeyValue>& items, uint32_t partitions) {
   size_t end = items.size();
-  while (end > 0 && LeafOfItem(items[end - 1], partitions) == LeafOfItem(items.back(), partitions)) --end;
+  while (end > 0 && LeafOfStorageKey(items[end - 1].key, partitions) == LeafOfStorageKey(items.back().key, partitions))
+    --end;
   return end == 0 ? items.size() : end;
 }
 
@@ -216,7 +213,7 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
       continue;
     }
     const Hash128 digest = DigestOf(item.value);
-    const LeafIndex leaf = LeafOfItem(item, shard.topology().partitions);
+    const LeafIndex leaf = LeafOfStorageKey(item.key, shard.topology().partitions);
     page.unowned[n_val].push_back({*key, std::move(item.value), reap_generation, leaf, digest});
   }
   return page;

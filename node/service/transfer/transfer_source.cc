@@ -80,7 +80,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
   // The asking node gets what is left out from the other owners.
   std::set<LeafIndex> unreadable(scan.unreadable_leaves().begin(), scan.unreadable_leaves().end());
   const auto leave_out = [&](const Bytes& storage_key) {
-    unreadable.insert(LeafOf(PositionOfStorageKey(storage_key), shard.topology().partitions));
+    unreadable.insert(LeafOfStorageKey(storage_key, shard.topology().partitions));
   };
   Chunk chunk;
   uint64_t bytes = 0;

@@ -42,7 +42,7 @@ Async<Result<bool>> TreeCopy::Run(LeafRun leaves) {
     auto objects = Place(std::move(chunk->objects), reap_generation);
     if (!objects) co_return Fail(objects.error());
     Waiting read{waiting.end, leaves.second + 1};
-    if (more) read.end = std::max(read.begin, LeafOf(PositionOfStorageKey(get.after()), partitions));
+    if (more) read.end = std::max(read.begin, LeafOfStorageKey(get.after(), partitions));
     for (const SentObject& sent : *objects) read.bytes += sent.key->storage_key.size() + sent.object.size();
 
     if (!bulk_ && IsMuch(leaves, read)) {

@@ -70,14 +70,13 @@ TEST_F(RangeScanTest, SkipsOnlyCorruptLeaves) {
   std::set<LeafIndex> damaged;
   const auto spoil = [&](const Bytes& key) {
     disk_.Rot(ColumnFamily::kObjects, key, key + '\0');
-    damaged.insert(LeafOf(PositionOfStorageKey(key), kPartitions));
+    damaged.insert(LeafOfStorageKey(key, kPartitions));
   };
   spoil(*keys_.begin());
   spoil(*std::next(keys_.begin(), 50));
   spoil(*std::next(keys_.begin(), 51));
   spoil(*keys_.rbegin());
-  std::erase_if(readable,
-                [&](const Bytes& key) { return damaged.contains(LeafOf(PositionOfStorageKey(key), kPartitions)); });
+  std::erase_if(readable, [&](const Bytes& key) { return damaged.contains(LeafOfStorageKey(key, kPartitions)); });
   for (const size_t items : {1, 10, 1000}) {
     RangeScan scan = Scan();
     EXPECT_EQ(ScanAll(scan, items), readable) << items;
