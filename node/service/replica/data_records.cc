@@ -19,8 +19,6 @@ constexpr char kHeadSpace = '\0';
 constexpr char kElementSpace = '\1';
 constexpr char kEndSpace = '\2';
 
-Bytes RecordPrefix(const PlacedKey& key, char space) { return ToBytes(key.position) + space; }
-
 WriteOp Put(ColumnFamily family, Bytes key, Bytes value) {
   return {WriteOp::Kind::kPut, family, std::move(key), std::move(value)};
 }
@@ -74,16 +72,18 @@ Async<Result<DataElements>> ReadRecords(Storage* storage, KeyPtr key, std::vecto
 
 }  // namespace
 
-Bytes HeadRecordKey(const PlacedKey& key) { return RecordPrefix(key, kHeadSpace); }
+Bytes HeadRecordKey(const PlacedKey& key) { return ToBytes(key.position) + kHeadSpace; }
 
 Bytes RecordKey(const PlacedKey& key, std::string_view element) {
-  return RecordPrefix(key, kElementSpace).append(element);
+  return (ToBytes(key.position) + kElementSpace).append(element);
 }
+
+Bytes EndOfRecords(const Hash128& position) { return ToBytes(position) + kEndSpace; }
 
 Async<Result<std::vector<KeyValue>>> ScanRecords(Storage* storage, KeyPtr key) {
   constexpr size_t kNoLimit = std::numeric_limits<size_t>::max();
-  co_return co_await storage->Scan(ColumnFamily::kElements, HeadRecordKey(*key), RecordPrefix(*key, kEndSpace),
-                                   kNoLimit, kNoLimit);
+  co_return co_await storage->Scan(ColumnFamily::kElements, HeadRecordKey(*key), EndOfRecords(key->position), kNoLimit,
+                                   kNoLimit);
 }
 
 bool IsHeadOfRecords(std::string_view stored) {
@@ -122,14 +122,14 @@ Async<Result<StoredData>> ReadStoredData(Storage* storage, KeyPtr key, Bytes sto
   data.state.head.type = type;
   if (stored.empty()) {
     if (type == DataType::kCounter) co_return data;
-    Result<WriteOps> left_over = co_await RemoveRecords(storage, std::move(key));
+    Result<WriteOps> left_over = co_await RemoveRecords(storage, key->position);
     if (!left_over) co_return Fail(std::move(left_over.error()));
     data.left_over = std::move(*left_over);
     co_return data;
   }
   data.records = IsHeadOfRecords(stored);
   if (data.records && only) {
-    const auto head = co_await storage->Get(ColumnFamily::kElements, RecordPrefix(*key, kHeadSpace));
+    const auto head = co_await storage->Get(ColumnFamily::kElements, HeadRecordKey(*key));
     if (!head) co_return Fail(head.error());
     if (*head != stored) only.reset();
   }
@@ -173,13 +173,13 @@ WriteOps ReplaceData(const PlacedKey& key, const StoredData& before, const DataS
   if (!records) {
     ops.push_back(Put(ColumnFamily::kObjects, key.storage_key, EncodeState(after)));
     if (!before.records) return ops;
-    ops.push_back(Delete(RecordPrefix(key, kHeadSpace)));
+    ops.push_back(Delete(HeadRecordKey(key)));
     for (const auto& [element, dots] : before.state.elements) ops.push_back(Delete(RecordKey(key, element)));
     return ops;
   }
   const Bytes head = EncodeHead(after.head);
   ops.push_back(Put(ColumnFamily::kObjects, key.storage_key, head));
-  ops.push_back(Put(ColumnFamily::kElements, RecordPrefix(key, kHeadSpace), head));
+  ops.push_back(Put(ColumnFamily::kElements, HeadRecordKey(key), head));
   for (const auto& [element, dots] : after.elements) {
     const auto had = before.state.elements.find(element);
     const bool same = before.records && had != before.state.elements.end() && had->second == dots;
@@ -192,10 +192,10 @@ WriteOps ReplaceData(const PlacedKey& key, const StoredData& before, const DataS
   return ops;
 }
 
-Async<Result<WriteOps>> RemoveRecords(Storage* storage, KeyPtr key) {
+Async<Result<WriteOps>> RemoveRecords(Storage* storage, Hash128 position) {
   WriteOps ops;
-  Bytes begin = RecordPrefix(*key, kHeadSpace);
-  const Bytes end = RecordPrefix(*key, kEndSpace);
+  Bytes begin = ToBytes(position);
+  const Bytes end = EndOfRecords(position);
   for (;;) {
     const auto page = co_await storage->Scan(ColumnFamily::kElements, begin, end, kDeletePageItems,
                                              std::numeric_limits<size_t>::max());

@@ -33,6 +33,7 @@ struct StoredData {
 // Keys in `elements`.
 Bytes HeadRecordKey(const PlacedKey& key);
 Bytes RecordKey(const PlacedKey& key, std::string_view element);
+Bytes EndOfRecords(const Hash128& position);
 // All records of the object, from one snapshot; first the head, if there is one.
 Async<Result<std::vector<KeyValue>>> ScanRecords(Storage* storage, KeyPtr key);
 
@@ -61,6 +62,6 @@ std::optional<std::vector<Bytes>> ElementsToRead(const DataOperation& operation)
 WriteOps ReplaceData(const PlacedKey& key, const StoredData& before, const DataState& after);
 
 // Deletes the records of a set, or of one that cannot be read.
-Async<Result<WriteOps>> RemoveRecords(Storage* storage, KeyPtr key);
+Async<Result<WriteOps>> RemoveRecords(Storage* storage, Hash128 position);
 
 }  // namespace dynamo

@@ -58,11 +58,13 @@ void Names::OnWriteFailed(PartitionId partition) {
   if (collecting_ == partition) collecting_.reset();
 }
 
-Async<> Names::Run() {
+Async<> Names::Run(std::function<Async<Status>(PartitionId)> prepare) {
   const uint32_t to_collect = incomplete_;
   while (incomplete_ > 0) {
     for (PartitionId partition = 0; partition < complete_.size(); ++partition) {
       if (!IsHere(partition) || complete_[partition]) continue;
+      const Status prepared = co_await prepare(partition);
+      if (!prepared) continue;
       co_await Collect(partition);
       collecting_.reset();
       written_.clear();

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <unordered_set>
@@ -31,8 +32,9 @@ class Names {
 
   // Needs a topology, as all below. May be called again after a failure.
   Async<Status> Load();
-  // Completes the directory, then deletes older ones. Ends with the shard's scope.
-  Async<> Run();
+  // Completes the directory, then deletes older ones. No partition is complete until `prepare` has succeeded for it.
+  // Ends with the shard's scope.
+  Async<> Run(std::function<Async<Status>(PartitionId)> prepare);
 
   // Where the entries begin in ColumnFamily::kNames. What follows is the object's storage key without its position.
   const Bytes& prefix() const { return prefix_; }

@@ -11,6 +11,7 @@
 #include "node/core/version/object.h"
 #include "node/env/space_need.h"
 #include "node/service/replica/expiry_notes.h"
+#include "node/service/replica/headless_records.h"
 #include "node/service/replica/stored_clock.h"
 
 namespace dynamo {
@@ -45,6 +46,11 @@ Async<Status> Replica::Load() {
   loaded = co_await names_.Load();
   if (!loaded) co_return loaded;
   co_return co_await generations_.Load();
+}
+
+// A new directory follows every loss of a table, and is resumed after a stop.
+Async<> Replica::CompleteNames() {
+  return names_.Run([this](PartitionId partition) { return DeleteHeadlessRecords(shard_, &locks_, partition); });
 }
 
 StateDigest DigestStateOf(const Bytes& stored) {
@@ -400,7 +406,7 @@ Async<Result<bool>> Replica::ReplaceDataLocked(KeyPtr key, Bytes object, KeyLock
   const Result<DataState> state = DecodeState(object);
   if (!state) co_return Fail(state.error());
   // In one batch with the new value, so that no read finds nothing.
-  Result<WriteOps> ops = co_await RemoveRecords(shard_->env.storage, key);
+  Result<WriteOps> ops = co_await RemoveRecords(shard_->env.storage, key->position);
   if (!ops) co_return Fail(ops.error());
   StoredData nothing;
   nothing.state.head.type = state->head.type;
@@ -440,7 +446,8 @@ Async<Result<bool>> Replica::RemoveExactly(KeyPtr key, Hash128 digest, std::func
 
 Async<Status> Replica::RemoveLocked(KeyPtr key, Bytes stored) {
   cache_.Forget(key->position);
-  Result<WriteOps> ops = IsHeadOfRecords(stored) ? co_await RemoveRecords(shard_->env.storage, key) : WriteOps();
+  Result<WriteOps> ops =
+      IsHeadOfRecords(stored) ? co_await RemoveRecords(shard_->env.storage, key->position) : WriteOps();
   if (!ops) co_return Fail(ops.error());
   AddRemoval(*key, stored, &*ops);
   const auto written = co_await Write(key, std::move(*ops), ValueChange{HasValue(stored), false});

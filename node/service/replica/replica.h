@@ -72,6 +72,9 @@ class Replica {
 
   // Loads the hint counts, the clock and the reap generations. Needs a topology.
   Async<Status> Load();
+  // Collects what the directory of names lacks, and deletes the records there that have lost their head. Ends with the
+  // shard's scope.
+  Async<> CompleteNames();
 
   // ---- Reads, of the join of replica and hints. An owner's replica that lacks some of it is repaired. kCorrupt: the
   // stored object fails its checksum.

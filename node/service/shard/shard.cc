@@ -152,7 +152,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->context_.env.scope->Spawn(shard->unowned_.Run());
     shard->context_.env.scope->Spawn(shard->reaper_.Run());
     shard->context_.env.scope->Spawn(shard->expirer_.Run());
-    shard->context_.env.scope->Spawn(shard->names().Run());
+    shard->context_.env.scope->Spawn(shard->replica_.CompleteNames());
     shard->ReportHintsSoon();
     if (shard->reports_.on_serving) shard->reports_.on_serving();
   }

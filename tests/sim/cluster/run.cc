@@ -256,10 +256,10 @@ class Run {
     std::vector<std::string> wrong;
     PollTo(world_.now() + kNamesCollectedMax, [&] {
       wrong = CheckNames(cluster);
+      if (wrong.empty()) wrong = CheckElements(cluster);
       return wrong.empty();
     });
     for (const std::string& what : wrong) Report({"P6", "", what});
-    for (const std::string& what : CheckElements(cluster)) Report({"P6", "", what});
   }
 
   void AwaitElements(SimCluster& cluster) {

@@ -204,6 +204,20 @@ TEST(DataTypes, AnOwnerThatLostItsObjectsGetsThemByAntiEntropy) {
   EXPECT_EQ(cluster.ElementsAt(set[0]).size(), 100u);
 }
 
+// No set is stored under the key again, which would delete them.
+TEST(DataTypes, AnOwnerThatLostTheHeadOfASetDeletesItsElements) {
+  DataCluster cluster;
+  cluster.Add(0, Elements("old", 100));
+  cluster.AwaitEqual();
+  SimNode& owner = cluster.node(cluster.WalkOf(kSet)[0]);
+  owner.Crash();
+  owner.disk().Rot(ColumnFamily::kObjects, {}, {});
+  const SimDisk::Family& records = owner.disk().applied(ColumnFamily::kElements);
+  ASSERT_EQ(records.size(), 101u);
+  owner.Start();
+  EXPECT_TRUE(cluster.RunUntil([&] { return records.empty(); })) << records.size() << " records";
+}
+
 // As when a node drops a damaged table with elements: the head, which is all that owners compare, is intact.
 TEST(DataTypes, AnOwnerThatLostElementsGetsThemWithoutARead) {
   SimClusterConfig config = WithoutRepair();

@@ -78,12 +78,17 @@ TEST(Redis, EachNumberIsGivenOnce) {
 
 // The first owner comes back after the others have counted, and runs the last command. The node with its hints is gone.
 std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const Command& add, const Command& last) {
-  RedisCluster cluster(bug);
-  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  SimClusterConfig config = FiveNodes(bug);
+  config.service.anti_entropy_interval = Duration(0);
+  RedisCluster cluster(config);
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
   cluster.Do(walk[1], kKeyName, {set});
+  cluster.RunFor(std::chrono::seconds(1));
   cluster.CutOff({walk[0]});
   cluster.RunFor(std::chrono::seconds(30));
   cluster.Do(walk[1], kKeyName, {add});
+  cluster.RunFor(std::chrono::seconds(1));
   cluster.network().HealAll();
   cluster.CutOff({walk[3]});
   const auto sees = [&](size_t node, size_t other) {
@@ -92,6 +97,7 @@ std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const 
   cluster.RunUntil([&] { return sees(walk[1], walk[0]) && sees(walk[0], walk[1]) && sees(walk[0], walk[2]); });
   // Nodes connect again.
   for (int i = 0; i < 10; ++i) cluster.Do(walk[0], "key" + std::to_string(i), {{"get", ""}});
+  EXPECT_NE(*cluster.StoredAt(walk[0], key), *cluster.StoredAt(walk[1], key)) << "it has caught up already";
   return cluster.Do(walk[0], kKeyName, {last});
 }
 
@@ -458,6 +464,22 @@ TEST(Redis, AnOwnerThatLostFieldsGetsThemBack) {
   EXPECT_TRUE(cluster.RunUntil([&] { return records == others; })) << records.size() << " records";
   hash.Change({0, 1, 2, 3, 4}, 30);
   hash.Check();
+}
+
+// A small value takes the place of the hash meanwhile, and is stored without a look at the records.
+TEST(Redis, AnOwnerThatLostTheHeadOfAHashDeletesItsFields) {
+  RedisCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kHash));
+  cluster.Do(0, kHash, {ManyFields("0")});
+  cluster.RunFor(std::chrono::seconds(5));
+  SimNode& owner = cluster.node(walk[0]);
+  cluster.Crash({walk[0]});
+  cluster.Do(walk[1], kHash, {{"set", "", "small"}});
+  owner.disk().Rot(ColumnFamily::kObjects, {}, {});
+  const SimDisk::Family& records = owner.disk().applied(ColumnFamily::kElements);
+  ASSERT_GT(records.size(), redis::kFieldsOfOneValueMax);
+  owner.Start();
+  EXPECT_TRUE(cluster.RunUntil([&] { return records.empty(); })) << records.size() << " records";
 }
 
 }  // namespace

@@ -1,0 +1,15 @@
+// A dropped table of `objects` takes the heads of large sets and hashes with it, but not their records
+// (data_records.h). Nothing reads these any more, and no deletion of the key finds them.
+#pragma once
+
+#include "node/service/base/shard_context.h"
+#include "node/service/replica/key_locks.h"
+
+namespace dynamo {
+
+// Deletes the partition's records that have no head in `objects`, at two seeks for each large set or hash. Where
+// either is damaged, the records stay: a repair replaces them, or the next start drops the table. `locks`: those of the
+// shard's writers. Can be repeated after an error.
+Async<Status> DeleteHeadlessRecords(ShardContext* shard, KeyLocks* locks, PartitionId partition);
+
+}  // namespace dynamo
