@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/seeds.h"
 
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,12 +13,16 @@
 namespace dynamo::sim {
 namespace {
 
+// A loop that never suspends stops virtual time, so no limit of the run ends it. A seed takes seconds.
+constexpr itimerval kProcessorTimeOfSeedMax{.it_interval = {}, .it_value = {.tv_sec = 600, .tv_usec = 0}};
+
 // The share of one process: every jobs-th seed. `at` names the running seed, for the report of a crash.
 Totals RunShare(const SeedsOptions& options, const RunOptions& run, int job, uint64_t* at) {
   Totals totals;
   const uint64_t step = options.every * static_cast<uint64_t>(options.jobs);
   for (uint64_t seed = options.first + static_cast<uint64_t>(job) * options.every; seed <= options.last; seed += step) {
     *at = seed;
+    setitimer(ITIMER_VIRTUAL, &kProcessorTimeOfSeedMax, nullptr);  // Its signal ends the process.
     RunResult result = RunSeed(seed, run);
     if (options.twice_every > 0 && seed % options.twice_every == 0) {
       ++totals.repeated;
@@ -29,6 +34,8 @@ Totals RunShare(const SeedsOptions& options, const RunOptions& run, int job, uin
     if (options.verbose || !result.violations.empty()) Print(result);
     if (options.until_violation && totals.violated > 0) break;
   }
+  constexpr itimerval kOff{};
+  setitimer(ITIMER_VIRTUAL, &kOff, nullptr);
   return totals;
 }
 
@@ -76,7 +83,9 @@ Totals RunSeeds(const SeedsOptions& options, const RunOptions& run) {
     waitpid(child, &status, 0);
     if (!reported || status != 0) {
       ++all.died;
-      std::printf("VIOLATION the process died in seed %llu\n", static_cast<unsigned long long>(at[job]));
+      const bool spun = WIFSIGNALED(status) && WTERMSIG(status) == SIGVTALRM;
+      std::printf("VIOLATION the process %s in seed %llu\n", spun ? "ran without end" : "died",
+                  static_cast<unsigned long long>(at[job]));
     }
   }
   munmap(shared, shared_bytes);
