@@ -431,6 +431,9 @@ Async<Status> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, Time
     }
     // Tombstones were removed since the read, which may have found one: read again.
     if (merged.error().code != Errc::kConflict) co_return Fail(merged.error());
+    // A read from memory with R=1 does not suspend: without this wait the shard would never do anything else.
+    const Status raised = co_await parts_.replica->generations().FinishRaising(key->partition);
+    if (!raised) co_return raised;
   }
 }
 

@@ -45,6 +45,8 @@ class ReapGenerations {
   // Adopts the generation if it is the next one, and resumes when it is in effect. kUnavailable: it is later than the
   // next one, which means that this node's volume is stale.
   Async<Status> Raise(PartitionId partition, ReapGeneration to);
+  // While a generation is being adopted, even a new read is too old for Admit. Resumes when that has ended.
+  Async<Status> FinishRaising(PartitionId partition) { return Raise(partition, LeastOf(partition)); }
 
   // While the result exists, no generation is adopted: for a write that may become visible later than those after it.
   Async<Result<KeyLocks::Guard>> KeepStill(PartitionId partition) { return raising_.Acquire(Hash128{partition, 0}); }

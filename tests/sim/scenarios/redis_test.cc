@@ -12,6 +12,7 @@
 #include "common/base/rng.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/large_key.h"
+#include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
 
@@ -99,6 +100,27 @@ std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const 
   for (int i = 0; i < 10; ++i) cluster.Do(walk[0], "key" + std::to_string(i), {{"get", ""}});
   EXPECT_NE(*cluster.StoredAt(walk[0], key), *cluster.StoredAt(walk[1], key)) << "it has caught up already";
   return cluster.Do(walk[0], kKeyName, {last});
+}
+
+// The restart empties the cache, so that the command reads the key. Its second read is from memory.
+TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const size_t owner = cluster.WalkOf(key)[0];
+  SimCluster::BucketChange one_copy{key.type, key.bucket, {}};
+  one_copy.change.r = QuorumValue::One();
+  Must(cluster.Await(cluster.SetProperties(owner, one_copy, std::chrono::seconds(10))));
+  cluster.Do(owner, kKeyName, {{"incr", ""}});
+  cluster.RunFor(std::chrono::seconds(5));
+  cluster.Crash({owner});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  ReapGenerations& generations = cluster.node(owner).service().shard(0).generations();
+  const PartitionId partition = Place(key, *cluster.NewestTopology())->partition;
+  cluster.node(owner).disk().SetSlowness(100);
+  cluster.Begin(generations.Raise(partition, generations.Of(partition) + 1));
+  EXPECT_EQ(cluster.Do(owner, kKeyName, {{"incr", ""}}), ":2\r\n");
+  EXPECT_EQ(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
 }
 
 // More fields than are stored as one value, and `last`.

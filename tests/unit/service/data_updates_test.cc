@@ -68,6 +68,25 @@ TEST_F(DataUpdates, ReadAgainIfTombstonesAreRemovedMeanwhile) {
   Must(**deleted);
 }
 
+// What they read is refused until then, however often they read it.
+TEST_F(DataUpdates, WaitUntilANewReapGenerationIsInEffect) {
+  for (const auto& [key, change] : {std::pair(kCounter, OfCounter(1)), std::pair(kSet, OfSet({"milk"}))}) {
+    SimCluster::BucketChange one_copy{key.type, key.bucket, {}};
+    one_copy.change.r = QuorumValue::One();
+    Must(cluster_.Await(cluster_.SetProperties(0, one_copy, 5s)));
+    Update(0, key, change);
+    ReapGenerations& generations = ShardOf(cluster_, 0).generations();
+    const PartitionId partition = Placed(key)->partition;
+    const ReapGeneration before = generations.Of(partition);
+    const uint64_t refused = cluster_.Sample("dynamo_reap_stale_refused_total");
+    cluster_.node(0).disk().SetSlowness(100);
+    cluster_.Begin(generations.Raise(partition, before + 1));
+    Update(0, key, change);
+    EXPECT_EQ(cluster_.Sample("dynamo_reap_stale_refused_total") - refused, 1u);
+    cluster_.node(0).disk().SetSlowness(1);
+  }
+}
+
 class DataUpdatesDuringAChange : public DataUpdates {
  protected:
   DataUpdatesDuringAChange() : DataUpdates(WithoutTransfers(/*members=*/3, /*spares=*/1)) {}
