@@ -30,13 +30,20 @@ Hash128 PositionOf(const ObjectKey& key, uint64_t ring_seed) {
   return PositionOfStorageKey(StorageKeyOf(key, ring_seed));
 }
 
+Hash128 PositionOfName(std::string_view name, uint64_t ring_seed) {
+  const Hash128 position = HashOf(name, ring_seed);
+  ByteReader in(name);
+  in.String();
+  if (!in.String().starts_with(kPositionInKeyMark) || in.remaining() < kPositionInKeyBytes) return position;
+  Bytes bytes = ToBytes(position);
+  bytes.replace(0, kPositionInKeyBytes, in.Raw(kPositionInKeyBytes));
+  return PositionOfStorageKey(bytes);
+}
+
 Bytes StorageKeyOf(const ObjectKey& key, uint64_t ring_seed) {
   Bytes out(kPositionBytes, '\0');
   AppendParts(key, &out);
-  const Hash128 position = HashOf(std::string_view(out).substr(kPositionBytes), ring_seed);
-  out.replace(0, kPositionBytes, ToBytes(position));
-  const bool in_key = key.bucket.starts_with(kPositionInKeyMark) && key.key.size() >= kPositionInKeyBytes;
-  if (in_key) out.replace(0, kPositionInKeyBytes, key.key, 0, kPositionInKeyBytes);
+  out.replace(0, kPositionBytes, ToBytes(PositionOfName(std::string_view(out).substr(kPositionBytes), ring_seed)));
   return out;
 }
 

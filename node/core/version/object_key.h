@@ -30,6 +30,9 @@ Hash128 PositionOf(const ObjectKey& key, uint64_t ring_seed);
 inline constexpr char kPositionInKeyMark = '\0';
 inline constexpr size_t kPositionInKeyBytes = 6;
 
+// The same for a *name*: a storage key without its position.
+Hash128 PositionOfName(std::string_view name, uint64_t ring_seed);
+
 // Layout: 128-bit position | varint length + type | varint length + bucket | key. Stored keys are thus in ring order,
 // and a partition is one contiguous range.
 Bytes StorageKeyOf(const ObjectKey& key, uint64_t ring_seed);

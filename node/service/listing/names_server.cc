@@ -51,8 +51,7 @@ class NamesServer::InPartitions {
   void Set(PartitionId partition, bool in) { partitions_[partition] = in; }
   // `entry`: of the directory.
   bool Has(std::string_view entry) const {
-    // As the position in a storage key.
-    const Hash128 position = HashOf(entry.substr(prefix_bytes_), ring_seed_);
+    const Hash128 position = PositionOfName(entry.substr(prefix_bytes_), ring_seed_);
     return partitions_[PartitionOf(position, static_cast<uint32_t>(partitions_.size()))];
   }
 

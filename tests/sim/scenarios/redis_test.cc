@@ -123,6 +123,19 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   EXPECT_EQ(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
 }
 
+// Each node owns a third of the partitions, so that a name in the wrong partition is missed.
+TEST(Redis, NineNodesListEachKey) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 9;
+  config.partitions = 64;
+  RedisCluster cluster(config);
+  constexpr size_t kKeys = 200;
+  for (size_t i = 0; i < kKeys; ++i) cluster.Do(i % 9, "key" + std::to_string(i), {{"set", "", "v"}});
+  cluster.RunFor(std::chrono::seconds(5));
+  const ListRequest all{"redis", redis::BucketOf(0), "", std::nullopt};
+  EXPECT_EQ(Must(cluster.Await(cluster.List(0, all, std::chrono::seconds(10)))).names.size(), kKeys);
+}
+
 // More fields than are stored as one value, and `last`.
 Command ManyFields(const std::string& last) {
   Command fill{"hset", ""};
