@@ -1,0 +1,103 @@
+#include "node/core/redis/lua/sandbox.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "node/core/redis/lua/vm_cost.h"
+
+namespace dynamo::redis::scripting {
+namespace {
+
+void* Allocate(void* user, void* old, size_t old_size, size_t size) {
+  Sandbox& sandbox = *static_cast<Sandbox*>(user);
+  if (size == 0) {
+    std::free(old);
+    sandbox.memory_bytes -= old_size;
+    return nullptr;
+  }
+  if (size > old_size) {
+    if (sandbox.passed != Limit::kNone) return nullptr;
+    if (size - old_size > kMemoryBytesMax - sandbox.memory_bytes) {
+      sandbox.passed = Limit::kMemory;
+      return nullptr;
+    }
+    // This pays for the garbage collector too, whose work follows what is allocated.
+    if (!sandbox.Spend(2 + size / kCopiedBytesPerUnit)) return nullptr;
+  }
+  void* block = std::realloc(old, size);
+  if (block != nullptr) sandbox.memory_bytes += size - old_size;
+  return block;
+}
+
+}  // namespace
+
+Sandbox::Sandbox(const ScriptCall& script_call)
+    : call(script_call),
+      work(call.work != nullptr ? call.work : &own_work),
+      work_at_start(*work),
+      lua(lua_newstate(Allocate, this)) {}
+
+Sandbox::~Sandbox() {
+  if (lua != nullptr) lua_close(lua);
+}
+
+Sandbox& SandboxOf(lua_State* lua) {
+  void* user = nullptr;
+  lua_getallocf(lua, &user);
+  return *static_cast<Sandbox*>(user);
+}
+
+void Charge(lua_State* lua, uint64_t units) {
+  // The allocator refuses this. Unlike lua_error, that skips the handler of xpcall, which would run uncounted when the
+  // error comes from the hook.
+  if (!SandboxOf(lua).Spend(units)) lua_newuserdata(lua, 1);
+}
+
+void Raise(lua_State* lua, const char* format, const char* detail) {
+  luaL_error(lua, format, detail);
+  std::abort();
+}
+
+void CheckFits(lua_State* lua, uint64_t bytes) {
+  if (bytes <= kMemoryBytesMax) return;
+  SandboxOf(lua).passed = Limit::kMemory;
+  Charge(lua, 0);
+}
+
+std::string_view CheckText(lua_State* lua, int index) {
+  if (lua_type(lua, index) == LUA_TNUMBER) Charge(lua, kNumberTextUnits);
+  size_t size = 0;
+  const char* text = luaL_checklstring(lua, index, &size);
+  return {text, size};
+}
+
+int64_t OptionalPosition(lua_State* lua, int index, int64_t absent) {
+  if (lua_isnoneornil(lua, index)) return absent;
+  Charge(lua, CoercionCost(lua, index));
+  return Truncated(std::min(std::max(double{INT32_MIN}, luaL_checknumber(lua, index)), double{INT32_MAX}));
+}
+
+int64_t Truncated(double number) {
+  return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
+}
+
+void PushText(lua_State* lua, std::string_view text) {
+  lua_pushlstring(lua, text.empty() ? "" : text.data(), text.size());
+  Charge(lua, 1 + text.size() / kCopiedBytesPerUnit + InterningCost(lua, -1));
+}
+
+void AppendScratch(lua_State* lua, std::string_view text) {
+  std::string& scratch = SandboxOf(lua).scratch;
+  CheckFits(lua, scratch.size() + text.size());
+  Charge(lua, 1 + text.size() / kCopiedBytesPerUnit);
+  scratch += text;
+}
+
+void SetFunctions(lua_State* lua, std::initializer_list<luaL_Reg> functions) {
+  for (const auto& [name, function] : functions) {
+    lua_pushcfunction(lua, function);
+    lua_setfield(lua, -2, name);
+  }
+}
+
+}  // namespace dynamo::redis::scripting
