@@ -22,7 +22,7 @@ void* Allocate(void* user, void* old, size_t old_size, size_t size) {
       return nullptr;
     }
     // This pays for the garbage collector too, whose work follows what is allocated.
-    if (!sandbox.Spend(2 + size / kCopiedBytesPerUnit)) return nullptr;
+    if (!sandbox.Spend(6 + size / kCopiedBytesPerUnit)) return nullptr;
   }
   void* block = std::realloc(old, size);
   if (block != nullptr) sandbox.memory_bytes += size - old_size;

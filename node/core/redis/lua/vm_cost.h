@@ -4,6 +4,9 @@
 // API does not show that, so these functions read the structures of Lua 5.1.5, the last release of 5.1. They change
 // nothing and raise no error. Arguments are indexes of Lua's stack; a value of another type than expected costs
 // nothing.
+//
+// Chains of equal hashes are not priced where Lua rebuilds a table, reads items by number in a library function, or
+// compiles numbers. Keys that are chosen to collide there are limited only by the memory of the script.
 #pragma once
 
 #include <cstdint>
