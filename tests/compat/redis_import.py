@@ -3,23 +3,27 @@
 
 usage: tests/compat/redis_import.py BINARIES
 
+Then sources and a store that refuse commands, fail for a while or are not quite Redis.
 Ends with 1 unless all values and expiries are the same, and the output says what was not copied.
 """
 
 from __future__ import annotations
 
+import collections
 import pathlib
 import subprocess
 import sys
 import tempfile
 import urllib.parse
+from collections.abc import Sequence
 from typing import Any
 
-from nodes import HTTP_PORT, Cluster
-from redis_server import Client, Command, serve_redis
+from nodes import HTTP_PORT, WITH_REDIS, Cluster
+from redis_server import Client, Command, serve_redis, serve_stand_in
 
 ADDRESSES = [f"127.0.17.{number}" for number in range(1, 4)]
 REDIS_ADDRESS = "127.0.17.9"
+STAND_IN_ADDRESS = "127.0.17.10"
 TLS_PORT = 6390
 PASSWORD = "se cret"
 BINARY = bytes(range(256))
@@ -54,15 +58,144 @@ def check(what: str, got: Any, expected: Any) -> None:
     print(f"{what}: ok", flush=True)
 
 
+class Trial:
+    """An empty Redis and an empty store."""
+
+    def __init__(self, cluster: Cluster, folder: pathlib.Path) -> None:
+        self._cluster, self.folder = cluster, folder
+        self.redis, self.ours = Client(REDIS_ADDRESS), Client(ADDRESSES[0])
+        self.ours.call(b"FLUSHALL")
+
+    def expect(self, what: str, code: int, counts: str, *said: str, url: str = f"redis://{REDIS_ADDRESS}", options: Sequence[str] = ()) -> None:
+        """Imports, and looks for each of `said` in the messages."""
+        target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
+        done = self._cluster.ctl("import", url, *target, *options)
+        missing = [text for text in said if text not in done.stderr]
+        check(what, (done.returncode, done.stdout.strip(), done.stderr if missing or not said else ""), (code, counts, ""))
+
+
+TO_STAND_IN = ("--http", f"{STAND_IN_ADDRESS}:{HTTP_PORT}")
+FROM_STAND_IN = f"redis://{STAND_IN_ADDRESS}"
+TWO_DATABASES: list[Command] = [[b"SET", b"one", b"1"], [b"SELECT", b"5"], [b"SET", b"two", b"2"], [b"SELECT", b"0"]]
+
+
+def hash_of(name: bytes, fields: int, value: bytes = b"v") -> Command:
+    return [b"HSET", name, *(word for number in range(fields) for word in (b"%d" % number, value))]
+
+
+def errors_of_the_store(trial: Trial) -> None:
+    failures = [b"-ERR timeout: 1 of 2 (r) answered", b"-ERR {r_val_unsatisfied,2,1} too few replicas", b"-TRYAGAIN later", b""]
+    failures.append(b"-ERR no answer from 10.0.0.2:8099 by the deadline")
+    names = [b"%d" % number for number in range(len(failures))]
+    trial.redis.run([[b"SET", name, b"v"] for name in [*names, b"unreadable", b"fatal", b"k" * 5000, b"other kind"]])
+    trial.ours.call(b"SADD", b"other kind", b"a")
+    pending = {(verb, name): failure for verb in (b"GET", b"SET") for name, failure in zip(names, failures)}
+
+    def answer(command: Command) -> bytes | None:
+        always = {(b"GET", b"unreadable"): b"-ERR the disk has failed", (b"SET", b"fatal"): b""}
+        return always.get(tuple(command[:2]), pending.pop(tuple(command[:2]), None))
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], answer):
+        counts = "Imported 5 objects; 1 have another value, and keep it (see --existing); 3 failed"
+        said = "0/unreadable: ERR the disk", "0/fatal: ", "0/kkkk"
+        trial.expect("errors of the store", 1, counts, *said, options=(*TO_STAND_IN, "--retry-seconds", "3"))
+    check("keys that failed once", trial.ours.call(b"MGET", *names), [b"v"] * len(names))
+
+
+def users_with_few_rights(trial: Trial) -> None:
+    def user(*rights: bytes) -> str:
+        trial.redis.call(b"ACL", b"SETUSER", b"reader", b"reset", b"on", b">secret", b"~*", *rights)
+        return f"redis://reader:secret@{REDIS_ADDRESS}"
+
+    trial.redis.call(b"SET", b"one", b"1")
+    trial.expect("no PTTL", 1, "Imported 0 objects; 1 failed", "0/one: NOPERM", url=user(b"+@all", b"-pttl"))
+    trial.expect("no SCAN", 1, "Imported 0 objects; 1 failed", "database 0 could not be listed", url=user(b"+@all", b"-scan") + "/0")
+    trial.expect("no SELECT, and no need of it", 0, "Imported 1 objects", url=user(b"+@read", b"+info"))
+    trial.redis.run(TWO_DATABASES)
+    counts = "Imported 0 objects; 1 were there already; 1 failed"
+    trial.expect("no SELECT", 1, counts, "1 keys of the databases from 1 on were not copied", url=user(b"+@read", b"+info"))
+    trial.expect("neither SELECT nor INFO", 1, counts, "could not be looked at: NOPERM", url=user(b"+@read"))
+    trial.redis.run([[b"SELECT", b"20"], [b"SET", b"far", b"1"]])
+    counts = "Imported 1 objects; 1 were there already; 1 failed"
+    trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
+
+
+def one_keyspace(trial: Trial) -> None:
+    trial.redis.call(b"SET", b"one", b"1")
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: {b"SELECT": b"+OK", b"DBSIZE": b":0"}.get(command[0])):
+        trial.expect("a source that ignores SELECT", 0, "Imported 1 objects", url=FROM_STAND_IN)
+
+
+def what_type_does_not_show(trial: Trial) -> None:
+    trial.redis.run([hash_of(b"codes", 6000), hash_of(b"plain", 2), [b"PFADD", b"visitors", b"ann"], [b"SET", b"word", b"HYLL is only a word"]])
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] != b"HPTTL":
+            return None
+        return b"*%d" % len(command[4:]) + b"".join(b"\r\n:4000" if field == b"5999" else b"\r\n:-1" for field in command[4:])
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        said = "0/codes: not copied: it has fields with a time to live", "1 HyperLogLog was not copied, for example 0/visitors"
+        trial.expect("fields that expire, and a HyperLogLog", 1, "Imported 2 objects; 2 failed", *said, url=FROM_STAND_IN)
+    check("neither is in the store", trial.ours.call(b"EXISTS", b"codes", b"visitors"), 0)
+
+
+def keys_in_pieces(trial: Trial) -> None:
+    members = [b"%d" % number for number in range(25_000)]
+    trial.redis.run([hash_of(b"hash", 12_000), [b"SADD", b"set", *members], [b"EXPIREAT", b"set", b"99999999999"]])
+    pieces: collections.Counter[bytes] = collections.Counter()
+
+    def only_first_pieces(command: Command) -> bytes | None:
+        if command[0] in (b"HSET", b"SADD"):
+            pieces[command[1]] += 1
+            return b"" if pieces[command[1]] > 1 else None
+        return None
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
+        trial.expect("interrupted keys", 1, "Imported 0 objects; 2 failed", "0/hash: ", "0/set: ", options=(*TO_STAND_IN, "--retry-seconds", "0"))
+    trial.expect("are written again", 0, "Imported 2 objects")
+    here, there = values(trial.ours, 0), values(trial.redis, 0)
+    check("as a whole", [name for name in there if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2], [])
+    trial.expect("and only once", 0, "Imported 0 objects; 2 were there already")
+
+
+def keys_that_are_too_large(trial: Trial) -> None:
+    trial.redis.run([[b"SET", b"string", b"z" * 20_000_000], hash_of(b"hash", 100, b"z" * 100_000), *TWO_DATABASES])
+    trial.expect("keys that are too large", 1, "Imported 2 objects; 2 failed", "0/string: ", "0/hash: ")
+    check("leave no part", trial.ours.call(b"EXISTS", b"string", b"hash"), 0)
+
+
+def addresses(trial: Trial) -> None:
+    trial.redis.run([*TWO_DATABASES, [b"ACL", b"SETUSER", b"mover", b"on", b">" + PASSWORD.encode(), b"~*", b"+@all"]])
+    trial.expect("a database as an option", 0, "Imported 1 objects", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
+    password = ("--source-password-file", str(trial.folder / "right"))
+    url = f"redis://mover@{REDIS_ADDRESS}"
+    trial.expect("a user, and the password in a file", 0, "Imported 1 objects; 1 were there already", url=url, options=password)
+    trial.expect("a user alone", 2, "", "without a password", url=url)
+    trial.expect("an unknown option", 2, "", "'ssl'", url=f"redis://{REDIS_ADDRESS}?ssl=true")
+    trial.expect("two databases", 2, "", "one database", url=f"redis://{REDIS_ADDRESS}/1?db=2")
+    trial.redis.call(b"SAVE")
+    trial.expect("a snapshot", 2, "", "start a redis-server", url=trial.redis.call(b"CONFIG", b"GET", b"dir")[1].decode() + "/dump.rdb")
+
+
+CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large, addresses]
+
+
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
     with tempfile.TemporaryDirectory(prefix="dynamo-import-") as name:
-        return run(pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(name))
+        binaries, folder = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(name)
+        copy_all_kinds(binaries, folder)
+        with Cluster(binaries, ADDRESSES[:1], 8, (*WITH_REDIS, "--object-bytes-max", "8Mi")) as cluster:
+            for case in CASES:
+                with serve_redis(REDIS_ADDRESS, "--databases", "32"):
+                    case(Trial(cluster, folder))
+    return 0
 
 
-def run(binaries: pathlib.Path, folder: pathlib.Path) -> int:
+def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:
     right, wrong, key, certificate = (folder / name for name in ("right", "wrong", "key.pem", "certificate.pem"))
     right.write_text(PASSWORD + "\n")
     wrong.write_text("wrong\n")
@@ -93,8 +226,8 @@ def run(binaries: pathlib.Path, folder: pathlib.Path) -> int:
         lacks = "the store has strings, hashes and sets"
         not_copied = [
             f"2 lists were not copied, for example 0/{{}}: {lacks}",
-            f"1 stream was not copied, for example 3/events: {lacks}",
             f"1 sorted set was not copied, for example 0/scores: {lacks}",
+            f"1 stream was not copied, for example 3/events: {lacks}",
             "dynamoctl: the import is incomplete: see the messages above",
         ]
 
@@ -119,7 +252,6 @@ def run(binaries: pathlib.Path, folder: pathlib.Path) -> int:
         url = f"redis://:{urllib.parse.quote(PASSWORD)}@{REDIS_ADDRESS}/3"
         one = cluster.ctl("import", url, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
         check("one database", one.stdout.strip(), "Imported 0 objects; 1 were there already; 1 failed")
-    return 0
 
 
 if __name__ == "__main__":

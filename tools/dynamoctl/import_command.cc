@@ -173,6 +173,15 @@ Status ImportExport(const ImportArguments& arguments, LineReader& lines, const R
   return count.Finish();
 }
 
+// Such a file begins with a name and the digits of a version. A pipe cannot be read twice.
+bool IsRedisSnapshot(const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) return false;
+  std::string head(7, '\0');
+  std::ifstream(path, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
+  return head == "REDIS00" || head == "VALKEY0";
+}
+
 Status ImportFile(const Settings& settings, const ImportArguments& arguments, Importer& importer) {
   std::ifstream file;
   std::istream* in = settings.in;
@@ -182,6 +191,11 @@ Status ImportFile(const Settings& settings, const ImportArguments& arguments, Im
       return Fail(Errc::kNotFound, fmt::format("cannot read {}: {}", arguments.source, std::strerror(errno)));
     }
     in = &file;
+  }
+  if (in == &file && IsRedisSnapshot(arguments.source)) {
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("{} is a snapshot of Redis: start a redis-server on it, and import redis://HOST",
+                            arguments.source));
   }
   LineReader lines(in);
   const ReadShare share(arguments.source);

@@ -38,26 +38,58 @@ std::string Encode(const std::vector<RedisCommand>& commands) {
 
 error_code ProtocolError() { return boost::system::errc::make_error_code(boost::system::errc::protocol_error); }
 
+// An option that is passed over could be one that asks for TLS or for another server.
+Status ApplyUrlOptions(std::string_view options, RedisAddress* address) {
+  while (!options.empty()) {
+    const std::string_view option = options.substr(0, options.find('&'));
+    options.remove_prefix(std::min(options.size(), option.size() + 1));
+    const std::string_view name = option.substr(0, option.find('='));
+    std::string value = PercentDecode(option.substr(std::min(option.size(), name.size() + 1)), /*plus_is_space=*/false);
+    if (name == "db") {
+      const auto number = NumberIn(value);
+      if (!number || *number < 0 || *number > INT32_MAX || address->database.value_or(*number) != *number) {
+        return Fail(Errc::kInvalidArgument, "the address of the Redis must name one database, by its number");
+      }
+      address->database = static_cast<int>(*number);
+    } else if (name == "username") {
+      address->user = std::move(value);
+    } else if (name == "password") {
+      address->password = std::move(value);
+    } else {
+      return Fail(
+          Errc::kInvalidArgument,
+          fmt::format("the address of the Redis has the option '{}': only db, username and password are known", name));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
   const size_t scheme = text.find("://");
   const std::string_view name = text.substr(0, std::min(scheme, text.size()));
-  if (scheme == std::string_view::npos || (!SameWord(name, "redis") && !SameWord(name, "rediss"))) return std::nullopt;
+  const bool tls = SameWord(name, "rediss") || SameWord(name, "valkeys");
+  if (scheme == std::string_view::npos || !(tls || SameWord(name, "redis") || SameWord(name, "valkey"))) {
+    return std::nullopt;
+  }
   const auto wrong = [&] {
     return Fail(Errc::kInvalidArgument,
-                fmt::format("no address of a Redis: expected {}://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]", name));
+                fmt::format("no address of a Redis: expected {}://[[USER][:PASSWORD]@]HOST[:PORT][/DATABASE]", name));
   };
   RedisAddress address;
   std::string_view rest = text.substr(scheme + 3);
   if (const size_t at = rest.rfind('@'); at != std::string_view::npos) {
     const std::string_view who = rest.substr(0, at);
     const size_t colon = who.find(':');
-    if (colon == std::string_view::npos) return wrong();
     address.user = PercentDecode(who.substr(0, colon), /*plus_is_space=*/false);
-    address.password = PercentDecode(who.substr(colon + 1), /*plus_is_space=*/false);
+    if (colon != std::string_view::npos)
+      address.password = PercentDecode(who.substr(colon + 1), /*plus_is_space=*/false);
     rest = rest.substr(at + 1);
   }
+  const size_t question = std::min(rest.find('?'), rest.size());
+  const std::string_view options = rest.substr(std::min(question + 1, rest.size()));
+  rest = rest.substr(0, question);
   if (const size_t slash = rest.find('/'); slash != std::string_view::npos) {
     const std::string_view database = rest.substr(slash + 1);
     const auto number = NumberIn(database);
@@ -65,7 +97,7 @@ Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
     if (number) address.database = static_cast<int>(*number);
     rest = rest.substr(0, slash);
   }
-  address.server = {SameWord(name, "rediss"), "", kUsualPort, ""};
+  address.server = {tls, "", kUsualPort, ""};
   if (const auto both = ParseHostPort(rest)) {
     address.server.host = both->host;
     address.server.port = both->port;
@@ -74,6 +106,7 @@ Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
   } else {
     return wrong();
   }
+  if (Status applied = ApplyUrlOptions(options, &address); !applied) return Fail(applied.error());
   return address;
 }
 
@@ -145,18 +178,41 @@ error_code RedisClient::Read(RedisReply* reply, int depth) {
   return {};
 }
 
+// Fails for an error that is no answer to its command, also within the reply to EXEC.
+Status RedisClient::CheckReply(const RedisReply& reply) {
+  for (const RedisReply& item : reply.items) {
+    if (Status checked = CheckReply(item); !checked) return checked;
+  }
+  if (reply.kind != RedisReply::Kind::kError) return {};
+  static constexpr std::pair<std::string_view, Errc> kMeanings[] = {
+      {"TRYAGAIN ", Errc::kUnavailable},
+      {"CLUSTERDOWN ", Errc::kUnavailable},
+      {"MASTERDOWN ", Errc::kUnavailable},
+      {"LOADING ", Errc::kUnavailable},
+      {"BUSY ", Errc::kUnavailable},
+      {"ERR max number of clients", Errc::kUnavailable},
+      {"ERR timeout", Errc::kTimeout},
+      {"ERR no answer from ", Errc::kTimeout},
+      {"ERR {", Errc::kTimeout},  // A node names a missing quorum by a term of Riak.
+      {"ERR Protocol error", Errc::kTooLarge},
+      {"NOAUTH ", Errc::kInvalidArgument}};
+  for (const auto& [begin, code] : kMeanings) {
+    if (!reply.text.starts_with(begin)) continue;
+    connection_->Close();
+    return Fail(code, fmt::format("{}: {}", address_.server.host, reply.text));
+  }
+  return {};
+}
+
 Result<std::vector<RedisReply>> RedisClient::Exchange(const std::vector<RedisCommand>& commands) {
-  if (const error_code error = connection_->Write(Encode(commands))) return Failed(Errc::kTimeout, error.message());
+  // A server that ends the connection within a command has sent its reason before.
+  const error_code unsent = connection_->Write(Encode(commands));
   std::vector<RedisReply> replies(commands.size());
   for (RedisReply& reply : replies) {
-    if (const error_code error = Read(&reply)) return Failed(Errc::kTimeout, error.message());
-    // As Redis' own clients do: these mean that the command has not run.
-    for (const std::string_view code : {"TRYAGAIN ", "CLUSTERDOWN ", "LOADING ", "BUSY "}) {
-      if (reply.kind == RedisReply::Kind::kError && reply.text.starts_with(code)) {
-        return Failed(Errc::kUnavailable, reply.text);
-      }
-    }
+    if (const error_code error = Read(&reply)) return Failed(Errc::kTimeout, (unsent ? unsent : error).message());
+    if (Status checked = CheckReply(reply); !checked) return Fail(checked.error());
   }
+  if (unsent) return Failed(Errc::kTimeout, unsent.message());
   return replies;
 }
 
@@ -171,7 +227,7 @@ Status RedisClient::Connect() {
   if (connection_->Connected()) return {};
   if (const error_code error = connection_->Connect()) return Failed(Errc::kUnavailable, error.message());
   database_ = 0;
-  if (address_.password.empty()) return {};
+  if (address_.password.empty() && (address_.user.empty() || address_.user == "default")) return {};
   RedisCommand login{"AUTH", address_.password};
   if (!address_.user.empty()) login.insert(login.begin() + 1, address_.user);
   const auto done = Exchange({login});
@@ -179,25 +235,27 @@ Status RedisClient::Connect() {
   if (done->front().kind != RedisReply::Kind::kError) return {};
   connection_->Close();
   return Fail(Errc::kInvalidArgument,
-              fmt::format("{} refuses the password: {}", address_.server.host, done->front().text));
+              fmt::format("{} refuses the {}: {}", address_.server.host,
+                          address_.password.empty() ? "user without a password" : "password", done->front().text));
 }
 
-Status RedisClient::Select(int database) {
-  if (database == database_) return {};
+Result<std::optional<std::string>> RedisClient::Select(int database) {
+  if (Status ready = Connect(); !ready) return Fail(ready.error());
+  if (database == database_) return std::nullopt;
   const auto done = Exchange({{"SELECT", std::to_string(database)}});
   if (!done) return Fail(done.error());
-  if (done->front().kind == RedisReply::Kind::kError) {
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("{}: database {}: {}", address_.server.host, database, done->front().text));
-  }
+  if (done->front().kind == RedisReply::Kind::kError) return done->front().text;
   database_ = database;
-  return {};
+  return std::nullopt;
 }
 
 Result<std::vector<RedisReply>> RedisClient::Run(int database, const std::vector<RedisCommand>& commands) {
   if (commands.empty()) return std::vector<RedisReply>();
-  if (Status ready = Connect(); !ready) return Fail(ready.error());
-  if (Status selected = Select(database); !selected) return Fail(selected.error());
+  const auto refusal = Select(database);
+  if (!refusal) return Fail(refusal.error());
+  if (*refusal) {
+    return Fail(Errc::kInvalidArgument, fmt::format("{}: database {}: {}", address_.server.host, database, **refusal));
+  }
   return Exchange(commands);
 }
 

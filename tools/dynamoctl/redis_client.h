@@ -21,8 +21,8 @@ struct RedisAddress {
   std::optional<int> database;
 };
 
-// Parses redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS. nullopt: another scheme.
-// kInvalidArgument.
+// Parses redis://[[USER][:PASSWORD]@]HOST[:PORT][/DATABASE][?OPTION=VALUE&...], or rediss:// for TLS; valkey:// and
+// valkeys:// are the same. The options are db, username and password. nullopt: another scheme. kInvalidArgument.
 Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text);
 
 struct RedisReply {
@@ -44,10 +44,14 @@ class RedisClient {
 
   // Runs the commands in one of the server's databases, and returns a reply to each, which can be an error. Replies are
   // read once all commands are sent, so either these or those have to be small. Errors:
-  //   kInvalidArgument  the server refuses the password or has no such database;
-  //   kUnavailable      it was not reached, or asks to try again later; no command that it refused so had an effect;
-  //   kTimeout          it gave no complete answer, and may have run the commands.
+  //   kInvalidArgument  the server wants another password or refuses the database;
+  //   kUnavailable      it was not reached, or asks to try a command again later; the others may have run;
+  //   kTimeout          it gave no complete answer, or does not know whether a command took effect;
+  //   kTooLarge         it ended the connection at a command that it cannot take; earlier ones may have run.
   Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands);
+
+  // The server's reason if it refuses the database. The other errors are those of Run.
+  Result<std::optional<std::string>> Select(int database);
 
   const RedisAddress& address() const { return address_; }
 
@@ -55,7 +59,7 @@ class RedisClient {
   using error_code = boost::system::error_code;
 
   Status Connect();
-  Status Select(int database);
+  Status CheckReply(const RedisReply& reply);
   Result<std::vector<RedisReply>> Exchange(const std::vector<RedisCommand>& commands);
   error_code Read(RedisReply* reply, int depth = 0);
   error_code ReadLine(std::string* line);

@@ -3,10 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
+#include <charconv>
+#include <climits>
 #include <cstdlib>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <ostream>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,21 +27,29 @@ namespace {
 
 using Kind = RedisReply::Kind;
 
-constexpr int kDatabases = 16;  // Of the store.
-constexpr size_t kConnections = 16;
+constexpr int kDatabases = 16;             // Of the store.
+constexpr int kSourceDatabasesMax = 1024;  // INFO tells about those beyond.
+// A node runs the keys of one connection one after the other.
+constexpr size_t kConnections = 32;
 constexpr size_t kKeysAtOnce = 10;
 constexpr const char* kNamesAtOnce = "1000";
 constexpr uint64_t kFailedKeysMax = 100;
 // Two servers say a little later or earlier how long a key has to live.
 constexpr int64_t kSameExpiryMs = 2000;
+// A command must fit into an eighth of a node's memory budget.
+constexpr size_t kPieceBytesMax = size_t{1} << 20, kPieceWordsMax = 10'000;
+// The element that a hash or set has until its last piece is written.
+constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
 
 // How a kind of value is read and written.
 struct KindOfValue {
   std::string name, read, write;
-  size_t words;  // In the reply for each element.
+  size_t words;                                   // In the reply for each element.
+  std::string has = {}, count = {}, remove = {};  // Commands for elements; a string has none.
 };
-const KindOfValue kKinds[] = {
-    {"string", "GET", "SET", 1}, {"hash", "HGETALL", "HSET", 2}, {"set", "SMEMBERS", "SADD", 1}};
+const KindOfValue kKinds[] = {{"string", "GET", "SET", 1},
+                              {"hash", "HGETALL", "HSET", 2, "HEXISTS", "HLEN", "HDEL"},
+                              {"set", "SMEMBERS", "SADD", 1, "SISMEMBER", "SCARD", "SREM"}};
 
 const KindOfValue* KindNamed(const std::string& name) {
   const auto found = std::ranges::find(kKinds, name, &KindOfValue::name);
@@ -61,34 +76,333 @@ bool Absent(const RedisReply& value) {
   return value.kind == Kind::kNull || (value.kind == Kind::kArray && value.items.empty());
 }
 
-struct Key {
-  std::string name;
-  const KindOfValue* kind = nullptr;
-  int64_t lives_ms = 0;  // -1: for good.
-  RedisReply value = {};
-};
+bool IsValue(const KindOfValue& kind, const RedisReply& reply) {
+  if (kind.has.empty()) return reply.kind == Kind::kText || reply.kind == Kind::kNull;
+  return reply.kind == Kind::kArray && reply.items.size() % kind.words == 0 &&
+         std::ranges::all_of(reply.items, [](const RedisReply& item) { return item.kind == Kind::kText; });
+}
 
-// The last reply shows whether the key was written.
-std::vector<RedisCommand> WriteOf(Key key, bool replaces) {
-  const std::string lives = std::to_string(key.lives_ms);
-  if (key.value.kind == Kind::kText) {
-    RedisCommand set{key.kind->write, key.name, std::move(key.value.text)};
-    if (key.lives_ms >= 0) set.insert(set.end(), {"PX", lives});
-    if (!replaces) set.emplace_back("NX");
-    return {std::move(set)};
+// TYPE calls it a string: a header of 16 bytes, with the encoding and three unused bytes after the name.
+bool IsHyperLogLog(std::string_view value) {
+  return value.size() >= 16 && value.starts_with("HYLL") && (value[4] == 0 || value[4] == 1) &&
+         value.substr(5, 3).find_first_not_of('\0') == std::string_view::npos;
+}
+
+// Why a reply is not the one that `command` should have.
+std::string Unexpected(std::string_view command, const RedisReply& reply) {
+  return reply.kind == Kind::kError ? reply.text : fmt::format("{} was not answered as Redis does", command);
+}
+
+// Also looks into the reply to EXEC. nullptr: there is none.
+const RedisReply* FirstError(std::span<const RedisReply> replies) {
+  for (const RedisReply& reply : replies) {
+    if (reply.kind == Kind::kError) return &reply;
+    if (const RedisReply* inner = FirstError(reply.items)) return inner;
   }
+  return nullptr;
+}
+
+using Piece = std::span<const RedisReply>;
+
+// Whole elements, as many as one command takes. A string has no pieces.
+std::vector<Piece> PiecesOf(const KindOfValue& kind, Piece words) {
+  std::vector<Piece> pieces;
+  size_t begin = 0, bytes = 0;
+  for (size_t at = 0; at < words.size(); at += kind.words) {
+    size_t more = 0;
+    for (const RedisReply& word : words.subspan(at, kind.words)) more += word.text.size();
+    if (at > begin && (bytes + more > kPieceBytesMax || at - begin >= kPieceWordsMax)) {
+      pieces.push_back(words.subspan(begin, at - begin));
+      begin = at;
+      bytes = 0;
+    }
+    bytes += more;
+  }
+  if (begin < words.size()) pieces.push_back(words.subspan(begin));
+  return pieces;
+}
+
+// In milliseconds, since nanoseconds cannot hold a time to live of centuries.
+std::chrono::milliseconds ImportNow() {
+  return std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+// A key on its way. Each step takes those without a fate.
+struct Key {
+  enum class Fate { kOpen, kGone, kWritten, kUnchanged, kKept, kUnsupported, kFieldsExpire, kFailed };
+
+  bool open() const { return fate == Fate::kOpen; }
+  void End(Fate end, std::string why = {}) {
+    fate = end;
+    reason = std::move(why);
+    value = {};
+  }
+  // At least 1, since 0 is no time to live.
+  int64_t LivesMs() const { return std::max<int64_t>(1, (*expiry - ImportNow()).count()); }
+
+  std::string name;
+  Fate fate = Fate::kOpen;
+  std::string reason = {};  // kFailed: the error; kUnsupported: the kind.
+  const KindOfValue* kind = nullptr;
+  RedisReply value = {};
+  std::optional<std::chrono::milliseconds> expiry = {};  // By ImportNow.
+  bool replaces = false;
+  bool sent = false;  // An earlier attempt may have written it.
+};
+using Fate = Key::Fate;
+
+std::vector<Key*> OpenKeys(std::span<Key> keys) {
+  std::vector<Key*> open;
+  for (Key& key : keys) {
+    if (key.open()) open.push_back(&key);
+  }
+  return open;
+}
+
+// One step that adds elements to a hash or set, and can be repeated.
+std::vector<RedisCommand> WriteOfPiece(const Key& key, Piece piece, bool replaces, bool unfinished) {
   RedisCommand add{key.kind->write, key.name};
-  for (RedisReply& word : key.value.items) add.push_back(std::move(word.text));
+  for (const RedisReply& word : piece) add.push_back(word.text);
+  if (unfinished) add.insert(add.end(), key.kind->words, kUnfinishedMark);
   std::vector<RedisCommand> all{{"MULTI"}};
   if (replaces) all.push_back({"DEL", key.name});
   all.push_back(std::move(add));
-  if (key.lives_ms >= 0) all.push_back({"PEXPIRE", key.name, lives});
+  if (key.expiry) all.push_back({"PEXPIRE", key.name, std::to_string(key.LivesMs())});
   all.push_back({"EXEC"});
   return all;
 }
 
-// What Redis calls "zset" is a sorted set.
-std::string Plural(const std::string& kind) { return kind == "zset" ? "sorted sets" : kind + "s"; }
+// The last reply is null if the key was not written.
+std::vector<RedisCommand> WriteOf(const Key& key) {
+  if (key.value.kind == Kind::kArray) return WriteOfPiece(key, key.value.items, key.replaces, /*unfinished=*/false);
+  RedisCommand set{key.kind->write, key.name, key.value.text};
+  if (key.expiry) set.insert(set.end(), {"PX", std::to_string(key.LivesMs())});
+  if (!key.replaces) set.emplace_back("NX");
+  return {std::move(set)};
+}
+
+// Copies keys over one connection to each server.
+class KeyCopier {
+ public:
+  explicit KeyCopier(const RedisImport& import) : import_(import), source_(import.source), target_(import.target) {}
+
+  // Gives each key a fate. After an error, which is one of RedisClient::Run, some have none, and it can be repeated.
+  Status Copy(int database, std::span<Key> keys) {
+    database_ = database;
+    for (const auto step : {&KeyCopier::ReadKinds, &KeyCopier::ReadValues, &KeyCopier::FindFieldsThatExpire,
+                            &KeyCopier::Compare, &KeyCopier::WriteSmall, &KeyCopier::WriteLarge}) {
+      if (Status done = (this->*step)(OpenKeys(keys)); !done) return done;
+    }
+    return {};
+  }
+
+  // Whether both servers answer a small question about the key.
+  bool Reaches(const std::string& name) {
+    return source_.Run(database_, {{"TYPE", name}}) && target_.Run(database_, {{"EXISTS", name}});
+  }
+
+ private:
+  Status ReadKinds(const std::vector<Key*>& keys) {
+    std::vector<RedisCommand> asks;
+    asks.reserve(keys.size());
+    for (const Key* key : keys) asks.push_back({"TYPE", key->name});
+    const auto types = source_.Run(database_, asks);
+    if (!types) return Fail(types.error());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const RedisReply& type = (*types)[i];
+      keys[i]->kind = KindNamed(type.text);
+      if (type.kind != Kind::kText) {
+        keys[i]->End(Fate::kFailed, Unexpected("TYPE", type));
+      } else if (keys[i]->kind == nullptr) {
+        keys[i]->End(type.text == "none" ? Fate::kGone : Fate::kUnsupported,
+                     type.text == "zset" ? "sorted set" : type.text);
+      }
+    }
+    return {};
+  }
+
+  Status ReadValues(const std::vector<Key*>& keys) {
+    std::vector<RedisCommand> reads;
+    for (const Key* key : keys) reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+    auto replies = source_.Run(database_, reads);
+    if (!replies) return Fail(replies.error());
+    const auto now = ImportNow();
+    for (size_t i = 0; i < keys.size(); ++i) {
+      Key& key = *keys[i];
+      RedisReply &value = (*replies)[2 * i], &lives = (*replies)[2 * i + 1];
+      if (!IsValue(*key.kind, value)) {
+        key.End(Fate::kFailed, Unexpected(key.kind->read, value));
+      } else if (lives.kind != Kind::kNumber) {
+        key.End(Fate::kFailed, Unexpected("PTTL", lives));
+      } else if (Absent(value) || lives.number == -2) {
+        key.End(Fate::kGone);
+      } else if (IsHyperLogLog(value.text)) {
+        key.End(Fate::kUnsupported, "HyperLogLog");
+      } else {
+        key.value = std::move(value);
+        key.expiry.reset();
+        if (lives.number >= 0)
+          key.expiry = now + std::chrono::milliseconds(std::min(lives.number, INT64_MAX - now.count()));
+      }
+    }
+    return {};
+  }
+
+  // Since Redis 7.4 a field can have a time to live of its own, which neither TYPE nor PTTL shows.
+  Status FindFieldsThatExpire(const std::vector<Key*>& keys) {
+    for (Key* key : keys) {
+      if (key->kind->name != "hash") continue;
+      for (const Piece piece : PiecesOf(*key->kind, key->value.items)) {
+        if (!fields_can_expire_ || !key->open()) break;
+        RedisCommand ask{"HPTTL", key->name, "FIELDS", std::to_string(piece.size() / 2)};
+        for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
+        const auto replies = source_.Run(database_, {ask});
+        if (!replies) return Fail(replies.error());
+        const RedisReply& times = replies->front();
+        if (times.kind == Kind::kError && times.text.starts_with("ERR unknown command")) {
+          fields_can_expire_ = false;
+        } else if (times.kind != Kind::kArray) {
+          key->End(Fate::kFailed, Unexpected("HPTTL", times));
+        } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
+          key->End(Fate::kFieldsExpire,
+                   "not copied: it has fields with a time to live, which the store has for keys only");
+        }
+      }
+    }
+    return {};
+  }
+
+  // Leaves the keys that have to be written.
+  Status Compare(const std::vector<Key*>& keys) {
+    std::vector<RedisCommand> reads;
+    for (const Key* key : keys) {
+      reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+      if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
+    }
+    const auto replies = target_.Run(database_, reads);
+    if (!replies) return Fail(replies.error());
+    auto next = replies->begin();
+    for (Key* key : keys) {
+      const RedisReply& value = *next++;
+      const RedisReply& lives = *next++;
+      const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
+      key->replaces = !Absent(value);
+      if (key->replaces && !unfinished) CompareWith(value, lives, key);
+    }
+    return {};
+  }
+
+  void CompareWith(const RedisReply& value, const RedisReply& lives, Key* key) const {
+    const bool other_kind = value.kind == Kind::kError && value.text.starts_with("WRONGTYPE");
+    const bool readable = IsValue(*key->kind, value);
+    const bool known = other_kind || (readable && lives.kind == Kind::kNumber);
+    const bool same_expiry =
+        key->expiry ? lives.number >= 0 && std::abs(lives.number - key->LivesMs()) <= kSameExpiryMs : lives.number < 0;
+    const bool same = known && SameValue(*key->kind, key->value, value);
+    if (same && same_expiry) return key->End(key->sent ? Fate::kWritten : Fate::kUnchanged);
+    // A write that was held up has set too late an expiry.
+    if (import_.existing == Existing::kReplace || (same && key->sent)) return;
+    if (known) return key->End(Fate::kKept);
+    key->End(Fate::kFailed, readable ? Unexpected("PTTL", lives) : Unexpected(key->kind->read, value));
+  }
+
+  Status WriteSmall(const std::vector<Key*>& keys) {
+    std::vector<RedisCommand> writes;
+    std::vector<std::pair<Key*, size_t>> counts;  // Of each key's commands.
+    for (Key* key : keys) {
+      if (PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+      std::vector<RedisCommand> own = WriteOf(*key);
+      counts.emplace_back(key, own.size());
+      std::ranges::move(own, std::back_inserter(writes));
+      key->sent = true;
+    }
+    const auto replies = target_.Run(database_, writes);
+    if (!replies) return Fail(replies.error());
+    std::span<const RedisReply> rest = *replies;
+    for (const auto& [key, count] : counts) {
+      if (const RedisReply* error = FirstError(rest.first(count))) {
+        key->End(Fate::kFailed, error->text);
+      } else {
+        // Null: another client has just made it.
+        key->End(rest[count - 1].kind == Kind::kNull ? Fate::kKept : Fate::kWritten);
+      }
+      rest = rest.subspan(count);
+    }
+    return {};
+  }
+
+  Status WriteLarge(const std::vector<Key*>& keys) {
+    for (Key* key : keys) {
+      key->sent = true;
+      const Status written = WritePieces(*key);
+      if (!written && written.error().code != Errc::kCorrupt) return written;
+      written ? key->End(Fate::kWritten) : key->End(Fate::kFailed, written.error().message);
+    }
+    return {};
+  }
+
+  // kCorrupt: the store does not take the key.
+  Status WritePieces(const Key& key) {
+    bool first = true;
+    for (const Piece piece : PiecesOf(*key.kind, key.value.items)) {
+      const auto done = Write(WriteOfPiece(key, piece, first && key.replaces, /*unfinished=*/true));
+      if (!done && (first || IsTransient(done.error().code))) return Fail(done.error());
+      if (!done) {
+        const bool removed = Write({{"DEL", key.name}}).has_value();
+        return Fail(Errc::kCorrupt, done.error().message + (removed ? "; the key is not in the store now"
+                                                                    : "; a part of the key is in the store"));
+      }
+      first = false;
+    }
+    const auto count = Write({{key.kind->count, key.name}});
+    if (!count) return Fail(count.error());
+    const bool expired = key.expiry && *key.expiry <= ImportNow();
+    if (!expired && std::cmp_less_equal(count->number, key.value.items.size() / key.kind->words)) {
+      return Fail(Errc::kCorrupt, "another client removed elements while the key was written; import it again");
+    }
+    const auto done = Write({{key.kind->remove, key.name, kUnfinishedMark}});
+    return done ? Status() : Fail(done.error());
+  }
+
+  // Repeats the commands while the store is away, and returns the last reply. kCorrupt: a reply is an error.
+  Result<RedisReply> Write(const std::vector<RedisCommand>& commands) {
+    auto replies = Retries(import_.retry).Run([&] { return target_.Run(database_, commands); });
+    if (!replies) return Fail(replies.error());
+    if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);
+    return std::move(replies->back());
+  }
+
+  const RedisImport& import_;
+  RedisClient source_, target_;
+  int database_ = 0;
+  bool fields_can_expire_ = true;  // Until the source shows that it lacks the commands.
+};
+
+// The number of keys in the databases from `first` on, by lines of INFO such as "db5:keys=12,expires=0".
+std::optional<uint64_t> KeysInInfo(std::string_view info, int first) {
+  if (info.find("# Keyspace") == std::string_view::npos) return std::nullopt;
+  constexpr std::string_view kLine = "\ndb", kCount = ":keys=";
+  const char* end = info.data() + info.size();
+  uint64_t all = 0;
+  for (size_t at = info.find(kLine); at != std::string_view::npos; at = info.find(kLine, at + 1)) {
+    int database = 0;
+    const auto number = std::from_chars(info.data() + at + kLine.size(), end, database);
+    if (number.ec != std::errc() || database < first) continue;
+    uint64_t keys = 0;
+    if (!std::string_view(number.ptr, end).starts_with(kCount) ||
+        std::from_chars(number.ptr + kCount.size(), end, keys).ec != std::errc()) {
+      return std::nullopt;
+    }
+    all += keys;
+  }
+  return all;
+}
+
+// Whether this reply to SELECT says that there is no such database, and so none with a higher number.
+bool IsNoSuchDatabase(std::string_view refusal) {
+  return refusal.starts_with("ERR DB index is out of range") || refusal.starts_with("ERR invalid DB index") ||
+         refusal.starts_with("ERR SELECT is not allowed in cluster mode");
+}
 
 class RedisImporter {
  public:
@@ -99,32 +413,23 @@ class RedisImporter {
         retries_(import.retry),
         progress_(settings.terminal, "keys"),
         source_(import.source),
-        work_(
-            kConnections, [&import] { return Connections{RedisClient(import.source), RedisClient(import.target)}; },
-            [this](Done done) { Take(std::move(done)); }) {}
+        work_(kConnections, [&import] { return KeyCopier(import); }, [this](const Done& done) { Take(done); }) {}
 
   Status Copy() {
     if (Status ready = CheckTarget(); !ready) return ready;
-    const auto databases = FindDatabases();
-    if (!databases) return Fail(databases.error());
-    Status copied;
-    for (const int database : *databases) {
-      if (copied) copied = CopyDatabase(database);
+    Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
+    for (const int database : databases_) {
+      if (copied && state_) copied = CopyDatabase(database);
     }
     work_.Finish();
     for (const auto& [kind, some] : unsupported_) {
-      Report(fmt::format("{} {} not copied, for example {}: the store has strings, hashes and sets", some.count,
-                         some.count == 1 ? fmt::format("{} was", kind == "zset" ? "sorted set" : kind)
-                                         : fmt::format("{} were", Plural(kind)),
-                         some.example));
+      Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
+                         some.count == 1 ? " was" : "s were", some.example));
     }
     return state_ ? copied : state_;
   }
 
  private:
-  struct Connections {
-    RedisClient source, target;
-  };
   // Keys of a kind that the store lacks.
   struct Unsupported {
     uint64_t count = 0;
@@ -132,11 +437,14 @@ class RedisImporter {
   };
   // What became of some keys.
   struct Done {
-    ImportCounts counts = {};
-    std::map<std::string, Unsupported> unsupported = {};
-    std::vector<std::string> failures = {};
+    int database = 0;
+    std::vector<Key> keys = {};
     Status state = {};
-    size_t keys = 0, bytes = 0;
+    size_t bytes = 0;
+  };
+  struct Page {
+    std::string cursor;
+    std::vector<RedisReply> names;
   };
 
   void Report(const std::string& line) {
@@ -144,163 +452,179 @@ class RedisImporter {
     *settings_.err << line << '\n';
   }
 
-  // The reply to one command. kInvalidArgument: it is an error.
+  // The reply can be an error.
   Result<RedisReply> Ask(RedisClient& client, int database, const RedisCommand& command) {
     auto replies = retries_.Run([&] { return client.Run(database, {command}); });
     if (!replies) return Fail(replies.error());
-    if (replies->front().kind != Kind::kError) return std::move(replies->front());
-    return Fail(Errc::kInvalidArgument, fmt::format("{}: {}", client.address().server.host, replies->front().text));
+    return std::move(replies->front());
   }
 
   Status CheckTarget() {
     RedisClient target(import_.target);
-    const auto reply = Ask(target, 0, {"EXISTS", "0"});
-    if (reply) return {};
-    const bool reached = reply.error().code == Errc::kInvalidArgument;
-    return Fail(reply.error().code, reply.error().message + (reached ? "" : " with --redis-port"));
+    const auto reply = Ask(target, std::min(import_.source.database.value_or(0), kDatabases - 1), {"EXISTS", "0"});
+    if (reply && reply->kind == Kind::kNumber) return {};
+    if (reply) {
+      return Fail(Errc::kInvalidArgument,
+                  fmt::format("{}: {}", import_.target.server.host, Unexpected("EXISTS", *reply)));
+    }
+    const bool silent = reply.error().message.starts_with("no response");
+    return Fail(reply.error().code, reply.error().message + (silent ? " with --redis-port" : ""));
   }
 
-  // Those with keys.
-  Result<std::vector<int>> FindDatabases() {
-    std::vector<int> found;
-    for (int database = import_.source.database.value_or(0);; ++database) {
-      const auto size = Ask(source_, database, {"DBSIZE"});
-      const bool last = !size && size.error().code == Errc::kInvalidArgument && !found.empty();
-      if (last) break;
-      if (!size) return Fail(size.error());
-      if (size->number > 0 && database >= kDatabases) {
-        Report(fmt::format("{} keys of database {} were not copied: the store has the databases 0 to {}", size->number,
-                           database, kDatabases - 1));
-        counts_->failed += static_cast<uint64_t>(size->number);
-      } else {
-        found.push_back(database);
-        keys_ += static_cast<double>(size->number);
-      }
-      if (import_.source.database) break;
+  // kCorrupt: the source does not list the database.
+  Result<Page> Scan(int database, const std::string& cursor) {
+    auto reply = Ask(source_, database, {"SCAN", cursor, "COUNT", kNamesAtOnce});
+    if (!reply) return Fail(reply.error());
+    if (reply->items.size() != 2 || reply->items[0].kind != Kind::kText ||
+        !IsValue(*KindNamed("set"), reply->items[1])) {
+      return Fail(Errc::kCorrupt, Unexpected("SCAN", *reply));
     }
-    return found;
+    return Page{std::move(reply->items[0].text), std::move(reply->items[1].items)};
+  }
+
+  // By a listing, since DBSIZE is an estimate in some servers. What cannot be listed may have keys.
+  Result<bool> MayHaveKeys(int database) {
+    for (std::string cursor = "0";;) {
+      const auto page = Scan(database, cursor);
+      if (!page && page.error().code != Errc::kCorrupt) return Fail(page.error());
+      if (!page || !page->names.empty()) return true;
+      cursor = page->cursor;
+      if (cursor == "0") return false;
+    }
+  }
+
+  Status AddDatabase(int database) {
+    const auto size = Ask(source_, database, {"DBSIZE"});
+    if (!size) return Fail(size.error());
+    if (database < kDatabases) {
+      databases_.push_back(database);
+      keys_ += static_cast<double>(size->number);
+      return {};
+    }
+    const auto used = size->number > 0 ? Result<bool>(true) : MayHaveKeys(database);
+    if (!used) return Fail(used.error());
+    if (!*used) return {};
+    Report(fmt::format("{} keys of database {} were not copied: the store has the databases 0 to {}",
+                       size->number > 0 ? std::to_string(size->number) : "The", database, kDatabases - 1));
+    counts_->failed += static_cast<uint64_t>(std::max<int64_t>(1, size->number));
+    return {};
+  }
+
+  Result<std::optional<std::string>> RefusalOf(int database) {
+    return retries_.Run([&] { return source_.Select(database); });
+  }
+
+  // Some servers accept each SELECT and ignore it: they show keys in a database that no Redis can have.
+  Result<bool> HasOneKeyspace() {
+    const auto refusal = RefusalOf(INT_MAX);
+    if (!refusal) return Fail(refusal.error());
+    return *refusal ? Result<bool>(false) : MayHaveKeys(INT_MAX);
+  }
+
+  Status FindDatabases() {
+    if (Status added = AddDatabase(0); !added) return added;
+    const auto one = HasOneKeyspace();
+    if (!one) return Fail(one.error());
+    if (*one) return {};
+    for (int database = 1; database < kSourceDatabasesMax; ++database) {
+      const auto refusal = RefusalOf(database);
+      if (!refusal) return Fail(refusal.error());
+      if (*refusal) return IsNoSuchDatabase(**refusal) ? Status() : ReportDatabasesFrom(database, **refusal);
+      if (Status added = AddDatabase(database); !added) return added;
+    }
+    return ReportDatabasesFrom(kSourceDatabasesMax, fmt::format("the store has the databases 0 to {}", kDatabases - 1));
+  }
+
+  // Counts the databases that cannot be selected as failed, unless INFO shows that they are empty.
+  Status ReportDatabasesFrom(int first, const std::string& why) {
+    const auto info = Ask(source_, 0, {"INFO", "keyspace"});
+    if (!info) return Fail(info.error());
+    const auto keys = KeysInInfo(info->text, first);
+    if (keys == 0) return {};
+    Report(keys ? fmt::format("{} keys of the databases from {} on were not copied: {}", *keys, first, why)
+                : fmt::format("The databases from {} on could not be looked at: {}; if only database 0 is in use, end "
+                              "the address with /0",
+                              first, why));
+    counts_->failed += keys.value_or(1);
+    return {};
   }
 
   Status CopyDatabase(int database) {
     for (std::string cursor = "0";;) {
-      auto page = Ask(source_, database, {"SCAN", cursor, "COUNT", kNamesAtOnce});
-      if (!page) return Fail(page.error());
-      if (page->items.size() != 2) return Fail(Errc::kCorrupt, "SCAN was not answered as Redis does");
-      const std::vector<RedisReply>& names = page->items[1].items;
-      for (size_t begin = 0; begin < names.size(); begin += kKeysAtOnce) {
-        std::vector<std::string> some;
-        for (size_t i = begin; i < std::min(names.size(), begin + kKeysAtOnce); ++i) some.push_back(names[i].text);
-        const std::string subject = some.front();
-        work_.Add(subject, 0, [this, database, some = std::move(some)](Connections& connections) {
-          auto done = retries_.Run([&] { return CopyKeys(connections, database, some); });
-          return done ? std::move(*done) : Done{.state = Fail(done.error())};
+      auto page = Scan(database, cursor);
+      if (!page && page.error().code != Errc::kCorrupt) return Fail(page.error());
+      if (!page) {
+        Report(fmt::format("dynamoctl: database {} could not be listed: {}", database, page.error().message));
+        ++counts_->failed;
+        return {};
+      }
+      for (size_t begin = 0; begin < page->names.size(); begin += kKeysAtOnce) {
+        std::vector<Key> some;
+        for (size_t i = begin; i < std::min(page->names.size(), begin + kKeysAtOnce); ++i) {
+          some.push_back({.name = std::move(page->names[i].text)});
+        }
+        const std::string subject = some.front().name;
+        work_.Add(subject, 0, [this, database, some = std::move(some)](KeyCopier& copier) {
+          Done done{database, some};
+          done.state = CopyKeys(copier, database, done.keys);
+          return done;
         });
         if (!state_) return {};
       }
-      cursor = page->items[0].text;
+      cursor = page->cursor;
       if (cursor == "0") return {};
     }
   }
 
-  // Reads the values of keys that the store can have.
-  Result<std::vector<Key>> ReadKeys(RedisClient& source, int database, const std::vector<std::string>& names,
-                                    Done* done) {
-    std::vector<RedisCommand> asks, reads;
-    for (const std::string& name : names) {
-      asks.push_back({"TYPE", name});
-      asks.push_back({"PTTL", name});
+  // Runs on several threads. After a failure each key goes alone, so that one cannot hold up the others.
+  Status CopyKeys(KeyCopier& copier, int database, std::span<Key> keys) {
+    if (stopped_) return {};
+    if (copier.Copy(database, keys)) {
+      stalled_keys_ = 0;
+      return {};
     }
-    const auto answers = source.Run(database, asks);
-    if (!answers) return Fail(answers.error());
-    std::vector<Key> keys;
-    for (size_t i = 0; i < names.size(); ++i) {
-      const RedisReply &type = (*answers)[2 * i], &lives = (*answers)[2 * i + 1];
-      const KindOfValue* kind = KindNamed(type.text);
-      if (type.kind == Kind::kError) {
-        done->failures.push_back(fmt::format("{}: {}", NameOf(database, names[i]), type.text));
-      } else if (kind != nullptr && lives.number != -2) {
-        reads.push_back({kind->read, names[i]});
-        keys.push_back({names[i], kind, lives.number});
-      } else if (kind == nullptr && type.text != "none") {
-        Unsupported& some = done->unsupported[type.text];
-        if (some.count++ == 0) some.example = NameOf(database, names[i]);
+    for (Key* key : OpenKeys(keys)) {
+      const Status copied =
+          Retries(import_.retry).Run([&] { return stopped_ ? Status() : copier.Copy(database, {key, 1}); });
+      if (copied) continue;
+      const Errc code = copied.error().code;
+      const bool alone =
+          code == Errc::kTooLarge || (IsTransient(code) && ++stalled_keys_ < kConnections && copier.Reaches(key->name));
+      if (!alone) {
+        stopped_ = true;
+        return copied;
       }
+      key->End(Fate::kFailed, (code == Errc::kTooLarge ? "it is too large: " : "") + copied.error().message);
     }
-    auto values = source.Run(database, reads);
-    if (!values) return Fail(values.error());
-    for (size_t i = 0; i < keys.size(); ++i) keys[i].value = std::move((*values)[i]);
-    return keys;
+    return {};
   }
 
-  Result<Done> CopyKeys(Connections& connections, int database, const std::vector<std::string>& names) {
-    Done done;
-    done.keys = names.size();
-    auto keys = ReadKeys(connections.source, database, names, &done);
-    if (!keys) return Fail(keys.error());
-    std::vector<RedisCommand> reads;
-    for (const Key& key : *keys) {
-      reads.push_back({key.kind->read, key.name});
-      reads.push_back({"PTTL", key.name});
+  void Count(int database, const Key& key) {
+    const auto name = [&] { return fmt::format("{}/{}", database, LineText(key.name)); };
+    switch (key.fate) {
+      case Fate::kOpen:  // The import has stopped.
+      case Fate::kGone: return;
+      case Fate::kWritten: ++counts_->written; return;
+      case Fate::kUnchanged: ++counts_->unchanged; return;
+      case Fate::kKept: ++counts_->kept; return;
+      case Fate::kUnsupported:
+        if (Unsupported& all = unsupported_[key.reason]; all.count++ == 0) all.example = name();
+        break;
+      case Fate::kFailed: ++failures_; [[fallthrough]];
+      case Fate::kFieldsExpire: Report(fmt::format("dynamoctl: {}: {}", name(), key.reason)); break;
     }
-    const auto there = connections.target.Run(database, reads);
-    if (!there) return Fail(there.error());
-    std::vector<RedisCommand> writes;
-    std::vector<std::pair<std::string, size_t>> written;  // Names, and which replies show the results.
-    for (size_t i = 0; i < keys->size(); ++i) {
-      Key& key = (*keys)[i];
-      const RedisReply &value = (*there)[2 * i], &lives = (*there)[2 * i + 1];
-      if (key.value.kind == Kind::kError) {
-        done.failures.push_back(fmt::format("{}: {}", NameOf(database, key.name), key.value.text));
-      } else if (Absent(key.value)) {
-        continue;  // It has gone since the listing.
-      } else if (!Absent(value) && SameValue(*key.kind, key.value, value) && (lives.number < 0) == (key.lives_ms < 0) &&
-                 std::abs(lives.number - key.lives_ms) <= kSameExpiryMs) {
-        ++done.counts.unchanged;
-      } else if (!Absent(value) && import_.existing != Existing::kReplace) {
-        ++done.counts.kept;
-      } else {
-        const std::string name = NameOf(database, key.name);
-        for (RedisCommand& command : WriteOf(std::move(key), !Absent(value))) writes.push_back(std::move(command));
-        written.emplace_back(name, writes.size() - 1);
-      }
-    }
-    const auto replies = connections.target.Run(database, writes);
-    if (!replies) return Fail(replies.error());
-    for (const auto& [name, at] : written) {
-      const RedisReply& reply = (*replies)[at];
-      const auto failed = std::ranges::find(reply.items, Kind::kError, &RedisReply::kind);
-      if (reply.kind == Kind::kError || failed != reply.items.end()) {
-        done.failures.push_back(fmt::format("{}: {}", name, reply.kind == Kind::kError ? reply.text : failed->text));
-      } else {
-        // Another client has just made it.
-        ++(reply.kind == Kind::kNull ? done.counts.kept : done.counts.written);
-      }
-    }
-    return done;
+    ++counts_->failed;
   }
 
-  static std::string NameOf(int database, const std::string& key) {
-    return fmt::format("{}/{}", database, LineText(key));
-  }
-
-  void Take(Done done) {
-    if (!state_) return;
-    state_ = std::move(done.state);
-    for (size_t i = 0; i < done.keys; ++i) progress_.Step(keys_ > 0 ? std::min(1.0, ++taken_ / keys_) : 0);
-    counts_->written += done.counts.written;
-    counts_->unchanged += done.counts.unchanged;
-    counts_->kept += done.counts.kept;
-    for (const auto& [kind, some] : done.unsupported) {
-      Unsupported& all = unsupported_[kind];
-      if (all.count == 0) all.example = some.example;
-      all.count += some.count;
-      counts_->failed += some.count;
+  void Take(const Done& done) {
+    for (const Key& key : done.keys) {
+      progress_.Step(keys_ > 0 ? std::min(1.0, ++taken_ / keys_) : 0);
+      Count(done.database, key);
     }
-    for (const std::string& failure : done.failures) Report("dynamoctl: " + failure);
-    failures_ += done.failures.size();
-    counts_->failed += done.failures.size();
+    if (state_) state_ = done.state;
     if (state_ && failures_ >= kFailedKeysMax && counts_->written + counts_->unchanged + counts_->kept == 0) {
       state_ = Fail(Errc::kCorrupt, fmt::format("the import has stopped, since the first {} keys failed", failures_));
+      stopped_ = true;
     }
   }
 
@@ -309,12 +633,16 @@ class RedisImporter {
   ImportCounts* counts_;
   Retries retries_;
   Progress progress_;
+  std::vector<int> databases_;  // To be copied.
   double keys_ = 0, taken_ = 0;
   uint64_t failures_ = 0;
   std::map<std::string, Unsupported> unsupported_;
   Status state_;
+  std::atomic<bool> stopped_ = false;
+  // Keys in a row that failed for all the time of retries. Many of them mean that a server is at fault.
+  std::atomic<size_t> stalled_keys_ = 0;
   RedisClient source_;
-  OrderedWork<Connections, Done> work_;  // Last, since its threads use the others.
+  OrderedWork<KeyCopier, Done> work_;  // Last, since its threads use the others.
 };
 
 }  // namespace
