@@ -29,6 +29,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/redis_import.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(large_sets cluster NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/bench/large_sets.py" "${PROJECT_BINARY_DIR}/bin")
+  dynamo_program_test(nine_nodes cluster NEEDS programs PROPERTIES RUN_SERIAL ON
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/nine_nodes.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(console console NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/run" "${PROJECT_BINARY_DIR}/bin" "${PROJECT_BINARY_DIR}/console")
   # The manual says what the programs do.

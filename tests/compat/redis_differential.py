@@ -3,7 +3,8 @@
 
 usage: tests/compat/redis_differential.py BINARIES [--commands N] [--seed S]
 
-First all commands go to one node, then each group of them to a random one of two nodes, while the third is down.
+First clients run at the same time, at Redis and at three nodes (redis_races.py). Then all commands go to one node,
+then each group of them to a random one of two nodes, while the third is down.
 Prints the first difference with the commands before it that concern the same keys, and ends with 1.
 """
 
@@ -18,6 +19,7 @@ import time
 from typing import Any
 
 from nodes import Cluster
+from redis_races import races_hold
 from redis_server import Client, Command, serve_redis
 
 ADDRESSES = [f"127.0.16.{number}" for number in range(1, 4)]
@@ -205,6 +207,9 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     arguments = parser.parse_args()
     with Cluster(arguments.binaries.resolve(), ADDRESSES) as cluster:
+        with serve_redis(REDIS_ADDRESS):
+            if not (races_hold("Redis", [REDIS_ADDRESS]) and races_hold("three nodes", ADDRESSES)):
+                return 1
         for nodes in (ADDRESSES[:1], ADDRESSES[:2]):
             if len(nodes) == 2:
                 cluster.nodes[2].kill()

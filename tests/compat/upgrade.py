@@ -4,6 +4,7 @@
 usage: tests/compat/upgrade.py OLD NEW
 
 OLD is the directory of the earlier release's dynamo-node, dynamoctl and dynamo-bench; NEW has this one's, and dynamo-load.
+Redis clients write as well, and all their keys are read at each node after each step; OLD must have the Redis port.
 Half-way a node of each release joins. The exit code is 1 if an operation fails, or an object or a write is lost.
 """
 
@@ -15,6 +16,7 @@ import subprocess
 import sys
 
 from nodes import HTTP_PORT, PB_PORT, Cluster, Node, wait_until
+from redis_load import RedisLoad
 
 ADDRESSES = [f"127.0.18.{number}" for number in range(1, 6)]
 # Partitions of 5 MiB, which move as tables.
@@ -37,16 +39,26 @@ def main() -> int:
         print(__doc__, file=sys.stderr)
         return 2
     old, new = (pathlib.Path(path).resolve() for path in sys.argv[1:])
-    with Cluster(old, ADDRESSES[:3], PARTITIONS, options=()) as cluster:
+    with Cluster(old, ADDRESSES[:3], PARTITIONS) as cluster:
         fill = ["--endpoints", f"{ADDRESSES[0]}:{PB_PORT}", "--keys", str(OBJECTS), "--type", "default", "--reads", "100"]
         subprocess.check_output([old / "dynamo-bench", *fill, "--seconds", "0.1", "--warm-up", "0", "--quiet"])
         command = [str(new / "dynamo-load"), "1", *http(cluster.nodes)]
+        redis, wrong = RedisLoad(ADDRESSES[:3]), []
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as load:
+
+            def verify_redis() -> None:
+                for line in redis.verify([node.address for node in cluster.nodes]):
+                    print(line, flush=True)
+                    wrong.append(line)
 
             def say(what: str) -> None:
                 writes = ask(load, "counts")["writes_ok"]
                 wait_until(lambda: ask(load, "counts")["writes_ok"] > writes + 100)
+                commands = redis.counts()["acknowledged"]
+                wait_until(lambda: redis.counts()["acknowledged"] > commands + 500)
                 print(what, flush=True)
+                verify_redis()
+                redis.resume([node.address for node in cluster.nodes])
 
             def upgrade(node: Node) -> None:
                 node.binaries = new
@@ -63,10 +75,12 @@ def main() -> int:
                 if node.binaries != new:
                     upgrade(node)
             report = ask(load, " ".join(["end", *http(cluster.nodes)]))
+            verify_redis()
         listed = cluster.ctl("keys", "bench", "--http", http(cluster.nodes)[0]).stdout.splitlines()
     print(f"{len(listed)} of {OBJECTS} objects are listed; {json.dumps(report)}")
+    print(f"Redis commands: {json.dumps(redis.counts())}; {len(wrong)} wrong replies and values")
     failed = report["reads_failed"] + report["writes_failed"] + report["writes_unknown"]
-    return 1 if load.returncode or failed or len(listed) != OBJECTS else 0
+    return 1 if load.returncode or failed or wrong or len(listed) != OBJECTS else 0
 
 
 if __name__ == "__main__":
