@@ -141,7 +141,15 @@ class RocksdbStorage::Bulk final : public BulkWrite {
         [tables = tables_, ops = std::move(ops)](RocksdbStore&) { return tables->Add(ops); });
   }
   Async<Status> Finish() override {
-    co_return co_await storage_->OnReaders<void>([tables = tables_](RocksdbStore&) { return tables->Ingest(); });
+    using Stored = RocksdbTables::Stored;
+    const Result<Stored> stored =
+        co_await storage_->OnReaders<Stored>([tables = tables_](RocksdbStore&) { return tables->Ingest(); });
+    if (!stored) co_return Fail(stored.error());
+    if (*stored == Stored::kAsTables) co_return Status{};
+    // The sync of a later write covers the whole log.
+    const Result<WriteSequence> later = co_await storage_->Write({});
+    if (!later) co_return Fail(later.error());
+    co_return co_await storage_->Sync(*later);
   }
 
  private:

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "node/adapter/rocksdb_store.h"
 #include "node/env/storage.h"
@@ -24,16 +25,23 @@ class RocksdbTables {
   RocksdbTables& operator=(const RocksdbTables&) = delete;
 
   Status Add(const WriteOps& ops);
-  Status Ingest();
+  // Makes all operations visible at once. If keys between theirs are written all the time, they go through the log,
+  // which the caller has to sync.
+  enum class Stored : uint8_t { kAsTables, kInLog };
+  Result<Stored> Ingest();
 
  private:
   struct Table {
     std::string path;
     std::unique_ptr<rocksdb::SstFileWriter> writer;
+    std::vector<Bytes> deleted;  // A reader of the table does not show these keys.
   };
 
   rocksdb::Status Append(const WriteOp& op);
+  // InvalidArgument: keys in memory lie between those of a table.
   rocksdb::Status TakeOver();
+  rocksdb::Status WriteToLog();
+  rocksdb::Status ReadInto(const Table& table, rocksdb::ColumnFamilyHandle* family, rocksdb::WriteBatch* batch) const;
 
   RocksdbStore* store_;
   std::map<uint32_t, Table> tables_;              // By RocksDB's number of the family.

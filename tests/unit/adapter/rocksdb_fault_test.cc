@@ -319,5 +319,50 @@ TEST_F(RocksdbFault, PowerLossLosesOnlyUnsyncedWrites) {
   EXPECT_TRUE(lost_some);
 }
 
+// RocksDB links a table into its directory with each attempt to take it over.
+class DiskThatReportsLinks : public FaultyDisk {
+ public:
+  IOStatus LinkFile(const std::string& from, const std::string& to, const rocksdb::IOOptions& options,
+                    rocksdb::IODebugContext* debug) override {
+    if (on_link) on_link();
+    return FaultyDisk::LinkFile(from, to, options, debug);
+  }
+
+  std::function<void()> on_link;
+};
+
+TEST(RocksdbBulkWrite, DoesNotStopWritersForAFlushWhileNamesAreAdded) {
+  constexpr ColumnFamily kObjects = ColumnFamily::kObjects, kNames = ColumnFamily::kNames;
+  const auto disk = std::make_shared<DiskThatReportsLinks>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(disk);
+  StoreFixture fixture(env.get());
+  ASSERT_TRUE(fixture.Open());
+  ASSERT_TRUE(fixture.shard().Put(kNames, "gone", "name"));
+  rocksdb::DB& db = fixture.store().db();
+  rocksdb::ColumnFamilyHandle* const names = fixture.store().family(kNames);
+  disk->on_link = [&] { EXPECT_TRUE(db.Put({}, names, Bytes(kNamesPrefix) + "m", "name").ok()); };
+  std::unique_ptr<BulkWrite> bulk = fixture.shard().storage().NewBulkWrite();
+  ASSERT_TRUE(fixture.shard().Run(bulk->Add({{WriteOp::Kind::kPut, kObjects, "a", "object"},
+                                             {WriteOp::Kind::kPut, kNames, "a", "name"},
+                                             {WriteOp::Kind::kDelete, kNames, "gone", {}},
+                                             {WriteOp::Kind::kPut, kNames, "z", "name"}})));
+  ASSERT_TRUE(fixture.shard().Run(bulk->Finish()));
+  bulk.reset();
+  disk->on_link = nullptr;
+  // Only a flush that stops all writers can follow the last link.
+  uint64_t in_memory = 0;
+  ASSERT_TRUE(db.GetIntProperty(names, rocksdb::DB::Properties::kNumEntriesActiveMemTable, &in_memory));
+  EXPECT_GT(in_memory, 0u);
+
+  disk->Freeze();
+  fixture.Close();
+  Rng rng(1);
+  disk->LosePower(&rng);
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_EQ(Text(fixture.shard().Get(kObjects, "a")), "object");
+  EXPECT_EQ(Text(fixture.shard().Get(kNames, "z")), "name");
+  EXPECT_EQ(Text(fixture.shard().Get(kNames, "gone")), "<none>");
+}
+
 }  // namespace
 }  // namespace dynamo
