@@ -28,7 +28,10 @@ Bytes NameOf(const Bytes& storage_key) { return storage_key.substr(kHash128Bytes
 std::vector<std::string> WrongNames(const SimDisk& disk) {
   const Bytes prefix = PrefixOn(disk);
   std::set<Bytes> left_over;
-  for (const auto& [name, value] : disk.applied(ColumnFamily::kNames)) left_over.insert(name);
+  for (const auto& [name, value] : disk.applied(ColumnFamily::kNames)) {
+    const bool is_note_of_expiry = name.starts_with(prefix + '\0');
+    if (!is_note_of_expiry) left_over.insert(name);
+  }
   std::vector<std::string> wrong;
   bool damaged = disk.has_rotten();
   for (const auto& [storage_key, stored] : disk.applied(ColumnFamily::kObjects)) {

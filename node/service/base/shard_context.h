@@ -41,6 +41,8 @@ class ShardContext {
   Error WhyNotServing() const;
   // Asks other members for a newer topology and adopts it. May be empty.
   std::function<Async<Status>()> catch_up;
+  // Whether objects in the key's bucket may have siblings of which reads show only the latest. May be empty.
+  std::function<bool(const ObjectKey&)> hides_siblings;
 
   // Returns true if the topology changed.
   bool Adopt(ClusterViewPtr view);

@@ -145,6 +145,15 @@ BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides
   return properties;
 }
 
+bool HidesSiblings(const BucketType& type, const BucketMap& overrides, size_t buckets_max, const ObjectKey& key) {
+  if (PropertiesOf(type, overrides, key.type, key.bucket).allow_mult) return false;
+  if (type.policy == ConflictPolicy::kSiblings) return true;
+  // A bucket that was reset keeps its entry until the table is full, and some entry keeps allow_mult for good.
+  const bool was_changed = overrides.contains({key.type, key.bucket}) || overrides.contains({key.type, {}}) ||
+                           overrides.size() >= buckets_max;
+  return was_changed && UsesAllowMult(overrides);
+}
+
 Status BucketTable::Set(const std::string& type, const std::string& bucket, const BucketPropertiesChange& change,
                         NodeId by, WallMicros now) {
   const bool known = map_->contains({type, bucket});

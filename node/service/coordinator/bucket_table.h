@@ -31,6 +31,9 @@ bool UsesAllowMult(const BucketMap& overrides);
 // Riak's defaults, the type's N and conflict policy, and the properties set for the type, then those for the bucket.
 BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides, const std::string& type_name,
                               const std::string& bucket);
+// Whether objects in the bucket may have siblings of which reads show only the latest. Under last-writer-wins they have
+// none, unless allow_mult was once switched on. `buckets_max`: of the table.
+bool HidesSiblings(const BucketType& type, const BucketMap& overrides, size_t buckets_max, const ObjectKey& key);
 // Whether no property is set.
 bool IsEmpty(const BucketPropertiesChange& change);
 // Applies what `change` sets.

@@ -4,13 +4,11 @@
 #include <vector>
 
 #include "node/env/task_group.h"
-#include "node/service/replica/expiry_notes.h"
 
 namespace dynamo {
 namespace {
 
 constexpr Duration kInterval{5'000'000};
-constexpr size_t kPageNotes = 256, kPageBytes = 1u << 20;
 constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
 // Owners that hold different states for so long are not waited for.
 constexpr WallMicros kSameWithin = 300'000'000;
@@ -21,28 +19,55 @@ constexpr WallMicros kLeaderTakes = 60'000'000;
 
 Async<> Expirer::Run() {
   const ShardContext& shard = *parts_.shard;
-  for (;;) {
+  for (bool moved = false;;) {
     co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kInterval);
-    co_await RemoveDue();
+    if (!moved) moved = co_await MoveEarlierNotes();
+    // A full disk does not take them at their new place.
+    if (!moved) co_await RemoveDue(NotesOfEarlierReleases());
+    co_await RemoveDue(NotesOfDirectory(parts_.replica->names().prefix()));
     co_await ReapExpired();
   }
 }
 
-Async<> Expirer::RemoveDue() {
+// All shards have their notes in one place. Those that name no key belong to the first one.
+bool Expirer::IsHere(const Result<KeyPtr>& key) const {
+  const ShardContext& shard = *parts_.shard;
+  return (key ? shard.ShardOf((*key)->partition) : 0) == shard.env.link->self();
+}
+
+// Whether all that can be read are in the directory of names now.
+Async<bool> Expirer::MoveEarlierNotes() {
+  ShardContext& shard = *parts_.shard;
+  const NotesPlace to = NotesOfDirectory(parts_.replica->names().prefix());
+  for (NotesScan scan(shard.env.storage, NotesOfEarlierReleases(), std::nullopt);;) {
+    const Result<std::vector<Bytes>> page = co_await scan.Next();
+    if (!page || page->empty()) co_return page.has_value();
+    WriteOps moves;
+    uint64_t bytes = 0;
+    for (const Bytes& note : *page) {
+      bytes += note.size();
+      if (!IsHere(PlaceStorageKey(Bytes(KeyOfExpiryNote(note)), shard.topology()))) continue;
+      moves.push_back({WriteOp::Kind::kPut, to.family, to.prefix + note, {}});
+      moves.push_back(scan.Deletion(note));
+    }
+    if (!moves.empty() && !co_await shard.env.storage->Write(std::move(moves))) co_return false;
+    co_await shard.admission.Spend(bytes);
+  }
+}
+
+Async<> Expirer::RemoveDue(NotesPlace place) {
   const ShardContext& shard = *parts_.shard;
   Storage* storage = shard.env.storage;
-  const Bytes end = EndOfDueNotes(shard.env.clock->WallNow());
-  for (Bytes begin(kExpiryNotes);;) {
-    const auto page = co_await storage->Scan(ColumnFamily::kMeta, begin, end, kPageNotes, kPageBytes);
+  for (NotesScan scan(storage, std::move(place), shard.env.clock->WallNow());;) {
+    const Result<std::vector<Bytes>> page = co_await scan.Next();
     if (!page || page->empty()) co_return;
-    WriteOps notes;
+    WriteOps notes, malformed;
     std::vector<Async<bool>> work;
-    for (const KeyValue& note : *page) {
-      const auto key = PlaceStorageKey(Bytes(KeyOfExpiryNote(note.key)), shard.topology());
-      // All shards have their notes in one place.
-      if (!key || shard.ShardOf((*key)->partition) != shard.env.link->self()) continue;
-      notes.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, note.key, {}});
-      work.push_back(Settle(this, *key, TimeOfExpiryNote(note.key)));
+    for (const Bytes& note : *page) {
+      const auto key = PlaceStorageKey(Bytes(KeyOfExpiryNote(note)), shard.topology());
+      if (!IsHere(key)) continue;
+      (key ? notes : malformed).push_back(scan.Deletion(note));
+      if (key) work.push_back(Settle(this, *key, TimeOfExpiryNote(note)));
     }
     const std::vector<bool> settled = co_await AwaitAll(shard.env.scope, std::move(work));
     size_t kept = 0;
@@ -50,8 +75,8 @@ Async<> Expirer::RemoveDue() {
       if (settled[i]) std::swap(notes[kept++], notes[i]);
     }
     notes.resize(kept);
+    notes.insert(notes.end(), malformed.begin(), malformed.end());
     if (!notes.empty() && !co_await storage->Write(std::move(notes))) co_return;
-    begin = page->back().key + '\0';
     if (expired_keys_ >= kReapAtOnce) co_await ReapExpired();
   }
 }

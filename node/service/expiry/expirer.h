@@ -9,6 +9,7 @@
 
 #include "node/service/coordinator/coordinator.h"
 #include "node/service/reap/reaper.h"
+#include "node/service/replica/expiry_notes.h"
 
 namespace dynamo {
 
@@ -22,7 +23,9 @@ class Expirer {
   Async<> Run();
 
  private:
-  Async<> RemoveDue();
+  bool IsHere(const Result<KeyPtr>& key) const;
+  Async<bool> MoveEarlierNotes();
+  Async<> RemoveDue(NotesPlace place);
   static Async<bool> Settle(Expirer* self, KeyPtr key, WallMicros due);
   Async<> ReapExpired();
 

@@ -8,6 +8,8 @@
 #include "node/env/task_group.h"
 #include "node/protocol/names_messages.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/base/sorted_reads.h"
+#include "node/service/replica/shown_value.h"
 
 namespace dynamo {
 namespace {
@@ -16,6 +18,8 @@ constexpr size_t kNamesPageBytes = 64u << 10;
 // Of buckets. Each takes a read of its own, unless it is small.
 constexpr Duration kReadingMax{20'000};
 constexpr size_t kReadsPerPage = 32;
+// Of the objects that are read for a page of keys. The first ones tell how large they are.
+constexpr size_t kLookedAtBytesMax = 8u << 20, kLookedAtFirst = 8;
 // How often a page is read if the topology changes meanwhile.
 constexpr int kPageAttempts = 5;
 // For a topology that the asking node has. It brings this one up to date.
@@ -162,7 +166,61 @@ Async<Result<NamesPage>> NamesServer::ReadKeys(std::shared_ptr<const Asked> aske
     if (answered.Has(entry.key)) page.names.push_back(entry.key.substr(bucket.size()));
   }
   if (IsFull(*entries, names_max, kNamesPageBytes)) page.through = entries->back().key.substr(bucket.size());
-  co_return page;
+  const ObjectKey in{get.type(), get.bucket(), {}};
+  if (!MayHideValue(*parts_.shard, in)) co_return page;
+  co_return co_await WithoutHidden(in, std::move(page), !get.after().empty());
+}
+
+// Ends the page early if its objects are large.
+Async<Result<NamesPage>> NamesServer::WithoutHidden(ObjectKey bucket, NamesPage page, bool gives_way) {
+  NamesPage shown{{}, std::move(page.through)};
+  const std::span<const Bytes> names = page.names;
+  size_t done = 0, bytes = 0;
+  while (done < names.size() && bytes < kLookedAtBytesMax) {
+    const auto next = names.subspan(done, std::min(names.size() - done, std::max(done, kLookedAtFirst)));
+    const Result<size_t> read = co_await AddShown(bucket, next, &shown.names);
+    if (!read) co_return Fail(read.error());
+    done += next.size();
+    bytes += *read;
+  }
+  if (done < names.size()) shown.through = names[done - 1];
+  std::ranges::sort(shown.names);
+  if (gives_way) co_await parts_.shard->admission.Spend(bytes);
+  co_return shown;
+}
+
+Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const Bytes> names, std::vector<Bytes>* shown) {
+  const ShardContext& shard = *parts_.shard;
+  std::vector<std::pair<Bytes, const Bytes*>> objects;  // Storage keys with their names.
+  for (const Bytes& name : names) {
+    bucket.key = name;
+    objects.emplace_back(StorageKeyOf(bucket, shard.topology().ring_seed), &name);
+  }
+  std::ranges::sort(objects, {}, &std::pair<Bytes, const Bytes*>::first);
+  std::vector<Bytes> keys;
+  keys.reserve(objects.size());
+  for (auto& object : objects) keys.push_back(std::move(object.first));
+  size_t bytes = 0;
+  const auto look = [&](size_t index, const Result<std::optional<Bytes>>& stored) {
+    bucket.key = *objects[index].second;
+    if (stored && *stored) bytes += (*stored)->size();
+    // A damaged object may have a value.
+    if (!stored || (*stored && ShowsValue(shard, bucket, **stored))) shown->push_back(bucket.key);
+  };
+  const Status read = co_await ReadSorted(shard.env.storage, ColumnFamily::kObjects, std::move(keys),
+                                          shard.config->background_page_bytes, look);
+  if (!read) co_return Fail(read.error());
+  co_return bytes;
+}
+
+// `entry`: the directory's, without the prefix.
+Async<Result<bool>> NamesServer::IsShown(Bytes entry) {
+  const Result<ObjectKey> key = ParseStorageKey(Bytes(kHash128Bytes, '\0') + entry);
+  if (!key || !MayHideValue(*parts_.shard, *key)) co_return true;
+  std::vector<Bytes> shown;
+  const Result<size_t> read = co_await AddShown(*key, {&key->key, 1}, &shown);
+  if (!read) co_return Fail(read.error());
+  co_return !shown.empty();
 }
 
 // Reads of each bucket only as many names as it takes to find one in these partitions.
@@ -183,6 +241,9 @@ Async<Result<NamesPage>> NamesServer::ReadBuckets(std::shared_ptr<const Asked> a
     for (const KeyValue& entry : *entries) {
       Bytes bucket = BucketOf(std::string_view(entry.key).substr(type.size()));
       if ((!page.names.empty() && page.names.back() == bucket) || !answered.Has(entry.key)) continue;
+      const Result<bool> shown = co_await IsShown(entry.key.substr(parts_.replica->names().prefix().size()));
+      if (!shown) co_return Fail(shown.error());
+      if (!*shown) continue;
       bytes += bucket.size();
       page.names.push_back(std::move(bucket));
     }

@@ -10,6 +10,7 @@
 #include "node/env/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/replica/shown_value.h"
 
 namespace dynamo {
 namespace {
@@ -22,6 +23,15 @@ constexpr size_t kRoundBytes = 4u << 20;  // Of objects: each owner reads them t
 // A read during a removal may restore the object at some owners. Without anti-entropy they would stay different.
 bool IsOn(const ServiceConfig& config) {
   return config.reap_interval > Duration::zero() && config.anti_entropy_interval > Duration::zero();
+}
+
+// Values that a tombstone hides go with it. A write that completed the deletion could hide a client's concurrent write.
+Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
+  Result<Object> object = redis::DecodeStored(stored);
+  if (!object || std::ranges::none_of(object->siblings, &Sibling::tombstone)) return object;
+  Object shown = AsShown(shard, key, *object);
+  if (shown.deleted()) return shown;
+  return object;
 }
 
 }  // namespace
@@ -173,7 +183,7 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
         if (head && head->absent()) found.items.objects.push_back({item.key, DigestOf(item.value), false});
         continue;
       }
-      const Result<Object> object = redis::DecodeStored(item.value);
+      const Result<Object> object = DecodeToReap(shard, *key, item.value);
       if (!object || !IsWorthReaping(*object, any)) continue;
       if (!IsWorthReaping(*object, old)) {
         found.young = true;

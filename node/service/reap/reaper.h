@@ -35,6 +35,8 @@ class Reaper {
   void OnObjectWritten(PartitionId partition) {
     quiet_.erase(quiet_.lower_bound({partition, 0}), quiet_.lower_bound({partition + 1, 0}));
   }
+  // Objects that were not written may read as deleted now.
+  void SearchAgain() { quiet_.clear(); }
 
  private:
   Async<> ReapAll();

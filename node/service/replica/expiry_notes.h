@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "common/base/time.h"
 #include "node/env/storage.h"
@@ -10,19 +11,48 @@
 
 namespace dynamo {
 
-// Where the notes are, in ColumnFamily::kMeta.
-inline constexpr std::string_view kExpiryNotes = "expiry/";
+// Where notes are kept. The key of each is the prefix, then the note: when it is due, and the object's storage key.
+struct NotesPlace {
+  ColumnFamily family = ColumnFamily::kNames;
+  Bytes prefix;
+};
+// With the names of this directory (names.h), and collected anew with them. No bucket type has the empty name.
+NotesPlace NotesOfDirectory(const Bytes& directory);
+// Where releases before version 4 of the protocol keep them.
+NotesPlace NotesOfEarlierReleases();
 
 // The note to store with the encoded object; nullopt: it never expires, or is no Redis key. The note may be later than
 // the expiry by an eighth of the time until then, so that a key whose expiry is renewed all the time has few notes.
-std::optional<WriteOp> ExpiryNote(const PlacedKey& key, std::string_view object, WallMicros now);
+std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, std::string_view object,
+                                  WallMicros now);
 
-// The end of the notes that are due at `now`.
-Bytes EndOfDueNotes(WallMicros now);
 // When a note is due.
 WallMicros TimeOfExpiryNote(std::string_view note);
 // The storage key of the object that it is for.
 std::string_view KeyOfExpiryNote(std::string_view note);
+
+// Reads notes page by page, and passes over those that are damaged.
+class NotesScan {
+ public:
+  // `storage` outlives it. `due_at`: only the notes that are due at this time; nullopt: all.
+  NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at);
+
+  // The next notes, without the prefix; none only at the end. Never kCorrupt.
+  Async<Result<std::vector<Bytes>>> Next();
+  // The operation that deletes one of them.
+  WriteOp Deletion(std::string_view note) const;
+
+ private:
+  Async<Status> SkipDamage();
+  Async<Result<bool>> IsReadableFrom(uint64_t mark);
+
+  Storage* storage_;
+  NotesPlace place_;
+  Bytes begin_;  // Without the prefix.
+  Bytes end_;    // With it.
+  uint64_t end_mark_;
+  bool at_end_ = false;
+};
 
 // Whether the encoded object is a Redis key without a value, though it was not deleted.
 bool HasExpired(const PlacedKey& key, std::string_view object, WallMicros now);

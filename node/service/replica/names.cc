@@ -6,6 +6,7 @@
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/membership/node_identity.h"
+#include "node/service/replica/expiry_notes.h"
 
 namespace dynamo {
 namespace {
@@ -78,6 +79,13 @@ Async<> Names::Run(std::function<Async<Status>(PartitionId)> prepare) {
   if (shard_->env.link->self() == 0) co_await DeleteOlder();
 }
 
+void Names::AddCollected(const KeyValue& object, WriteOps* ops) const {
+  ops->push_back(NameOp(object.key, /*has_value=*/true));
+  const Result<KeyPtr> key = PlaceStorageKey(object.key, shard_->topology());
+  auto note = key ? ExpiryNote(prefix_, **key, object.value, shard_->env.clock->WallNow()) : std::nullopt;
+  if (note) ops->push_back(std::move(*note));
+}
+
 // Leaves the partition incomplete if anything fails. After a failed write of an object, `written_` misses later ones.
 Async<> Names::Collect(PartitionId partition) {
   Storage* storage = shard_->env.storage;
@@ -100,7 +108,7 @@ Async<> Names::Collect(PartitionId partition) {
       const Result<ObjectHeader> header = DecodeObjectHeader(item.value);
       if (!header) co_return;
       const bool is_written = written_.contains(PositionOfStorageKey(item.key));
-      if (header->has_value && !is_written) names.push_back(NameOp(item.key, /*has_value=*/true));
+      if (header->has_value && !is_written) AddCollected(item, &names);
     }
   }
   WriteOp complete{WriteOp::Kind::kPut, ColumnFamily::kMeta, kCompletePrefix, prefix_};

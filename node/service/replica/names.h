@@ -4,6 +4,8 @@
 // A start begins a new directory if the last one did not keep it (see FirstBootOfNames), and collects its names in the
 // background. Until a partition is complete, each write of an object writes its name, whatever was there before. So the
 // collection adds only names of objects that are not written meanwhile.
+//
+// The directory also has the notes of expiry (expiry_notes.h), which are collected with the names.
 #pragma once
 
 #include <cstdint>
@@ -51,6 +53,7 @@ class Names {
  private:
   bool IsHere(PartitionId partition) const { return shard_->ShardOf(partition) == shard_->env.link->self(); }
   WriteOp NameOp(std::string_view storage_key, bool has_value) const;
+  void AddCollected(const KeyValue& object, WriteOps* ops) const;
   Async<> Collect(PartitionId partition);
   Async<> DeleteOlder();
 

@@ -12,6 +12,7 @@
 #include "node/env/space_need.h"
 #include "node/service/replica/expiry_notes.h"
 #include "node/service/replica/headless_records.h"
+#include "node/service/replica/shown_value.h"
 #include "node/service/replica/stored_clock.h"
 
 namespace dynamo {
@@ -578,7 +579,8 @@ Result<bool> Replica::BeginReap(const PlacedKey& key, const Bytes& stored) {
   }
   const Result<Object> object = redis::DecodeStored(stored);
   if (!object) return Fail(object.error());
-  if (!object->deleted() && !HasExpired(key, stored, shard_->env.clock->WallNow())) return false;
+  if (!AsShown(*shard_, key.key, *object).deleted() && !HasExpired(key, stored, shard_->env.clock->WallNow()))
+    return false;
   actors_.OnReaped(key.partition, object->vclock);
   return true;
 }
@@ -706,7 +708,8 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
 
 WriteOps Replica::ObjectOps(const PlacedKey& key, Bytes object) const {
   WriteOps ops;
-  if (auto note = ExpiryNote(key, object, shard_->env.clock->WallNow())) ops.push_back(std::move(*note));
+  if (auto note = ExpiryNote(names_.prefix(), key, object, shard_->env.clock->WallNow()))
+    ops.push_back(std::move(*note));
   ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kObjects, key.storage_key, std::move(object)});
   return ops;
 }
@@ -714,7 +717,7 @@ WriteOps Replica::ObjectOps(const PlacedKey& key, Bytes object) const {
 void Replica::AddRemoval(const PlacedKey& key, std::string_view stored, WriteOps* ops) const {
   ops->push_back({WriteOp::Kind::kDelete, ColumnFamily::kObjects, key.storage_key, {}});
   // If the key lived long, its note is another one, and goes when it is due.
-  if (const auto note = ExpiryNote(key, stored, shard_->env.clock->WallNow())) {
+  if (const auto note = ExpiryNote(names_.prefix(), key, stored, shard_->env.clock->WallNow())) {
     ops->push_back({WriteOp::Kind::kDelete, note->family, note->key, {}});
   }
 }

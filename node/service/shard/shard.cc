@@ -40,6 +40,10 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
                      [shards](ShardIndex index) { return &(*shards)[index]->peer_requests(); }),
       loaded_(*context_.env.scope) {
   context_.env.transport->SetHandler(&peer_requests_);
+  context_.hides_siblings = [this](const ObjectKey& key) {
+    const BucketType* type = context_.TypeOf(key);
+    return type != nullptr && HidesSiblings(*type, coordinator_.buckets(), context_.config->buckets_max, key);
+  };
   peers_.OnAlive([this](NodeId peer) {
     if (reports_.on_sign) reports_.on_sign(peer, true);
   });
@@ -79,6 +83,11 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
 void Shard::SetSelf(NodeId self) {
   context_.self = self;
   context_.env.transport->SetSelf(self);
+}
+
+void Shard::SetBuckets(std::shared_ptr<const BucketMap> buckets) {
+  if (UsesAllowMult(*buckets)) reaper_.SearchAgain();
+  coordinator_.SetBuckets(std::move(buckets));
 }
 
 void Shard::OnView(ClusterViewPtr view) {

@@ -38,7 +38,7 @@ class Shard {
 
   void SetReports(ShardReports reports) { reports_ = std::move(reports); }
   void SetSelf(NodeId self);
-  void SetBuckets(std::shared_ptr<const BucketMap> buckets) { coordinator_.SetBuckets(std::move(buckets)); }
+  void SetBuckets(std::shared_ptr<const BucketMap> buckets);
   // The first view with a topology makes the shard load what it needs to serve.
   void OnView(ClusterViewPtr view);
   // The volume is stale: the shard never serves again.

@@ -174,6 +174,52 @@ TEST(AllowMultFaults, NoAcknowledgedSiblingIsLostWhileThePropertyChanges) {
   EXPECT_GE(promises, 100u) << "the clients hardly ever leave siblings";
 }
 
+// A value and a later tombstone are siblings; then allow_mult is switched off.
+struct HiddenValue {
+  bool listed = false, stays = false;
+
+  friend bool operator==(const HiddenValue&, const HiddenValue&) = default;
+};
+HiddenValue HideAValue(std::string_view bug, const std::string& type) {
+  SimClusterConfig config;
+  config.planted = bug;
+  config.service.reap_interval = std::chrono::seconds(10);
+  config.service.reap_age_min = std::chrono::seconds(1);
+  TestCluster cluster(config);
+  const ObjectKey key{type, "cart", "ann"};
+  const auto set_allow_mult = [&](bool allow_mult) {
+    BucketPropertiesChange change;
+    change.allow_mult = allow_mult;
+    Must(cluster.Await(cluster.node(0).service().requests(0).SetProperties(type, key.bucket, change)));
+  };
+  const auto is_listed = [&] {
+    const ListRequest keys{type, key.bucket, "", std::nullopt};
+    return !Must(cluster.Await(cluster.List(0, keys, std::chrono::seconds(10)))).names.empty();
+  };
+  set_allow_mult(true);
+  DeleteRequest removal;
+  removal.key = key;
+  removal.context = Must(cluster.Put(0, key, "one")).context;
+  Must(cluster.Put(0, key, "two", removal.context));
+  cluster.RunFor(std::chrono::seconds(1));
+  Must(cluster.Delete(1, removal));
+  cluster.RunFor(std::chrono::minutes(1));
+  EXPECT_EQ(cluster.Read(2, key), std::vector<std::string>{"two"});
+  EXPECT_TRUE(is_listed());
+  set_allow_mult(false);
+  EXPECT_TRUE(cluster.Read(2, key).empty());
+  const bool listed = is_listed();
+  cluster.RunFor(std::chrono::minutes(1));
+  return {listed, cluster.Copies(key) > 0};
+}
+
+TEST(AllowMult, AKeyThatReadsAsDeletedIsNotListedAndIsRemoved) {
+  EXPECT_EQ(HideAValue(kNoBug, "siblings"), HiddenValue());
+  EXPECT_EQ(HideAValue(kNoBug, "default"), HiddenValue());
+  EXPECT_TRUE(HideAValue("hidden-values-listed", "siblings").listed);
+  EXPECT_TRUE(HideAValue("hidden-values-stay", "siblings").stays);
+}
+
 TEST(BucketProperties, AreInForceAtAllMembersThatAreUpWhenAChangeIsAcknowledged) {
   SimClusterConfig config;
   config.nodes = 5;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <set>
@@ -12,6 +13,7 @@
 #include "common/base/rng.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/large_key.h"
+#include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
@@ -123,17 +125,31 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   EXPECT_EQ(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
 }
 
+// All pages of the keys of database 0, or of the buckets.
+std::vector<std::string> ListedInRedis(RedisCluster* cluster, const std::string& bucket = redis::BucketOf(0)) {
+  std::vector<std::string> names;
+  for (ListRequest request{"redis", bucket, "", std::nullopt};;) {
+    const NamePage page = Must(cluster->Await(cluster->List(0, request, std::chrono::seconds(10))));
+    names.insert(names.end(), page.names.begin(), page.names.end());
+    if (!page.more) return names;
+    request.after = page.through;
+  }
+}
+
 // Each node owns a third of the partitions, so that a name in the wrong partition is missed.
-TEST(Redis, NineNodesListEachKey) {
-  SimClusterConfig config = FiveNodes(kNoBug);
+size_t ListedByNineNodes(std::string_view bug, size_t keys) {
+  SimClusterConfig config = FiveNodes(bug);
   config.nodes = 9;
   config.partitions = 64;
   RedisCluster cluster(config);
-  constexpr size_t kKeys = 200;
-  for (size_t i = 0; i < kKeys; ++i) cluster.Do(i % 9, "key" + std::to_string(i), {{"set", "", "v"}});
+  for (size_t i = 0; i < keys; ++i) cluster.Do(i % 9, "key" + std::to_string(i), {{"set", "", "v"}});
   cluster.RunFor(std::chrono::seconds(5));
-  const ListRequest all{"redis", redis::BucketOf(0), "", std::nullopt};
-  EXPECT_EQ(Must(cluster.Await(cluster.List(0, all, std::chrono::seconds(10)))).names.size(), kKeys);
+  return ListedInRedis(&cluster).size();
+}
+
+TEST(Redis, NineNodesListEachKey) {
+  EXPECT_EQ(ListedByNineNodes(kNoBug, 200), 200u);
+  EXPECT_LT(ListedByNineNodes("redis-listed-by-hash", 200), 200u);
 }
 
 // More fields than are stored as one value, and `last`.
@@ -343,6 +359,126 @@ TEST(Redis, ExpiredKeysLeaveTheDisks) {
     // Their deletions are left.
     EXPECT_EQ(LeftAfterExpiry(kNoBug, true, fill), Left(3, 0));
     EXPECT_EQ(LeftAfterExpiry("redis-expired-keys-stay", false, fill).values, 3u);
+  }
+}
+
+TEST(Redis, ExpiredKeysAreNotListed) {
+  for (const std::string_view bug : {kNoBug, std::string_view("hidden-values-listed")}) {
+    RedisCluster cluster(bug);
+    // A note of expiry comes due seconds later.
+    cluster.Do(0, "text", {{"set", "", "v", "px", "500"}});
+    cluster.Do(0, "large", {ManyFields("0"), {"pexpire", "", "500"}});
+    EXPECT_EQ(ListedInRedis(&cluster).size(), 2u);
+    cluster.RunFor(std::chrono::milliseconds(600));
+    EXPECT_EQ(ListedInRedis(&cluster).empty(), bug == kNoBug);
+    EXPECT_EQ(ListedInRedis(&cluster, /*bucket=*/"").empty(), bug == kNoBug);
+  }
+}
+
+TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  constexpr size_t kKeys = 40;
+  for (size_t i = 0; i < kKeys; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(300'000, 'v')}});
+  const ListRequest first{"redis", redis::BucketOf(0), "", std::nullopt};
+  EXPECT_TRUE(Must(cluster.Await(cluster.List(0, first, std::chrono::seconds(10)))).more);
+  EXPECT_EQ(ListedInRedis(&cluster).size(), kKeys);
+}
+
+// Three nodes with keys that expire one after the other, so that each has its note at another time.
+class ExpiringKeys : public RedisCluster {
+ public:
+  static constexpr size_t kKeys = 5;
+
+  explicit ExpiringKeys(std::string_view bug) : RedisCluster(ThreeNodes(bug)) {
+    for (size_t i = 0; i < kKeys; ++i) Do(0, std::to_string(i), {{"set", "", "v", "ex", std::to_string(100 + 40 * i)}});
+    RunFor(std::chrono::seconds(10));
+  }
+
+  NotesPlace PlaceAt(size_t index) { return NotesOfDirectory(node(index).service().shard(0).names().prefix()); }
+  // With the prefix.
+  std::vector<Bytes> NotesAt(size_t index, const NotesPlace& place) {
+    std::vector<Bytes> notes;
+    for (const auto& [key, value] : node(index).disk().applied(place.family)) {
+      if (key.starts_with(place.prefix)) notes.push_back(key);
+    }
+    return notes;
+  }
+  // Stops all nodes, changes the disk of each, and starts them.
+  void Restart(const std::function<void(size_t index, const NotesPlace&)>& change) {
+    const std::vector<NotesPlace> places{PlaceAt(0), PlaceAt(1), PlaceAt(2)};
+    Crash({0, 1, 2});
+    for (size_t index = 0; index < size(); ++index) change(index, places[index]);
+    StartAll();
+    EXPECT_TRUE(AwaitWhole());
+  }
+  size_t KeysLeftAfterExpiry() {
+    RunFor(std::chrono::minutes(7));
+    size_t left = 0;
+    for (size_t i = 0; i < kKeys; ++i) left += Copies(redis::ObjectOf(0, std::to_string(i))) > 0 ? 1 : 0;
+    return left;
+  }
+
+ private:
+  static SimClusterConfig ThreeNodes(std::string_view bug) {
+    SimClusterConfig config = FiveNodes(bug);
+    config.nodes = 3;
+    config.shards = 2;
+    return config;
+  }
+};
+
+size_t KeysLeftAfterNotesWereDropped(std::string_view bug) {
+  ExpiringKeys cluster(bug);
+  cluster.Restart([&](size_t index, const NotesPlace& place) {
+    EXPECT_EQ(cluster.NotesAt(index, place).size(), ExpiringKeys::kKeys);
+    cluster.node(index).disk().Rot(ColumnFamily::kNames, {}, {});
+  });
+  return cluster.KeysLeftAfterExpiry();
+}
+
+TEST(Redis, LostNotesOfExpiryAreCollectedAnew) {
+  EXPECT_EQ(KeysLeftAfterNotesWereDropped(kNoBug), 0u);
+  EXPECT_EQ(KeysLeftAfterNotesWereDropped("redis-notes-not-collected"), ExpiringKeys::kKeys);
+}
+
+// A write that meets the damage may stop the node's storage, so the scan is tested alone.
+size_t NotesFoundAroundDamage(std::string_view bug, const std::vector<size_t>& damaged) {
+  ExpiringKeys cluster(bug);
+  const NotesPlace place = cluster.PlaceAt(0);
+  const std::vector<Bytes> notes = cluster.NotesAt(0, place);
+  for (const size_t i : damaged) cluster.node(0).disk().Rot(place.family, notes.at(i), notes.at(i) + '\0');
+  NotesScan scan(cluster.node(0).service().shard(0).context().env.storage, place, std::nullopt);
+  for (size_t found = 0;;) {
+    const Result<std::vector<Bytes>> page = cluster.Await(scan.Next());
+    if (!page || page->empty()) return found;
+    found += page->size();
+  }
+}
+
+TEST(Redis, AScanOfNotesPassesOverDamagedOnes) {
+  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {0}), 4u);
+  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {2, 4}), 3u);
+  EXPECT_EQ(NotesFoundAroundDamage("redis-damaged-note-ends-scan", {0}), 0u);
+}
+
+TEST(Redis, NotesOfAnEarlierReleaseLeaveMetaAndRemoveTheirKeys) {
+  ExpiringKeys cluster(kNoBug);
+  const NotesPlace meta{ColumnFamily::kMeta, "expiry/"};
+  cluster.Restart([&](size_t index, const NotesPlace& place) {
+    WriteOps ops{{WriteOp::Kind::kPut, meta.family, meta.prefix + std::string(9, '\0'), {}}};  // It names no key.
+    for (const Bytes& note : cluster.NotesAt(index, place)) {
+      ops.push_back({WriteOp::Kind::kDelete, place.family, note, {}});
+      ops.push_back({WriteOp::Kind::kPut, meta.family, meta.prefix + note.substr(place.prefix.size()), {}});
+    }
+    cluster.node(index).disk().ChangeOffline(ops);
+  });
+  cluster.RunFor(std::chrono::seconds(15));
+  for (size_t index = 0; index < cluster.size(); ++index) EXPECT_TRUE(cluster.NotesAt(index, meta).empty());
+  EXPECT_EQ(cluster.KeysLeftAfterExpiry(), 0u);
+  for (size_t index = 0; index < cluster.size(); ++index) {
+    EXPECT_TRUE(cluster.NotesAt(index, cluster.PlaceAt(index)).empty());
   }
 }
 
