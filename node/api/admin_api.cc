@@ -17,6 +17,7 @@
 #include "node/api/admin_member_changes.h"
 #include "node/api/console_files.h"
 #include "node/api/page_guard.h"
+#include "node/core/redis/key_name.h"
 
 namespace dynamo {
 namespace {
@@ -281,7 +282,7 @@ Async<HttpResponse> AdminApi::Locate(HttpRoute route) {
   if (key.bucket.empty() || key.key.empty()) {
     co_return JsonError({Errc::kInvalidArgument, "expected /locate?type=T&bucket=B&key=K"});
   }
-  const auto location = co_await handler_->Locate(std::move(key));
+  const auto location = co_await handler_->Locate(redis::StoredName(key));
   if (!location) co_return JsonError(location.error());
   co_return Json(HttpStatus::ok, ToJson(ToAdmin(*location, handler_->CurrentTopology().get())));
 }

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
+
 namespace dynamo {
 namespace {
 
@@ -41,8 +43,9 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
   job.replace = operation.replace;
   job.dry_run = operation.dry_run;
   job.type = operation.bucket_type;
-  job.bucket = operation.bucket;
-  job.key = operation.key;
+  const ObjectKey stored = redis::StoredName({operation.bucket_type, operation.bucket, operation.key});
+  job.bucket = stored.bucket;
+  if (!operation.key.empty()) job.key = stored.key;
   return job;
 }
 

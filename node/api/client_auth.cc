@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/api/connection_share.h"
+#include "node/core/redis/key_name.h"
 
 namespace dynamo {
 namespace {
@@ -68,6 +69,13 @@ std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identit
   const User* user = users->Find(identity.name);
   const bool known = user != nullptr && user->password == identity.password;
   if (known && user->May(permission, target)) return std::nullopt;
+  std::string database_name;
+  if (const auto database = redis::DatabaseIn(target.type, target.bucket)) {
+    database_name = redis::GivenBucketName(target.type, target.bucket);
+    target.bucket = database_name;
+    // All users run the stored scripts, so a grant on an ordinary bucket of that name must not open them.
+    if (known && *database != redis::kScriptsDatabase && user->May(permission, target)) return std::nullopt;
+  }
   Of(denials_, api).Add();
   const std::lock_guard lock(mutex_);
   denial_log_.Failed(log_, SteadyNow(),

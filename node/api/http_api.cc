@@ -15,6 +15,7 @@
 #include "node/api/http_listing.h"
 #include "node/api/http_objects.h"
 #include "node/api/http_properties.h"
+#include "node/api/http_redis.h"
 #include "node/api/http_stats.h"
 #include "node/api/riak_values.h"
 
@@ -132,6 +133,12 @@ Async<HttpAnswer> HttpApi::Answer(HttpRequest request) {
     case Kind::kDataType:
     case Kind::kDataTypes: co_return co_await AnswerDataType(&env_, std::move(route), std::move(request));
     case Kind::kCounter: co_return co_await AnswerCounter(&env_, std::move(route), std::move(request));
+    case Kind::kRedisKey:
+      if (!read) co_return NoRead(method);
+      co_return co_await AnswerRedisKey(&env_, std::move(route));
+    case Kind::kRedisKeys:
+      if (!read) co_return NoRead(method);
+      co_return co_await AnswerRedisKeys(&env_, std::move(route));
     case Kind::kNotOffered: co_return NotOffered(route.feature);
     case Kind::kUnknown: break;
   }

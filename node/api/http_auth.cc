@@ -75,6 +75,8 @@ std::optional<Permission> PermissionOf(HttpRoute::Kind kind, verb method) {
       if (write) return Permission::kPut;
       return method == verb::delete_ ? std::optional(Permission::kDelete) : std::nullopt;
     case HttpRoute::Kind::kKeys: return method == verb::post ? Permission::kPut : Permission::kListKeys;
+    case HttpRoute::Kind::kRedisKey: return Permission::kGet;
+    case HttpRoute::Kind::kRedisKeys: return Permission::kListKeys;
     case HttpRoute::Kind::kBuckets: return Permission::kListBuckets;
     case HttpRoute::Kind::kBucket:
       if (method == verb::post) return Permission::kPut;

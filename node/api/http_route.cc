@@ -11,6 +11,7 @@
 
 #include "common/base/text.h"
 #include "node/api/riak_values.h"
+#include "node/core/redis/key_name.h"
 
 namespace dynamo {
 namespace {
@@ -101,6 +102,20 @@ void RouteRiak(std::span<const std::string> path, HttpRoute* route) {
   }
 }
 
+// Routes redis/DATABASE/keys and redis/DATABASE/keys/NAME. The route has the stored names.
+void RouteRedis(std::span<const std::string> path, HttpRoute* route) {
+  if (path.size() < 3 || path.size() > 4 || path[2] != "keys") return;
+  const auto database = redis::DatabaseNamed(redis::kBucketType, path[1]);
+  if (!database) return;
+  if (path.size() == 4) {
+    route->kind = HttpRoute::Kind::kRedisKey;
+    route->key = redis::ObjectOf(*database, path[3]);
+  } else {
+    route->kind = HttpRoute::Kind::kRedisKeys;
+    route->key = {std::string(redis::kBucketType), redis::BucketOf(*database), ""};
+  }
+}
+
 void RouteNotOffered(const std::string& first, HttpRoute* route) {
   static constexpr std::pair<std::string_view, std::string_view> kFeatures[] = {
       {"mapred", "MapReduce"},
@@ -138,6 +153,8 @@ void RoutePath(std::span<const std::string> path, HttpRoute* route) {
     }
   } else if (path[0] == "riak") {
     RouteRiak(path, route);
+  } else if (path[0] == "redis") {
+    RouteRedis(path, route);
   } else {
     RouteNotOffered(path[0], route);
   }

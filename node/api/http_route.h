@@ -28,6 +28,8 @@ struct HttpRoute {
     kProperties,      // [/types/T]/buckets/B/props
     kTypeProperties,  // /types/T/props
     kPreferenceList,  // [/types/T]/buckets/B/keys/K/preflist
+    kRedisKey,        // /redis/DATABASE/keys/NAME
+    kRedisKeys,       // /redis/DATABASE/keys
     kNotOffered,      // An unsupported resource of Riak; not a 404, which means that a key does not exist
   };
   Kind kind = Kind::kUnknown;

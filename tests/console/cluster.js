@@ -1,6 +1,7 @@
 // Real nodes on the loopback interface.
 import { execFile, spawn } from 'node:child_process';
 import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -88,6 +89,13 @@ export class Cluster {
       ...words,
     ]);
     return stdout;
+  }
+
+  /** Sends inline commands to the Redis port of node 1, and returns the replies as they came. */
+  async redis(...commands) {
+    const socket = connect(6379, this.address(1));
+    socket.write([...commands, 'QUIT', ''].join('\r\n'));
+    return (await socket.setEncoding('utf8').toArray()).join('');
   }
 
   /** Makes a cluster of the nodes 1 to `count`. */

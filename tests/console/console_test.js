@@ -3,7 +3,7 @@
 // Arguments: the directory of dynamo-node and dynamoctl, one for screenshots, and the one with node_modules.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -81,7 +81,7 @@ before(async () => {
     args: kFlags,
     chromiumSandbox: process.getuid() !== 0,
   });
-  const create = cluster.create(3, ...kSlowly);
+  const create = cluster.create(3, '--redis-port', '6379', ...kSlowly);
   [browser] = await Promise.all([launch, create]);
   await cluster.ctl('type', 'create', 'counters', '--datatype', 'counter');
   await cluster.ctl('type', 'create', 'sets', '--datatype', 'set');
@@ -166,6 +166,47 @@ test('shows counters and sets as what they are', async () => {
   await page.locator('.counter', { hasText: '5' }).waitFor();
   await page.goto(cluster.admin(1, '/console#keys/sets/carts/bob'));
   await see(page, 'Set of 2 elements');
+});
+
+test('shows keys of Redis by their names, with kind, fields and time to live', async () => {
+  await cluster.ctl('type', 'create', 'redis', '--policy', 'siblings');
+  await until('all nodes know the type', () => cluster.ctl('put', 'redis/%30/plain', 'ordinary', '--w', '3'));
+  const commands = [
+    'SET greeting hello',
+    'HSET user:ann city Oslo age 41',
+    'EXPIRE user:ann 3000',
+    'SADD user:all ann',
+  ];
+  assert.doesNotMatch(await cluster.redis(...commands), /^-/m);
+  const keys = () => page.locator('.names[data-key=Keys] a').allInnerTexts();
+  await page.goto(cluster.admin(1, '/console#keys/redis'));
+  await page.getByRole('link', { name: 'Database 0' }).click();
+  await page.getByRole('link', { name: 'greeting' }).click();
+  await see(page, 'String of 5 B');
+  await see(page, 'Does not expire.');
+  assert.deepEqual(await keys(), ['greeting', 'user:all', 'user:ann']);
+  await page.getByRole('searchbox').fill('user:');
+  await page.getByRole('button', { name: 'Filter' }).click();
+  await until('the list is filtered', async () => (await keys()).length === 2);
+  await page.getByRole('link', { name: 'user:all' }).click();
+  await see(page, 'Set of 1 member');
+  await page.getByRole('link', { name: 'user:ann' }).click();
+  await see(page, 'Hash of 2 fields');
+  await see(page, /Time to live: \d+ min/);
+  await page.getByRole('row', { name: 'city Oslo' }).waitFor();
+  await page.locator('.way li', { hasText: '1 value' }).first().waitFor();
+  await shoot(page, 'redis');
+  assert.match(await cluster.ctl('export', '--type', 'redis'), /"kind":"hash","name":"user:ann","expiresAtMs":\d+/);
+  await page.getByRole('link', { name: '%30' }).click();
+  await page.getByRole('link', { name: 'plain' }).click();
+  await see(page, 'ordinary');
+  await page.locator('.way li', { hasText: '1 value' }).first().waitFor();
+});
+
+test('offers every page of the manual', async () => {
+  const offered = await page.evaluate(async () => Object.keys((await import('/console/manual.js')).kPages));
+  const files = readdirSync(new URL('../../docs', import.meta.url)).filter((name) => name.endsWith('.md'));
+  assert.deepEqual(offered.map((name) => `${name}.md`).sort(), files.sort());
 });
 
 test('plans a join, and shows partitions that move', async () => {

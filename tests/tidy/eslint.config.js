@@ -18,6 +18,7 @@ const browser = [
   'TextEncoder',
   'setTimeout',
   'clearTimeout',
+  'atob',
   'btoa',
   'performance',
   'console',

@@ -79,6 +79,10 @@ std::string NamesText(const admin::BackupOperation& operation) {
   return names;
 }
 
+bool RestoredNothing(const admin::Backup& job) {
+  return job.type == "restore" && job.objects + job.kept + job.younger == 0 && job.gaps.empty();
+}
+
 std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& operation) {
   const std::string objects = fmt::format("{} objects, {}", job.objects, BytesText(job.bytes));
   if (job.type == "delete-backup") {
@@ -88,7 +92,7 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
     return text;
   }
   if (job.type == "verify-backup") return fmt::format("backup {}: {} read", job.backup, objects);
-  if (job.type == "restore" && job.objects + job.kept + job.younger == 0 && job.gaps.empty()) {
+  if (RestoredNothing(job)) {
     return fmt::format("backup {} has no objects{}", job.backup, NamesText(operation));
   }
   if (job.type == "restore") {
@@ -107,6 +111,9 @@ Status RunJob(const Settings& settings, const BackupArguments& arguments) {
   if (!job) return Fail(job.error());
   if (settings.json()) *settings.out << ToJson(*job) << '\n';
   if (job->state != "done") return Fail(Errc::kUnavailable, job->error);
+  if (RestoredNothing(*job) && !arguments.operation.bucket_type.empty()) {
+    return Fail(Errc::kNotFound, OutcomeText(*job, arguments.operation));
+  }
   if (!settings.json()) {
     *settings.out << OutcomeText(*job, arguments.operation) << '\n';
     for (const std::string& gap : job->gaps) *settings.out << "incomplete: " << gap << '\n';
@@ -228,7 +235,10 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   restore->add_flag("--replace", wanted.replace, "Replace objects that exist; default: they stay as they are");
   restore->add_flag("--dry-run", wanted.dry_run, "Only count what would be restored");
   CLI::Option* type = restore->add_option("--type", wanted.bucket_type, "Only objects of this bucket type");
-  CLI::Option* bucket = restore->add_option("--bucket", wanted.bucket, "Only objects of this bucket")->needs(type);
+  CLI::Option* bucket =
+      restore
+          ->add_option("--bucket", wanted.bucket, "Only objects of this bucket, or of this database of the type redis")
+          ->needs(type);
   restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
   restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
 

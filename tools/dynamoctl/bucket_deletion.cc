@@ -8,10 +8,13 @@
 #include <ostream>
 #include <utility>
 
+#include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
+#include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
 
 namespace dynamo::ctl {
@@ -30,7 +33,15 @@ struct Deleted {
 
 Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   ObjectClient client(settings.http);
-  auto keys = ListNames(client, deletion.type, deletion.bucket, [] {});
+  const std::string bucket = redis::StoredBucketName(deletion.type, deletion.bucket);
+  const auto ambiguous = HidesOrdinaryBucket(client, deletion.type, deletion.bucket);
+  if (!ambiguous) return Fail(ambiguous.error());
+  if (*ambiguous) {
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("{}, or the database {}", HiddenBucketText(deletion.type, deletion.bucket), PercentEncode(bucket)));
+  }
+  auto keys = ListNames(client, deletion.type, bucket, [] {});
   if (!keys) return Fail(keys.error());
   if (!deletion.confirmed && keys->size() > 0) {
     return Fail(Errc::kInvalidArgument, fmt::format("the bucket {}/{} has {} keys; to delete them all, add --yes",
@@ -59,7 +70,7 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   OrderedWork<ObjectClient, Deleted> work(kDeletesAtOnce, [&settings] { return ObjectClient(settings.http); }, take);
   const Status read = keys->ForEach([&](const std::string& key) {
     progress.Step(static_cast<double>(deleted + failed) / static_cast<double>(keys->size()));
-    work.Add(key, 0, [&, name = ObjectName{deletion.type, deletion.bucket, key}](ObjectClient& own) {
+    work.Add(key, 0, [&, name = ObjectName{deletion.type, bucket, key}](ObjectClient& own) {
       return Deleted{name, retries.Run([&] { return own.Delete(name, "", deletion.query); })};
     });
     return state;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -98,12 +99,21 @@ json::object ToObject(const StoredBucket& stored) {
   return out;
 }
 
+// For people and their programs; import does not read it.
+json::object RedisToJson(const RedisKeySummary& key) {
+  json::object out{{"database", key.database}, {"kind", key.kind}};
+  SetText("name", key.name, &out);
+  if (key.expires_at_ms != 0) out["expiresAtMs"] = key.expires_at_ms;
+  return out;
+}
+
 json::object ToObject(const StoredObject& object) {
   json::object out;
   SetText("type", object.name.type, &out);
   SetText("bucket", object.name.bucket, &out);
   SetText("key", object.name.key, &out);
   if (object.datatype.empty()) {
+    if (const auto key = SummarizeRedisKey(object.name, object.siblings)) out["redis"] = RedisToJson(*key);
     json::array siblings;
     for (const Value& value : object.siblings) siblings.push_back(ValueToJson(value));
     out["siblings"] = std::move(siblings);

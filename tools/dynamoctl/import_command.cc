@@ -22,6 +22,7 @@
 #include "common/base/net.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/export_format.h"
 #include "tools/dynamoctl/importer.h"
@@ -84,7 +85,9 @@ class ReadShare {
 
 // Whether an object is one of those that the user has selected.
 bool IsSelected(const ImportArguments& arguments, const std::string& type, const std::string& bucket) {
-  return (arguments.type.empty() || arguments.type == type) && (arguments.bucket.empty() || arguments.bucket == bucket);
+  if (!arguments.type.empty() && arguments.type != type) return false;
+  return arguments.bucket.empty() || arguments.bucket == bucket ||
+         redis::StoredBucketName(type, arguments.bucket) == bucket;
 }
 
 Status ImportLine(const ImportArguments& arguments, const std::string& where, size_t bytes, ExportLine line,

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/store_reader.h"
 
@@ -43,7 +44,16 @@ Importer::Importer(const Settings& settings, ImportOptions options, std::optiona
 
 void Importer::MoveTo(std::string* type, std::string* bucket) const {
   if (!options_.type.empty()) *type = options_.type;
-  if (!options_.bucket.empty()) *bucket = options_.bucket;
+  if (!options_.bucket.empty()) *bucket = redis::StoredBucketName(*type, options_.bucket);
+}
+
+void Importer::MoveTo(ObjectName* name) const {
+  const ObjectName before = *name;
+  MoveTo(&name->type, &name->bucket);
+  // A key has the same stored name in all databases.
+  const auto database = redis::DatabaseNamed(name->type, options_.bucket);
+  if (database && !redis::DatabaseIn(redis::kBucketType, before.bucket))
+    name->key = redis::ObjectOf(*database, before.key).key;
 }
 
 Status Importer::Check(const std::vector<StoredType>& types) {
@@ -69,7 +79,7 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
-  MoveTo(&object.name.type, &object.name.bucket);
+  MoveTo(&object.name);
   const std::string key = object.name.key;
   writes_.Add(key, bytes, [this, where = std::move(where), object = std::move(object)](Connections& connections) {
     return Done{fmt::format("{}: {}", where, LineText(object.name)),
@@ -85,7 +95,7 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
     if (!object) {
       done.result = Fail(object.error());
     } else if (*object) {
-      MoveTo(&(*object)->name.type, &(*object)->name.bucket);
+      MoveTo(&(*object)->name);
       done.result = retries_.Run([&] { return connections.target.Write(**object); });
     }
     return done;
@@ -97,7 +107,8 @@ Status Importer::Add(StoredBucket bucket) {
   if (Status checked = CheckOnce(bucket.type, ""); !checked) return checked;
   MoveTo(&bucket.type, &bucket.bucket);
   const auto written = retries_.Run([&] { return buckets_.Write(bucket); });
-  const std::string name = fmt::format("{}/{}", LineText(bucket.type), LineText(bucket.bucket));
+  const std::string name =
+      fmt::format("{}/{}", LineText(bucket.type), LineText(redis::GivenBucketName(bucket.type, bucket.bucket)));
   if (!written) {
     Take({fmt::format("properties of the bucket {}", name), Fail(written.error()), 0});
   } else if (*written == Written::kKept) {

@@ -71,6 +71,7 @@ class Importer {
   void Take(const Done& done);
   Status CheckOnce(const std::string& type, const std::string& datatype);
   void MoveTo(std::string* type, std::string* bucket) const;
+  void MoveTo(ObjectName* name) const;
 
   const Settings& settings_;
   ImportOptions options_;

@@ -5,6 +5,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <ostream>
 #include <string>
@@ -12,10 +13,12 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -38,13 +41,24 @@ Result<NameList> ListWithProgress(const Settings& settings, const std::string& t
   return ListNames(client, type, bucket, [&] { progress.Step(); });
 }
 
-// As JSON, one document: {"keys":["a","b"]}.
-Status PrintNames(const Settings& settings, const char* what, Result<NameList> names) {
+// The stored name of the bucket in the arguments. Tells of an ordinary bucket that its name hides.
+Result<std::string> BucketToList(const Settings& settings, const ListingArguments& arguments) {
+  ObjectClient client(settings.http);
+  const auto hides = HidesOrdinaryBucket(client, arguments.type, arguments.bucket);
+  if (!hides) return Fail(hides.error());
+  if (*hides) *settings.err << "dynamoctl: " << HiddenBucketText(arguments.type, arguments.bucket) << '\n';
+  return redis::StoredBucketName(arguments.type, arguments.bucket);
+}
+
+// As JSON, one document: {"keys":["a","b"]}. `given`: the name to print for a stored one.
+Status PrintNames(const Settings& settings, const char* what, Result<NameList> names,
+                  const std::function<std::string(const std::string&)>& given) {
   if (!names) return Fail(names.error());
   std::ostream& out = *settings.out;
   const char* separator = "";
   if (settings.json()) out << fmt::format("{{\"{}\":[", what);
-  Status printed = names->ForEach([&](const std::string& name) -> Status {
+  Status printed = names->ForEach([&](const std::string& stored) -> Status {
+    const std::string name = given(stored);
     if (settings.json()) {
       out << separator << json::serialize(NameToJson(name));
       separator = ",";
@@ -60,16 +74,22 @@ Status PrintNames(const Settings& settings, const char* what, Result<NameList> n
 
 Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
   if (arguments.bucket.empty()) return Fail(Errc::kInvalidArgument, "the name of the bucket is empty");
-  auto keys = ListWithProgress(settings, arguments.type, arguments.bucket);
+  const auto bucket = BucketToList(settings, arguments);
+  if (!bucket) return Fail(bucket.error());
+  auto keys = ListWithProgress(settings, arguments.type, *bucket);
   if (keys && keys->size() == 0) {
     *settings.err << fmt::format("The bucket {} of the type {} has no keys; --type names another type.\n",
                                  LineText(arguments.bucket), LineText(arguments.type));
   }
-  return PrintNames(settings, "keys", std::move(keys));
+  const bool of_database = redis::DatabaseNamed(arguments.type, arguments.bucket).has_value();
+  return PrintNames(settings, "keys", std::move(keys), [&](const std::string& key) {
+    return of_database ? GivenName({arguments.type, *bucket, key}).key : key;
+  });
 }
 
 Status PrintBuckets(const Settings& settings, const ListingArguments& arguments) {
-  return PrintNames(settings, "buckets", ListWithProgress(settings, arguments.type, ""));
+  return PrintNames(settings, "buckets", ListWithProgress(settings, arguments.type, ""),
+                    [&](const std::string& bucket) { return redis::GivenBucketName(arguments.type, bucket); });
 }
 
 Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, const std::string& bucket) {
@@ -85,7 +105,9 @@ Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, co
 }
 
 Status PrintCount(const Settings& settings, const ListingArguments& arguments) {
-  const auto count = CountKeys(settings, arguments.type, arguments.bucket);
+  const auto bucket = BucketToList(settings, arguments);
+  if (!bucket) return Fail(bucket.error());
+  const auto count = CountKeys(settings, arguments.type, *bucket);
   if (!count) return Fail(count.error());
   *settings.out << (settings.json() ? fmt::format("{{\"keys\":{}}}\n", *count) : fmt::format("{}\n", *count));
   return {};
@@ -101,8 +123,9 @@ Status PrintCounts(const Settings& settings, const ListingArguments& arguments) 
     const auto count = CountKeys(settings, arguments.type, bucket);
     if (!count) return Fail(count.error());
     all += *count;
-    rows.push_back({LineText(bucket), std::to_string(*count)});
-    list.push_back(json::object{{"bucket", NameToJson(bucket)}, {"keys", *count}});
+    const std::string given = redis::GivenBucketName(arguments.type, bucket);
+    rows.push_back({LineText(given), std::to_string(*count)});
+    list.push_back(json::object{{"bucket", NameToJson(given)}, {"keys", *count}});
     return {};
   });
   if (!counted) return counted;

@@ -25,15 +25,18 @@ std::string PathOf(const std::string& type, const std::string& bucket) {
   return path;
 }
 
-// `resource`: "keys" or "datatypes".
-std::string PathOf(const ObjectName& name, std::string_view resource, const ObjectClient::Query& query = {}) {
-  std::string path = fmt::format("{}/{}/{}", PathOf(name.type, name.bucket), resource, PercentEncode(name.key));
+std::string WithQuery(std::string path, const ObjectClient::Query& query) {
   char separator = '?';
   for (const auto& [key, value] : query) {
     path += fmt::format("{}{}={}", separator, PercentEncode(key), PercentEncode(value));
     separator = '&';
   }
   return path;
+}
+
+// `resource`: "keys" or "datatypes".
+std::string PathOf(const ObjectName& name, std::string_view resource, const ObjectClient::Query& query = {}) {
+  return WithQuery(fmt::format("{}/{}/{}", PathOf(name.type, name.bucket), resource, PercentEncode(name.key)), query);
 }
 
 // Riak has no resource for the default type without its name.
@@ -133,6 +136,25 @@ Status ObjectClient::Create(const ObjectName& name, const Value& value) {
 
 Status ObjectClient::Delete(const ObjectName& name, const std::string& context, const Query& query) {
   return WithoutReply(Check(http_.Send({"DELETE", PathOf(name, "keys", query), WithContext(context), ""}), {204}));
+}
+
+Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Query& query) {
+  const std::string path = fmt::format("/redis/{}/keys/{}", PercentEncode(given.bucket), PercentEncode(given.key));
+  const auto reply = Check(http_.Send({"GET", WithQuery(path, query), {}, ""}), {200, 404});
+  if (!reply) return Fail(reply.error());
+  FoundRedisKey found;
+  found.context = reply->header("X-Riak-Vclock");
+  found.coordinator = reply->header("X-Dynamo-Coordinator");
+  if (reply->status == 404) {
+    const std::string_view reason = TrimNewline(reply->body);
+    if (reason == "not found") return found;
+    if (!reason.starts_with("no such resource")) return Fail(Errc::kNotFound, std::string(reason));
+    return Fail(Errc::kUnsupported, "the node runs a release that cannot read a key of Redis by its name");
+  }
+  auto key = ObjectIn(reply->body);
+  if (!key) return Fail(Errc::kCorrupt, "malformed response from the node: no key of Redis");
+  found.key = std::move(*key);
+  return found;
 }
 
 Result<FoundData> ObjectClient::GetData(const ObjectName& name) {

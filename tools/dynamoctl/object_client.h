@@ -33,6 +33,11 @@ struct FoundData {
   std::string context;       // Of a set, to remove elements.
 };
 
+struct FoundRedisKey {
+  boost::json::value key;  // As node/api/http_redis.h describes it; null: not found.
+  std::string context, coordinator;
+};
+
 // All calls block. Errors: kUnavailable (the message names the endpoint), kTimeout, or the error
 // that the node returned.
 class ObjectClient {
@@ -48,6 +53,9 @@ class ObjectClient {
   // Writes only a new object. kConflict: it exists.
   Status Create(const ObjectName& name, const Value& value);
   Status Delete(const ObjectName& name, const std::string& context, const Query& query);
+
+  // `given`: the database and the name that clients of Redis know. All other calls take stored names.
+  Result<FoundRedisKey> GetRedisKey(const ObjectName& given, const Query& query);
 
   // For bucket types with a datatype. `change`: as Riak's HTTP API takes it.
   Result<FoundData> GetData(const ObjectName& name);

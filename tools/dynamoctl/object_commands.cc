@@ -12,9 +12,11 @@
 #include <string>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/bucket_deletion.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/object_client.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -44,7 +46,8 @@ json::object ToJson(const Value& value) {
 Status Get(const Settings& settings, const ObjectArguments& arguments) {
   const auto name = ParseObjectName(arguments.object);
   if (!name) return Fail(name.error());
-  const auto found = ObjectClient(settings.http).Get(*name, arguments.query);
+  if (redis::DatabaseNamed(name->type, name->bucket)) return PrintRedisKey(settings, *name, arguments.query);
+  const auto found = ObjectClient(settings.http).Get(StoredName(*name), arguments.query);
   if (!found) return Fail(found.error());
   if (settings.json()) {
     json::array values;
@@ -76,7 +79,15 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
   value.data = arguments.value;
   value.content_type = arguments.content_type;
   if (value.data == "-") value.data.assign(std::istreambuf_iterator<char>(*settings.in), {});
-  Status done = ObjectClient(settings.http).Put(*name, value, arguments.context, arguments.query);
+  ObjectClient client(settings.http);
+  std::string context = arguments.context;
+  if (context.empty() && redis::DatabaseNamed(name->type, name->bucket)) {
+    // As SET does, the write replaces the key.
+    const auto found = client.Get(StoredName(*name));
+    if (!found) return Fail(found.error());
+    context = found->context;
+  }
+  Status done = client.Put(StoredName(*name), value, context, arguments.query);
   if (!done) return done;
   *settings.out << (settings.json() ? R"({"stored":true})" : fmt::format("stored {} bytes", value.data.size())) << '\n';
   return {};
@@ -90,7 +101,7 @@ Status Delete(const Settings& settings, const ObjectArguments& arguments) {
   }
   const auto name = ParseObjectName(arguments.object);
   if (!name) return Fail(name.error());
-  Status done = ObjectClient(settings.http).Delete(*name, arguments.context, arguments.query);
+  Status done = ObjectClient(settings.http).Delete(StoredName(*name), arguments.context, arguments.query);
   if (!done) return done;
   *settings.out << (settings.json() ? R"({"deleted":true})" : "deleted") << '\n';
   return {};
@@ -109,7 +120,9 @@ void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   const auto add = [&](const char* name, const char* help, Status (*run)(const Settings&, const ObjectArguments&)) {
     CLI::App* command = app.add_subcommand(name, help);
     command
-        ->add_option("object", arguments->object, "Name of the object: TYPE/BUCKET/KEY, for example siblings/carts/ann")
+        ->add_option("object", arguments->object,
+                     "Name of the object: TYPE/BUCKET/KEY, for example siblings/carts/ann; of a key of Redis: "
+                     "redis/DATABASE/KEY")
         ->required();
     command->callback([=] { *chosen = [=] { return run(*settings, *arguments); }; });
     return command;

@@ -8,6 +8,7 @@
 #include <ostream>
 
 #include "common/base/text.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -48,7 +49,8 @@ std::string LineText(std::string_view name) {
 }
 
 std::string LineText(const ObjectName& name) {
-  return fmt::format("{}/{}/{}", LineText(name.type), LineText(name.bucket), LineText(name.key));
+  const ObjectName given = GivenName(name);
+  return fmt::format("{}/{}/{}", LineText(given.type), LineText(given.bucket), LineText(given.key));
 }
 
 std::string BytesText(uint64_t bytes) {

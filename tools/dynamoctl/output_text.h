@@ -15,7 +15,7 @@ namespace dynamo::ctl {
 // Writes a backslash as \\, and control characters and bytes that are not UTF-8 as \n, \r, \t or \xHH, which
 // `printf %b` reverses.
 std::string LineText(std::string_view name);
-// TYPE/BUCKET/KEY.
+// TYPE/BUCKET/KEY of a stored name, as people give it.
 std::string LineText(const ObjectName& name);
 
 // "17 B", "1.5 KiB", "2.0 GiB".

@@ -7,8 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/output_text.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -45,6 +47,16 @@ Status VisitBucket(ObjectClient& client, Retries& retries, const ObjectName& buc
   });
 }
 
+Result<NameList> SelectedBuckets(ObjectClient& client, const std::string& type, const std::string& given) {
+  if (given.empty()) return ListNames(client, type, "", [] {});
+  const auto hides = HidesOrdinaryBucket(client, type, given);
+  if (!hides) return Fail(hides.error());
+  NameList buckets;
+  buckets.Add(redis::StoredBucketName(type, given));
+  if (*hides) buckets.Add(given);
+  return buckets;
+}
+
 }  // namespace
 
 Result<StoredType> ReadType(ObjectClient& client, const std::string& name) {
@@ -73,10 +85,8 @@ Status Visit(ObjectClient& client, Retries& retries, const Selection& selection,
   for (const std::string& name : selection.types) {
     auto type = retries.Run([&] { return ReadType(client, name); });
     if (!type) return Fail(type.error());
-    auto buckets = selection.bucket.empty() ? retries.Run([&] { return ListNames(client, name, "", [] {}); })
-                                            : Result<NameList>(NameList());
+    auto buckets = retries.Run([&] { return SelectedBuckets(client, name, selection.bucket); });
     if (!buckets) return Fail(buckets.error());
-    if (!selection.bucket.empty()) buckets->Add(selection.bucket);
     if (buckets->size() == 0) continue;
     types.push_back(std::move(*type));
     lists.push_back(std::move(*buckets));

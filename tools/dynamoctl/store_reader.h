@@ -15,7 +15,7 @@ namespace dynamo::ctl {
 
 struct Selection {
   std::vector<std::string> types;
-  std::string bucket;  // Empty: all buckets of the types.
+  std::string bucket;  // As people give it; a database includes an ordinary bucket of its name. Empty: all buckets.
 };
 
 struct Visitor {

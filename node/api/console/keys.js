@@ -6,12 +6,11 @@ import { get, request, setUser } from './api.js';
 import { confirmed } from './dialog.js';
 import { parseMultipart } from './multipart.js';
 import { mark } from './overview.js';
-import { bytes, bytesOf, dump, encode, plural, textOf, visible, whole } from './text.js';
-
-const kTextMost = 64 << 10; // Of a value, on the screen.
+import { givenBucket, isDatabase, isLiteral, nextKeys, readRedisKey, redisKeyView } from './redis.js';
+import { bytes, bytesOf, encode, plural, textOf, valueText, visible, whole } from './text.js';
 
 // What was read for the names in the address; `problem` in place of what could not be read.
-const seen = { path: null, buckets: null, keys: null, object: null, where: null };
+const seen = { path: null, buckets: null, keys: null, object: null, where: null, filter: '' };
 
 const pathOf = (type, bucket, key, kind = 'keys') =>
   `client/types/${type}/buckets/${bucket}${key === undefined ? '' : `/${kind}/${key}`}`;
@@ -19,14 +18,14 @@ const typeCalled = (type) => known.topology?.types.find(({ name }) => encode(nam
 
 async function read(into, work, changed) {
   const { path } = seen;
-  seen[into] = { ...seen[into], reading: true };
+  const pending = (seen[into] = { ...seen[into], reading: true });
   let result;
   try {
     result = await work();
   } catch (problem) {
     result = { problem };
   }
-  if (seen.path !== path) return; // The user has gone on.
+  if (seen.path !== path || seen[into] !== pending) return; // The user has gone on.
   seen[into] = result;
   changed();
 }
@@ -40,9 +39,17 @@ async function nextPage(path, field, before) {
 const readBuckets = (type, changed) =>
   read('buckets', () => nextPage(`client/types/${type}/buckets`, 'buckets', seen.buckets), changed);
 const readKeys = (type, bucket, changed) =>
-  read('keys', () => nextPage(`${pathOf(type, bucket)}/keys`, 'keys', seen.keys), changed);
+  read(
+    'keys',
+    () =>
+      isDatabase(type, bucket)
+        ? nextKeys(bucket, seen.filter, seen.keys)
+        : nextPage(`${pathOf(type, bucket)}/keys`, 'keys', seen.keys),
+    changed,
+  );
 
 async function readObject(type, bucket, key) {
+  if (isDatabase(type, bucket)) return readRedisKey(bucket, key);
   const kind = typeCalled(type)?.datatype;
   if (kind) {
     const response = await request(pathOf(type, bucket, key, 'datatypes'), { accept: [404] });
@@ -64,7 +71,8 @@ async function readObject(type, bucket, key) {
 
 function readKey(type, bucket, key, changed) {
   read('object', () => readObject(type, bucket, key), changed);
-  read('where', () => get(`locate?type=${type}&bucket=${bucket}&key=${key}`), changed);
+  const given = isLiteral(type, bucket) ? encode(bucket) : bucket;
+  read('where', () => get(`locate?type=${type}&bucket=${given}&key=${key}`), changed);
 }
 
 function open([type, bucket, key], changed) {
@@ -76,6 +84,7 @@ function open([type, bucket, key], changed) {
   const { keys } = seen;
   const isNew = key && keys?.names && !keys.next && !keys.names.includes(key); // Written since the keys were listed.
   if (type !== oldType || bucket !== oldBucket || keys?.reading || isNew) seen.keys = null;
+  if (type !== oldType || bucket !== oldBucket) seen.filter = '';
   seen.object = seen.where = null;
   if (type && !seen.buckets) readBuckets(type, changed);
   if (bucket && !seen.keys) readKeys(type, bucket, changed);
@@ -142,7 +151,36 @@ const problemView = (problem, changed) =>
     ? signIn(changed)
     : h('p', { class: 'problem', role: 'alert' }, problem.message);
 
-function namesView({ title, of, linkTo, current, more, changed }) {
+function filterView(type, bucket, changed) {
+  const onsubmit = (event) => {
+    event.preventDefault();
+    seen.filter = event.target.elements.filter.value;
+    seen.keys = null;
+    readKeys(type, bucket, changed);
+    changed();
+  };
+  return h(
+    'form',
+    { class: 'filter', onsubmit, 'data-key': bucket },
+    h('input', {
+      name: 'filter',
+      type: 'search',
+      value: seen.filter,
+      'aria-label': 'Part of a name, or a pattern',
+      placeholder: 'Part, or user:*',
+      autocomplete: 'off',
+      spellcheck: 'false',
+    }),
+    h('button', null, 'Filter'),
+  );
+}
+
+function bucketLabel(type, bucket) {
+  if (isDatabase(type, bucket)) return bucket === 'scripts' ? 'Scripts' : `Database ${bucket}`;
+  return isLiteral(type, bucket) ? h('bdi', { class: 'name' }, bucket) : nameLabel(bucket);
+}
+
+function namesView({ title, of, linkTo, label = nameLabel, filter, current, more, changed }) {
   const body = of?.problem
     ? problemView(of.problem, changed)
     : !of?.names
@@ -159,7 +197,7 @@ function namesView({ title, of, linkTo, current, more, changed }) {
                 h(
                   'a',
                   { href: `#keys/${linkTo(name)}`, 'aria-current': name === current ? 'true' : null },
-                  nameLabel(name),
+                  label(name),
                 ),
               ),
             ),
@@ -173,6 +211,7 @@ function namesView({ title, of, linkTo, current, more, changed }) {
       title,
       of?.names && h('span', { class: 'soft' }, ` ${whole(of.names.length)}${of.next ? ' and more' : ''}`),
     ),
+    filter,
     body,
     of?.next && h('button', { onclick: more }, 'Show more'),
   );
@@ -247,12 +286,6 @@ function whereView(where, changed) {
   );
 }
 
-function valueText(body) {
-  const text = textOf(body.slice(0, kTextMost));
-  const cut = body.length > kTextMost ? `\n… ${bytes(body.length - kTextMost)} more` : '';
-  return text === null && body.length <= kTextMost ? dump(body) : (text ?? dump(body)) + cut;
-}
-
 function siblingView(sibling, names, several, changed) {
   const { headers, body } = sibling;
   const modified = headers.get('Last-Modified');
@@ -320,6 +353,7 @@ function valuesView(names, object, changed) {
   if (!object || object.reading) return h('p', { class: 'soft' }, 'Reading.');
   if (object.problem) return problemView(object.problem, changed);
   if (object.missing) return h('p', null, object.context ? 'Deleted.' : 'There is no such key.');
+  if (object.redis) return redisKeyView(object);
   if (object.data) return dataView(object.data);
   const { siblings, refused } = object;
   const several = siblings.length > 1;
@@ -342,10 +376,10 @@ function finder([type = 'default', bucket = '', key = '']) {
   const onsubmit = (event) => {
     event.preventDefault();
     const { elements } = event.target;
-    location.hash = `keys/${['type', 'bucket', 'key']
-      .map((name) => encode(elements[name].value))
-      .join('/')
-      .replace(/\/+$/, '')}`;
+    const typed = ['type', 'bucket', 'key'].map((name) => elements[name].value);
+    const parts = typed.map(encode);
+    if (isLiteral(typed[0], typed[1])) parts[1] = typed[1];
+    location.hash = `keys/${parts.join('/').replace(/\/+$/, '')}`;
   };
   return h(
     'form',
@@ -366,7 +400,12 @@ function finder([type = 'default', bucket = '', key = '']) {
       'label',
       null,
       'Bucket',
-      h('input', { name: 'bucket', value: text(bucket), autocomplete: 'off', spellcheck: 'false' }),
+      h('input', {
+        name: 'bucket',
+        value: isLiteral(type, bucket) ? bucket : text(bucket),
+        autocomplete: 'off',
+        spellcheck: 'false',
+      }),
     ),
     h('label', null, 'Key', h('input', { name: 'key', value: text(key), autocomplete: 'off', spellcheck: 'false' })),
     h('button', { class: 'main' }, 'Find'),
@@ -396,7 +435,8 @@ export function keysView(parts, changed) {
       type &&
         namesView({
           title: 'Buckets',
-          of: seen.buckets,
+          of: seen.buckets && { ...seen.buckets, names: seen.buckets.names?.map((name) => givenBucket(type, name)) },
+          label: (name) => bucketLabel(type, name),
           linkTo: (name) => `${type}/${name}`,
           current: bucket,
           more: () => readBuckets(type, changed),
@@ -406,6 +446,7 @@ export function keysView(parts, changed) {
         namesView({
           title: 'Keys',
           of: seen.keys,
+          filter: isDatabase(type, bucket) && filterView(type, bucket, changed),
           linkTo: (name) => `${type}/${bucket}/${name}`,
           current: key,
           more: () => readKeys(type, bucket, changed),

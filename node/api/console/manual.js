@@ -7,6 +7,7 @@ export const kPages = {
   operations: 'Operations',
   'data-model': 'Data model',
   clients: 'Clients',
+  redis: 'Redis clients',
   configuration: 'Configuration',
   backup: 'Backup',
   'moving-data': 'Moving data',

@@ -89,3 +89,12 @@ export function dump(data, most = 512) {
   }
   return lines.join('\n');
 }
+
+const kTextMost = 64 << 10; // Of a value, on the screen.
+
+/** A value as text, or as a dump if it is none. */
+export function valueText(body) {
+  const text = textOf(body.slice(0, kTextMost));
+  const cut = body.length > kTextMost ? `\n… ${bytes(body.length - kTextMost)} more` : '';
+  return text === null && body.length <= kTextMost ? dump(body) : (text ?? dump(body)) + cut;
+}

@@ -4,6 +4,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/hash.h"
+#include "common/base/text.h"
 
 namespace dynamo::redis {
 namespace {
@@ -28,6 +29,21 @@ std::string TextOf(uint64_t cursor) {
   Bytes number;
   ByteWriter(&number).U64(cursor);
   return number.substr(sizeof(cursor) - kPositionInKeyBytes);
+}
+
+constexpr std::string_view kScriptsName = "scripts";
+
+// Of 0 to kScriptsDatabase, as std::to_string writes it.
+std::optional<int> DatabaseNumbered(std::string_view digits) {
+  for (int database = 0; database <= kScriptsDatabase; ++database) {
+    if (digits == std::to_string(database)) return database;
+  }
+  return std::nullopt;
+}
+
+// The spelling of a stored bucket that no database has.
+std::string LiteralBucketName(std::string_view stored_bucket) {
+  return "%" + ToHex(stored_bucket.substr(0, 1)) + PercentEncode(stored_bucket.substr(1));
 }
 
 }  // namespace
@@ -60,6 +76,46 @@ uint64_t CursorAt(std::string_view object_key) {
 std::string NameBefore(uint64_t cursor) {
   // An object's key can be its position alone, and a listing begins after the name that it is given.
   return cursor == 0 ? "" : TextOf(cursor - 1).append(4, '\xff');
+}
+
+std::optional<int> DatabaseNamed(std::string_view type, std::string_view given_bucket) {
+  if (type != kBucketType) return std::nullopt;
+  if (given_bucket == kScriptsName) return kScriptsDatabase;
+  const std::optional<int> database = DatabaseNumbered(given_bucket);
+  return database == kScriptsDatabase ? std::nullopt : database;
+}
+
+std::optional<int> DatabaseIn(std::string_view type, std::string_view stored_bucket) {
+  if (type != kBucketType || !stored_bucket.starts_with(kPositionInKeyMark)) return std::nullopt;
+  return DatabaseNumbered(stored_bucket.substr(1));
+}
+
+std::string StoredBucketName(std::string_view type, std::string_view given_bucket) {
+  if (const auto database = DatabaseNamed(type, given_bucket)) return BucketOf(*database);
+  if (type == kBucketType && given_bucket.starts_with('%')) return PercentDecode(given_bucket, /*plus_is_space=*/false);
+  return std::string(given_bucket);
+}
+
+std::string GivenBucketName(std::string_view type, std::string_view stored_bucket) {
+  if (const auto database = DatabaseIn(type, stored_bucket)) {
+    return *database == kScriptsDatabase ? std::string(kScriptsName) : std::to_string(*database);
+  }
+  const bool ambiguous = DatabaseNamed(type, stored_bucket) || (type == kBucketType && stored_bucket.starts_with('%'));
+  return ambiguous ? LiteralBucketName(stored_bucket) : std::string(stored_bucket);
+}
+
+ObjectKey StoredName(const ObjectKey& given) {
+  if (const auto database = DatabaseNamed(given.type, given.bucket)) return ObjectOf(*database, given.key);
+  return {given.type, StoredBucketName(given.type, given.bucket), given.key};
+}
+
+ObjectKey GivenName(const ObjectKey& stored) {
+  const auto database = DatabaseIn(stored.type, stored.bucket);
+  if (!database) return {stored.type, GivenBucketName(stored.type, stored.bucket), stored.key};
+  const std::string_view name = KeyIn(stored.key);
+  // The other APIs can write an object there that no client of Redis can name.
+  if (ObjectOf(*database, name) != stored) return {stored.type, LiteralBucketName(stored.bucket), stored.key};
+  return {stored.type, GivenBucketName(stored.type, stored.bucket), std::string(name)};
 }
 
 }  // namespace dynamo::redis

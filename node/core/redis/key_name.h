@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,5 +29,22 @@ std::string_view KeyIn(std::string_view object_key);
 uint64_t CursorAt(std::string_view object_key);
 // A name that is before all that CursorAt gives this number, and after almost all others before them.
 std::string NameBefore(uint64_t cursor);
+
+// ---- The names that people give, and read in messages
+//
+// In the type "redis" a database is the bucket "0" to "15", or "scripts", and its keys have the names that clients of
+// Redis know. A bucket that begins with '%' is a percent-encoded stored name, and its keys are as stored: "%000" holds
+// the objects of database 0, and "%30" is an ordinary bucket called "0". All other names are stored as they are given.
+
+// The database that a given bucket names; nullopt: none.
+std::optional<int> DatabaseNamed(std::string_view type, std::string_view given_bucket);
+// The database that a stored bucket holds; nullopt: none.
+std::optional<int> DatabaseIn(std::string_view type, std::string_view stored_bucket);
+
+std::string StoredBucketName(std::string_view type, std::string_view given_bucket);
+std::string GivenBucketName(std::string_view type, std::string_view stored_bucket);
+ObjectKey StoredName(const ObjectKey& given);
+// StoredName reverses it, for every object.
+ObjectKey GivenName(const ObjectKey& stored);
 
 }  // namespace dynamo::redis

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "node/env/task_group.h"
 #include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_backups.h"
@@ -195,7 +196,9 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, BackupProgressP
     if (!wanted || existing.contains(name) || IsEmpty(entry.set)) continue;
     const Status set = bucket.empty() ? co_await requests_->SetTypeProperties(type, entry.set)
                                       : co_await requests_->SetProperties(type, bucket, entry.set);
-    if (!set) AddGap(progress.get(), fmt::format("properties of {}/{}: {}", type, bucket, set.error().message));
+    if (set) continue;
+    AddGap(progress.get(),
+           fmt::format("properties of {}/{}: {}", type, redis::GivenBucketName(type, bucket), set.error().message));
   }
 }
 

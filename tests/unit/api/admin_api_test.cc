@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "common/admin/json.h"
+#include "node/api/admin_backups.h"
+#include "node/core/redis/key_name.h"
 #include "tests/unit/api/fake_backups.h"
 #include "tests/unit/api/fake_handler.h"
 
@@ -203,6 +205,20 @@ TEST_F(AdminApiTest, ReportsHintsAndLocations) {
   EXPECT_EQ(location.walk.at(0).name, "b");
   EXPECT_EQ(location.holders.at(0).siblings, 2u);
   EXPECT_EQ(Ask(verb::get, "/locate?bucket=b").result_int(), 400u);
+}
+
+TEST_F(AdminApiTest, LocatesAndRestoresKeysOfRedisByName) {
+  ClusterExists();
+  Ask(verb::get, "/locate?type=redis&bucket=3&key=k");
+  EXPECT_EQ(admin_.located.at(0), redis::ObjectOf(3, "k"));
+  admin::BackupOperation restore;
+  restore.url = "file:///b";
+  restore.bucket_type = "redis";
+  restore.bucket = "3";
+  EXPECT_EQ(FromAdmin(restore, "restore").value().bucket, redis::BucketOf(3));
+  EXPECT_EQ(FromAdmin(restore, "restore").value().key, "");
+  restore.key = "k";
+  EXPECT_EQ(FromAdmin(restore, "restore").value().key, redis::ObjectOf(3, "k").key);
 }
 
 TEST_F(AdminApiTest, RepeatedCreateRunsOnce) {

@@ -165,6 +165,16 @@ TEST_F(UsersApiTest, HttpRequiresTheRightPassword) {
   EXPECT_EQ(Count("denials", "http"), 0u);
 }
 
+TEST_F(UsersApiTest, GrantOnADatabaseOpensItOverHttp) {
+  ServeHttpApi(TlsMode::kOff, true);
+  EXPECT_EQ(Status("GET /redis/0/keys/k", "app:sesame"), "404");
+  EXPECT_EQ(Status("GET /types/redis/buckets/%000/keys/k", "app:sesame"), "404");
+  EXPECT_EQ(Status("GET /types/redis/buckets/0/keys/k", "app:sesame"), "404");
+  EXPECT_EQ(Status("GET /redis/0/keys", "app:sesame"), "403");
+  EXPECT_EQ(Status("GET /redis/1/keys/k", "app:sesame"), "403");
+  EXPECT_THAT(Ask("GET /types/redis/buckets/%001/keys/k", "app:sesame"), HasSubstr("'riak_kv.get' on redis/1"));
+}
+
 TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {
   ServeRedisApi();
   const auto client = Connect();

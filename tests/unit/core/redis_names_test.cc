@@ -3,6 +3,7 @@
 
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "node/core/redis/glob.h"
@@ -11,6 +12,29 @@
 
 namespace dynamo::redis {
 namespace {
+
+TEST(RedisGivenNames, NameDatabasesAndKeysAsClientsDo) {
+  EXPECT_EQ(StoredName({"redis", "15", "a/b"}), ObjectOf(15, "a/b"));
+  EXPECT_EQ(ToString(ObjectOf(0, "greeting")), "redis/0/greeting");
+  EXPECT_EQ(ToString(ObjectOf(kScriptsDatabase, "ab")), "redis/scripts/ab");
+  EXPECT_EQ(StoredName({"redis", "%000", ObjectOf(0, "k").key}), ObjectOf(0, "k"));
+  for (const ObjectKey& other : {ObjectKey{"redis", "16", "k"}, ObjectKey{"redis", "00", "k"}, ObjectOf(0, "k"),
+                                 ObjectKey{"default", "0", "k"}, ObjectKey{"default", "%30", "k"}}) {
+    EXPECT_EQ(StoredName(other), other);
+  }
+}
+
+TEST(RedisGivenNames, ReachEveryObject) {
+  EXPECT_EQ(ToString({"redis", "0", "k"}), "redis/%30/k");
+  for (const std::string& bucket : std::vector<std::string>{"0", "16", "scripts", "%", "%30", "%000", "a%30",
+                                                            BucketOf(0), BucketOf(16), BucketOf(17)}) {
+    for (const std::string& key :
+         std::vector<std::string>{"k", "longer than six", ObjectOf(0, "k").key, ObjectOf(0, "").key}) {
+      const ObjectKey stored{"redis", bucket, key};
+      EXPECT_EQ(StoredName(GivenName(stored)), stored) << ToString(stored);
+    }
+  }
+}
 
 // From the documentation of Redis Cluster.
 TEST(RedisNames, SlotsAreThoseOfRedisCluster) {

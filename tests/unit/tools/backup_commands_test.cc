@@ -113,8 +113,9 @@ TEST_F(BackupCommandsTest, RestoreSaysWhatItDoesAndTakesTheLatest) {
 TEST_F(BackupCommandsTest, RestoreSaysThatTheBackupHasNoneOfTheNames) {
   ended_ = R"({"id":"a","type":"restore","state":"done","backup":"monday"})";
   const Outcome restored = Run({"restore", "file:///b", "--type", "siblings", "--bucket", "cart"});
-  EXPECT_EQ(restored.code, 0) << restored.err;
-  EXPECT_THAT(restored.out, HasSubstr("\nbackup monday has no objects under siblings/cart\n"));
+  EXPECT_EQ(restored.code, 1);
+  EXPECT_EQ(restored.err, "dynamoctl: backup monday has no objects under siblings/cart\n");
+  EXPECT_EQ(Run({"restore", "file:///b"}).code, 0);
 }
 
 TEST_F(BackupCommandsTest, CancelWaitsForTheEnd) {

@@ -37,7 +37,8 @@ class FakeStore {
       Answer(request, response);
     };
     node_.server.set_keep_alive_max_count(1000);
-    node_.server.Get(".*", handle).Put(".*", handle).Post(".*", handle).Delete(".*", handle);
+    const std::string any = "[\\s\\S]*";  // A dot does not match line ends, which a key may have.
+    node_.server.Get(any, handle).Put(any, handle).Post(any, handle).Delete(any, handle);
   }
 
   std::string endpoint() const { return node_.endpoint(); }

@@ -1,0 +1,98 @@
+// Databases and keys of Redis, by the names that its clients know. In the address, as in dynamoctl, a bucket that begins
+// with '%' is a stored name: see node/core/redis/key_name.h.
+import { h, lazily } from './dom.js';
+import { get, request } from './api.js';
+import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, whole } from './text.js';
+
+const kItemsMost = 1000; // Fields or members, on the screen.
+const kItemBytesMost = 1000;
+
+export const isDatabase = (type, bucket) => type === 'redis' && /^(\d|1[0-5]|scripts)$/.test(bucket ?? '');
+
+/** Whether a bucket is shown and typed as it is in the address, since its text would name another one. */
+export const isLiteral = (type, bucket) => type === 'redis' && /^%[0-7][\da-f]([\w.~-]|%[\da-f]{2})*$/i.test(bucket);
+
+/** The name in the address for a stored bucket. */
+export function givenBucket(type, stored) {
+  if (isDatabase(type, stored)) return `%${stored.charCodeAt(0).toString(16)}${stored.slice(1)}`;
+  const database = type === 'redis' && stored.match(/^%00(\d|1[0-6])$/)?.[1];
+  return database === '16' ? 'scripts' : database || stored;
+}
+
+/** Adds the next page of names to `before`, in order. `filter`: a part of the name, or a pattern as of SCAN. */
+export async function nextKeys(database, filter, before) {
+  const pattern = /[*?[\\]/.test(filter) ? filter : `*${filter}*`;
+  const after = before?.next ? `&after=${before.next}` : '';
+  const page = await get(`client/redis/${database}/keys?match=${encode(pattern)}${after}`);
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const names = [...(before?.names ?? []), ...page.keys].map((name) => [textOf(bytesOf(name)) ?? name, name]);
+  return { names: names.sort((a, b) => compare(a[0], b[0])).map(([, name]) => name), next: page.next };
+}
+
+export async function readRedisKey(database, name) {
+  const response = await request(`client/redis/${database}/keys/${name}?limit=${kItemsMost}`, { accept: [404] });
+  if (response.ok) return { redis: await response.json(), readAt: Date.now() };
+  const reason = (await response.text()).trim();
+  if (reason !== 'not found') throw new Error(reason);
+  return { missing: true };
+}
+
+const dataOf = (text) =>
+  typeof text === 'string'
+    ? new TextEncoder().encode(text)
+    : Uint8Array.from(atob(text.base64), (c) => c.charCodeAt(0));
+
+function itemLabel(text) {
+  const data = dataOf(text);
+  let end = Math.min(data.length, kItemBytesMost);
+  if (typeof text === 'string') while ((data[end] & 0xc0) === 0x80) ++end; // Not within a character.
+  const shown = [...data.slice(0, end)].map((byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
+  const rest = end < data.length && h('span', { class: 'soft' }, ` … ${bytes(data.length - end)} more`);
+  return [h('bdi', null, visible(shown)), rest];
+}
+
+function lifeText({ ttlMs, expiresAtMs }, readAt) {
+  if (ttlMs === undefined) return 'Does not expire.';
+  const left = (ttlMs - (Date.now() - readAt)) / 1000;
+  const at = new Date(expiresAtMs).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+  if (left <= 0) return `Its time to live ended at ${at}.`;
+  return `Time to live: ${left < 100 * 3600 ? seconds(left) : `${whole(left / 86_400)} days`}, until ${at}.`;
+}
+
+const fieldsView = (fields) =>
+  h(
+    'table',
+    { class: 'fields' },
+    h('thead', null, h('tr', null, h('th', null, 'Field'), h('th', null, 'Value'))),
+    h(
+      'tbody',
+      null,
+      fields.map(({ name, value }) => h('tr', null, h('td', null, itemLabel(name)), h('td', null, itemLabel(value)))),
+    ),
+  );
+
+const membersView = (members) =>
+  h(
+    'ul',
+    { class: 'elements' },
+    members.map((member) => h('li', null, itemLabel(member))),
+  );
+
+export function redisKeyView({ redis: key, readAt }) {
+  const { value, fields, members, count } = key;
+  const data = value === undefined ? null : dataOf(value);
+  const title = data
+    ? `String of ${bytes(data.length)}`
+    : fields
+      ? `Hash of ${plural(count, 'field')}`
+      : `Set of ${plural(count, 'member')}`;
+  return h(
+    'section',
+    { class: 'data' },
+    h('h2', null, title),
+    h('p', { class: 'soft' }, lifeText(key, readAt)),
+    data && h('article', { class: 'value' }, h('pre', { tabindex: 0, dir: 'auto' }, valueText(data))),
+    !data && lazily(readAt, h('div'), () => [fields ? fieldsView(fields) : membersView(members)]),
+    count > kItemsMost && h('p', { class: 'soft' }, `and ${whole(count - kItemsMost)} more`),
+  );
+}

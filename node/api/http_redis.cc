@@ -1,0 +1,138 @@
+#include "node/api/http_redis.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <initializer_list>
+#include <limits>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/text.h"
+#include "node/api/http_api.h"
+#include "node/api/http_objects.h"
+#include "node/api/riak_values.h"
+#include "node/core/redis/glob.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/redis/key_state.h"
+
+namespace dynamo {
+namespace {
+
+namespace json = boost::json;
+
+// A search ends its page once it has so many names, or has read so many pages of the listing.
+constexpr size_t kMatchesWanted = 100;
+constexpr int kPagesSearchedMax = 20;
+// Matching takes time in proportion to the pattern's length.
+constexpr size_t kMatchBytesMax = 256;
+
+Status CheckParameters(const HttpRoute& route, std::initializer_list<std::string_view> known) {
+  for (const auto& [name, value] : route.query) {
+    if (std::ranges::find(known, name) != known.end()) continue;
+    return Fail(Errc::kInvalidArgument, fmt::format("unknown query parameter '{}'", name));
+  }
+  return {};
+}
+
+Result<size_t> FieldLimitFrom(const HttpRoute& route) {
+  const auto text = route.Parameter("limit");
+  if (!text) return std::numeric_limits<size_t>::max();
+  size_t limit = 0;
+  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), limit);
+  if (error == std::errc() && end == text->data() + text->size()) return limit;
+  return Fail(Errc::kInvalidArgument, "the query parameter limit must be a number");
+}
+
+json::value TextOrBase64(const std::string& bytes) {
+  if (FindInvalidUtf8(bytes) == std::string::npos) return json::string(bytes);
+  return json::object{{"base64", Base64Encode(bytes)}};
+}
+
+json::object RedisKeyToJson(const redis::KeyState& key, WallMicros now, size_t limit) {
+  json::object out;
+  if (key.kind() == redis::Kind::kString) {
+    out["kind"] = "string";
+    out["value"] = TextOrBase64(key.value());
+  } else {
+    const bool hash = key.kind() == redis::Kind::kHash;
+    json::array items;
+    for (const auto& [name, field] : key.fields()) {
+      if (items.size() == limit) break;
+      if (hash) {
+        items.push_back(json::object{{"name", TextOrBase64(name)}, {"value", TextOrBase64(field.value)}});
+      } else {
+        items.push_back(TextOrBase64(name));
+      }
+    }
+    out["kind"] = hash ? "hash" : "set";
+    out["count"] = key.fields().size();
+    out[hash ? "fields" : "members"] = std::move(items);
+  }
+  if (key.expires_at() != 0) {
+    out["expiresAtMs"] = key.expires_at();
+    out["ttlMs"] = key.expires_at() - std::min<uint64_t>(key.expires_at(), now / 1000);
+  }
+  return out;
+}
+
+}  // namespace
+
+Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
+  if (auto known = CheckParameters(route, {"limit", "r", "pr", "timeout"}); !known) {
+    co_return ErrorResponse(known.error());
+  }
+  if (auto valid = ValidateKey(redis::GivenName(route.key), env->limits); !valid) {
+    co_return ErrorResponse(valid.error());
+  }
+  const auto limit = FieldLimitFrom(route);
+  if (!limit) co_return ErrorResponse(limit.error());
+  const auto options = ReadOptionsFrom(route);
+  if (!options) co_return ErrorResponse(options.error());
+  const auto reply = co_await env->handler->Get({route.key, *options});
+  if (!reply) co_return ErrorResponse(reply.error());
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  const auto now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  const redis::KeyState key(reply->object, now);
+  HttpResponse response = key.exists() ? JsonResponse(HttpStatus::ok, json::serialize(RedisKeyToJson(key, now, *limit)))
+                                       : TextResponse(HttpStatus::not_found, "not found");
+  if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
+  SetParticipants(reply->participants, &response);
+  co_return response;
+}
+
+Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {
+  if (auto known = CheckParameters(route, {"after", "match"}); !known) co_return ErrorResponse(known.error());
+  const std::string pattern(route.Parameter("match").value_or("*"));
+  if (pattern.size() > kMatchBytesMax) {
+    co_return ErrorResponse({Errc::kInvalidArgument,
+                             fmt::format("the pattern has {} bytes; the limit is {}", pattern.size(), kMatchBytesMax)});
+  }
+  ListRequest request{route.key.type, route.key.bucket, std::string(route.Parameter("after").value_or("")),
+                      std::nullopt};
+  json::array names;
+  bool more = true;
+  for (int pages = 0; more && pages < kPagesSearchedMax && names.size() < kMatchesWanted; ++pages) {
+    const auto page = co_await env->listings->List(request);
+    if (!page) co_return ErrorResponse(page.error());
+    for (const std::string& stored : page->names) {
+      const std::string_view name = redis::KeyIn(stored);
+      if (redis::MatchesGlob(pattern, name)) names.emplace_back(PercentEncode(name));
+    }
+    more = page->more;
+    request.after = page->through;
+  }
+  json::object body;
+  body["keys"] = std::move(names);
+  if (more) body["next"] = PercentEncode(request.after);
+  co_return JsonResponse(HttpStatus::ok, json::serialize(body));
+}
+
+}  // namespace dynamo

@@ -1,0 +1,81 @@
+// Keys of Redis in the commands that take objects.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "node/core/redis/key_name.h"
+#include "tests/unit/tools/fake_store.h"
+#include "tests/unit/tools/scripted_node.h"
+
+namespace dynamo::ctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+class RedisKeysTest : public testing::Test {
+ protected:
+  RedisKeysTest() { store_.objects[Stored(0, "greeting")] = {{"text/plain", "hello", {}}}; }
+
+  static FakeStore::Key Stored(int database, const std::string& name) {
+    const ObjectKey key = redis::ObjectOf(database, name);
+    return {key.type, key.bucket, key.key};
+  }
+  Outcome Run(std::vector<std::string> words, const std::string& input = {}) {
+    words.insert(words.begin(), {"--http", store_.endpoint()});
+    return Ctl(words, input);
+  }
+  void AddOrdinaryBucket() { store_.objects[{"redis", "0", "plain"}] = {{"text/plain", "ordinary", {}}}; }
+
+  FakeStore store_;
+};
+
+TEST_F(RedisKeysTest, ListsCountsWritesAndDeletesByName) {
+  EXPECT_EQ(Run({"buckets", "--type", "redis"}).out, "0\n");
+  EXPECT_EQ(Run({"keys", "0", "--type", "redis"}).out, "greeting\n");
+  EXPECT_EQ(Run({"count", "0", "--type", "redis"}).out, "1\n");
+  EXPECT_EQ(Run({"put", "redis/0/greeting", "hi"}).code, 0);
+  ASSERT_EQ(store_.objects[Stored(0, "greeting")].size(), 1u);
+  EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "hi");
+  EXPECT_EQ(Run({"delete", "redis/0/greeting"}).code, 0);
+  EXPECT_TRUE(store_.objects.empty());
+}
+
+TEST_F(RedisKeysTest, ReachesAnOrdinaryBucketWithTheNameOfADatabase) {
+  AddOrdinaryBucket();
+  EXPECT_EQ(Run({"buckets", "--type", "redis"}).out, "0\n%30\n");
+  EXPECT_THAT(Run({"keys", "0", "--type", "redis"}).err, HasSubstr("name that bucket %30"));
+  EXPECT_THAT(Run({"get", "redis/%30/plain"}).out, HasSubstr("ordinary"));
+  EXPECT_EQ(Run({"delete", "--type", "redis", "--bucket", "0", "--yes"}).code, 2);
+  EXPECT_EQ(store_.objects.size(), 2u);
+  EXPECT_EQ(Run({"delete", "--type", "redis", "--bucket", "%000", "--yes"}).code, 0);
+  EXPECT_EQ(store_.objects.count({"redis", "0", "plain"}), 1u);
+  EXPECT_EQ(store_.objects.size(), 1u);
+}
+
+TEST_F(RedisKeysTest, ExportsNamesAndLosesNothing) {
+  AddOrdinaryBucket();
+  const auto before = store_.objects;
+  const Outcome exported = Run({"export", "--type", "redis", "--bucket", "0"});
+  EXPECT_THAT(exported.out, HasSubstr(R"("redis":{"database":"0","kind":"string","name":"greeting"})"));
+  store_.objects.clear();
+  EXPECT_EQ(Run({"import", "-", "--type", "redis", "--bucket", "0"}, exported.out).code, 0);
+  EXPECT_EQ(store_.objects, before);
+  EXPECT_EQ(Run({"import", "-", "--into", "redis/5"}, exported.out).code, 0);
+  EXPECT_TRUE(store_.objects.contains(Stored(5, "greeting")));
+  EXPECT_TRUE(store_.objects.contains(Stored(5, "plain")));
+}
+
+TEST(RedisKeyText, HasFieldsKindAndTimeToLive) {
+  ScriptedNode node;
+  node.server.Get("/redis/1/keys/ann", [](const httplib::Request&, httplib::Response& response) {
+    response.set_content(R"({"kind":"hash","fields":[{"name":"a","value":{"base64":"/w=="}}],"ttlMs":61000})",
+                         "application/json");
+  });
+  EXPECT_EQ(Ctl({"--http", node.endpoint(), "get", "redis/1/ann"}).out,
+            "a\t\\xff\nkind: hash\ntime to live: 1m01s\ncontext: \n");
+}
+
+}  // namespace
+}  // namespace dynamo::ctl

@@ -1,0 +1,125 @@
+#include "tools/dynamoctl/redis_keys.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
+#include <ostream>
+#include <string_view>
+#include <utility>
+
+#include "common/base/text.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/redis/key_state.h"
+#include "tools/dynamoctl/output_text.h"
+
+namespace dynamo::ctl {
+namespace {
+
+namespace json = boost::json;
+
+ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
+
+// Null if there is none.
+const json::value& MemberOrNull(const json::value& object, std::string_view name) {
+  static const json::value kNull;
+  const json::value* member = object.is_object() ? object.get_object().if_contains(name) : nullptr;
+  return member == nullptr ? kNull : *member;
+}
+
+// Of a string, or of {"base64": ...}.
+std::string BytesIn(const json::value& text) {
+  if (text.is_string()) return std::string(text.get_string());
+  const json::value& encoded = MemberOrNull(text, "base64");
+  return encoded.is_string() ? Base64Decode(std::string_view(encoded.get_string())).value_or("") : "";
+}
+
+// The member "values" that get prints for every object. Only a string has one.
+json::array RedisValues(const json::value& key) {
+  json::array values;
+  const json::value& value = MemberOrNull(key, "value");
+  if (value.is_string()) values.push_back(json::object{{"value", value}, {"deleted", false}});
+  if (value.is_object())
+    values.push_back(json::object{{"valueBase64", MemberOrNull(value, "base64")}, {"deleted", false}});
+  return values;
+}
+
+void PrintRedisText(std::ostream& out, const json::value& key) {
+  if (const json::array* fields = MemberOrNull(key, "fields").if_array()) {
+    for (const json::value& field : *fields) {
+      out << LineText(BytesIn(MemberOrNull(field, "name"))) << '\t' << LineText(BytesIn(MemberOrNull(field, "value")))
+          << '\n';
+    }
+  } else if (const json::array* members = MemberOrNull(key, "members").if_array()) {
+    for (const json::value& member : *members) out << LineText(BytesIn(member)) << '\n';
+  } else {
+    out << BytesIn(MemberOrNull(key, "value")) << '\n';
+  }
+  const int64_t* ttl_ms = MemberOrNull(key, "ttlMs").if_int64();
+  out << fmt::format("kind: {}\ntime to live: {}\n", BytesIn(MemberOrNull(key, "kind")),
+                     ttl_ms == nullptr ? "unlimited" : SecondsText(*ttl_ms / 1000));
+}
+
+}  // namespace
+
+ObjectName StoredName(const ObjectName& given) {
+  return AsObjectName(redis::StoredName({given.type, given.bucket, given.key}));
+}
+
+ObjectName GivenName(const ObjectName& stored) {
+  return AsObjectName(redis::GivenName({stored.type, stored.bucket, stored.key}));
+}
+
+Result<bool> HidesOrdinaryBucket(ObjectClient& client, const std::string& type, const std::string& bucket) {
+  if (!redis::DatabaseNamed(type, bucket)) return false;
+  bool has_keys = false;
+  const Status listed = client.List(type, bucket, [&has_keys](std::string_view) { has_keys = true; });
+  if (!listed) return Fail(listed.error());
+  return has_keys;
+}
+
+std::string HiddenBucketText(const std::string& type, const std::string& bucket) {
+  return fmt::format("the type {} has an ordinary bucket {} beside the database: name that bucket {}", type, bucket,
+                     redis::GivenBucketName(type, bucket));
+}
+
+Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query) {
+  ObjectClient client(settings.http);
+  const auto found = client.GetRedisKey(given, query);
+  if (!found) return Fail(found.error());
+  const bool exists = !found->key.is_null();
+  if (settings.json()) {
+    json::object out{{"found", exists}, {"context", found->context}, {"coordinator", found->coordinator}};
+    out["values"] = RedisValues(found->key);
+    if (exists) out["redis"] = found->key;
+    *settings.out << json::serialize(out) << '\n';
+  } else if (exists) {
+    PrintRedisText(*settings.out, found->key);
+    *settings.out << "context: " << found->context << '\n';
+  }
+  if (exists) return {};
+  const auto ordinary = client.Get(given, query);
+  const bool hidden = ordinary && !ordinary->values.empty();
+  return Fail(Errc::kNotFound, fmt::format("{}: not found{}", LineText(StoredName(given)),
+                                           hidden ? "; " + HiddenBucketText(given.type, given.bucket) : ""));
+}
+
+std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const std::vector<Value>& siblings) {
+  ObjectName given = GivenName(stored);
+  if (!redis::DatabaseNamed(given.type, given.bucket)) return std::nullopt;
+  Object object;
+  for (const Value& value : siblings) {
+    Sibling& sibling = object.siblings.emplace_back();
+    sibling.tombstone = value.deleted;
+    sibling.content.value = value.data;
+    sibling.content.content_type = value.content_type;
+    sibling.content.user_metadata = value.metadata;
+  }
+  const redis::KeyState key(object, /*now=*/0);
+  const char* kind = "string";
+  if (key.kind() == redis::Kind::kHash) kind = "hash";
+  if (key.kind() == redis::Kind::kSet) kind = "set";
+  return RedisKeySummary{std::move(given.bucket), std::move(given.key), key.exists() ? kind : "none", key.expires_at()};
+}
+
+}  // namespace dynamo::ctl

@@ -1,0 +1,33 @@
+// Keys of Redis in the commands that take objects. The rules for their names are in node/core/redis/key_name.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "tools/dynamoctl/object_client.h"
+#include "tools/dynamoctl/settings.h"
+
+namespace dynamo::ctl {
+
+ObjectName StoredName(const ObjectName& given);
+ObjectName GivenName(const ObjectName& stored);
+
+// Whether a given bucket names a database, and an ordinary bucket of the same name has keys.
+Result<bool> HidesOrdinaryBucket(ObjectClient& client, const std::string& type, const std::string& bucket);
+// Says how to name each of the two.
+std::string HiddenBucketText(const std::string& type, const std::string& bucket);
+
+// Reads a key by its given name, and prints its value, kind and time to live. kNotFound: there is no such key.
+Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query);
+
+struct RedisKeySummary {
+  std::string database, name, kind;
+  uint64_t expires_at_ms = 0;  // 0: never.
+};
+// nullopt: the object is no key of Redis. One that has expired is described as it was before.
+std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const std::vector<Value>& siblings);
+
+}  // namespace dynamo::ctl
