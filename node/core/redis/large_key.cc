@@ -1,6 +1,7 @@
 #include "node/core/redis/large_key.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "node/core/redis/key_metadata.h"
 
@@ -217,6 +218,13 @@ std::vector<RecordChange> ChangesBetween(const Fields& before, const Fields& aft
     if (!after.contains(name)) changes.push_back({name, std::nullopt});
   }
   return changes;
+}
+
+bool Append(Patch next, Patch* patch) {
+  if (next.before != DigestOf(patch->head)) return false;
+  patch->head = std::move(next.head);
+  std::ranges::move(next.changes, std::back_inserter(patch->changes));
+  return true;
 }
 
 Bytes EncodePatch(const Patch& patch) {

@@ -64,5 +64,8 @@ struct Patch {
 bool IsPatch(std::string_view encoded);
 Bytes EncodePatch(const Patch& patch);
 Result<Patch> DecodePatch(std::string_view encoded);
+// Makes `patch` do what `next` does after it. Of several changes of a record the last one counts. False: `next` changes
+// another object than the result of `patch`, which stays as it is.
+bool Append(Patch next, Patch* patch);
 
 }  // namespace dynamo::redis

@@ -17,6 +17,10 @@ struct Hint {
   NodeId owner;
   Hash128 digest;
   Bytes object;
+
+  // A reference has an object that was never written. It stands for whatever this node's replica of the key has when
+  // the hint is delivered.
+  bool is_reference() const { return digest == Hash128{}; }
 };
 
 // The effect of a new hint for `owner` on the existing hints for the same key. Concurrent hints are kept side by side

@@ -8,6 +8,13 @@ Result<Bytes> JoinStates(Bytes a, const Bytes& b) {
   return JoinEncoded(a, b);
 }
 
+bool CoversSeen(const VersionVector& vector, std::string_view seen) {
+  if (seen.empty()) return false;
+  ByteReader in(seen);
+  const VersionVector theirs = VersionVector::DecodeFrom(in);
+  return in.at_end() && vector.Dominates(theirs);
+}
+
 Relation RelationOf(const ObjectHeader& known, const ObjectHeader& incoming) {
   if (Dominates(known, incoming)) return Relation::kContained;
   return Dominates(incoming, known) ? Relation::kNewer : Relation::kUnknown;

@@ -13,6 +13,10 @@ namespace dynamo {
 // Like JoinEncoded, but empty input means "no object". kCorrupt: a state cannot be decoded.
 Result<Bytes> JoinStates(Bytes a, const Bytes& b);
 
+// Whether the vector has all of the encoded one, as a replica of a large hash or set reports it. False if that is
+// empty.
+bool CoversSeen(const VersionVector& vector, std::string_view seen);
+
 // How an incoming state relates to the known one.
 enum class Relation : uint8_t {
   kNewer,      // The incoming state is the join: store it as it is.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/core/datatype/data_codec.h"
+#include "node/core/replication/local_state.h"
 #include "node/core/version/object.h"
 
 namespace dynamo {
@@ -78,7 +79,14 @@ void ReadReconciler::Settle() {
 }
 
 void ReadReconciler::AddSeenDigests() {
-  if (!IsData(joined_)) return;
+  if (!IsData(joined_)) {
+    for (const auto& [node, replica] : replicas_) {
+      if (replica.seen.empty() || joined_.empty() || IsJoined(replica.digest)) continue;
+      const Result<ObjectHeader> header = DecodeObjectHeader(joined_);
+      if (header && CoversSeen(header->vclock, replica.seen)) joined_digests_.insert(replica.digest);
+    }
+    return;
+  }
   const Bytes seen = SeenOf(joined_);
   for (const auto& [node, replica] : replicas_) {
     if (!replica.seen.empty() && HasSeen(seen, replica.seen)) joined_digests_.insert(replica.digest);

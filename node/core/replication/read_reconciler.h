@@ -27,13 +27,14 @@ struct ReplicaAnswer {
   bool authoritative = true;
   Hash128 digest;               // Zero: not found.
   std::optional<Bytes> object;  // The encoded object, if the whole object was requested. Empty: not found.
-  Bytes seen = {};              // With the digest of a counter or set: the operations that it includes.
+  Bytes seen = {};              // With a digest: the operations of a counter or set, the vector of a large hash.
 };
 
 // An answer counts toward R (PR if from a primary, and node_confirms) if
 //  - it has an object that joined() contains, that is, the whole object with this digest has arrived. Until then the
 //    object must be fetched and the read stays awaited, so that a read never ignores an object known to exist;
-//  - or it is a counter or set of which joined() has all operations. They change too often for equal digests;
+//  - or it is a counter, a set or a large hash of which joined() has all changes. They change too often for equal
+//    digests;
 //  - or it is "not found", authoritative and from a primary, and notfound_ok is set. Without notfound_ok such answers
 //    do not count, but once all N owners have given one, the result is "not found", unless a fallback had the object.
 // Without notfound_ok the read waits for every node that may have the object. If none has it, the result is "not found"

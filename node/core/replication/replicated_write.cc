@@ -27,6 +27,17 @@ std::optional<QuorumShortfall> OutOfReach(const ReplicaPlan& plan, const WriteQu
   return FirstShortfall(requirements);
 }
 
+void SpareFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan) {
+  const size_t needed = std::max({quorum.w, quorum.dw, quorum.node_confirms});
+  for (size_t i = plan->targets.size(); i > 0 && plan->targets.size() > needed; --i) {
+    const auto target = plan->targets.begin() + static_cast<ptrdiff_t>(i - 1);
+    if (!target->fallback_for) continue;
+    plan->fallbacks.insert(plan->fallbacks.begin(), target->node);
+    plan->without_fallback.push_back(target->fallback_for);
+    plan->targets.erase(target);
+  }
+}
+
 ReplicatedWrite::Actions ReplicatedWrite::Start(const ReplicaPlan& plan, WriteOwners now) {
   planned_for_ = plan.without_fallback;
   fallbacks_ = plan.fallbacks;
@@ -104,7 +115,7 @@ ReplicatedWrite::Actions ReplicatedWrite::Failed(const Send& request) {
   const bool known = decided();
   const NodeId owner = OwnerOf(request.to);
   Actions actions;
-  if (!fallbacks_.empty() && MayAskAnotherFor(owner)) {
+  if (!fallbacks_.empty() && !IsFallbackSpared(request.to) && MayAskAnotherFor(owner)) {
     const ReplicaTarget next{fallbacks_.front(), owner};
     fallbacks_.erase(fallbacks_.begin());
     tally_.OnAsked(CountsAsOwner(next));
@@ -115,6 +126,14 @@ ReplicatedWrite::Actions ReplicatedWrite::Failed(const Send& request) {
   tally_.OnFailed(CountsAsOwner(request.to));
   if (!known && decided()) actions.emplace_back(Decided{});
   return actions;
+}
+
+// If this node has failed, it keeps no hint in place of the fallback.
+bool ReplicatedWrite::IsFallbackSpared(const ReplicaTarget& failed) const {
+  if (!spares_fallbacks_ || failed.node == self_) return false;
+  WriteTally without = tally_;
+  without.OnFailed(CountsAsOwner(failed));
+  return decided() || without.verdict() != Verdict::kUnreachable;
 }
 
 bool ReplicatedWrite::MayAskAnotherFor(NodeId owner) {

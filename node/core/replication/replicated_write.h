@@ -21,7 +21,7 @@
 //                           else                                                 KeepHint
 //   not stored by it                                                             KeepHint
 //
-//   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict.
+//   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict. See also SpareFallbacks.
 //   (2) A pending owner, or an owner that the plan did not include.
 //   (3) Also if the request was one of many in a message, and was not stored.
 //
@@ -49,6 +49,10 @@ namespace dynamo {
 
 // The requirement that the plan cannot meet even if each of its nodes stores the write.
 std::optional<QuorumShortfall> OutOfReach(const ReplicaPlan& plan, const WriteQuorum& quorum);
+
+// Takes the fallbacks that the quorum does not need out of the targets. They are the next ones to be asked, and their
+// owners are `without_fallback`.
+void SpareFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan);
 
 // The nodes that must have a write by the topology of one epoch.
 struct WriteOwners {
@@ -106,6 +110,8 @@ class ReplicatedWrite {
   Actions OnReady(const Send& request, bool ready);
   // Must be called before any other event if the epoch has changed.
   Actions OnTopology(WriteOwners now);
+  // From now on a fallback is asked only if the quorum is out of reach without it.
+  void SpareFallbacks() { spares_fallbacks_ = true; }
   // The client's deadline has passed.
   void OnDeadline() { late_ = true; }
 
@@ -121,6 +127,7 @@ class ReplicatedWrite {
   Send SendTo(const ReplicaTarget& target) const { return {.to = target, .epoch = now_.epoch}; }
   Actions Stored(const Send& request, bool durable);
   Actions Failed(const Send& request);
+  bool IsFallbackSpared(const ReplicaTarget& failed) const;
   bool MayAskAnotherFor(NodeId owner);
   bool MayTakeLonger(NodeId node);
   void SendToNewOwner(NodeId owner, Actions* actions);
@@ -130,6 +137,7 @@ class ReplicatedWrite {
   WriteTally tally_;
   WriteOwners now_;
   bool late_ = false;
+  bool spares_fallbacks_ = false;
   std::vector<NodeId> planned_for_;  // The owners when the write was planned.
   std::vector<NodeId> fallbacks_;    // Not asked yet; the next one first.
   std::set<NodeId> new_owners_;      // Those that have been sent the write.

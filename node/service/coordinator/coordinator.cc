@@ -418,6 +418,9 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
 
 Async<Status> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline) {
   if (co_await IsCurrent(parts_, key, properties, deadline)) co_return Status{};
+  const Result<bool> large = co_await CatchUpIfLarge(parts_, key, properties, deadline);
+  if (!large) co_return Fail(large.error());
+  if (*large) co_return Status{};
   for (;;) {
     const ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
     Result<ReadState> found = co_await ReadReplicas(parts_, key, properties, {}, deadline);

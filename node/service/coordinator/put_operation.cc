@@ -52,6 +52,11 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (!before) co_return op->Refuse(std::move(before.error()));
   if (Status begun = op->Begin(*before); !begun) co_return op->Refuse(std::move(begun.error()));
   if (Status whole = co_await op->SendWholeIfNeeded(); !whole) co_return op->Refuse(std::move(whole.error()));
+  // A fallback would need all fields for each change.
+  if (op->OwnsLarge()) {
+    SpareFallbacks(op->plan_.quorum, &op->roles_.plan);
+    op->write_.SpareFallbacks();
+  }
 
   // A node with a full disk writes here first, so that it can reject the write without effect.
   const bool write_first = replica->read_only();
@@ -61,6 +66,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
       co_await replica->WriteLocked(key, LocalWriteOf(op->roles_),
                                     {version.message, std::move(version.replica_ops), std::move(version.replica),
                                      before->replica_has_value, std::move(version.stored), std::move(version.records)});
+  op->failed_here_ = !written;
   guard->Release();
   if (write_first && !written) co_return op->Refuse(written.error());
   if (write_first) {
@@ -74,13 +80,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   op->OnReply({.to = {op->parts_.shard->self, op->roles_.self_for}}, stored ? op->ReplyOfStored() : ReplicaReply{});
 }
 
-// Hints are whole objects.
 Async<Status> PutOperation::SendWholeIfNeeded() {
-  const auto is_hint = [](const ReplicaTarget& target) { return bool(target.fallback_for); };
-  const bool needed = IsPatchOfSmall(*new_version_) ||
-                      (redis::IsPatch(*message_) &&
-                       (!LocalWriteOf(roles_).hints_for.empty() || std::ranges::any_of(roles_.plan.targets, is_hint)));
-  if (!needed) co_return Status{};
+  if (!IsPatchOfSmall(*new_version_)) co_return Status{};
   const Status whole = co_await MakeWhole(parts_, plan_.key, new_version_.get());
   message_ = new_version_->message;
   co_return whole;
@@ -167,7 +168,22 @@ bool PutOperation::SendInBatch(const Send& request) {
   return true;
 }
 
+void PutOperation::SendPatch(const Send& request) {
+  const auto op = shared_from_this();
+  parts_.patch_queues->Add(
+      plan_.key, request.to,
+      {.patch = message_,
+       .dot = new_version_->dot,
+       .reap_generation = reap_generation_,
+       .sync = plan_.sync,
+       .patient_until = request.patient ? plan_.deadline : TimePoint(),
+       // The topology may have changed while the write has waited, and name new pending owners.
+       .sending = [op] { op->Update(); },
+       .done = [op, request](const Result<peer::Response>& response) { op->OnReply(request, ReplyOf(response)); }});
+}
+
 void PutOperation::Perform(const Send& request) {
+  if (redis::IsPatch(*message_)) return SendPatch(request);
   if (SendInBatch(request)) return;
   const ShardContext& shard = *parts_.shard;
   const NodeId hint_for = request.to.fallback_for;
@@ -200,6 +216,13 @@ Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::Send
 
 Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::KeepHint action) {
   const KeyPtr key = op->plan_.key;
+  if (op->OwnsLarge()) {
+    const Status referred = co_await op->parts_.replica->KeepReference(key, action.owner);
+    if (!referred) op->parts_.replica->LogHintNotKept(*key, action.owner, referred.error());
+    co_return;
+  }
+  // The write has failed here, and a patch is no hint.
+  if (redis::IsPatch(*op->message_)) co_return;
   // If this node no longer stores the object, all its owners have it.
   if (!co_await RefreshMessage(op)) co_return;
   const auto kept =
@@ -209,7 +232,8 @@ Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::Keep
 
 // Instead of a message to itself.
 Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::MergeHere /*action*/) {
-  if (redis::IsPatch(*op->message_) && !co_await RefreshMessage(op)) co_return;
+  // Only an owner creates a patch, and stores it in its replica.
+  if (redis::IsPatch(*op->message_)) co_return;
   const auto merged =
       co_await op->parts_.replica->Merge(op->plan_.key, *op->message_, op->reap_generation_, /*sync=*/false);
   if (!merged) op->Perform(ReplicatedWrite::KeepHint{op->parts_.shard->self});
@@ -218,8 +242,7 @@ Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::Merg
 Async<bool> PutOperation::RefreshMessage(std::shared_ptr<PutOperation> op) {
   Replica* replica = op->parts_.replica;
   const KeyPtr key = op->plan_.key;
-  const bool is_patch = redis::IsPatch(*op->message_);
-  if (!is_patch && op->reap_generation_ == replica->generations().Of(key->partition)) co_return true;
+  if (op->reap_generation_ == replica->generations().Of(key->partition)) co_return true;
   // Under the key's lock, so that the write on this node has ended.
   const Result<KeyLocks::Guard> guard = co_await replica->Lock(key);
   if (!guard) co_return false;

@@ -40,8 +40,10 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   void Refuse(Error error);
   // Chooses the nodes and creates the new version.
   Status Begin(const StateBefore& before);
-  // Replaces a patch that not all nodes could apply by the whole object.
+  // Replaces the patch by the whole object if that is large no more.
   Async<Status> SendWholeIfNeeded();
+  // Whether this node stores the write as an owner of a large hash or set. Its hints then refer to its replica.
+  bool OwnsLarge() const { return new_version_->replica.has_records && !roles_.self_for && !failed_here_; }
   WriteOwners OwnersNow() const;
   ReplicaReply ReplyOfStored() const {
     return {plan_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
@@ -57,6 +59,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // ---- Actions
   void PerformAll(const ReplicatedWrite::Actions& actions);
   void Perform(const Send& request);
+  void SendPatch(const Send& request);
   // False: it must be sent alone.
   bool SendInBatch(const Send& request);
   void Perform(const ReplicatedWrite::Decided& /*action*/) { decided_.Set(); }
@@ -69,8 +72,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::SendFresh action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::KeepHint action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::MergeHere action);
-  // Once the partition has another reap generation, the message would be rejected; so would a patch that a node has
-  // refused. Replaces it by the stored object.
+  // Once the partition has another reap generation, the message would be rejected. Replaces it by the stored object.
   // False: this node does not store the write.
   static Async<bool> RefreshMessage(std::shared_ptr<PutOperation> op);
 
@@ -87,6 +89,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   std::optional<Error> refused_;
   bool alone_ = false;  // No batch has stored it: it was refused, or had no company.
   bool unbegun_ = false;
+  bool failed_here_ = false;
 };
 
 }  // namespace dynamo

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "node/core/datatype/data_codec.h"
+#include "node/core/redis/large_key.h"
+#include "node/core/replication/local_state.h"
 
 namespace dynamo {
 namespace {
@@ -44,15 +46,15 @@ void SendRepair(const DataPath& parts, const KeyPtr& key, const ObjectAtGenerati
   }
 }
 
-// Operations that a replica of a counter or set lacks are mostly on their way.
+// Changes that a replica of a counter, a set or a large hash lacks are mostly on their way.
 constexpr Duration kOnTheWay{1'000'000};
 
-// The operations that a replica has seen.
+// See StateDigest::seen.
 Async<Result<Bytes>> SeenBy(DataPath parts, KeyPtr key, NodeId node) {
   ShardContext& shard = *parts.shard;
   if (node == shard.self) {
     const Result<Bytes> own = co_await parts.replica->ReadForDigest(std::move(key));
-    co_return own ? SeenOf(*own) : Result<Bytes>(Fail(own.error()));
+    co_return own ? DigestStateOf(*own).seen : Result<Bytes>(Fail(own.error()));
   }
   const SharedBytes body = ReplicaGetBody(shard, *key, /*digest_only=*/true);
   auto state = co_await parts.peers->Call<peer::ReplicaState>(node, body, shard.ReplicaDeadline());
@@ -60,20 +62,27 @@ Async<Result<Bytes>> SeenBy(DataPath parts, KeyPtr key, NodeId node) {
   co_return std::move(*state->mutable_seen());
 }
 
-// Repairs a counter or set where something is still missing once what is on its way has arrived.
-Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, ReapGeneration reap_generation,
+// Whether a replica that has seen this has all of the state. `state`: a counter or set, or the head of a large hash.
+bool HasAllChanges(const Bytes& seen, const Bytes& state) {
+  if (IsData(state)) return HasSeen(seen, SeenOf(state));
+  ByteReader in(seen);
+  const VersionVector theirs = VersionVector::DecodeFrom(in);
+  return in.at_end() && CoversSeen(theirs, DigestStateOf(state).seen);
+}
+
+// Repairs where something is still missing once what is on its way has arrived. `head`: of a large hash or set.
+Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, std::optional<Bytes> head, ReapGeneration reap_generation,
                     std::vector<ReplicaTarget> behind) {
   ShardContext& shard = *parts.shard;
   const Result<KeyLocks::Guard> guard = co_await parts.replica->comparisons().Acquire(key->position);
   if (!guard) co_return;
   co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kOnTheWay);
-  const Bytes wanted = SeenOf(joined);
   std::vector<ReplicaTarget> lacking;
   for (const ReplicaTarget& target : behind) {
-    // A fallback keeps single operations.
+    // A fallback keeps single operations, and a large hash only if a quorum needs it.
     if (target.fallback_for) continue;
     const Result<Bytes> seen = co_await SeenBy(parts, key, target.node);
-    if (seen && !HasSeen(*seen, wanted)) lacking.push_back(target);
+    if (seen && !HasAllChanges(*seen, head ? *head : joined)) lacking.push_back(target);
   }
   SendRepair(parts, key, {joined, reap_generation}, lacking);
 }
@@ -82,10 +91,12 @@ Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, ReapGeneration rea
 
 void RepairReplicas(const DataPath& parts, const KeyPtr& key, const ObjectAtGeneration& state,
                     std::vector<ReplicaTarget> behind) {
-  if (!IsData(state.object)) return SendRepair(parts, key, state, behind);
+  std::optional<Bytes> head = redis::HeadOf(state.object);
+  if (!head && !IsData(state.object)) return SendRepair(parts, key, state, behind);
   // One repair at a time is enough for a key.
   if (parts.replica->comparisons().IsHeld(key->position)) return;
-  parts.shard->env.scope->Spawn(RepairLater(parts, key, state.object, state.reap_generation, std::move(behind)));
+  parts.shard->env.scope->Spawn(
+      RepairLater(parts, key, state.object, std::move(head), state.reap_generation, std::move(behind)));
 }
 
 }  // namespace dynamo

@@ -1,9 +1,10 @@
 #include "node/service/coordinator/reads.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/core/replication/local_state.h"
 #include "node/service/coordinator/quorum_errors.h"
 
 namespace dynamo {
@@ -59,30 +60,66 @@ Async<std::optional<ReadState>> ReadMemory(DataPath parts, const GetPlan* plan) 
   co_return ReadState{*own->object, {parts.shard->self, std::move(*nodes)}};
 }
 
-// Whether the node has nothing of the large hash or set that is not here.
-Async<bool> HasNothingNew(DataPath parts, KeyPtr key, NodeId node) {
+// What other owners answer about a large hash or set.
+struct OwnersAsked {
+  Event enough;
+  size_t outstanding = 0;
+  size_t missing = 0;       // Answers that the read still needs.
+  std::vector<Bytes> seen;  // Of those that have counted, unless they have nothing.
+};
+
+// The version vectors of the other owners that answer first, as many as the read needs. nullopt: too few have one.
+Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const GetPlan* plan) {
   ShardContext& shard = *parts.shard;
-  const SharedBytes body = ReplicaGetBody(shard, *key, /*digest_only=*/true);
-  const auto state = co_await parts.peers->Call<peer::ReplicaState>(node, body, shard.ReplicaDeadline());
-  if (!state || state->seen().empty() || state->reap_generation() != parts.replica->generations().Of(key->partition)) {
-    co_return false;
+  const auto asked = std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), 0, 0, {}});
+  asked->missing = std::max({plan->quorum.r, plan->quorum.pr, plan->quorum.node_confirms, 1U}) - 1;
+  std::vector<NodeId> others;
+  for (const ReplicaTarget& target : plan->roles.plan.targets) {
+    if (target.node != shard.self && !target.fallback_for) others.push_back(target.node);
   }
-  ByteReader in(state->seen());
-  const VersionVector theirs = VersionVector::DecodeFrom(in);
-  const std::optional<CachedState> own = parts.replica->Known(*key);
-  co_return in.at_end() && own && own->header.vclock.Dominates(theirs);
+  if (others.size() < asked->missing) co_return std::nullopt;
+  if (asked->missing == 0) co_return std::vector<Bytes>();
+  asked->outstanding = others.size();
+  const auto on_answer = [asked, parts, partition = plan->key->partition,
+                          notfound_ok = plan->notfound_ok](Result<peer::Response> response) {
+    const Result<peer::ReplicaState> state = ResponseAs<peer::ReplicaState>(std::move(response));
+    --asked->outstanding;
+    if (state && asked->missing > 0 && state->reap_generation() == parts.replica->generations().Of(partition)) {
+      const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
+      // An object without a vector has to be read, which an empty one brings about.
+      if (!state->digest().empty()) asked->seen.push_back(state->seen());
+      if (!state->digest().empty() || has_nothing) --asked->missing;
+    }
+    if (asked->missing == 0 || asked->outstanding < asked->missing) asked->enough.Set();
+  };
+  const SharedBytes body = ReplicaGetBody(shard, *plan->key, /*digest_only=*/true);
+  // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
+  const bool patient = plan->roles.plan.fallbacks.empty();
+  const TimePoint deadline = patient ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
+  for (const NodeId node : others) parts.peers->Call(node, body, deadline, on_answer);
+  co_await asked->enough.Wait();
+  if (asked->missing > 0) co_return std::nullopt;
+  co_return asked->seen;
 }
+
+// A change that another owner has may be on its way here, or to this node's disk. To wait for it costs less than to
+// read all fields. Each wait is twice as long as the one before.
+constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
 Async<bool> HasAllOf(DataPath parts, const GetPlan* plan) {
-  const ReadQuorum& quorum = plan->quorum;
-  const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
-  const auto others = parts.digest_checks->Choose(plan->roles.plan.targets, needed - 1);
-  if (!plan->roles.self || plan->roles.self_for || !others) co_return false;
-  std::vector<Async<bool>> answers;
-  for (const NodeId node : *others) answers.push_back(HasNothingNew(parts, plan->key, node));
-  const std::vector<bool> old = co_await AwaitAll(parts.shard->env.scope, std::move(answers));
-  co_return std::ranges::count(old, false) == 0 && !parts.shard->rolled_back;
+  ShardContext& shard = *parts.shard;
+  if (!plan->roles.self || plan->roles.self_for) co_return false;
+  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, plan);
+  if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
+  for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
+    const std::optional<CachedState> own = co_await parts.replica->ReadKnown(plan->key);
+    if (!own || shard.rolled_back) co_return false;
+    const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };
+    if (std::ranges::all_of(*others, covered)) co_return true;
+    if (wait > kLastWaitForPatch) co_return false;
+    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + wait);
+  }
 }
 
 }  // namespace
@@ -108,7 +145,7 @@ Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& pr
 }
 
 Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  const std::optional<CachedState> own = parts.replica->Known(*key);
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (!own || own->digest == Hash128{}) co_return false;
   const Result<GetPlan> plan = PlanRead(*parts.shard, key, properties, {}, deadline);
   if (!plan) co_return false;
@@ -119,10 +156,34 @@ Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, T
   co_return current;
 }
 
+Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  Replica& replica = *parts.replica;
+  const std::optional<CachedState> own = co_await replica.ReadKnown(key);
+  if (!own || !own->has_records || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const Result<KeyLocks::Guard> turn = co_await replica.fetches().Acquire(key->position);
+  if (!turn) co_return Fail(turn.error());
+  // Another request may have fetched it meanwhile.
+  if (parts.shard->Now() < deadline && co_await IsCurrent(parts, key, properties, deadline)) co_return true;
+  if (parts.shard->Now() >= deadline) {
+    co_return Fail(Errc::kTimeout,
+                   "timeout: this node could not catch up with the key's replicas; nothing was written");
+  }
+  const ReapGeneration reap_generation = replica.generations().Of(key->partition);
+  Result<ReadState> found = co_await ReadReplicas(parts, key, properties, {}, deadline);
+  if (!found) co_return Fail(std::move(found.error()));
+  if (found->joined.empty() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const auto merged = co_await replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+  co_return merged.has_value();
+}
+
 Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
                                                          std::vector<Bytes> names, TimePoint deadline) {
-  const std::optional<CachedState> own = parts.replica->Known(*key);
-  if (!own || !own->has_records || !co_await IsCurrent(parts, key, properties, deadline)) co_return std::nullopt;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+  if (!own || !own->has_records) co_return std::nullopt;
+  if (!co_await IsCurrent(parts, key, properties, deadline)) {
+    const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
+    if (!caught_up || !*caught_up) co_return std::nullopt;
+  }
   co_return co_await parts.replica->ReadSomeFields(key, std::move(names));
 }
 

@@ -26,7 +26,10 @@ Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperti
 
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
 Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
-// Some fields of a large hash or set, if this node is current. nullopt: read the whole object.
+// Merges what R replicas have of a large hash or set into this node's replica. Requests take turns, so that those that
+// wait for the same changes fetch them once. False: it is none, or was not merged. Errors as for ReadReplicas.
+Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
+// Some fields of a large hash or set, if this node owns it. nullopt: read the whole object.
 Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
                                                          std::vector<Bytes> names, TimePoint deadline);
 

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <utility>
 
+#include "node/core/redis/large_key.h"
 #include "node/core/version/object.h"
 #include "node/env/task_group.h"
 #include "node/service/replica/object_batches.h"
@@ -14,6 +16,40 @@ namespace dynamo {
 namespace {
 
 constexpr int kBackOffMax = 16;
+constexpr size_t kReferencesAtOnce = 16;
+
+// Whether the node has all that this node's replica has, on stable storage. `head`: of the replica; empty if that is no
+// large hash or set. A patch without changes costs nothing if the node has it already.
+Async<bool> SendReplica(DataPath parts, KeyPtr key, ReplicaTarget to, Bytes head, ReapGeneration reap_generation) {
+  if (to.node == parts.shard->self) co_return true;
+  struct Outcome {
+    Event known;
+    bool durable = false;
+  };
+  const auto outcome = std::make_shared<Outcome>(Outcome{Event(*parts.shard->env.scope)});
+  PatchQueues::Write write;
+  if (!head.empty()) write.patch = std::make_shared<const Bytes>(redis::EncodePatch({DigestOf(head), head, {}}));
+  write.reap_generation = reap_generation;
+  write.sync = true;
+  write.done = [outcome](const Result<peer::Response>& response) {
+    outcome->durable = response && response->replica_stored().durable();
+    outcome->known.Set();
+  };
+  parts.patch_queues->Add(key, to, std::move(write));
+  co_await outcome->known.Wait();
+  co_return outcome->durable;
+}
+
+Async<bool> AllSucceed(Scope* scope, std::vector<Async<bool>> deliveries) {
+  bool all = true;
+  for (size_t next = 0; next < deliveries.size();) {
+    std::vector<Async<bool>> some;
+    while (next < deliveries.size() && some.size() < kReferencesAtOnce) some.push_back(std::move(deliveries[next++]));
+    const std::vector<bool> done = co_await AwaitAll(scope, std::move(some));
+    all = all && std::ranges::count(done, false) == 0;
+  }
+  co_return all;
+}
 
 }  // namespace
 
@@ -119,16 +155,21 @@ Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
 
 Async<bool> HintedHandoff::DeliverBatch(std::vector<Hint> hints, ReapGeneration reap_generation) {
   std::vector<Delivery> deliveries;
+  std::vector<Async<bool>> references;
   bool all = true;
   for (const Hint& hint : hints) {
     Result<KeyPtr> key = PlaceStorageKey(hint.storage_key, parts_.shard->topology());
-    if (key && !DecodeObjectHeader(hint.object)) {
+    if (key && !hint.is_reference() && !DecodeObjectHeader(hint.object)) {
       if (!co_await DropCorrupt(*key, &hint)) all = false;
       continue;
     }
     HintRoute route = key && !refusing_.contains(hint.owner) ? RouteOf(**key, hint.owner) : HintRoute{};
     if (!route.deliverable()) {
       all = all && !MayDeliver(hint.owner);
+      continue;
+    }
+    if (hint.is_reference()) {
+      references.push_back(DeliverReference(*key, hint.owner, std::move(route)));
       continue;
     }
     deliveries.push_back({&hint, std::move(*key), std::move(route), {}});
@@ -147,6 +188,7 @@ Async<bool> HintedHandoff::DeliverBatch(std::vector<Hint> hints, ReapGeneration 
   const std::vector<bool> dropped = co_await parts_.replica->DropHints(std::move(delivered));
   const auto gone = static_cast<size_t>(std::ranges::count(dropped, true));
   parts_.shard->metrics->hints_delivered.Add(gone);
+  if (!co_await AllSucceed(parts_.shard->env.scope, std::move(references))) all = false;
   co_return all&& gone == dropped.size();
 }
 
@@ -198,6 +240,35 @@ Async<bool> HintedHandoff::Send(KeyPtr key, const Hint* hint, ReplicaTarget to, 
   const auto stored =
       co_await parts_.peers->Call<peer::ReplicaStored>(to.node, body, shard.ReplicaDeadline(hint->object.size()));
   co_return stored && stored->durable();
+}
+
+Async<bool> HintedHandoff::DeliverReference(KeyPtr key, NodeId owner, HintRoute route) {
+  Replica& replica = *parts_.replica;
+  // Under the lock, so that the replica has each write that has renewed the hint.
+  Result<KeyLocks::Guard> guard = co_await replica.Lock(key);
+  if (!guard) co_return false;
+  const uint64_t renewal = replica.hints().RenewalOf(key->position, owner);
+  const ReapGeneration reap_generation = replica.generations().Of(key->partition);
+  const Result<Bytes> stored = co_await replica.ReadForDigest(key);
+  guard->Release();
+  if (!stored) co_return false;
+  // If this node no longer stores the object, all its owners have it.
+  if (stored->empty()) route = {};
+  const Bytes head = redis::IsHead(*stored) ? *stored : Bytes();
+  for (const ReplicaTarget& target : route.to) {
+    if (co_await SendReplica(parts_, key, target, head, reap_generation)) continue;
+    // As in Conclude.
+    if (target.node == owner || parts_.shard->departing()) co_return false;
+    route.keep_for.push_back(target.node);
+  }
+  for (const NodeId node : route.keep_for) {
+    if (!co_await replica.KeepReference(key, node)) co_return false;
+  }
+  const Result<bool> dropped = co_await replica.DropReference(key, owner, renewal);
+  co_await parts_.shard->admission.Spend(DigestStateOf(*stored).bytes);
+  if (!dropped || !*dropped) co_return false;
+  parts_.shard->metrics->hints_delivered.Add();
+  co_return true;
 }
 
 // It cannot be delivered, and while it exists this node cannot read the key.

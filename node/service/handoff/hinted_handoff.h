@@ -36,6 +36,8 @@ class HintedHandoff {
   Async<bool> DeliverPartition(PartitionId partition);
   Async<bool> DeliverBatch(std::vector<Hint> hints, ReapGeneration reap_generation);
   // For a hint that fails its checksum.
+  // Sends the replica that the hint refers to. Returns whether the hint is deleted.
+  Async<bool> DeliverReference(KeyPtr key, NodeId owner, HintRoute route);
   Async<bool> DropCorrupt(KeyPtr key, const Hint* hint);
   // Both note the targets that do not have the objects on stable storage afterwards.
   Async<> SendToOwners(std::vector<Delivery>* deliveries, ReapGeneration reap_generation);

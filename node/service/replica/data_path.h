@@ -6,6 +6,7 @@
 #include "node/service/base/shard_context.h"
 #include "node/service/base/tree_name.h"
 #include "node/service/replica/digest_checks.h"
+#include "node/service/replica/patch_queues.h"
 #include "node/service/replica/replica.h"
 #include "node/service/replica/write_batches.h"
 
@@ -23,6 +24,7 @@ struct DataPath {
   Peers* peers = nullptr;
   DigestChecks* digest_checks = nullptr;
   WriteBatches* write_batches = nullptr;
+  PatchQueues* patch_queues = nullptr;
 };
 
 // As PlanReplicas over the nodes that are up, without those in `unavailable`, which this request found unreachable.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo {
@@ -31,7 +32,7 @@ int64_t EntryBytes(const Hint& hint) {
 void AppendRemoval(const Hint& hint, HintChange* change) {
   change->ops.push_back(
       {WriteOp::Kind::kDelete, ColumnFamily::kHints, HintEntryKey(hint.storage_key, hint.owner, hint.digest), {}});
-  change->deltas.push_back({hint.owner, -1, -EntryBytes(hint)});
+  change->deltas.push_back({hint.owner, -1, -EntryBytes(hint), hint.is_reference()});
 }
 
 }  // namespace
@@ -82,7 +83,7 @@ Async<Status> HintStore::LoadPartition(PartitionId partition) {
       shard_->env.log.Error("hints_not_readable partition={}", partition);
     }
     for (const Hint& hint : page->hints) {
-      Count(PositionOfStorageKey(hint.storage_key), {hint.owner, 1, EntryBytes(hint)});
+      Count(PositionOfStorageKey(hint.storage_key), {hint.owner, 1, EntryBytes(hint), hint.is_reference()});
     }
     after = std::move(page->last);
   } while (!after.empty());
@@ -101,7 +102,7 @@ Async<Result<std::vector<Hint>>> HintStore::ReadAll(Bytes storage_key) {
     for (KeyValue& entry : *found) {
       Result<Hint> hint = ParseHintEntry(std::move(entry));
       if (!hint) co_return Fail(std::move(hint.error()));
-      hints.push_back(std::move(*hint));
+      if (!hint->is_reference()) hints.push_back(std::move(*hint));
     }
   }
   co_return hints;
@@ -161,7 +162,7 @@ Result<HintChange> HintStore::Add(const PlacedKey& key, NodeId owner, const Byte
   }
   change.ops.push_back(
       {WriteOp::Kind::kPut, ColumnFamily::kHints, HintEntryKey(key.storage_key, owner, added.digest), object});
-  change.deltas.push_back({owner, 1, EntryBytes(added)});
+  change.deltas.push_back({owner, 1, EntryBytes(added), added.is_reference()});
   return change;
 }
 
@@ -169,6 +170,19 @@ HintChange HintStore::Remove(NodeId owner, const Hash128& digest, const std::vec
   HintChange change;
   for (const Hint* hint : HintsDelivered(owner, digest, existing)) AppendRemoval(*hint, &change);
   return change;
+}
+
+// A release without references delivers the object, which changes nothing.
+Result<HintChange> HintStore::AddReference(const PlacedKey& key, NodeId owner) {
+  const auto known = references_.find({key.position, owner});
+  if (known == references_.end()) return Add(key, owner, EncodeObject(Object()), /*existing=*/{});
+  known->second = ++renewals_;
+  return HintChange();
+}
+
+uint64_t HintStore::RenewalOf(const Hash128& position, NodeId owner) const {
+  const auto known = references_.find({position, owner});
+  return known == references_.end() ? 0 : known->second;
 }
 
 void HintStore::Applied(const PlacedKey& key, const HintChange& change) {
@@ -191,6 +205,7 @@ void HintStore::Uncount() {
   partitions_.clear();
   damaged_.clear();
   keys_.clear();
+  references_.clear();
   bytes_ = 0;
 }
 
@@ -201,7 +216,13 @@ void HintStore::Count(const Hash128& position, const HintChange::Delta& delta) {
   count.bytes += static_cast<uint64_t>(delta.bytes);
   if (count.hints == 0) owners_.erase(delta.owner);
   if ((partitions_[partition] += static_cast<uint64_t>(delta.hints)) == 0) partitions_.erase(partition);
-  if ((keys_[position] += static_cast<uint64_t>(delta.hints)) == 0) keys_.erase(position);
+  if (!delta.reference) {
+    if ((keys_[position] += static_cast<uint64_t>(delta.hints)) == 0) keys_.erase(position);
+  } else if (delta.hints > 0) {
+    references_[{position, delta.owner}] = ++renewals_;
+  } else {
+    references_.erase({position, delta.owner});
+  }
   bytes_ += static_cast<uint64_t>(delta.bytes);
   shard_->metrics->hints_pending.Add(delta.hints);
   shard_->metrics->hints_pending_bytes.Add(delta.bytes);

@@ -3,12 +3,15 @@
 // The key of an entry is the object's storage key (which begins with its position, so that hints are in ring order),
 // the owner, and the object's digest. An acknowledged delivery therefore deletes exactly the object that was sent and
 // never a later one. Hints never expire. At the size limit new hints are rejected, unless they replace as many bytes.
+//
+// A reference (Hint::is_reference) is stored once for a key and an owner. Later writes only renew it, in memory.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <set>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "node/core/replication/hint.h"
@@ -26,6 +29,7 @@ struct HintChange {
     NodeId owner;
     int64_t hints = 0;
     int64_t bytes = 0;
+    bool reference = false;
   };
   std::vector<Delta> deltas;
 };
@@ -38,8 +42,9 @@ class HintStore {
   // Counts the hints on disk. Needs a topology. May be called again after a failure.
   Async<Status> Load();
 
+  // Without references, which add nothing to the replica.
   bool Has(const Hash128& position) const { return keys_.contains(position); }
-  // All hints of a key, for any owner.
+  // All hints of a key, for any owner. Likewise.
   Async<Result<std::vector<Hint>>> ReadAll(Bytes storage_key);
   // The hint with this digest, if it exists.
   Async<Result<std::vector<Hint>>> ReadOne(Bytes storage_key, NodeId owner, Hash128 digest);
@@ -59,6 +64,10 @@ class HintStore {
   Result<HintChange> Add(const PlacedKey& key, NodeId owner, const Bytes& object, const std::vector<Hint>& existing);
   // Empty if the hint is no longer among `existing`.
   HintChange Remove(NodeId owner, const Hash128& digest, const std::vector<Hint>& existing);
+  // Empty if the reference exists, which is then renewed. kOverloaded as for Add.
+  Result<HintChange> AddReference(const PlacedKey& key, NodeId owner);
+  // A number that changes with each renewal. 0: there is no such reference.
+  uint64_t RenewalOf(const Hash128& position, NodeId owner) const;
   void Applied(const PlacedKey& key, const HintChange& change);
   // Whether the change adds a hint for a node that neither owns the key nor is about to.
   bool AnyMisplaced(const PlacedKey& key, const HintChange& change) const;
@@ -68,7 +77,7 @@ class HintStore {
   std::vector<PartitionId> PartitionsWithHints() const;
   // Also true if some hints of the partition could not be read when they were counted.
   bool HasIn(PartitionId partition) const { return partitions_.contains(partition) || damaged_.contains(partition); }
-  bool empty() const { return keys_.empty(); }
+  bool empty() const { return owners_.empty(); }
 
  private:
   void Uncount();
@@ -80,7 +89,9 @@ class HintStore {
   std::map<NodeId, HintCount> owners_;
   std::map<PartitionId, uint64_t> partitions_;
   std::set<PartitionId> damaged_;
-  std::unordered_map<Hash128, uint64_t> keys_;  // tidy: lookup only
+  std::unordered_map<Hash128, uint64_t> keys_;                 // tidy: lookup only
+  std::map<std::pair<Hash128, NodeId>, uint64_t> references_;  // Their last renewals.
+  uint64_t renewals_ = 0;
 };
 
 // The family's key of a hint, and back. kCorrupt if malformed.

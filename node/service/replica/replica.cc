@@ -31,6 +31,7 @@ Replica::Replica(ShardContext* shard)
     : shard_(shard),
       locks_(shard->env.scope, shard->config->key_waiters_max),
       comparisons_(shard->env.scope, /*waiters_max=*/0),
+      fetches_(shard->env.scope, shard->config->key_waiters_max),
       cache_(shard->config->vclock_cache_entries, shard->config->object_cache_bytes),
       hints_(shard),
       generations_(shard, &hints_),
@@ -92,6 +93,15 @@ std::optional<ObjectCache::Found> Replica::InMemory(const PlacedKey& key) {
   if (hints_.Has(key.position)) return std::nullopt;
   auto found = cache_.Read(key.position);
   return found && found->object != nullptr && !redis::IsHead(*found->object) ? std::move(found) : std::nullopt;
+}
+
+Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
+  if (std::optional<CachedState> known = Known(*key)) co_return known;
+  const Result<Bytes> stored = co_await ReadStored(key);
+  if (!stored || !redis::IsHead(*stored) || hints_.Has(key->position)) co_return std::nullopt;
+  Result<ObjectHeader> header = DecodeObjectHeader(*stored);
+  if (!header) co_return std::nullopt;
+  co_return CachedStateOf(std::move(*header), *stored);
 }
 
 Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, std::vector<Bytes> names) {
@@ -296,7 +306,9 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   const Result<ObjectHeader> known = DecodeObjectHeader(*stored);
   if (!known || !Dominates(*known, *header)) {
     const bool has_base = redis::IsHead(*stored) && DigestOf(*stored) == decoded->before;
-    if (!has_base || cuts_.Of(key->position, shard_->Now()) != nullptr) co_return Patched{.needs_whole = true};
+    const Result<Object> head = redis::DecodeHead(decoded->head);
+    const bool has_cut_entries = !head || WithoutCut(*key, *head).vclock.size() != head->vclock.size();
+    if (!has_base || has_cut_entries) co_return Patched{.needs_whole = true};
     const auto complete = co_await ReadFields(shard_->env.storage, key, *stored, /*names=*/{});
     if (!complete) co_return Fail(complete.error());
     if (!*complete) co_return Patched{.needs_whole = true};
@@ -531,6 +543,36 @@ Async<Result<bool>> Replica::KeepHint(KeyPtr key, NodeId owner, Bytes object, Re
   co_return co_await SyncIfAsked(sync);
 }
 
+Async<Status> Replica::KeepReference(KeyPtr key, NodeId owner) {
+  // All writes of one message fail together, and may be more than can wait for a key.
+  if (!references_waiting_.emplace(key->position, owner).second) co_return Status{};
+  const Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
+  references_waiting_.erase({key->position, owner});
+  if (!guard) co_return Fail(guard.error());
+  const ReapGenerations::Writing writing = generations_.WritingHint(key->partition);
+  Result<HintChange> change = hints_.AddReference(*key, owner);
+  if (!change) co_return Fail(std::move(change.error()));
+  if (change->ops.empty()) co_return Status{};
+  const auto written = co_await Write(key, std::move(change->ops), /*change=*/std::nullopt);
+  if (!written) co_return Fail(written.error());
+  HintsApplied(*key, *change);
+  co_return Status{};
+}
+
+Async<Result<bool>> Replica::DropReference(KeyPtr key, NodeId owner, uint64_t renewal) {
+  const Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
+  if (!guard) co_return Fail(guard.error());
+  if (hints_.RenewalOf(key->position, owner) != renewal) co_return false;
+  const Result<std::vector<Hint>> existing = co_await hints_.ReadOne(key->storage_key, owner, Hash128{});
+  if (!existing) co_return Fail(existing.error());
+  HintChange change = hints_.Remove(owner, Hash128{}, *existing);
+  if (change.ops.empty()) co_return true;
+  const auto written = co_await Write(key, std::move(change.ops), /*change=*/std::nullopt);
+  if (!written) co_return Fail(written.error());
+  HintsApplied(*key, change);
+  co_return true;
+}
+
 Async<Status> Replica::DropHint(KeyPtr key, NodeId owner, Hash128 digest) {
   Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
   if (!guard) co_return Fail(std::move(guard.error()));
@@ -662,6 +704,25 @@ std::optional<CachedState> Replica::Known(const PlacedKey& key) const {
   return hints_.Has(key.position) ? std::nullopt : Cached(key.position);
 }
 
+Async<Result<HintChange>> Replica::HintFor(KeyPtr key, NodeId owner, const NewState* state, bool as_replica) {
+  const bool refers = as_replica && state->replica.has_records;
+  const Hash128 digest = refers ? Hash128{} : DigestOf(*state->message);
+  const auto existing = co_await HintsToChange(key, owner, digest, /*adds=*/true);
+  if (!existing) co_return Fail(existing.error());
+  if (!refers) co_return hints_.Add(*key, owner, *state->message, *existing);
+  Result<HintChange> change = hints_.AddReference(*key, owner);
+  if (!change) co_return change;
+  // While there are hints from when it was small, no field is read alone.
+  for (const Hint& hint : *existing) {
+    const Result<ObjectHeader> header = DecodeObjectHeader(hint.object);
+    if (hint.owner != owner || !header || !Dominates(state->replica.header, *header)) continue;
+    HintChange removal = hints_.Remove(owner, hint.digest, *existing);
+    std::ranges::move(removal.ops, std::back_inserter(change->ops));
+    std::ranges::move(removal.deltas, std::back_inserter(change->deltas));
+  }
+  co_return change;
+}
+
 Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, NewState state) {
   // The object was read before: a reap generation that is adopted until the write is visible is not clean.
   std::optional<ReapGenerations::Writing> writing;
@@ -678,9 +739,7 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
     std::move(records->begin(), records->end(), std::back_inserter(ops));
   }
   for (const NodeId owner : write.hints_for) {
-    const auto existing = co_await HintsToChange(key, owner, DigestOf(*state.message), /*adds=*/true);
-    Result<HintChange> change =
-        existing ? hints_.Add(*key, owner, *state.message, *existing) : Result<HintChange>(Fail(existing.error()));
+    Result<HintChange> change = co_await HintFor(key, owner, &state, write.replica);
     // An owner's hints for others are optional; a fallback's hint is its only copy.
     if (!change && write.replica) continue;
     if (!change) {

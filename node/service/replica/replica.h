@@ -9,6 +9,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "common/base/failure_log.h"
@@ -86,6 +88,8 @@ class Replica {
   Async<Result<Bytes>> ReadForDigest(KeyPtr key);
   // The object, if it exists and is in memory as a whole.
   std::optional<ObjectCache::Found> InMemory(const PlacedKey& key);
+  // As Known, but a large hash or set is also looked for on the disk.
+  Async<std::optional<CachedState>> ReadKnown(KeyPtr key);
   // Some fields of a large hash or set. nullopt: it is none, or is being changed.
   struct SomeFields {
     Bytes head;
@@ -126,6 +130,11 @@ class Replica {
   // so it goes on without the elements that are lost. Returns whether it is readable.
   Async<bool> MendRecords(KeyPtr key, bool last_copy);
   Async<Result<bool>> KeepHint(KeyPtr key, NodeId owner, Bytes object, ReapGeneration reap_generation, bool sync);
+  // Keeps a hint that refers to the replica (Hint::is_reference), for all writes that have had the key's lock. Resumes
+  // at once if another call for the same hint waits for that lock.
+  Async<Status> KeepReference(KeyPtr key, NodeId owner);
+  // Deletes the reference, unless it has had another renewal (HintStore::RenewalOf). Returns whether it is gone.
+  Async<Result<bool>> DropReference(KeyPtr key, NodeId owner, uint64_t renewal);
   // For hints whose failure is not part of a response.
   void LogHintNotKept(const PlacedKey& key, NodeId owner, const Error& error);
   // Deletes exactly this hint, whose owner has the object on stable storage.
@@ -199,7 +208,9 @@ class Replica {
   // Store the object, or the head of a large hash or set, as the replica, and note when it expires.
   WriteOps ObjectOps(const PlacedKey& key, Bytes object) const;
 
-  // Held while a counter or set is compared with other replicas.
+  // Held while a large hash or set is fetched from other replicas.
+  KeyLocks& fetches() { return fetches_; }
+  // Held while a counter, a set or a large hash is compared with other replicas.
   KeyLocks& comparisons() { return comparisons_; }
   ActorIds& actors() { return actors_; }
   ReapGenerations& generations() { return generations_; }
@@ -227,6 +238,8 @@ class Replica {
   Async<Result<std::vector<Hint>>> ReadHints(KeyPtr key);
   // The hints that a change of this one concerns. There may be one for each operation on a set: only this one then.
   Async<Result<std::vector<Hint>>> HintsToChange(KeyPtr key, NodeId owner, Hash128 digest, bool adds);
+  // The owner's hint for a state that is being written. `as_replica`: this node stores it as its replica, too.
+  Async<Result<HintChange>> HintFor(KeyPtr key, NodeId owner, const NewState* state, bool as_replica);
   static Async<> RepairOwn(Replica* replica, KeyPtr key, Bytes joined, ReapGeneration reap_generation);
   std::optional<CachedState> Cached(const Hash128& position) const;
   Async<Result<bool>> SyncIfAsked(bool sync);
@@ -285,6 +298,8 @@ class Replica {
   ShardContext* shard_;
   KeyLocks locks_;
   KeyLocks comparisons_;
+  KeyLocks fetches_;
+  std::set<std::pair<Hash128, NodeId>> references_waiting_;
   ObjectCache cache_;
   HintStore hints_;
   ReapGenerations generations_;

@@ -85,6 +85,7 @@ class Shard {
   PeerHandlers peer_handlers_;
   DigestChecks digest_checks_;
   WriteBatches write_batches_;
+  PatchQueues patch_queues_;
   DataPath parts_;
   ObjectBatches object_batches_;
   Coordinator coordinator_;

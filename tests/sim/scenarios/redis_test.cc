@@ -79,10 +79,11 @@ TEST(Redis, EachNumberIsGivenOnce) {
   EXPECT_EQ(CountAtTheSameTime("redis-commands-anywhere"), 0);
 }
 
-// The first owner comes back after the others have counted, and runs the last command. The node with its hints is gone.
+// The first owner comes back after the others have counted, and runs the last command. No node keeps a hint.
 std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const Command& add, const Command& last) {
   SimClusterConfig config = FiveNodes(bug);
   config.service.anti_entropy_interval = Duration(0);
+  config.service.hint_bytes_max = 0;
   RedisCluster cluster(config);
   const ObjectKey key = redis::ObjectOf(0, kKeyName);
   const std::vector<size_t> walk = cluster.WalkOf(key);
@@ -93,7 +94,6 @@ std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const 
   cluster.Do(walk[1], kKeyName, {add});
   cluster.RunFor(std::chrono::seconds(1));
   cluster.network().HealAll();
-  cluster.CutOff({walk[3]});
   const auto sees = [&](size_t node, size_t other) {
     return cluster.node(node).service().view()->IsUp(cluster.IdOf(other));
   };
@@ -106,7 +106,10 @@ std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const 
 
 // The restart empties the cache, so that the command reads the key. Its second read is from memory.
 TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
-  RedisCluster cluster;
+  SimClusterConfig config = FiveNodes(kNoBug);
+  // A read of the slow disk would outlast the raise.
+  config.disk.memory_misses = 0;
+  RedisCluster cluster(config);
   const ObjectKey key = redis::ObjectOf(0, kKeyName);
   const size_t owner = cluster.WalkOf(key)[0];
   SimCluster::BucketChange one_copy{key.type, key.bucket, {}};
@@ -565,17 +568,17 @@ TEST(Redis, ALargeHashKeepsEachFieldWhileNodesAreAway) {
   }
 }
 
-// An owner comes back after a field has changed, and is sent the next change of another one. The node with its hints is
-// gone.
+// An owner comes back after a field has changed, and is sent the next change of another one. No node keeps a hint.
 std::string FieldAfterAnAbsence(std::string_view bug) {
-  RedisCluster cluster(bug);
+  SimClusterConfig config = FiveNodes(bug);
+  config.service.hint_bytes_max = 0;
+  RedisCluster cluster(config);
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kHash));
   cluster.Do(walk[0], kHash, {ManyFields("1")});
   cluster.CutOff({walk[2]});
   cluster.RunFor(std::chrono::seconds(30));
   cluster.Do(walk[0], kHash, {{"hset", "", "field1", "new"}});
   cluster.network().HealAll();
-  cluster.CutOff({walk[3]});
   cluster.RunUntil([&] {
     return cluster.node(walk[0]).service().view()->IsUp(cluster.IdOf(walk[2])) &&
            cluster.node(walk[2]).service().view()->IsUp(cluster.IdOf(walk[0]));

@@ -173,6 +173,16 @@ TEST_F(LargeHash, HasOneValueIfAnotherClientWroteIt) {
   EXPECT_FALSE(HeadOf(EncodeObject(foreign)));
 }
 
+TEST_F(LargeHash, AppendsOnlyAPatchOfTheResult) {
+  Patch patch{Hash128{1, 2}, node_.stored, {{"f", "first"}}};
+  EXPECT_FALSE(Append({Hash128{1, 2}, "other", {{"g", "lost"}}}, &patch));
+  ASSERT_TRUE(Append({DigestOf(node_.stored), "next", {{"f", std::nullopt}}}, &patch));
+  EXPECT_EQ(patch.before, (Hash128{1, 2}));
+  EXPECT_EQ(patch.head, "next");
+  ASSERT_EQ(patch.changes.size(), 2U);
+  EXPECT_FALSE(patch.changes.back().record);
+}
+
 TEST_F(LargeHash, RefusesADamagedPatch) {
   const Bytes patch = EncodePatch({DigestOf(node_.stored), node_.stored, {{"f", std::nullopt}, {"g", "record"}}});
   ASSERT_TRUE(DecodePatch(patch));

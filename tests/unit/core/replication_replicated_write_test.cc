@@ -109,7 +109,11 @@ class Script {
     const PreferenceList list{NodesOf(plan["write"]), NodesOf(plan["then"])};
     const WriteQuorum quorum{static_cast<uint32_t>(list.owners.size()), number("w"), number("pw"), number("dw"), 0};
     write_.emplace(self, quorum);
-    const Roles roles = RolesOf(PlanOf(list, NodesOf(plan["down"])), self);
+    Roles roles = RolesOf(PlanOf(list, NodesOf(plan["down"])), self);
+    if (plan["fallbacks"] == "spared") {
+      SpareFallbacks(quorum, &roles.plan);
+      write_->SpareFallbacks();
+    }
     sent_ = {{self, {.to = {self, roles.self_for}}}};
     plan["epoch"] = "1";
     plan["owners"] = plan["write"];
@@ -143,6 +147,19 @@ TEST(ReplicatedWrite, IsDecidedByWNodes) {
     B stored                   |
     A stored                   | decided: met
     C stored                   |
+)");
+}
+
+TEST(ReplicatedWrite, AsksASparedFallbackOnlyForTheQuorum) {
+  ExpectActions(R"(
+    write ABC then DE w 2 fallbacks spared          | send B, send C
+    B failed                                        | hint for B
+    C failed                                        | send D for C
+    A stored                                        |
+    D stored                                        | decided: met
+    write ABC then DE down C w 2 fallbacks spared   | send B
+    B failed                                        | send D for B
+    write ABC then DE down C w 3 fallbacks spared   | send B, send D for C
 )");
 }
 

@@ -1,0 +1,144 @@
+#include "node/service/replica/patch_queues.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/redis/large_key.h"
+#include "node/service/replica/data_path.h"
+
+namespace dynamo {
+namespace {
+
+size_t PatchBytesOf(const PatchQueues::Write& write) { return write.patch == nullptr ? 0 : write.patch->size(); }
+
+bool AsksForWhole(const Result<peer::Response>& response) { return response && response->has_stale_generation(); }
+
+}  // namespace
+
+PatchQueues::PatchQueues(ShardContext* shard, Replica* replica, Peers* peers)
+    : shard_(shard), replica_(replica), peers_(peers), wholes_(shard->env.scope, shard->config->key_waiters_max) {}
+
+void PatchQueues::Queue::Push(Write write) {
+  bytes += PatchBytesOf(write);
+  writes.push_back(std::move(write));
+}
+
+PatchQueues::Write PatchQueues::Queue::Pop() {
+  Write write = std::move(writes.front());
+  writes.pop_front();
+  bytes -= PatchBytesOf(write);
+  return write;
+}
+
+void PatchQueues::Add(const KeyPtr& key, const ReplicaTarget& to, Write write) {
+  const auto [at, is_new] = queues_.try_emplace({key->position, to.node, to.fallback_for}, Queue{key, to, {}});
+  Queue& queue = at->second;
+  if (queue.writes.size() >= kWritesMax || queue.bytes >= kQueueBytesMax) {
+    return write.done(Fail(Errc::kOverloaded, "too many changes of the key wait for a replica"));
+  }
+  queue.Push(std::move(write));
+  if (is_new) shard_->env.scope->Spawn(Run(at));
+}
+
+Async<> PatchQueues::Run(Queues::iterator at) {
+  Queue& queue = at->second;
+  while (!queue.writes.empty()) {
+    Writes writes;
+    Result<peer::Response> response;
+    // A fallback has nothing to apply a patch to.
+    bool whole = queue.to.fallback_for || queue.writes.front().patch == nullptr;
+    if (whole) {
+      writes.push_back(queue.Pop());
+    } else {
+      Bytes patch = TakePatches(&queue, &writes);
+      response = co_await Send(&queue, std::move(patch), writes.front().reap_generation, &writes);
+      whole = AsksForWhole(response);
+    }
+    for (int attempt = 0; whole && attempt < kWholeAttemptsMax; ++attempt) {
+      if (AsksForWhole(response)) {
+        const ReapGeneration theirs = response->stale_generation().reap_generation();
+        if (!co_await replica_->generations().Raise(queue.key->partition, theirs)) break;
+      }
+      response = co_await SendWhole(&queue, &writes);
+      whole = AsksForWhole(response);
+    }
+    if (whole) response = Fail(Errc::kConflict, "the replica has a newer reap generation");
+    for (const Write& write : writes) write.done(response);
+  }
+  queues_.erase(at);
+}
+
+Bytes PatchQueues::TakePatches(Queue* queue, Writes* taken) {
+  taken->push_back(queue->Pop());
+  const SharedBytes first = taken->front().patch;
+  if (queue->writes.empty()) return *first;
+  Result<redis::Patch> all = redis::DecodePatch(*first);
+  if (!all) return *first;
+  for (size_t bytes = first->size(); !queue->writes.empty() && bytes < kPatchBytesMax;) {
+    const Write& write = queue->writes.front();
+    if (write.patch == nullptr || write.reap_generation != taken->front().reap_generation) break;
+    Result<redis::Patch> next = redis::DecodePatch(*write.patch);
+    if (!next || !redis::Append(*std::move(next), &*all)) break;
+    bytes += write.patch->size();
+    taken->push_back(queue->Pop());
+  }
+  return redis::EncodePatch(*all);
+}
+
+Async<Result<peer::Response>> PatchQueues::SendWhole(Queue* queue, Writes* writes) {
+  const KeyPtr key = queue->key;
+  const NodeId node = queue->to.node;
+  // Writes are acknowledged while they wait here. A pending owner must get them also if this process ends.
+  const auto of_client = [](const Write& write) { return write.dot.has_value(); };
+  if (shard_->IsPendingOwner(node, *key) && std::ranges::any_of(*writes, of_client)) {
+    const Status kept = co_await replica_->KeepReference(key, node);
+    if (!kept) replica_->LogHintNotKept(*key, node, kept.error());
+  }
+  const Result<KeyLocks::Guard> turn = co_await wholes_.Acquire(Hash128{node.value, 0});
+  if (!turn) co_return Fail(turn.error());
+  while (!queue->writes.empty()) writes->push_back(queue->Pop());
+  // A write is sent before it is stored here. Once the key's lock was free, all of these are.
+  if (const Result<KeyLocks::Guard> guard = co_await replica_->Lock(key); !guard) co_return Fail(guard.error());
+  const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
+  Result<Bytes> object = co_await replica_->Read(key);
+  if (!object) co_return Fail(std::move(object.error()));
+  const Result<ObjectHeader> header = DecodeObjectHeader(*object);
+  const Error missing{Errc::kUnavailable, "this node does not store the write"};
+  if (!header) co_return Fail(missing);
+
+  const auto included = [&](const Write& write) { return write.dot && header->vclock.Covers(*write.dot); };
+  const Writes asked = std::exchange(*writes, {});
+  for (size_t left = queue->writes.size(); left > 0; --left) {
+    Write write = queue->Pop();
+    if (included(write)) {
+      writes->push_back(std::move(write));
+    } else {
+      queue->Push(std::move(write));
+    }
+  }
+  for (const Write& write : asked) {
+    if (!write.dot || included(write)) {
+      writes->push_back(write);
+    } else {
+      write.done(Fail(missing));
+    }
+  }
+  if (writes->empty()) co_return Fail(missing);
+  co_return co_await Send(queue, *std::move(object), reap_generation, writes);
+}
+
+Async<Result<peer::Response>> PatchQueues::Send(const Queue* queue, Bytes object, ReapGeneration reap_generation,
+                                                const Writes* writes) {
+  TimePoint deadline = shard_->ReplicaDeadline(object.size());
+  bool sync = false;
+  for (const Write& write : *writes) {
+    if (write.sending) write.sending();
+    deadline = std::max(deadline, write.patient_until);
+    sync = sync || write.sync;
+  }
+  SharedBytes body = ReplicaPutBody(*shard_, *queue->key, {object, reap_generation}, queue->to.fallback_for, sync);
+  Bytes().swap(object);
+  co_return co_await peers_->Ask(queue->to.node, std::move(body), deadline);
+}
+
+}  // namespace dynamo

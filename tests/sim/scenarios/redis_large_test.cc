@@ -1,0 +1,210 @@
+// What a busy large hash costs while one of its owners is away or new.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/clients.h"
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+constexpr std::string_view kWholeForEachWrite = "redis-whole-for-each-write";
+
+// Several clients add fields to one large hash. Only writes and hints bring them to its owners.
+class BusyHash : public TestCluster {
+ public:
+  static constexpr size_t kFields = 500, kValueBytes = 1000, kWriters = 8;
+
+  BusyHash(size_t members, size_t spares, std::string_view bug) : TestCluster(ConfigOf(members, spares, bug)) {
+    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+    walk_ = WalkOf(key_);
+  }
+
+  // In the order of the ring, as it was at the beginning.
+  size_t at(size_t place) const { return walk_.at(place); }
+  void AskAt(size_t node) { asked_ = node; }
+  void RequireAllCopies() { options_.w = QuorumValue::All(); }
+
+  void Fill() {
+    redis::Command fill{"hset", ""};
+    for (size_t i = 0; i < kFields; ++i) fill.insert(fill.end(), {fmt::format("old{}", i), Bytes(kValueBytes, 'v')});
+    Must(Await(Send({fill})));
+    RunFor(std::chrono::seconds(1));
+    bytes_before_ = network().counts().bytes;
+  }
+
+  // Each writer begins a write in each round, whether its last one has ended or not.
+  void Write(int rounds, Duration between = std::chrono::milliseconds(50)) {
+    for (int round = 0; round < rounds; ++round) {
+      for (size_t writer = 0; writer < kWriters; ++writer) {
+        answers_.push_back(Begin(Send({{"hset", "", fmt::format("new{}", answers_.size()), "v"}})));
+      }
+      RunFor(between);
+    }
+  }
+  void AwaitAnswers() {
+    EXPECT_TRUE(
+        RunUntil([&] { return std::ranges::all_of(answers_, [](const auto& one) { return one->has_value(); }); }));
+  }
+
+  // The bytes between nodes since Fill, in whole hashes. Small messages add up to a few.
+  uint64_t Wholes() { return (network().counts().bytes - bytes_before_) / (kFields * kValueBytes); }
+  size_t HintBytes() {
+    size_t bytes = 0;
+    for (size_t i = 0; i < size(); ++i) {
+      for (const auto& [key, hint] : node(i).disk().applied(ColumnFamily::kHints)) bytes += hint.size();
+    }
+    return bytes;
+  }
+
+  // Whether each write was acknowledged, and each owner has it once all hints are gone.
+  bool AllOwnersHaveAll() {
+    AwaitAnswers();
+    EXPECT_EQ(AwaitRest(), "");
+    RunFor(std::chrono::seconds(3));
+    EXPECT_TRUE(AwaitDelivered());
+    for (const auto& answer : answers_) EXPECT_EQ(Must(answer->value()).replies.at(0), ":1\r\n");
+    const std::vector<size_t> owners = WalkOf(key_);
+    const auto records = [&](size_t place) { return node(owners[place]).disk().applied(ColumnFamily::kElements); };
+    // One record is the head.
+    return records(0).size() == 1 + kFields + answers_.size() && records(1) == records(0) && records(2) == records(0);
+  }
+
+ private:
+  static SimClusterConfig ConfigOf(size_t members, size_t spares, std::string_view bug) {
+    SimClusterConfig config;
+    config.nodes = members + spares;
+    config.spares = spares;
+    config.partitions = 8;
+    config.planted = bug;
+    config.service.anti_entropy_interval = Duration(0);
+    return config;
+  }
+  Async<Result<CommandsReply>> Send(std::vector<redis::Command> commands) {
+    CommandsRequest request;
+    request.key = key_;
+    request.commands = std::move(commands);
+    request.options = options_;
+    return Execute(asked_.value_or(at(0)), std::move(request), std::chrono::seconds(30));
+  }
+
+  const ObjectKey key_ = redis::ObjectOf(0, "busy");
+  std::vector<size_t> walk_;
+  std::optional<size_t> asked_;
+  WriteOptions options_;
+  std::vector<Answer<Result<CommandsReply>>> answers_;
+  uint64_t bytes_before_ = 0;
+};
+
+// Several hundred writes meet each event.
+constexpr uint64_t kWholesMax = 12;
+
+uint64_t WholesBeside(const std::function<void(BusyHash&)>& event, size_t members, size_t spares = 0,
+                      std::string_view bug = kNoBug) {
+  BusyHash hash(members, spares, bug);
+  hash.Fill();
+  hash.Write(5);
+  event(hash);
+  hash.Write(40);
+  const uint64_t wholes = hash.Wholes();
+  EXPECT_TRUE(bug != kNoBug || hash.AllOwnersHaveAll());
+  return wholes;
+}
+
+void PauseAnOwner(BusyHash& hash) {
+  hash.node(hash.at(1)).Pause();
+  hash.Write(50);
+  hash.node(hash.at(1)).Resume();
+}
+
+void RestartAnOwner(BusyHash& hash) {
+  hash.node(hash.at(1)).Crash();
+  hash.Write(20);
+  hash.node(hash.at(1)).Start();
+}
+
+TEST(RedisLarge, AnOwnerThatPausesCostsFewWholeHashes) {
+  EXPECT_LE(WholesBeside(PauseAnOwner, 3), kWholesMax);
+  EXPECT_LE(WholesBeside(PauseAnOwner, 5), kWholesMax);
+}
+
+TEST(RedisLarge, AnOwnerThatRestartsCostsFewWholeHashes) {
+  EXPECT_LE(WholesBeside(RestartAnOwner, 3), kWholesMax);
+  EXPECT_LE(WholesBeside(RestartAnOwner, 5), kWholesMax);
+  EXPECT_GT(WholesBeside(RestartAnOwner, 5, 0, kWholeForEachWrite), 5 * kWholesMax);
+}
+
+TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {
+  const auto replace = [](BusyHash& hash) {
+    ChangeMembers change = hash.Joining({3});
+    change.leave = hash.Leaving({hash.at(1)}).leave;
+    hash.BeginChange(hash.at(0), {hash.NewOperation(), {}, change});
+    hash.Write(40);
+  };
+  EXPECT_LE(WholesBeside(replace, 3, 1), kWholesMax);
+}
+
+// It runs the commands again, and all of them find it behind.
+TEST(RedisLarge, AFirstOwnerThatReturnsCatchesUpOnce) {
+  const auto leave_and_return = [](BusyHash& hash) {
+    hash.AwaitAnswers();
+    hash.Crash({hash.at(0)});
+    hash.AskAt(hash.at(1));
+    hash.Write(10);
+    hash.AwaitAnswers();
+    // The node with the hint goes, so that the commands have to fetch what is missing.
+    hash.Crash({hash.at(1)});
+    hash.node(hash.at(0)).Start();
+    hash.RunFor(std::chrono::seconds(10));
+    hash.AskAt(hash.at(0));
+    hash.Write(1, Duration(0));
+    hash.Write(10);
+    hash.StartAll();
+  };
+  EXPECT_LE(WholesBeside(leave_and_return, 3), kWholesMax);
+}
+
+// No write follows the owner's return, and the coordinator has restarted meanwhile.
+bool IsDeliveredAfterAnAbsence(size_t members, std::string_view bug) {
+  BusyHash hash(members, 0, bug);
+  hash.Crash({hash.at(2)});
+  // It is small at first, and has a hint with its fields.
+  hash.Write(1);
+  hash.Fill();
+  hash.Write(40);
+  EXPECT_LE(hash.Wholes(), 3U);
+  EXPECT_LT(hash.HintBytes(), 1000U);
+  hash.RunFor(std::chrono::seconds(5));
+  hash.Crash({hash.at(0)});
+  hash.StartAll();
+  return hash.AllOwnersHaveAll();
+}
+
+TEST(RedisLarge, AHintRefersToTheReplicaUntilTheOwnerIsBack) {
+  EXPECT_TRUE(IsDeliveredAfterAnAbsence(3, kNoBug));
+  EXPECT_TRUE(IsDeliveredAfterAnAbsence(5, kNoBug));
+  EXPECT_FALSE(IsDeliveredAfterAnAbsence(3, "redis-reference-not-delivered"));
+}
+
+TEST(RedisLarge, WritesShareTheWholeHashThatAFallbackNeedsForW) {
+  BusyHash hash(5, 0, kNoBug);
+  hash.Fill();
+  hash.Crash({hash.at(2)});
+  hash.RequireAllCopies();
+  hash.Write(5, Duration(0));
+  hash.AwaitAnswers();
+  EXPECT_GT(hash.HintBytes(), BusyHash::kFields * BusyHash::kValueBytes);
+  EXPECT_LE(hash.Wholes(), kWholesMax);
+  hash.StartAll();
+  EXPECT_TRUE(hash.AllOwnersHaveAll());
+}
+
+}  // namespace
+}  // namespace dynamo::sim
