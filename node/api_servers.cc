@@ -17,7 +17,7 @@ constexpr size_t kAdminBytesMax = 1u << 20;  // Maximum size of a request: lists
 ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShares* shares, Admin admin)
     : env_(std::move(env)),
       http_(env_),
-      redis_metrics_(env_.metrics),
+      redis_(env_.metrics, env_.clock->Now()),
       http_connections_(MakeConnections(
           &shares->http, shard, executor,
           [this](std::shared_ptr<Connection> connection) {
@@ -31,7 +31,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
           [this](std::shared_ptr<Connection> connection) { return ServePb(std::move(connection), env_); })),
       redis_connections_(
           MakeConnections(&shares->redis, shard, executor, [this](std::shared_ptr<Connection> connection) {
-            return ServeRedis(std::move(connection), env_, &redis_metrics_);
+            return ServeRedis(std::move(connection), env_, &redis_);
           })) {
   if (admin.handler == nullptr) return;
   admin_ = std::make_unique<AdminApi>(

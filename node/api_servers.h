@@ -9,7 +9,7 @@
 #include "node/api/api_env.h"
 #include "node/api/connection.h"
 #include "node/api/http_api.h"
-#include "node/api/redis_metrics.h"
+#include "node/api/redis_client.h"
 #include "node/env/admin_handler.h"
 #include "node/env/async.h"
 #include "node/env/shard_link.h"
@@ -57,7 +57,7 @@ class ApiServers {
 
   ApiEnv env_;
   HttpApi http_;
-  RedisMetrics redis_metrics_;
+  RedisShard redis_;
   std::unique_ptr<AdminApi> admin_;
   std::unique_ptr<ConnectionSet> http_connections_;
   std::unique_ptr<ConnectionSet> pb_connections_;

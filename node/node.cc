@@ -238,6 +238,7 @@ void Node::MakeService() {
     env.tls = security_->client();
     env.auth = security_->users();
     env.scope = &shards_[i]->scope();
+    env.clock = &shards_[i]->clock();
     env.request_stats = &request_stats_;
     const ApiServers::Admin admin{i == 0 ? &service_->admin() : nullptr,
                                   i == 0 ? &service_->backups() : nullptr,

@@ -6,6 +6,7 @@
 #include "common/base/metrics.h"
 #include "common/tls/tls_reloader.h"
 #include "node/api/limits.h"
+#include "node/env/clock.h"
 #include "node/env/data_handler.h"
 #include "node/env/listing_handler.h"
 #include "node/env/random.h"
@@ -31,6 +32,7 @@ struct ApiEnv {
   DataHandler* data = nullptr;         // Needed once a bucket type has a data type.
   ListingHandler* listings = nullptr;  // Needed for listings.
   RedisHandler* redis = nullptr;       // Needed for the Redis API.
+  Clock* clock = nullptr;              // Likewise.
   bool secure_referer_check = true;
   const RequestStats* request_stats = nullptr;  // nullptr: /stats lacks the counts of requests.
 };

@@ -94,6 +94,14 @@ bool BodyReservation::Add(size_t bytes) {
   return true;
 }
 
+bool BodyReservation::Resize(size_t bytes) {
+  bytes_ = bytes;
+  const size_t needed = bytes <= kFree ? 0 : bytes;
+  if (needed > taken_) return Add(0);
+  if (needed < taken_) budget_->Return(std::exchange(taken_, needed) - needed, /*larger=*/false);
+  return true;
+}
+
 bool BodyReservation::TakeForResponse(size_t bytes) {
   if (budget_ == nullptr || bytes <= budget_->bytes_max_) return Add(bytes);
   if (larger_ || !budget_->TakeForLarger()) return Refuse();
@@ -112,7 +120,7 @@ void BodyReservation::Free() {
   if (waiter_ != nullptr && !budget_->Leave(waiter_.get())) taken_ = waiter_->bytes;
   waiter_ = nullptr;
   if (taken_ > 0 || larger_) budget_->Return(taken_, larger_);
-  taken_ = 0;
+  bytes_ = taken_ = 0;
   larger_ = false;
 }
 

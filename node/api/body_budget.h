@@ -19,6 +19,8 @@ class BodyBudget {
   // `metrics` outlives this. `wait_max`: how long a request waits for memory before it is rejected.
   BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::milliseconds wait_max = std::chrono::seconds(5));
 
+  size_t bytes_max() const { return bytes_max_; }
+
  private:
   friend class BodyReservation;
   struct Waiter;
@@ -60,6 +62,11 @@ class BodyReservation {
   // Counts a complete response, or one of several. One response at a time may be larger than the whole budget, since
   // siblings that were written one by one are read together.
   bool TakeForResponse(size_t bytes);
+  // Counts so many bytes instead of those so far. False: the budget is exhausted.
+  bool Resize(size_t bytes);
+
+  // All that were counted, also beyond the budget.
+  size_t bytes() const { return bytes_; }
   bool refused() const { return refused_; }
   // Returns the memory to the budget.
   void Free();

@@ -63,18 +63,21 @@ bool ClientAuth::IsValid(const UserIdentity& identity) const {
   return user != nullptr && user->password == identity.password;
 }
 
-std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identity, Permission permission,
-                                            GrantTarget target) {
+bool ClientAuth::Allows(const UserIdentity& identity, Permission permission, GrantTarget target) const {
   const auto users = reloader_->users();
   const User* user = users->Find(identity.name);
-  const bool known = user != nullptr && user->password == identity.password;
-  if (known && user->May(permission, target)) return std::nullopt;
+  return user != nullptr && user->password == identity.password && user->May(permission, target);
+}
+
+std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identity, Permission permission,
+                                            GrantTarget target) {
+  if (Allows(identity, permission, target)) return std::nullopt;
   std::string database_name;
   if (const auto database = redis::DatabaseIn(target.type, target.bucket)) {
     database_name = redis::GivenBucketName(target.type, target.bucket);
     target.bucket = database_name;
     // All users run the stored scripts, so a grant on an ordinary bucket of that name must not open them.
-    if (known && *database != redis::kScriptsDatabase && user->May(permission, target)) return std::nullopt;
+    if (*database != redis::kScriptsDatabase && Allows(identity, permission, target)) return std::nullopt;
   }
   Of(denials_, api).Add();
   const std::lock_guard lock(mutex_);

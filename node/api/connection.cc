@@ -58,11 +58,16 @@ Async<bool> Connection::Write(Bytes bytes, std::chrono::milliseconds timeout) {
   co_return !(co_await stream_.WriteAll(asio::buffer(bytes) + sent)).error;
 }
 
-Async<> Connection::Linger(std::chrono::milliseconds timeout) {
+void Connection::EndSending(std::chrono::milliseconds timeout) {
   stream_.SendCloseNotify();
   boost::system::error_code error;
   stream_.socket().shutdown(asio::socket_base::shutdown_send, error);
   SetDeadline(std::min(kLingerTime, timeout));
+}
+
+Async<> Connection::Linger(std::chrono::milliseconds timeout) {
+  EndSending(timeout);
+  boost::system::error_code error;
   std::array<char, 16 << 10> sink;
   for (size_t read = 0; !error && read < kLingerBytesMax;) {
     const IoResult came = co_await stream_.ReadSome(asio::buffer(sink));

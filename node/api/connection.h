@@ -43,7 +43,10 @@ class Connection {
   // Sets the deadline for the next request; it is shorter if the connection is ending.
   void SetIdle(std::chrono::milliseconds timeout);
   // While a request runs, only the deadline of the request applies.
-  void ClearDeadline() { deadline_ = std::chrono::steady_clock::time_point::max(); }
+  void ClearDeadline() {
+    deadline_ = std::chrono::steady_clock::time_point::max();
+    idle_ = false;
+  }
   // Closes the connection after the current request, or after one that arrives within kLastRequestTime.
   void EndSoon();
   // Whether the current response is the last one.
@@ -64,6 +67,8 @@ class Connection {
   // After an error response, discards what the client is still sending, for at most `timeout`. Closing a
   // socket with unread bytes would reset the connection before the client reads the response.
   Async<> Linger(std::chrono::milliseconds timeout);
+  // The first half of Linger: tells the client that nothing follows, and sets the deadline for discarding.
+  void EndSending(std::chrono::milliseconds timeout);
   void Close();
 
   // For a request that the client sent before it could know that the connection ends.

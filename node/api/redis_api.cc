@@ -1,83 +1,121 @@
 #include "node/api/redis_api.h"
 
 #include <array>
-#include <boost/asio/buffer.hpp>
-#include <utility>
-#include <vector>
+#include <chrono>
+#include <optional>
 
-#include "node/api/body_budget.h"
 #include "node/api/redis_session.h"
-#include "node/api/resp_reader.h"
 #include "node/core/redis/resp_writer.h"
 
 namespace dynamo {
 namespace {
 
 constexpr size_t kReadBytes = 16u << 10;
-// Commands that are answered together. The next ones are read after their replies were sent.
-constexpr size_t kCommandsMax = 1024;
-// Before a client is authenticated, as in Redis.
-constexpr RespReader::Limits kUnauthenticated{.words_max = 10, .word_bytes_max = 16u << 10};
+// As in Redis, since pools do not test their connections. TCP's keep-alive finds clients that are gone.
+constexpr std::chrono::hours kIdleWithoutEnd{100 * 365 * 24};
 
-Async<bool> ReplyError(std::shared_ptr<Connection> connection, std::string text, ApiLimits limits) {
+// Many clients send a whole pipeline before they read. So the node reads on while it waits to write.
+struct RedisLink {
+  RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
+      : connection(std::move(socket)),
+        env(std::move(api)),
+        session(&env, shard, {connection->stream().Client(), connection->stream().secured()}),
+        read_ended(*env.scope) {}
+
+  std::shared_ptr<Connection> connection;
+  ApiEnv env;
+  RedisSession session;
+  std::array<char, kReadBytes> received{};
+  bool writing = false, reading_ahead = false;
+  bool closed = false;  // The client sends no more.
+  Event read_ended;
+};
+
+Async<> ReadOnce(RedisLink* link) {
+  const auto [error, came] = co_await link->connection->stream().ReadSome(asio::buffer(link->received));
+  link->closed = bool(error);
+  link->session.Receive({link->received.data(), came});
+}
+
+// Its last read ends after the write.
+Async<> ReadAhead(std::shared_ptr<RedisLink> link) {
+  while (link->writing && !link->closed) {
+    co_await ReadOnce(link.get());
+    if (link->writing) link->connection->SetDeadline(link->env.limits.transfer_timeout);
+  }
+  link->reading_ahead = false;
+  link->read_ended.Set();
+}
+
+Async<> AwaitBytes(RedisLink* link) { return link->reading_ahead ? link->read_ended.Wait() : ReadOnce(link); }
+
+// False: the connection has ended.
+Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
+  ClientStream& stream = link->connection->stream();
+  const size_t sent = stream.SendNow(replies);
+  if (sent == replies.size()) co_return true;
+  link->writing = true;
+  if (!std::exchange(link->reading_ahead, true)) {
+    link->read_ended = Event(*link->env.scope);
+    link->env.scope->Spawn(ReadAhead(link));
+  }
+  link->connection->SetDeadline(link->env.limits.transfer_timeout);
+  const IoResult written = co_await stream.WriteAll(asio::buffer(replies) + sent);
+  link->writing = false;
+  co_return !written.error;
+}
+
+// Drops what the client is still sending: to close a socket with unread bytes would lose the last replies.
+Async<> EndAfterReplies(RedisLink* link) {
+  link->connection->EndSending(link->env.limits.transfer_timeout);
+  while (!link->closed) co_await AwaitBytes(link);
+}
+
+Async<> RefuseConnection(std::shared_ptr<Connection> connection, std::string text, ApiLimits limits) {
   Bytes reply;
-  redis::RespWriter(&reply, /*version=*/2).Error(text);
-  const bool sent = co_await connection->Write(std::move(reply), limits.transfer_timeout);
-  if (sent) co_await connection->Linger(limits.transfer_timeout);
-  co_return sent;
+  redis::WriteResp(redis::Reply::Error(std::move(text)).view(), /*version=*/2, &reply);
+  if (co_await connection->Write(std::move(reply), limits.transfer_timeout)) {
+    co_await connection->Linger(limits.transfer_timeout);
+  }
 }
 
 }  // namespace
 
-Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisMetrics* metrics) {
-  if (env.tls != nullptr) {
-    const TlsStart start = co_await connection->SecureIfAsked(env.tls, env.limits);
-    if (start == TlsStart::kPlaintextRefused)
-      co_await ReplyError(connection, "ERR this port accepts TLS only", env.limits);
-    if (start != TlsStart::kReady) co_return;
+Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShard* shard) {
+  const ApiLimits limits = env.limits;
+  const TlsStart start = env.tls == nullptr ? TlsStart::kReady : co_await connection->SecureIfAsked(env.tls, limits);
+  if (start == TlsStart::kEnded) co_return;
+  if (start == TlsStart::kPlaintextRefused) {
+    co_return co_await RefuseConnection(connection, "ERR this port accepts TLS only", limits);
   }
-  RedisSession session(&env, metrics, connection);
-  RespReader reader;
-  std::array<char, kReadBytes> received;
-  for (;;) {
-    BodyReservation room(env.limits.bodies);
-    std::vector<redis::Command> commands;
-    while (commands.empty()) {
-      for (;;) {
-        auto next =
-            reader.Next(session.authenticated() ? RespReader::Limits{.word_bytes_max = env.limits.object_bytes_max}
-                                                : kUnauthenticated);
-        if (!next) {
-          co_await ReplyError(connection, "ERR " + next.error().message, env.limits);
-          co_return;
-        }
-        if (!*next) break;
-        if (!(*next)->empty()) commands.push_back(std::move(**next));
-        if (commands.size() == kCommandsMax || !session.authenticated()) break;
-      }
-      if (!commands.empty()) break;
-      if (reader.empty()) {
-        connection->SetIdle(env.limits.idle_timeout);
-      } else if (connection->idle()) {
-        connection->SetDeadline(env.limits.transfer_timeout);
-      }
-      const auto [error, came] = co_await connection->stream().ReadSome(asio::buffer(received));
-      if (error) co_return;
-      reader.Append({received.data(), came});
-      if (room.Add(came)) continue;
-      co_await ReplyError(connection, std::string("TRYAGAIN ") + kTooManyBodies, env.limits);
-      co_return;
+  if (connection->refused()) {
+    co_return co_await RefuseConnection(connection, std::string("ERR ") + kTooManyConnections, limits);
+  }
+
+  const auto link = std::make_shared<RedisLink>(connection, std::move(env), shard);
+  RedisSession& session = link->session;
+  connection->SetIdle(kIdleWithoutEnd);
+  while (!link->closed) {
+    co_await AwaitBytes(link.get());
+    const auto deadline = connection->deadline();
+    bool began = connection->idle();  // A command that has not arrived as a whole.
+    for (;;) {
+      connection->ClearDeadline();
+      Bytes replies = co_await session.Answer();
+      if (replies.empty()) break;
+      began = true;
+      if (link->env.handler->Leaving()) connection->EndSoon();
+      if (!co_await SendReplies(link, std::move(replies))) co_return;
+      if (session.ended() || (connection->ending() && !session.idle())) co_return co_await EndAfterReplies(link.get());
+      if (connection->ending()) co_return;
+      if (!session.idle()) co_await link->env.scope->Yield();
     }
-    if (connection->refused()) {
-      co_await ReplyError(connection, std::string("ERR ") + kTooManyConnections, env.limits);
-      co_return;
+    if (session.idle()) {
+      connection->SetIdle(kIdleWithoutEnd);
+    } else {
+      const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+      connection->SetDeadline(began ? limits.transfer_timeout : left);
     }
-    connection->ClearDeadline();
-    BodyReservation memory(env.limits.answers);
-    Bytes replies = co_await session.Answer(std::move(commands), &memory);
-    if (env.handler->Leaving()) connection->EndSoon();
-    const bool last = session.ended() || connection->ending();
-    if (!co_await connection->Write(std::move(replies), env.limits.transfer_timeout) || last) co_return;
   }
 }
 

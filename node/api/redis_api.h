@@ -5,13 +5,13 @@
 
 #include "node/api/api_env.h"
 #include "node/api/connection.h"
-#include "node/api/redis_metrics.h"
+#include "node/api/redis_client.h"
 #include "node/env/async.h"
 
 namespace dynamo {
 
 // Serves one connection until it ends. Clients may pipeline commands; the replies keep their order.
-// `metrics` outlives the connection.
-Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisMetrics* metrics);
+// `shard` outlives the connection.
+Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShard* shard);
 
 }  // namespace dynamo

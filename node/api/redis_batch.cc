@@ -3,166 +3,130 @@
 #include <algorithm>
 #include <iterator>
 
-#include "node/core/redis/numbers.h"
-#include "node/core/redis/resp_writer.h"
 #include "node/env/task_group.h"
 
 namespace dynamo {
 namespace {
 
-using redis::Command;
-using redis::CommandType;
-
-constexpr size_t kKeysAtOnce = 128;
-
-// The strings in a reply that is an array or a set.
-std::vector<Bytes> StringsIn(std::string_view reply) {
-  std::vector<Bytes> strings;
-  size_t at = reply.find('\n') + 1;
-  while (at < reply.size()) {
-    const size_t end = reply.find('\r', at);
-    const auto size = static_cast<size_t>(redis::ParseInteger(reply.substr(at + 1, end - at - 1)).value_or(0));
-    strings.emplace_back(reply.substr(end + 2, size));
-    at = end + 2 + size + 2;
-  }
-  return strings;
-}
-
-// SINTER, SUNION and SDIFF, from the members of each set.
-std::vector<Bytes> CombineSets(std::string_view name, const std::vector<Bytes>& replies) {
-  std::vector<Bytes> members = StringsIn(replies.front());
-  for (size_t i = 1; i < replies.size(); ++i) {
-    const std::vector<Bytes> others = StringsIn(replies[i]);
-    std::vector<Bytes> result;
-    const auto into = std::back_inserter(result);
-    if (name == "sinter") std::ranges::set_intersection(members, others, into);
-    if (name == "sunion") std::ranges::set_union(members, others, into);
-    if (name == "sdiff") std::ranges::set_difference(members, others, into);
-    members = std::move(result);
-  }
-  return members;
-}
-
-// The reply to a command from those for its keys.
-Bytes Combine(const CommandType& type, std::vector<Bytes> replies, int protocol) {
-  const auto error = std::ranges::find_if(replies, [](const Bytes& reply) { return reply.starts_with('-'); });
-  if (error != replies.end()) return std::move(*error);
-  if (type.keys == CommandType::Keys::kFirst) return std::move(replies.front());
-  Bytes out;
-  redis::RespWriter writer(&out, protocol);
-  if (type.keys == CommandType::Keys::kPairs) {
-    writer.Ok();
-  } else if (replies.front().starts_with(':')) {
-    int64_t sum = 0;
-    for (const Bytes& reply : replies) sum += reply == ":1\r\n" ? 1 : 0;
-    writer.Integer(sum);
-  } else if (type.name == "mget") {
-    writer.Array(replies.size());
-    for (const Bytes& reply : replies) out.append(reply);
-  } else {
-    const std::vector<Bytes> members = CombineSets(type.name, replies);
-    writer.Set(members.size());
-    for (const Bytes& member : members) writer.Bulk(member);
-  }
-  return out;
-}
-
-Bytes ErrorReply(std::string_view text) {
-  Bytes reply;
-  redis::RespWriter(&reply, /*version=*/2).Error(text);
-  return reply;
-}
+// The size of a value is known only when it has been read. So few keys are read at first, and more while their values
+// are small.
+constexpr size_t kKeysAtFirst = 2, kKeysAtOnce = 128, kValueBytesAtOnce = 4u << 20;
 
 }  // namespace
 
-void RedisBatch::AddError(const CommandType& type, std::string_view text) {
-  commands_.push_back({&type, ErrorReply(text)});
-}
-
-void RedisBatch::Add(const CommandType& type, Command command) {
-  const bool pairs = type.keys == CommandType::Keys::kPairs;
-  if (!type.Takes(command.size()) || (pairs && command.size() % 2 == 0)) {
-    return AddError(type, redis::ArityError(command[0]));
+void RedisBatch::Add(RedisRequest* request) {
+  using Keys = redis::CommandType::Keys;
+  requests_.push_back({request});
+  redis::Command& words = request->words;
+  const Keys keys = request->type->keys;
+  if (keys == Keys::kFirst || keys == Keys::kCounted) {
+    // Only a script needs the name of its key.
+    std::string key = keys == Keys::kFirst ? std::exchange(words[1], {}) : words[1];
+    return AddPart(std::move(key), std::move(words));
   }
-  const size_t step = pairs ? 2 : 1, end = type.keys == CommandType::Keys::kFirst ? 2 : command.size();
-  for (size_t at = 1; at < end; at += step) {
-    // One key that is too long refuses the whole command.
-    if (const Status fits = keys_->CheckName(command[at]); !fits) return AddError(type, RedisErrorText(fits.error()));
-  }
-  commands_.push_back({&type, {}});
-  if (type.keys == CommandType::Keys::kFirst) {
-    std::string key = std::move(command[1]);
-    return AddPart(std::move(key), std::move(command));
-  }
-  for (size_t at = 1; at < end; at += step) {
-    Command one{command[0], ""};
-    if (pairs) one.push_back(std::move(command[at + 1]));
-    AddPart(std::move(command[at]), std::move(one));
+  for (const size_t at : request->keys) {
+    redis::Command one{words[0], ""};
+    if (keys == Keys::kPairs) one.push_back(std::move(words[at + 1]));
+    AddPart(std::move(words[at]), std::move(one));
   }
 }
 
-void RedisBatch::AddPart(std::string key, Command command) {
-  const auto [found, is_new] = group_of_.try_emplace(key, groups_.size());
-  if (is_new) groups_.push_back({std::move(key)});
+void RedisBatch::AddPart(std::string key, redis::Command command) {
+  Added& added = requests_.back();
+  const redis::CommandType& type = *added.request->type;
+  const auto [found, is_new] = group_of_.try_emplace({added.request->database, std::move(key)}, groups_.size());
+  if (is_new) groups_.push_back({found->first});
   Group& group = groups_[found->second];
-  group.writes |= commands_.back().type->access != CommandType::Access::kRead;
-  commands_.back().parts.push_back({found->second, group.count++});
+  group.writes |= type.writes();
+  group.has_script |= type.Is(redis::SessionCommand::kEval);
+  group.returns_values |= group.has_script || type.Has(redis::CommandType::kLargeReply);
+  group.last = requests_.size();
+  added.parts.push_back({found->second, group.count++});
   group.commands.push_back(std::move(command));
 }
 
-void RedisBatch::Take(Group& group, Result<CommandsReply> reply) {
-  if (reply) {
-    if (group.writes) copies_ = reply->copies;
-    group.replies = std::move(reply->replies);
-  } else {
-    group.replies.assign(group.count, ErrorReply(RedisErrorText(reply.error())));
-  }
+Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
+  const redis::Rights denied = group->has_script ? client_->DeniedIn(group->key.database) : 0;
+  return client_->keys.Run(group->key, std::move(group->commands), client_->protocol, denied);
 }
 
-Async<std::optional<Bytes>> RedisBatch::RunUnlessChanged(WatchedKey watched) {
-  std::vector<Command> commands{{std::string(redis::kUnchangedCommand), "", std::move(watched.version)}};
-  const auto found = watched.key.database == database_ ? group_of_.find(watched.key.name) : group_of_.end();
-  Group* group = found == group_of_.end() ? nullptr : &groups_[found->second];
-  if (group != nullptr) std::ranges::move(group->commands, std::back_inserter(commands));
-  Result<CommandsReply> reply = co_await keys_->Run(std::move(watched.key), std::move(commands), protocol_);
-  if (!reply) co_return ErrorReply(RedisErrorText(reply.error()));
-  if (reply->replies.front() != "+OK\r\n") {
-    Bytes changed;
-    redis::RespWriter(&changed, protocol_).NullArray();
-    co_return changed;
+size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
+  if (!reply) {
+    group->replies.assign(group->count, RedisErrorOf(reply.error()));
+    return 0;
   }
+  if (group->writes) client_->copies = reply->copies;
+  for (const std::string& name : reply->unknown) client_->shard->metrics.OnUnsupported(name);
+  size_t bytes = 0;
+  for (const redis::Reply& one : reply->replies) bytes += one.bytes();
+  group->replies = std::move(reply->replies);
+  // Replies to writes are always sent, since the client must learn the result.
+  const std::optional<redis::Reply> refusal = client_->replies.Take(bytes);
+  if (refusal && !group->writes) group->replies.assign(group->count, *refusal);
+  return bytes;
+}
+
+Async<std::optional<redis::Reply>> RedisBatch::RunUnlessChanged(WatchedKey watched) {
+  Group untouched{watched.key};
+  const auto found = group_of_.find(watched.key);
+  Group* group = found == group_of_.end() ? &untouched : &groups_[found->second];
+  group->commands.insert(group->commands.begin(),
+                         {std::string(redis::kUnchangedCommand), "", std::move(watched.version)});
+  Result<CommandsReply> reply = co_await Send(group);
+  if (!reply) co_return RedisErrorOf(reply.error());
+  if (reply->replies.front() != redis::Reply::Ok()) co_return redis::Reply::NullArray();
   reply->replies.erase(reply->replies.begin());
-  if (group != nullptr) Take(*group, std::move(reply));
+  Take(group, std::move(reply));
   co_return std::nullopt;
 }
 
-Async<std::vector<RedisBatch::Answer>> RedisBatch::Run() {
+Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
+  size_t width = groups.front()->returns_values ? kKeysAtFirst : kKeysAtOnce, largest = 1;
+  for (size_t next = 0; next < groups.size();) {
+    std::vector<Group*> sent;
+    std::vector<Async<Result<CommandsReply>>> work;
+    for (; next < groups.size() && sent.size() < width; ++next) {
+      Group* group = groups[next];
+      if (const auto& refusal = client_->replies.refusal(); refusal && group->returns_values) {
+        group->replies.assign(group->count, *refusal);
+        continue;
+      }
+      sent.push_back(group);
+      work.push_back(Send(group));
+    }
+    std::vector<Result<CommandsReply>> done;
+    if (work.size() == 1) done.push_back(co_await std::move(work.front()));
+    if (work.size() > 1) done = co_await AwaitAll(client_->env->scope, std::move(work));
+    for (size_t i = 0; i < sent.size(); ++i) largest = std::max(largest, Take(sent[i], std::move(done[i])));
+    width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(kKeysAtOnce, 8 * width));
+  }
+}
+
+redis::Reply RedisBatch::ReplyTo(const Added& added) {
+  std::vector<redis::Reply> replies;
+  for (const Part& part : added.parts) replies.push_back(std::move(groups_[part.group].replies[part.at]));
+  const redis::CommandType& type = *added.request->type;
+  const auto failed = static_cast<size_t>(std::ranges::count_if(replies, &redis::Reply::is_error));
+  const bool in_part = type.writes() && failed > 0 && replies.size() > 1 &&
+                       std::ranges::count(replies, replies.front()) != std::ssize(replies);
+  redis::Reply reply = redis::Combine(type, std::move(replies));
+  return in_part ? AfterPartialEffect(reply, "some of the keys may have changed") : std::move(reply);
+}
+
+Async<> RedisBatch::Run() {
   std::vector<Group*> left;
   for (Group& group : groups_) {
     if (group.replies.empty()) left.push_back(&group);
   }
-  const auto run = [this](Group* group) {
-    return keys_->Run({database_, group->key}, std::move(group->commands), protocol_);
-  };
-  for (size_t begin = 0; begin < left.size(); begin += kKeysAtOnce) {
-    const size_t end = std::min(left.size(), begin + kKeysAtOnce);
-    if (end - begin == 1) {
-      Take(*left[begin], co_await run(left[begin]));
-      continue;
-    }
-    std::vector<Async<Result<CommandsReply>>> work;
-    for (size_t i = begin; i < end; ++i) work.push_back(run(left[i]));
-    std::vector<Result<CommandsReply>> done = co_await AwaitAll(scope_, std::move(work));
-    for (size_t i = begin; i < end; ++i) Take(*left[i], std::move(done[i - begin]));
+  std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
+  for (auto begin = left.begin(); begin != left.end();) {
+    const auto end = std::ranges::upper_bound(begin, left.end(), (*begin)->last, {}, &Group::last);
+    co_await RunAtOnce({begin, end});
+    begin = end;
+    // A step that is answered from memory does not suspend.
+    if (begin != left.end()) co_await client_->env->scope->Yield();
   }
-  std::vector<Answer> answers;
-  for (One& one : commands_) {
-    std::vector<Bytes> replies;
-    for (const Part& part : one.parts) replies.push_back(std::move(groups_[part.group].replies[part.at]));
-    answers.push_back(
-        {one.type, one.error.empty() ? Combine(*one.type, std::move(replies), protocol_) : std::move(one.error)});
-  }
-  co_return answers;
+  for (const Added& added : requests_) added.request->reply = ReplyTo(added);
 }
 
 }  // namespace dynamo

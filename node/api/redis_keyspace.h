@@ -2,9 +2,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <functional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "node/api/api_env.h"
@@ -21,32 +20,35 @@ class RedisKeyspace {
     int database = 0;
     std::string name;
 
-    friend bool operator==(const Key&, const Key&) = default;
+    friend auto operator<=>(const Key&, const Key&) = default;
   };
+
   // kInvalidArgument: too long.
   Status CheckName(std::string_view name) const;
-  Async<Result<CommandsReply>> Run(Key key, std::vector<redis::Command> commands, int protocol);
-  // Copies value and expiry. False: there is no source, or there is a target that is not to be replaced.
-  Async<Result<bool>> Copy(Key from, Key to, bool replace);
+  // `denied`: to the commands of scripts.
+  Async<Result<CommandsReply>> Run(Key key, std::vector<redis::Command> commands, int protocol = 2,
+                                   redis::Rights denied = 0) const;
+  // The reply to one command, or the error reply.
+  Async<redis::Reply> RunOne(Key key, redis::Command command) const;
 
-  // Names in the order of cursors, each once if it exists all the time. A key that has just expired may be among them.
+  // Names in the order of cursors, each once if it exists all the time.
   struct Names {
     std::vector<std::string> names;
     uint64_t next = 0;  // The cursor to go on with; 0: these are the last ones.
   };
-  Async<Result<Names>> NamesFrom(int database, uint64_t cursor);
-  Async<Result<std::vector<std::string>>> AllNames(int database, std::string pattern);
-  Async<Status> Clear(int database);
-  // The replies to one command on each of these keys.
-  Async<Result<std::vector<Bytes>>> RunOnEach(int database, std::vector<std::string> names, redis::Command command);
+  Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
+  Async<Status> Clear(int database) const;
+  // The replies to one command on each of these keys. The replies must be short.
+  Async<Result<std::vector<redis::Reply>>> RunOnEach(int database, std::vector<std::string> names,
+                                                     redis::Command command) const;
 
  private:
   const ApiEnv* env_;
 };
 
-// The string in a reply to a command of one key; nullopt: there is none.
-std::optional<Bytes> StringInReply(const Bytes& reply);
-// The error reply. Clients repeat a request after some codes, so these are only for errors without any effect.
-std::string RedisErrorText(const Error& error);
+// Clients repeat a request after some codes, so these are only for errors without any effect.
+redis::Reply RedisErrorOf(const Error& error);
+// The same error for a command of which a part has taken effect: it has no code that invites a repetition.
+redis::Reply AfterPartialEffect(const redis::Reply& error, std::string_view effect);
 
 }  // namespace dynamo

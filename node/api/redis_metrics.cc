@@ -16,7 +16,7 @@ constexpr std::string_view kUnsupported[] = {
     "fcall", "fcall_ro", "function", "geoadd", "geodist", "geohash", "geopos", "georadius", "georadius_ro",
     "georadiusbymember", "georadiusbymember_ro", "geosearch", "geosearchstore", "getbit", "lastsave", "latency",
     "lcs", "lindex", "linsert", "llen", "lmove", "lmpop", "lolwut", "lpop", "lpos", "lpush", "lpushx", "lrange",
-    "lrem", "lset", "ltrim", "memory", "migrate", "module", "monitor", "move", "msetnx", "object", "pfadd", "pfcount",
+    "lrem", "lset", "ltrim", "memory", "migrate", "module", "monitor", "move", "object", "pfadd", "pfcount",
     "pfmerge", "psubscribe", "publish", "pubsub", "punsubscribe", "readonly", "readwrite", "role", "rpop",
     "rpoplpush", "rpush", "rpushx", "save", "sdiffstore", "setbit", "shutdown", "sintercard", "sinterstore",
     "slowlog", "smove", "sort", "sort_ro", "spublish", "ssubscribe", "subscribe", "sunionstore", "sunsubscribe",
@@ -41,7 +41,7 @@ void RedisMetrics::OnLatency(bool reads, Duration latency) {
   histogram->Record(latency);
 }
 
-void RedisMetrics::OnCommand(std::string_view name, std::string_view reply) {
+void RedisMetrics::OnCommand(std::string_view name, bool failed) {
   const auto [found, is_new] = commands_.try_emplace(name);
   if (is_new) {
     const auto counter = [&](const char* result) {
@@ -50,7 +50,11 @@ void RedisMetrics::OnCommand(std::string_view name, std::string_view reply) {
     };
     found->second = {counter("ok"), counter("error")};
   }
-  (reply.starts_with('-') ? found->second.error : found->second.ok)->Add();
+  (failed ? found->second.error : found->second.ok)->Add();
+}
+
+void RedisMetrics::OnConnection() {
+  metrics_->counter("dynamo_redis_connections_total", "Connections that Redis clients have opened").Add();
 }
 
 void RedisMetrics::OnUnsupported(std::string_view name) {

@@ -15,12 +15,15 @@ class RedisMetrics {
   // `metrics` outlives this.
   explicit RedisMetrics(Metrics* metrics) : metrics_(metrics) {}
 
-  // `name`: as a table of commands has it. `reply`: shows whether it is an error.
-  void OnCommand(std::string_view name, std::string_view reply);
+  // `name`: as the table of commands has it.
+  void OnCommand(std::string_view name, bool failed);
+  void OnConnection();
   // How long a command of keys took.
   void OnLatency(bool reads, Duration latency);
   // A command that the store lacks. Counts only names that Redis has, so that clients cannot make new series.
   void OnUnsupported(std::string_view name);
+
+  const Metrics& all() const { return *metrics_; }
 
  private:
   struct Results {

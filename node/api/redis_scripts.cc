@@ -1,50 +1,89 @@
 #include "node/api/redis_scripts.h"
 
-#include <openssl/evp.h>
+#include <chrono>
 
-#include <array>
-#include <utility>
-
-#include "common/base/bytes.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/lua/script.h"
 
 namespace dynamo {
 namespace {
 
-constexpr size_t kKnownMax = 100;
+constexpr size_t kKnownScriptBytesMax = 2u << 20, kBytesOfAKnownScript = 128;
+constexpr std::chrono::minutes kScriptKnownFor{1};
+constexpr size_t kShaDigits = 40;
+// Some applications put their values into the text of EVAL, which is then used once.
+constexpr std::chrono::seconds kKeptAfterEval = std::chrono::hours(1), kKeptAfterUse = std::chrono::hours(30 * 24);
 
-std::string Sha1Of(std::string_view text) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha1(), nullptr);
-  return ToHex({reinterpret_cast<const char*>(digest.data()), size});
+RedisKeyspace::Key KeyOfScript(std::string sha) { return {redis::kScriptsDatabase, std::move(sha)}; }
+
+redis::Command StoreScript(std::string text, std::chrono::seconds kept) {
+  return {"set", "", std::move(text), "ex", std::to_string(kept.count())};
 }
 
 }  // namespace
 
-void RedisScripts::Remember(const std::string& sha, std::string text) {
-  if (known_.size() == kKnownMax) known_.clear();
-  known_.emplace(sha, std::move(text));
+const std::string* RedisScripts::Recall(const std::string& sha, TimePoint now) const {
+  const auto known = known_.find(sha);
+  return known == known_.end() || known->second.until <= now ? nullptr : &known->second.text;
 }
 
-Async<Result<std::string>> RedisScripts::Add(std::string text) {
-  std::string sha = Sha1Of(text);
-  if (known_.contains(sha)) co_return sha;
-  const auto stored = co_await keys_->Run({redis::kScriptsDatabase, sha}, {{"setnx", "", text}}, /*protocol=*/2);
-  if (!stored) co_return Fail(stored.error());
-  Remember(sha, std::move(text));
-  co_return sha;
+void RedisScripts::Remember(std::string sha, std::string text, TimePoint now) {
+  const size_t bytes = text.size() + kBytesOfAKnownScript;
+  if (bytes > kKnownScriptBytesMax) return;
+  if (bytes_ + bytes > kKnownScriptBytesMax) *this = {};
+  const bool is_new = known_.insert_or_assign(std::move(sha), Known{std::move(text), now + kScriptKnownFor}).second;
+  if (is_new) bytes_ += bytes;
 }
 
-Async<Result<std::optional<std::string>>> RedisScripts::Find(std::string sha) {
+Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
+  if (std::optional<redis::Reply> error = redis::CheckScript(text)) co_return *std::move(error);
+  const std::string sha = redis::Sha1Hex(text);
+  const RedisKeyspace keys(env);
+  redis::Reply stored = co_await keys.RunOne(KeyOfScript(sha), StoreScript(text, kKeptAfterUse));
+  if (stored.is_error()) co_return stored;
+  Remember(sha, std::move(text), env->clock->Now());
+  co_return redis::Reply::Bulk(sha);
+}
+
+Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
+  const std::string sha = redis::Sha1Hex(text);
+  if (Recall(sha, env->clock->Now()) != nullptr || redis::CheckScript(text)) co_return;
+  redis::Command store = StoreScript(text, kKeptAfterEval);
+  store.emplace_back("nx");
+  const RedisKeyspace keys(env);
+  if (stores) co_await keys.RunOne(KeyOfScript(sha), std::move(store));
+  Remember(sha, std::move(text), env->clock->Now());
+}
+
+Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
+  const auto no_script = redis::Reply::Error("NOSCRIPT No matching script. Please use EVAL.");
+  if (sha.size() != kShaDigits) co_return no_script;
   sha = redis::LowerCase(sha);
-  if (const auto known = known_.find(sha); known != known_.end()) co_return known->second;
-  const auto found = co_await keys_->Run({redis::kScriptsDatabase, sha}, {{"get", ""}}, /*protocol=*/2);
-  if (!found) co_return Fail(found.error());
-  std::optional<Bytes> text = StringInReply(found->replies[0]);
-  if (text) Remember(sha, *text);
-  co_return text;
+  if (const std::string* text = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(*text);
+  const RedisKeyspace keys(env);
+  auto found = co_await keys.Run(KeyOfScript(sha), {{"get", ""}, {"ttl", ""}});
+  if (!found) co_return RedisErrorOf(found.error());
+  redis::Reply& text = found->replies[0];
+  if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return no_script;
+  if (found->replies[1].number() < kKeptAfterUse.count() / 2) {
+    co_await keys.RunOne(KeyOfScript(sha), {"expire", "", std::to_string(kKeptAfterUse.count())});
+  }
+  Remember(sha, text.text(), env->clock->Now());
+  co_return std::move(text);
+}
+
+Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {
+  if (sha.size() != kShaDigits) co_return redis::Reply::Flag(false);
+  const RedisKeyspace keys(env);
+  co_return co_await keys.RunOne(KeyOfScript(redis::LowerCase(sha)), {"exists", ""});
+}
+
+Async<redis::Reply> RedisScripts::Flush(const ApiEnv* env) {
+  const RedisKeyspace keys(env);
+  const Status cleared = co_await keys.Clear(redis::kScriptsDatabase);
+  *this = {};
+  co_return cleared ? redis::Reply::Ok() : RedisErrorOf(cleared.error());
 }
 
 }  // namespace dynamo

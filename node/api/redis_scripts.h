@@ -1,31 +1,42 @@
 // The texts of scripts by their SHA-1, as EVALSHA names them. They are stored in the cluster, since the next command
-// may reach another node.
+// may reach another node, and expire unless they are used.
 #pragma once
 
 #include <map>
 #include <optional>
 #include <string>
 
+#include "common/base/time.h"
 #include "node/api/redis_keyspace.h"
 
 namespace dynamo {
 
-// Of one connection.
+// Of one shard, which remembers recent scripts for a minute. Errors are replies. `sha`: in any letter case.
 class RedisScripts {
  public:
-  // `keys` outlives this.
-  explicit RedisScripts(RedisKeyspace* keys) : keys_(keys) {}
-
-  // Stores the script, unless this connection has it, and returns its SHA-1 in lower-case hexadecimal.
-  Async<Result<std::string>> Add(std::string text);
-  // nullopt: it was never added. `sha`: in any letter case.
-  Async<Result<std::optional<std::string>>> Find(std::string sha);
+  // SCRIPT LOAD: replies the SHA-1.
+  Async<redis::Reply> Load(const ApiEnv* env, std::string text);
+  // EVAL: as Load, but the script is kept for a shorter time, and it can run even if it cannot be stored. `stores`:
+  // false: only this shard remembers it.
+  Async<> OnEval(const ApiEnv* env, std::string text, bool stores);
+  // Replies the text, or NOSCRIPT.
+  Async<redis::Reply> Find(const ApiEnv* env, std::string sha);
+  // Replies 1 if the cluster has the script, or 0.
+  static Async<redis::Reply> Exists(const ApiEnv* env, std::string sha);
+  Async<redis::Reply> Flush(const ApiEnv* env);
 
  private:
-  void Remember(const std::string& sha, std::string text);
+  struct Known {
+    std::string text;
+    TimePoint until;
+  };
 
-  RedisKeyspace* keys_;
-  std::map<std::string, std::string> known_;
+  // nullptr: it is not remembered.
+  const std::string* Recall(const std::string& sha, TimePoint now) const;
+  void Remember(std::string sha, std::string text, TimePoint now);
+
+  std::map<std::string, Known> known_;
+  size_t bytes_ = 0;
 };
 
 }  // namespace dynamo

@@ -1,121 +1,73 @@
-// What one client of the Redis API has set, and the answers to its commands.
+// One client of the Redis API, from the bytes that it sends to the bytes that it gets. It needs no socket.
+//
+// Commands take effect in their order. Neighbours of one key are one step, as are all of one key in a transaction.
 #pragma once
 
-#include <array>
-#include <memory>
 #include <optional>
-#include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
-#include "node/api/api_env.h"
 #include "node/api/body_budget.h"
-#include "node/api/client_auth.h"
-#include "node/api/connection.h"
-#include "node/api/redis_batch.h"
-#include "node/api/redis_keyspace.h"
-#include "node/api/redis_metrics.h"
-#include "node/api/redis_scripts.h"
-#include "node/core/redis/commands.h"
-#include "node/core/redis/resp_writer.h"
+#include "node/api/redis_client.h"
+#include "node/api/resp_reader.h"
 #include "node/env/async.h"
 
 namespace dynamo {
 
 class RedisSession {
  public:
-  // `env` and `metrics` outlive this.
-  RedisSession(const ApiEnv* env, RedisMetrics* metrics, std::shared_ptr<Connection> connection);
+  // `env` and `shard` outlive this.
+  RedisSession(const ApiEnv* env, RedisShard* shard, RedisPeer peer);
 
-  // Runs commands that arrived together, none of them empty, and returns their replies in order. Commands of one key
-  // run in order and take effect together; those of several keys run at the same time. `memory`: for the replies.
-  Async<Bytes> Answer(std::vector<redis::Command> commands, BodyReservation* memory);
-  // Whether the client may send other commands than AUTH.
-  bool authenticated() const;
-  // The client has asked for the end of the connection.
-  bool ended() const { return ended_; }
+  // May be called at any time. Once the bytes that wait exceed the memory budget, all further ones are dropped: the
+  // commands before them are answered, and an error ends the session.
+  void Receive(std::string_view bytes);
+  // Runs some of the commands that have arrived, and returns their replies, which count against the memory budget until
+  // the next call. Empty: it needs more bytes.
+  Async<Bytes> Answer();
+
+  // No further command is answered: the connection is to be closed.
+  bool ended() const { return client_.ended; }
+  // Nothing of a further command has arrived.
+  bool idle() const { return reader_.empty(); }
 
  private:
-  // As many as a command needs, then none.
-  using Permissions = std::array<std::optional<Permission>, 3>;
-  // A command that is not made of commands of single keys.
-  using Method = Async<> (RedisSession::*)(redis::Command, Bytes*);
-  struct Other {
-    std::string_view name;
-    int arity;
-    Method answer;
-    Permissions needs = {};  // In the current database.
+  // Between MULTI and EXEC.
+  struct Transaction {
+    std::vector<RedisRequest> requests;
+    size_t bytes = 0;
+    int database = 0;  // After the SELECTs among them.
+    bool aborted = false;
+    std::optional<redis::Reply> refusal;  // There was no memory for it.
+
+    void Abort() {
+      requests = {};
+      requests.shrink_to_fit();
+      bytes = 0;
+      aborted = true;
+    }
   };
-  static const Other* FindOther(std::string_view name);
 
-  redis::RespWriter Writer(Bytes* out) const { return {out, protocol_}; }
-  RedisBatch NewBatch() { return {env_->scope, &keys_, database_, protocol_}; }
-  void Add(const redis::CommandType& type, redis::Command command, RedisBatch* batch) const;
-  Async<> Run(RedisBatch batch, Bytes* out);
-  Async<Bytes> Answer(std::vector<redis::Command> commands);
-  Async<> AnswerOther(redis::Command command, Bytes* out);
-  // Counts a command and its reply. There may be no memory for the reply of one that only reads: it is an error then.
-  void Count(std::string_view name, bool reads, Bytes* reply);
-  // The text of the error reply; nullopt: the user may do all this.
-  std::optional<std::string> Refuse(const Permissions& needed, int database) const;
+  // nullopt: none has arrived as a whole. One without words has the error reply that ends the session.
+  std::optional<RedisRequest> Next();
+  // Runs the requests, and writes their replies.
+  Async<> Run(std::vector<RedisRequest> requests, Bytes* out);
+  void Count(const RedisRequest& request, TimePoint began);
+  // Counts what waits against the budget. False: there is no room for it.
+  bool Reserve();
+  redis::Reply NoRoom(std::string_view what) const;
 
-  // ---- Transactions
-  Async<> Queue(redis::Command command, Bytes* out);
-  Async<> Multi(redis::Command command, Bytes* out);
-  Async<> Exec(redis::Command command, Bytes* out);
-  Async<> Discard(redis::Command command, Bytes* out);
-  Async<> Watch(redis::Command command, Bytes* out);
-  Async<> Unwatch(redis::Command command, Bytes* out);
+  redis::Reply Queue(RedisRequest request);
+  // MULTI, EXEC, DISCARD and RESET. nullopt: it is another command.
+  Async<std::optional<redis::Reply>> Control(const redis::CommandType* type);
+  Async<redis::Reply> Exec(Transaction transaction);
 
-  // ---- Scripts
-  Async<> Eval(redis::Command command, Bytes* out);
-  Async<> Script(redis::Command command, Bytes* out);
-
-  // ---- The connection
-  Async<> Ping(redis::Command command, Bytes* out);
-  Async<> Echo(redis::Command command, Bytes* out);
-  Async<> Auth(redis::Command command, Bytes* out);
-  Async<> Hello(redis::Command command, Bytes* out);
-  Async<> Select(redis::Command command, Bytes* out);
-  Async<> Client(redis::Command command, Bytes* out);
-  Async<> Quit(redis::Command command, Bytes* out);
-  Async<> Reset(redis::Command command, Bytes* out);
-  // The text of the error reply; nullopt: the user is logged in.
-  Async<std::optional<std::string>> LogIn(std::string name, std::string password);
-
-  // ---- The server
-  Async<> Info(redis::Command command, Bytes* out);
-  Async<> Config(redis::Command command, Bytes* out);
-  Async<> ListCommands(redis::Command command, Bytes* out);
-  Async<> Time(redis::Command command, Bytes* out);
-  Async<> Wait(redis::Command command, Bytes* out);
-
-  // ---- Many keys
-  Async<> Scan(redis::Command command, Bytes* out);
-  Async<> Keys(redis::Command command, Bytes* out);
-  Async<> DbSize(redis::Command command, Bytes* out);
-  Async<> RandomKey(redis::Command command, Bytes* out);
-  Async<> FlushDb(redis::Command command, Bytes* out);
-  Async<> FlushAll(redis::Command command, Bytes* out);
-  Async<> Rename(redis::Command command, Bytes* out);
-  Async<> Copy(redis::Command command, Bytes* out);
-
-  const ApiEnv* env_;
-  RedisMetrics* metrics_;
-  std::shared_ptr<Connection> connection_;
-  RedisKeyspace keys_;
-  RedisScripts scripts_;
-  uint64_t id_;
-  int protocol_ = 2;
-  int database_ = 0;
-  std::string name_;
-  std::optional<UserIdentity> user_;
-  std::optional<std::vector<redis::Command>> queued_;  // Since MULTI.
-  bool queued_error_ = false;                          // One of them was wrong.
-  std::optional<WatchedKey> watched_;
-  BodyReservation* memory_ = nullptr;  // For the replies to the current commands.
-  uint32_t copies_ = 0;                // Of the last write.
-  bool ended_ = false;
+  RedisClient client_;
+  RespReader reader_;
+  BodyReservation room_;
+  size_t running_bytes_ = 0;
+  std::optional<redis::Reply> overflow_;
+  std::optional<Transaction> transaction_;
 };
 
 }  // namespace dynamo

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <utility>
 
 #include "node/core/redis/numbers.h"
@@ -17,23 +18,53 @@ auto ProtocolError(std::string_view what) {
   return Fail(Errc::kInvalidArgument, fmt::format("Protocol error: {}", what));
 }
 
-// Splits a line at blanks outside of quotes. nullopt: a quote is not closed.
+bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+
+// The character that a backslash and the beginning of `rest` stand for, between double quotes. Removes that beginning.
+char TakeEscaped(std::string_view* rest) {
+  unsigned char byte = 0;
+  if (rest->size() >= 3 && rest->front() == 'x' &&
+      std::from_chars(rest->data() + 1, rest->data() + 3, byte, 16).ptr == rest->data() + 3) {
+    rest->remove_prefix(3);
+    return static_cast<char>(byte);
+  }
+  constexpr std::string_view kLetters = "nrtba", kMeant = "\n\r\t\b\a";
+  const char letter = rest->front();
+  rest->remove_prefix(1);
+  return kLetters.find(letter) == std::string_view::npos ? letter : kMeant[kLetters.find(letter)];
+}
+
+// Removes the first word, with Redis' rules for quotes. nullopt: a quote is not closed, or text follows it.
+std::optional<Bytes> TakeWord(std::string_view* rest) {
+  Bytes word;
+  char quote = '\0';
+  while (!rest->empty() && (quote != '\0' || !IsBlank(rest->front()))) {
+    const char c = rest->front();
+    rest->remove_prefix(1);
+    if (quote != '\0' && c == quote) {
+      return rest->empty() || IsBlank(rest->front()) ? std::optional(std::move(word)) : std::nullopt;
+    }
+    if (quote == '\0' && (c == '"' || c == '\'')) {
+      quote = c;
+    } else if (c == '\\' && !rest->empty() && (quote == '"' || (quote == '\'' && rest->front() == quote))) {
+      word += TakeEscaped(rest);
+    } else {
+      word += c;
+    }
+  }
+  return quote == '\0' ? std::optional(std::move(word)) : std::nullopt;
+}
+
 std::optional<redis::Command> WordsOf(std::string_view line) {
   redis::Command words;
-  for (size_t at = 0; (at = line.find_first_not_of(" \t", at)) != std::string_view::npos;) {
-    Bytes word;
-    char quote = '\0';
-    for (; at < line.size() && (quote != '\0' || (line[at] != ' ' && line[at] != '\t')); ++at) {
-      if (quote != '\0' && line[at] == quote) {
-        quote = '\0';
-      } else if (quote == '\0' && (line[at] == '"' || line[at] == '\'')) {
-        quote = line[at];
-      } else {
-        word += line[at];
-      }
+  while (!line.empty()) {
+    if (IsBlank(line.front())) {
+      line.remove_prefix(1);
+      continue;
     }
-    if (quote != '\0') return std::nullopt;
-    words.push_back(std::move(word));
+    std::optional<Bytes> word = TakeWord(&line);
+    if (!word) return std::nullopt;
+    words.push_back(*std::move(word));
   }
   return words;
 }
@@ -56,7 +87,11 @@ Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const c
   if (!line && buffer_.size() - at_ > kLineBytesMax) return ProtocolError(error);
   if (!line) return std::nullopt;
   const auto length = redis::ParseInteger(line->substr(1));
-  if (!length || *length > static_cast<int64_t>(most) || (kind == '$' && *length < 0)) return ProtocolError(error);
+  if (!length || (kind == '$' && *length < 0)) return ProtocolError(error);
+  if (*length > static_cast<int64_t>(most)) {
+    return ProtocolError(fmt::format("{}: {} {}; the limit is {}", error, *length,
+                                     kind == '$' ? "bytes in one word" : "words in one command", most));
+  }
   return static_cast<size_t>(std::max<int64_t>(*length, 0));
 }
 
@@ -74,6 +109,7 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
   if (at_ > kKeptBytes && at_ > buffer_.size() / 2) {
     buffer_.erase(0, at_);
     at_ = 0;
+    if (buffer_.capacity() > 4 * (buffer_.size() + kKeptBytes)) buffer_.shrink_to_fit();
   }
   if (at_ == buffer_.size()) {
     buffer_.clear();
@@ -99,10 +135,12 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
     }
     if (buffer_.size() - at_ < *bytes_ + kLineEnd.size()) return std::nullopt;
     command_.emplace_back(buffer_, at_, *bytes_);
+    command_bytes_ += sizeof(Bytes) + *bytes_;
     at_ += *bytes_ + kLineEnd.size();
     bytes_.reset();
     --left_;
   }
+  command_bytes_ = 0;
   return std::exchange(command_, {});
 }
 

@@ -23,6 +23,8 @@ class RespReader {
   // kInvalidArgument: no command begins here, so that nothing after it can be read; the message is Redis'.
   Result<std::optional<redis::Command>> Next(const Limits& limits);
   bool empty() const { return buffer_.size() == at_ && left_ == 0; }
+  // The memory of what has arrived and was not taken.
+  size_t bytes() const { return buffer_.size() - at_ + command_bytes_; }
 
  private:
   // The line at the current position, without its end, which is skipped; nullopt: it has not arrived.
@@ -35,6 +37,7 @@ class RespReader {
   Bytes buffer_;
   size_t at_ = 0;
   redis::Command command_;       // The words of the current one so far.
+  size_t command_bytes_ = 0;     // Their memory.
   size_t left_ = 0;              // Those that are missing.
   std::optional<size_t> bytes_;  // The length of the next word, if it is known.
 };

@@ -19,11 +19,14 @@ struct CommandsRequest {
   std::vector<redis::Command> commands;
   int protocol = 2;  // Of the replies.
   WriteOptions options;
+  redis::Rights denied = 0;  // To the commands of scripts.
 };
 
 struct CommandsReply {
-  std::vector<Bytes> replies;
-  uint32_t copies = 0;  // The nodes that have stored the write by now.
+  std::vector<redis::Reply> replies;
+  uint32_t copies = 0;                    // The nodes that have stored the write by now.
+  std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
+  int protocol = 2;  // Of the request. Between nodes replies travel in it, since earlier releases pass them on unread.
 };
 
 class RedisHandler {

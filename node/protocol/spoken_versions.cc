@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const SpokenVersions kSpokenVersions{.oldest = 1, .newest = 3};
+constinit const SpokenVersions kSpokenVersions{.oldest = 1, .newest = 4};
 
 }  // namespace dynamo

@@ -35,6 +35,9 @@ inline constexpr uint8_t kManyObjectsVersion = 3;
 // The first version whose releases run Redis commands, and find the keys of them.
 inline constexpr uint8_t kRedisVersion = 3;
 
+// The first version whose releases read tombstones with metadata, and the second format of a Redis key's metadata.
+inline constexpr uint8_t kRedisLivesVersion = 4;
+
 // kUnsupported: they have none in common.
 Result<uint8_t> CommonVersion(SpokenVersions ours, SpokenVersions peers);
 

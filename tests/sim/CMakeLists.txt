@@ -11,7 +11,7 @@ dynamo_register_tests(sim_test unit)
 # in the core, but what it promises shows only among nodes.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
-list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc")
+list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 set(service_bugs "${CMAKE_CURRENT_BINARY_DIR}/service_bugs")
 set(source_names)
 set(planted_sources "${service_bugs}/planted_bugs.cc")

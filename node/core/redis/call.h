@@ -1,79 +1,140 @@
-// What the functions of the Redis commands have in common.
+// The functions that run Redis commands on the state of one key, and what they have in common.
 #pragma once
-
-#include <fmt/format.h>
 
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
+#include <variant>
 #include <vector>
 
-#include "common/base/text.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/numbers.h"
-#include "node/core/redis/resp_writer.h"
+#include "node/core/redis/reply.h"
 
 namespace dynamo::redis {
 
-inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
-inline constexpr const char* kNotAFloat = "ERR value is not a valid float";
-inline constexpr const char* kSyntaxError = "ERR syntax error";
-inline constexpr const char* kWouldOverflow = "ERR increment or decrement would overflow";
-inline constexpr const char* kNotFinite = "ERR increment would produce NaN or Infinity";
+inline Reply NotAnInteger() { return Reply::Error("ERR value is not an integer or out of range"); }
+inline Reply NotAFloat() { return Reply::Error("ERR value is not a valid float"); }
+inline Reply SyntaxError() { return Reply::Error("ERR syntax error"); }
+inline Reply WouldOverflow() { return Reply::Error("ERR increment or decrement would overflow"); }
+inline Reply NotFinite() { return Reply::Error("ERR increment would produce NaN or Infinity"); }
+inline Reply WrongType() { return Reply::Error("WRONGTYPE Operation against a key holding the wrong kind of value"); }
+
+// What the commands of one step share.
+struct Step {
+  const Terms& terms;
+  KeyState& key;
+  uint64_t work = 0;  // In the units of kScriptWorkMax, beyond what the size of the request explains.
+  std::vector<std::string> unknown = {};
+};
 
 // One command on its way through the function for it.
 struct Call {
   const Command& words;
   const Terms& terms;
   KeyState& key;
-  RespWriter& out;
+  Step& step;
 
-  int64_t now_ms() const { return static_cast<int64_t>(terms.write.time / 1000); }
-  // False: the key has a value of another kind, which was replied.
-  bool Is(Kind kind) {
-    if (!key.exists() || key.kind() == kind) return true;
-    out.Error("WRONGTYPE Operation against a key holding the wrong kind of value");
-    return false;
-  }
-  // nullopt: it is none, which was replied.
-  std::optional<int64_t> Integer(size_t at) {
-    const auto value = ParseInteger(words[at]);
-    if (!value) out.Error(kNotAnInteger);
-    return value;
-  }
-  void InvalidExpiry() { out.Error(fmt::format("ERR invalid expire time in '{}' command", LowerCase(words[0]))); }
-  void ReplyValue() { key.exists() ? out.Bulk(key.value()) : out.Null(); }
-  // False: too long, which was replied.
-  bool Fits(size_t bytes) {
-    if (bytes <= terms.value_bytes_max) return true;
-    out.Error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-    return false;
-  }
-  void Set(Bytes value, bool keep_expiry = false) { key.Set(std::move(value), terms.write, keep_expiry); }
+  int64_t now_ms() const { return static_cast<int64_t>(terms.now / 1000); }
+  // False: the key has a value of another kind.
+  bool Is(Kind kind) const { return !key.exists() || key.kind() == kind; }
+  std::optional<int64_t> Integer(size_t at) const { return ParseInteger(words[at]); }
+  Reply InvalidExpiry() const;
 };
 
-struct CommandEntry {
-  CommandType type;
-  void (*run)(Call&);
-};
-
-// The commands of each file.
-std::vector<CommandEntry> StringCommands();
-std::vector<CommandEntry> ExpiryCommands();
-std::vector<CommandEntry> HashCommands();
-std::vector<CommandEntry> SetCommands();
-std::vector<CommandEntry> KeyCommands();
-std::vector<CommandEntry> ScriptCommands();
-std::vector<CommandEntry> WatchCommands();
-
-// ---- Expiry, also for the commands that set a value with one
+// Runs a command of the table whose number of words is right, and counts its work.
+Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step);
 
 enum class Unit : uint8_t { kSeconds, kMilliseconds };
 
-// When a value of SET or GETEX expires, in milliseconds since 1970. nullopt: the time is invalid, which was replied.
-std::optional<uint64_t> ExpiryOfValue(Call& call, size_t at, Unit unit, bool relative);
+// When a value of SET or GETEX expires, in milliseconds since 1970; or the error reply.
+std::variant<uint64_t, Reply> ExpiryOfValue(const Call& call, size_t at, Unit unit, bool relative);
 
+namespace command {
+
+// ---- string_commands.cc
+Reply Append(Call& call);
+Reply Decr(Call& call);
+Reply DecrBy(Call& call);
+Reply Get(Call& call);
+Reply GetDel(Call& call);
+Reply GetEx(Call& call);
+Reply GetRange(Call& call);
+Reply GetSet(Call& call);
+Reply Incr(Call& call);
+Reply IncrBy(Call& call);
+Reply IncrByFloat(Call& call);
+Reply MGet(Call& call);
+Reply PSetEx(Call& call);
+Reply Set(Call& call);
+Reply SetEx(Call& call);
+Reply SetNx(Call& call);
+Reply SetRange(Call& call);
+Reply StrLen(Call& call);
+
+// ---- expiry_commands.cc
+Reply Expire(Call& call);
+Reply ExpireAt(Call& call);
+Reply ExpireTime(Call& call);
+Reply Persist(Call& call);
+Reply PExpire(Call& call);
+Reply PExpireAt(Call& call);
+Reply PExpireTime(Call& call);
+Reply PTtl(Call& call);
+Reply Ttl(Call& call);
+
+// ---- field_commands.cc
+Reply HDel(Call& call);
+Reply HExists(Call& call);
+Reply HGet(Call& call);
+Reply HGetAll(Call& call);
+Reply HIncrBy(Call& call);
+Reply HIncrByFloat(Call& call);
+Reply HKeys(Call& call);
+Reply HLen(Call& call);
+Reply HMGet(Call& call);
+Reply HMSet(Call& call);
+Reply HRandField(Call& call);
+Reply HScan(Call& call);
+Reply HSet(Call& call);
+Reply HSetNx(Call& call);
+Reply HStrLen(Call& call);
+Reply HVals(Call& call);
+Reply SAdd(Call& call);
+Reply SCard(Call& call);
+Reply SIsMember(Call& call);
+Reply SMembers(Call& call);
+Reply SMIsMember(Call& call);
+Reply SPop(Call& call);
+Reply SRandMember(Call& call);
+Reply SRem(Call& call);
+Reply SScan(Call& call);
+
+// ---- key_commands.cc
+Reply Del(Call& call);
+Reply Dump(Call& call);
+Reply Exists(Call& call);
+Reply Mark(Call& call);
+Reply RemoveMarked(Call& call);
+Reply Restore(Call& call);
+Reply Type(Call& call);
+Reply Unchanged(Call& call);
+Reply Version(Call& call);
+
+// ---- script_commands.cc, with the commands without a key that scripts may call
+Reply Echo(Call& call);
+Reply Ping(Call& call);
+Reply Script(Call& call);
+Reply Time(Call& call);
+
+// ---- combined_replies.cc
+Reply AllInOrder(std::vector<Reply> replies);
+Reply Difference(std::vector<Reply> replies);
+Reply Intersection(std::vector<Reply> replies);
+Reply TheFirst(std::vector<Reply> replies);
+Reply TheSum(std::vector<Reply> replies);
+Reply Union(std::vector<Reply> replies);
+
+}  // namespace command
 }  // namespace dynamo::redis

@@ -1,95 +1,155 @@
 #include "node/core/redis/commands.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <cctype>
-#include <utility>
+#include <numeric>
 
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
+#include "node/core/redis/lua/script.h"
 
 namespace dynamo::redis {
 namespace {
 
-// Sorted by name.
-const std::vector<CommandEntry>& Entries() {
-  static const std::vector<CommandEntry> all = [] {
-    std::vector<CommandEntry> entries;
-    for (const auto& part : {StringCommands(), ExpiryCommands(), HashCommands(), SetCommands(), KeyCommands(),
-                             ScriptCommands(), WatchCommands()}) {
-      entries.insert(entries.end(), part.begin(), part.end());
-    }
-    std::ranges::sort(entries, {}, [](const CommandEntry& entry) { return entry.type.name; });
-    return entries;
-  }();
-  return all;
-}
+// A step holds its shard. Its first command always runs, and scripts have a limit of their own.
+constexpr uint64_t kStepWorkMax = 2 * kScriptWorkMax;
+constexpr uint64_t kWorkOfAField = 8, kReplyBytesOfAWorkUnit = 32;
 
-const CommandEntry* Find(std::string_view name) {
+const CommandType* FindType(std::string_view name) {
   const std::string lower = LowerCase(name);
-  const auto found = std::ranges::lower_bound(Entries(), std::string_view(lower), {},
-                                              [](const CommandEntry& entry) { return entry.type.name; });
-  return found == Entries().end() || found->type.name != lower ? nullptr : &*found;
+  const std::span<const CommandType> all = CommandTypes();
+  const auto found = std::ranges::lower_bound(all, std::string_view(lower), {}, &CommandType::name);
+  return found == all.end() || found->name != lower ? nullptr : &*found;
 }
 
-// Clients cannot send it.
-bool IsInternal(const CommandType& type) { return type.name.find('.') != std::string_view::npos; }
+// nullptr: it does not run on a key's state.
+const CommandType* KeyCommandOf(const Command& command) {
+  const CommandType* type = command.empty() ? nullptr : FindType(command[0]);
+  return type == nullptr || type->of_session() ? nullptr : type;
+}
+
+std::variant<std::vector<size_t>, Reply> CountedKeysOf(const Command& command) {
+  const std::optional<int64_t> count = ParseInteger(command[2]);
+  if (!count) return NotAnInteger();
+  if (*count < 0) return Reply::Error("ERR Number of keys can't be negative");
+  if (static_cast<size_t>(*count) > command.size() - 3) {
+    return Reply::Error("ERR Number of keys can't be greater than number of args");
+  }
+  std::vector<size_t> keys(static_cast<size_t>(*count));
+  std::iota(keys.begin(), keys.end(), 3);
+  return keys;
+}
 
 }  // namespace
 
-const std::vector<CommandType>& CommandTypes() {
-  static const std::vector<CommandType> all = [] {
-    std::vector<CommandType> types;
-    for (const CommandEntry& entry : Entries()) {
-      if (!IsInternal(entry.type)) types.push_back(entry.type);
-    }
-    return types;
-  }();
-  return all;
+const CommandType* TypeOf(std::string_view name) {
+  const CommandType* type = FindType(name);
+  return type == nullptr || type->Has(CommandType::kInternal) ? nullptr : type;
 }
 
-const CommandType* TypeOf(std::string_view name) {
-  const CommandEntry* entry = Find(name);
-  return entry == nullptr || IsInternal(entry->type) ? nullptr : &entry->type;
+Rights RightsNeededBy(const CommandType& type, const Command& command) {
+  const auto is_get = [](const Bytes& word) { return SameWord(word, "get"); };
+  const bool reads = type.Has(CommandType::kReadsWithGet) && std::any_of(command.begin() + 3, command.end(), is_get);
+  return type.rights | (reads ? kMayGet : 0);
+}
+
+std::variant<std::vector<size_t>, Reply> KeysOf(const CommandType& type, const Command& command) {
+  using Keys = CommandType::Keys;
+  switch (type.keys) {
+    case Keys::kNone: return std::vector<size_t>();
+    case Keys::kFirst: return std::vector<size_t>{1};
+    case Keys::kFirstTwo: return std::vector<size_t>{1, 2};
+    case Keys::kCounted: return CountedKeysOf(command);
+    case Keys::kAll:
+    case Keys::kPairs: break;
+  }
+  const bool pairs = type.keys == Keys::kPairs;
+  if (pairs && command.size() % 2 == 0) return ArityError(type.name);
+  std::vector<size_t> keys;
+  for (size_t at = 1; at < command.size(); at += pairs ? 2 : 1) keys.push_back(at);
+  return keys;
+}
+
+Reply Combine(const CommandType& type, std::vector<Reply> replies) {
+  const auto error = std::ranges::find_if(replies, &Reply::is_error);
+  if (error != replies.end()) return std::move(*error);
+  return type.combine == nullptr ? std::move(replies.front()) : type.combine(std::move(replies));
 }
 
 std::string LowerCase(std::string_view text) {
   std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return std::tolower(c); });
+  std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
   return lower;
 }
 
-std::string ArityError(std::string_view name) {
-  return fmt::format("ERR wrong number of arguments for '{}' command", LowerCase(name));
+Reply ArityError(std::string_view name) {
+  return Reply::Error(fmt::format("ERR wrong number of arguments for '{}' command", LowerCase(name)));
 }
 
-std::vector<Bytes> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key) {
-  std::vector<Bytes> replies;
+Reply UnknownCommand(std::string_view name) {
+  constexpr size_t kShownMax = 128;
+  return Reply::Error(
+      fmt::format("ERR unknown command '{}': not supported here, see docs/redis.md", name.substr(0, kShownMax)));
+}
+
+// The largest hash fits with the lengths of its fields, unless these are tiny.
+size_t ReplyBytesMax(size_t value_bytes_max) { return std::max<size_t>(16u << 20, value_bytes_max * 3 / 2); }
+
+Reply ReplyTooLarge(size_t value_bytes_max) {
+  return Reply::Error(
+      fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
+                  ReplyBytesMax(value_bytes_max)));
+}
+
+Reply Call::InvalidExpiry() const {
+  return Reply::Error(fmt::format("ERR invalid expire time in '{}' command", LowerCase(words[0])));
+}
+
+Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step) {
+  const bool walks = type.needs == CommandType::Needs::kAll && !type.Has(CommandType::kInternal);
+  if (walks) step->work += kWorkOfAField * step->key.fields().size();
+  Call call{command, terms, step->key, *step};
+  Reply reply = std::get<Reply (*)(Call&)>(type.run)(call);
+  step->work += reply.bytes() / kReplyBytesOfAWorkUnit;
+  return reply;
+}
+
+Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key) {
+  Step step{terms, *key};
+  std::vector<Reply> replies;
+  replies.reserve(commands.size());
+  size_t bytes = 0;
   for (const Command& command : commands) {
-    Bytes reply;
-    RespWriter out(&reply, terms.protocol);
-    Call call{command, terms, *key, out};
-    const CommandEntry* entry = command.empty() ? nullptr : Find(command[0]);
-    if (entry == nullptr) {
-      out.Error("ERR unknown command");
-    } else if (!entry->type.Takes(command.size())) {
-      out.Error(ArityError(command[0]));
-    } else {
-      entry->run(call);
+    if (step.work > kStepWorkMax) {
+      return Fail(Errc::kTooLarge,
+                  fmt::format("the commands of one key take more than {} units of work together, and have changed "
+                              "nothing: send fewer in one transaction",
+                              kStepWorkMax));
     }
-    const bool ends = entry != nullptr && entry->type.name == kUnchangedCommand && reply != "+OK\r\n";
-    replies.push_back(std::move(reply));
-    if (ends) break;
+    const CommandType* type = KeyCommandOf(command);
+    replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
+                      : !type->Takes(command.size()) ? ArityError(command[0])
+                                                     : RunOne(*type, command, terms, &step));
+    bytes += replies.back().bytes();
+    if (replies.size() > 1 && bytes > ReplyBytesMax(terms.value_bytes_max)) {
+      return Fail(Errc::kTooLarge,
+                  fmt::format("the replies to the commands of one key exceed the limit of {} bytes together, which "
+                              "follows from object-bytes-max; the commands have changed nothing",
+                              ReplyBytesMax(terms.value_bytes_max)));
+    }
+    if (type != nullptr && type->name == kUnchangedCommand && replies.back() != Reply::Ok()) break;
   }
   replies.resize(commands.size());
-  return replies;
+  return Results{std::move(replies), std::move(step.unknown)};
 }
 
 std::optional<std::vector<Bytes>> FieldsNeededBy(const std::vector<Command>& commands) {
   using Needs = CommandType::Needs;
   std::vector<Bytes> fields;
   for (const Command& command : commands) {
-    const CommandEntry* entry = command.empty() ? nullptr : Find(command[0]);
-    const Needs needs = entry == nullptr ? Needs::kNone : entry->type.needs;
+    const CommandType* type = KeyCommandOf(command);
+    const Needs needs = type == nullptr ? Needs::kNone : type->needs;
     if (needs == Needs::kAll) return std::nullopt;
     const size_t end = needs == Needs::kNone ? 0 : std::min<size_t>(command.size(), needs == Needs::kOne ? 3 : -1);
     for (size_t at = 2; at < end; at += needs == Needs::kPairs ? 2 : 1) fields.push_back(command[at]);
@@ -101,13 +161,13 @@ std::optional<std::vector<Bytes>> FieldsNeededBy(const std::vector<Command>& com
 }
 
 bool IsRead(const Command& command) {
-  const CommandEntry* entry = command.empty() ? nullptr : Find(command[0]);
-  return entry != nullptr && entry->type.access == CommandType::Access::kRead;
+  const CommandType* type = KeyCommandOf(command);
+  return type != nullptr && !type->writes();
 }
 
 // Of several commands the first could fail, and the next would then need what is there.
 bool ReplacesAll(const std::vector<Command>& commands) {
-  if (commands.size() != 1) return false;
+  if (commands.size() != 1 || commands.front().empty()) return false;
   const Command& only = commands.front();
   const auto is = [&](std::string_view name) { return SameWord(only[0], name); };
   if (is("setex") || is("psetex") || is("mset")) return true;

@@ -1,86 +1,165 @@
-// The Redis commands that concern single keys, as functions of a key's state. Commands of several keys, as MGET, are
-// made of these (see api/redis_commands.h).
+// The table of all Redis commands, and how those of a single key run on its state. Dispatch, COMMAND, permissions,
+// metrics and scripts all follow from the table. Commands of several keys, as MGET, run for each key alone.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/result.h"
 #include "node/core/redis/key_state.h"
+#include "node/core/redis/reply.h"
 
 namespace dynamo::redis {
 
 // The name, in any letter case, and the arguments.
 using Command = std::vector<Bytes>;
 
+// Permissions in a database, as bits.
+using Rights = uint8_t;
+inline constexpr Rights kMayGet = 1, kMayPut = 2, kMayDelete = 4, kMayList = 8;
+
+// What only a client's session can run.
+enum class SessionCommand : uint8_t {
+  kAuth,
+  kClient,
+  kCommand,
+  kConfig,
+  kCopy,
+  kDbSize,
+  kDiscard,
+  kEval,
+  kExec,
+  kFlushAll,
+  kFlushDb,
+  kHello,
+  kInfo,
+  kKeys,
+  kMulti,
+  kQuit,
+  kRandomKey,
+  kRename,
+  kReset,
+  kScan,
+  kScript,
+  kSelect,
+  kUnwatch,
+  kWait,
+  kWatch,
+};
+
+struct Call;
+
 struct CommandType {
-  enum class Access : uint8_t { kRead, kWrite, kRemove };
   // Which arguments are keys.
   enum class Keys : uint8_t {
+    kNone,
     kFirst,
-    kAll,    // The command runs for each key. The replies are summed, or become an array if it reads values.
-    kPairs,  // Keys and values, in turn.
+    kFirstTwo,
+    kAll,      // The command runs for each key.
+    kPairs,    // The same, but each key is followed by a value.
+    kCounted,  // The second argument is their number.
   };
   // Which fields of a large hash or set it needs.
   enum class Needs : uint8_t {
-    kAll,
     kNone,
+    kAll,
     kOne,    // The one after the key.
     kNamed,  // All arguments after the key.
     kPairs,  // The same, but each is followed by a value.
   };
+  enum Flag : uint16_t {
+    kLargeReply = 1 << 0,    // A few bytes can ask for a whole value.
+    kBeforeAuth = 1 << 1,    // A client may send it before it has logged in.
+    kNotQueued = 1 << 2,     // It runs at once between MULTI and EXEC.
+    kReadsWithGet = 1 << 3,  // With the option GET it returns the stored value.
+    kOneKeyHere = 1 << 4,    // Its keys would have to change in one step, so only one is allowed.
+    kBySha = 1 << 5,         // It names its script by the SHA-1.
+    kInternal = 1 << 6,      // The API makes it of other commands; clients cannot send it.
+  };
 
   std::string_view name;  // In lower case.
   int arity = 0;          // As Redis counts: with the name; negative: at least.
-  Access access = Access::kRead;
-  Keys keys = Keys::kFirst;
-  Needs needs = Needs::kAll;
+  std::variant<Reply (*)(Call&), SessionCommand> run;
+  Rights rights = 0;  // What returns a stored value needs kMayGet, also if it writes.
+  Keys keys = Keys::kNone;
+  Needs needs = Needs::kNone;
+  uint16_t flags = 0;
+  // Of Keys::kAll and kPairs: makes the reply of those for each key, none of which is an error.
+  Reply (*combine)(std::vector<Reply>) = nullptr;
 
+  bool Has(Flag flag) const { return (flags & flag) != 0; }
+  bool Is(SessionCommand command) const { return run == decltype(run)(command); }
+  bool of_session() const { return std::holds_alternative<SessionCommand>(run); }
+  bool writes() const { return (rights & (kMayPut | kMayDelete)) != 0; }
   bool Takes(size_t words) const {
     return arity >= 0 ? words == static_cast<size_t>(arity) : words >= static_cast<size_t>(-arity);
   }
 };
 
-// Those that clients may send, sorted by name.
-const std::vector<CommandType>& CommandTypes();
+// Sorted by name, with the internal ones.
+std::span<const CommandType> CommandTypes();
 // nullptr: clients have no such command here.
 const CommandType* TypeOf(std::string_view name);
 
+// The command has the right number of words, here and below.
+Rights RightsNeededBy(const CommandType& type, const Command& command);
+// Where its keys are; or the error reply, if it names them wrongly.
+std::variant<std::vector<size_t>, Reply> KeysOf(const CommandType& type, const Command& command);
+// The reply to a command of keys from those for each key. The first error stands for all.
+Reply Combine(const CommandType& type, std::vector<Reply> replies);
+
 // A name as the table has it.
 std::string LowerCase(std::string_view text);
-
 // What Redis replies to a wrong number of arguments.
-std::string ArityError(std::string_view name);
+Reply ArityError(std::string_view name);
+Reply UnknownCommand(std::string_view name);
+// The replies to the commands of one step, or the reply to one command, may have so many bytes.
+size_t ReplyBytesMax(size_t value_bytes_max);
+Reply ReplyTooLarge(size_t value_bytes_max);
 
-// Commands that the API makes of those of clients.
-// EVAL and EVALSHA: a key, the text of the script, and its arguments.
+// Commands that the API makes of those of clients. Their first argument is the key, which may be left empty.
+
+// EVAL and EVALSHA: the key, the text of the script, and its arguments.
 inline constexpr std::string_view kScriptCommand = "script.run";
+inline constexpr std::string_view kReadOnlyScriptCommand = "script.run_ro";
 // The same with an empty key, which the script does not get. It can run anywhere, on any state.
 inline constexpr std::string_view kKeylessScriptCommand = "script.run_keyless";
-// WATCH: a key. The reply is its version, which each write changes, and the expiry.
+// WATCH. The reply is the key's version, which each write changes, and the expiry.
 inline constexpr std::string_view kVersionCommand = "watch.version";
-// EXEC: a key, and the version that it must still have. Else the reply is null, and no further command runs: their
-// replies are empty.
+// EXEC: the version that the key must still have. Else the reply is null, and no further command runs: their replies
+// are null, too.
 inline constexpr std::string_view kUnchangedCommand = "watch.unchanged";
+// RENAME: see KeyState::Mark and RemoveMarked.
+inline constexpr std::string_view kMarkCommand = "rename.mark", kRemoveMarkedCommand = "rename.remove";
 
 struct Terms {
-  Stamp write;       // Its time decides what has expired.
-  int protocol = 2;  // Of the replies.
+  WallMicros now = 0;  // By the wall clock.
+  int protocol = 2;    // Of the client.
   size_t value_bytes_max = 0;
+  Rights denied = 0;               // To the commands of scripts. The API has checked the others.
   const Object* object = nullptr;  // What the key's state was made of. Needed by WATCH.
 };
 
-// Runs the commands of one key in order. Returns the reply to each.
-std::vector<Bytes> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key);
+struct Results {
+  std::vector<Reply> replies;
+  std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
+};
+
+// Runs the commands of one key in order, as one step. Returns the reply to each. kTooLarge: together they ask for too
+// much memory or work; the key must not be written.
+Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key);
 
 // The fields that the commands need, sorted; nullopt: all.
 std::optional<std::vector<Bytes>> FieldsNeededBy(const std::vector<Command>& commands);
 // False also for what is no command.
 bool IsRead(const Command& command);
-// Whether none of the commands needs to know what is there: the first one replaces it.
+// Whether the replies do not depend on what is there: the only command replaces it.
 bool ReplacesAll(const std::vector<Command>& commands);
 
 }  // namespace dynamo::redis

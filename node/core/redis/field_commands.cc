@@ -1,12 +1,18 @@
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <cmath>
+#include <map>
 
 #include "common/base/rng.h"
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/glob.h"
 
-namespace dynamo::redis {
+namespace dynamo::redis::command {
 namespace {
+
+using NewFields = std::map<std::string_view, std::string_view>;
 
 // nullptr: the key or the field is not there.
 const Bytes* FieldOf(const Call& call, const Bytes& name) {
@@ -14,270 +20,246 @@ const Bytes* FieldOf(const Call& call, const Bytes& name) {
   return found == call.key.fields().end() ? nullptr : &found->second.value;
 }
 
-void ReplyField(Call& call, const Bytes& name) {
+ReplyView ViewOfField(const Call& call, const Bytes& name) {
   const Bytes* value = FieldOf(call, name);
-  value == nullptr ? call.out.Null() : call.out.Bulk(*value);
+  return value == nullptr ? ReplyView() : ReplyView{ReplyKind::kBulk, 0, *value};
 }
 
-void PutField(Call& call, const Bytes& name, Bytes value) {
-  call.key.SetField(Kind::kHash, name, std::move(value), call.terms.write);
-}
-
-void HSet(Call& call) {
-  if (call.words.size() % 2 != 0) return call.out.Error(ArityError(call.words[0]));
-  if (!call.Is(Kind::kHash)) return;
-  int64_t created = 0;
-  for (size_t at = 2; at < call.words.size(); at += 2) {
-    created += FieldOf(call, call.words[at]) == nullptr ? 1 : 0;
-    PutField(call, call.words[at], call.words[at + 1]);
+// Writes all of the fields or none, and replies how many are new. A key that exceeds the limit already may shrink.
+Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
+  uint64_t bytes = call.key.field_bytes(), created = 0;
+  for (const auto& [name, value] : fields) {
+    const Bytes* before = FieldOf(call, Bytes(name));
+    bytes += before == nullptr ? name.size() + value.size() : value.size() - before->size();
+    created += before == nullptr ? 1 : 0;
   }
-  SameWord(call.words[0], "hmset") ? call.out.Ok() : call.out.Integer(created);
-}
-
-void HSetNx(Call& call) {
-  if (!call.Is(Kind::kHash)) return;
-  const bool is_new = FieldOf(call, call.words[2]) == nullptr;
-  if (is_new) PutField(call, call.words[2], call.words[3]);
-  call.out.Integer(is_new ? 1 : 0);
-}
-
-void HGet(Call& call) {
-  if (call.Is(Kind::kHash)) ReplyField(call, call.words[2]);
-}
-
-void HMGet(Call& call) {
-  if (!call.Is(Kind::kHash)) return;
-  call.out.Array(call.words.size() - 2);
-  for (size_t at = 2; at < call.words.size(); ++at) ReplyField(call, call.words[at]);
-}
-
-void HGetAll(Call& call) {
-  if (!call.Is(Kind::kHash)) return;
-  call.out.Map(call.key.fields().size());
-  for (const auto& [name, field] : call.key.fields()) {
-    call.out.Bulk(name);
-    call.out.Bulk(field.value);
+  if (bytes > std::max<uint64_t>(call.terms.value_bytes_max, call.key.field_bytes())) {
+    return Reply::Error(fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max)",
+                                    bytes, call.terms.value_bytes_max));
   }
+  for (const auto& [name, value] : fields) call.key.SetField(kind, Bytes(name), Bytes(value));
+  return Reply::Count(created);
 }
 
-void HVals(Call& call) {
-  if (!call.Is(Kind::kHash)) return;
-  call.out.Array(call.key.fields().size());
-  for (const auto& [name, field] : call.key.fields()) call.out.Bulk(field.value);
+// Replies `done` unless the field does not fit.
+Reply WriteField(Call& call, const Bytes& value, Reply done) {
+  Reply written = WriteFields(call, Kind::kHash, {{call.words[2], value}});
+  return written.is_error() ? std::move(written) : std::move(done);
 }
 
-void HStrLen(Call& call) {
-  if (!call.Is(Kind::kHash)) return;
-  const Bytes* value = FieldOf(call, call.words[2]);
-  call.out.Integer(value == nullptr ? 0 : static_cast<int64_t>(value->size()));
+Reply RemoveFields(Call& call, Kind kind) {
+  if (!call.Is(kind)) return WrongType();
+  uint64_t removed = 0;
+  for (size_t at = 2; at < call.words.size(); ++at) removed += call.key.RemoveField(call.words[at]) ? 1 : 0;
+  return Reply::Count(removed);
 }
 
-void HIncrBy(Call& call) {
-  const auto by = call.Integer(3);
-  if (!by || !call.Is(Kind::kHash)) return;
-  const Bytes* value = FieldOf(call, call.words[2]);
-  const auto before = value == nullptr ? std::optional<int64_t>(0) : ParseInteger(*value);
-  if (!before) return call.out.Error("ERR hash value is not an integer");
-  int64_t sum = 0;
-  if (__builtin_add_overflow(*before, *by, &sum)) return call.out.Error(kWouldOverflow);
-  PutField(call, call.words[2], std::to_string(sum));
-  call.out.Integer(sum);
+Reply HasField(const Call& call, Kind kind) {
+  return call.Is(kind) ? Reply::Flag(FieldOf(call, call.words[2]) != nullptr) : WrongType();
 }
 
-void HIncrByFloat(Call& call) {
-  const auto by = ParseFloat(call.words[3]);
-  if (!by) return call.out.Error(kNotAFloat);
-  if (std::isinf(*by)) return call.out.Error("ERR value is NaN or Infinity");
-  if (!call.Is(Kind::kHash)) return;
-  const Bytes* value = FieldOf(call, call.words[2]);
-  const auto before = value == nullptr ? std::optional<long double>(0) : ParseFloat(*value);
-  if (!before) return call.out.Error("ERR hash value is not a float");
-  if (!std::isfinite(*before + *by)) return call.out.Error(kNotFinite);
-  const std::string sum = FloatText(*before + *by);
-  PutField(call, call.words[2], sum);
-  call.out.Bulk(sum);
-}
-
-// ---- Hashes and sets
-
-template <Kind kind>
-void Remove(Call& call) {
-  if (!call.Is(kind)) return;
-  int64_t removed = 0;
-  for (size_t at = 2; at < call.words.size(); ++at) {
-    removed += call.key.RemoveField(call.words[at], call.terms.write) ? 1 : 0;
-  }
-  call.out.Integer(removed);
-}
-
-template <Kind kind>
-void Contains(Call& call) {
-  if (call.Is(kind)) call.out.Integer(FieldOf(call, call.words[2]) == nullptr ? 0 : 1);
-}
-
-template <Kind kind>
-void Count(Call& call) {
-  if (call.Is(kind)) call.out.Integer(static_cast<int64_t>(call.key.field_count()));
-}
-
-template <Kind kind>
-void Names(Call& call) {
-  if (!call.Is(kind)) return;
-  const size_t count = call.key.fields().size();
-  kind == Kind::kHash ? call.out.Array(count) : call.out.Set(count);
-  for (const auto& [name, field] : call.key.fields()) call.out.Bulk(name);
+Reply NamesOfFields(const Call& call, Kind kind, Reply names) {
+  if (!call.Is(kind)) return WrongType();
+  for (const auto& [name, field] : call.key.fields()) names.AddBulk(name);
+  return names;
 }
 
 // Returns everything at once, since a page would read the whole value as well.
-template <Kind kind>
-void Scan(Call& call) {
+Reply ScanFields(const Call& call, Kind kind) {
   std::string_view pattern = "*";
-  if (!ParseInteger(call.words[2])) return call.out.Error("ERR invalid cursor");
+  if (!call.Integer(2)) return Reply::Error("ERR invalid cursor");
   for (size_t at = 3; at < call.words.size(); at += 2) {
     const bool last = at + 1 == call.words.size();
-    const auto count = last ? std::nullopt : ParseInteger(call.words[at + 1]);
+    const auto count = last ? std::nullopt : call.Integer(at + 1);
     if (!last && SameWord(call.words[at], "match")) {
       pattern = call.words[at + 1];
     } else if (!last && SameWord(call.words[at], "count") && !count) {
-      return call.out.Error(kNotAnInteger);
+      return NotAnInteger();
     } else if (last || !SameWord(call.words[at], "count") || *count < 1) {
-      return call.out.Error(kSyntaxError);
+      return SyntaxError();
     }
   }
-  if (!call.Is(kind)) return;
-  std::vector<std::string_view> found;
+  if (!call.Is(kind)) return WrongType();
+  Reply found = Reply::Array();
   for (const auto& [name, field] : call.key.fields()) {
     if (!MatchesGlob(pattern, name)) continue;
-    found.push_back(name);
-    if (kind == Kind::kHash) found.push_back(field.value);
+    found.AddBulk(name);
+    if (kind == Kind::kHash) found.AddBulk(field.value);
   }
-  call.out.Array(2);
-  call.out.Bulk("0");
-  call.out.Array(found.size());
-  for (const std::string_view one : found) call.out.Bulk(one);
+  return std::move(Reply::Array().AddBulk("0").Add(found));
 }
 
-// Random fields. `count`: nullopt: one; negative: so many, perhaps the same one several times.
-std::vector<std::string_view> Choose(const Call& call, std::optional<int64_t> count) {
-  std::vector<std::string_view> names;
-  for (const auto& [name, field] : call.key.fields()) names.push_back(name);
-  Rng chance(call.terms.write.time);
-  if (names.empty()) return names;
-  if (count.value_or(1) >= 0) {
-    chance.Shuffle(&names);
-    names.resize(std::min<uint64_t>(names.size(), static_cast<uint64_t>(count.value_or(1))));
-    return names;
+using Chosen = std::vector<const Fields::value_type*>;
+
+// Random fields. `count`: negative: so many, perhaps the same one several times.
+Chosen ChooseFields(Call& call, int64_t count) {
+  Chosen all;
+  for (const auto& field : call.key.fields()) all.push_back(&field);
+  // The work so far tells the commands of one step apart.
+  Rng chance(call.terms.now + ++call.step.work);
+  if (all.empty()) return all;
+  if (count >= 0) {
+    chance.Shuffle(&all);
+    all.resize(std::min<uint64_t>(all.size(), static_cast<uint64_t>(count)));
+    return all;
   }
-  std::vector<std::string_view> chosen;
-  for (int64_t left = -*count; left > 0; --left) chosen.push_back(names[chance.Below(names.size())]);
+  Chosen chosen;
+  for (int64_t left = -count; left > 0; --left) chosen.push_back(all[chance.Below(all.size())]);
+  call.step.work += chosen.size();
   return chosen;
 }
 
-constexpr int64_t kChosenMax = 1'000'000;
-
-template <Kind kind>
-void Random(Call& call) {
+Reply RandomFields(Call& call, Kind kind) {
+  constexpr int64_t kChosenMax = 1'000'000;
   const bool with_values = call.words.size() == 4 && kind == Kind::kHash && SameWord(call.words[3], "withvalues");
-  if (call.words.size() > 3 && !with_values) return call.out.Error(kSyntaxError);
-  std::optional<int64_t> count;
-  if (call.words.size() > 2) {
-    count = call.Integer(2);
-    if (!count) return;
-    if (*count < -kChosenMax) return call.out.Error("ERR value is out of range");
-  }
-  if (!call.Is(kind)) return;
-  const std::vector<std::string_view> chosen = Choose(call, count);
-  if (!count) return chosen.empty() ? call.out.Null() : call.out.Bulk(chosen[0]);
-  const bool pairs = with_values && call.terms.protocol >= 3;
-  call.out.Array(with_values && !pairs ? 2 * chosen.size() : chosen.size());
-  for (const std::string_view name : chosen) {
-    if (pairs) call.out.Array(2);
-    call.out.Bulk(name);
-    if (with_values) call.out.Bulk(*FieldOf(call, Bytes(name)));
-  }
-}
+  if (call.words.size() > 3 && !with_values) return SyntaxError();
+  const bool many = call.words.size() > 2;
+  const std::optional<int64_t> count = many ? call.Integer(2) : 1;
+  if (!count) return NotAnInteger();
+  if (*count < -kChosenMax) return Reply::Error(fmt::format("ERR value is out of range: the limit is {}", -kChosenMax));
+  if (!call.Is(kind)) return WrongType();
+  const Chosen chosen = ChooseFields(call, *count);
+  if (!many) return chosen.empty() ? Reply::Null() : Reply::Bulk(chosen[0]->first);
 
-// ---- Sets
-
-void SAdd(Call& call) {
-  if (!call.Is(Kind::kSet)) return;
-  int64_t added = 0;
-  for (size_t at = 2; at < call.words.size(); ++at) {
-    if (FieldOf(call, call.words[at]) != nullptr) continue;
-    call.key.SetField(Kind::kSet, call.words[at], "", call.terms.write);
-    ++added;
+  size_t bytes = 0;
+  for (const auto* field : chosen) bytes += field->first.size() + (with_values ? field->second.value.size() : 0);
+  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call.terms.value_bytes_max);
+  Reply reply = Reply::Array();
+  for (const auto* field : chosen) {
+    if (!with_values) {
+      reply.AddBulk(field->first);
+    } else if (call.terms.protocol >= 3) {
+      reply.Add(Reply::Array().AddBulk(field->first).AddBulk(field->second.value));
+    } else {
+      reply.AddBulk(field->first).AddBulk(field->second.value);
+    }
   }
-  call.out.Integer(added);
-}
-
-void SMIsMember(Call& call) {
-  if (!call.Is(Kind::kSet)) return;
-  call.out.Array(call.words.size() - 2);
-  for (size_t at = 2; at < call.words.size(); ++at) {
-    call.out.Integer(FieldOf(call, call.words[at]) == nullptr ? 0 : 1);
-  }
-}
-
-void SPop(Call& call) {
-  if (call.words.size() > 3) return call.out.Error(kSyntaxError);
-  std::optional<int64_t> count;
-  if (call.words.size() == 3) {
-    count = ParseInteger(call.words[2]);
-    if (!count || *count < 0) return call.out.Error("ERR value is out of range, must be positive");
-  }
-  if (!call.Is(Kind::kSet)) return;
-  std::vector<Bytes> chosen;
-  for (const std::string_view name : Choose(call, count)) chosen.emplace_back(name);
-  for (const Bytes& name : chosen) call.key.RemoveField(name, call.terms.write);
-  if (!count) return chosen.empty() ? call.out.Null() : call.out.Bulk(chosen[0]);
-  call.out.Set(chosen.size());
-  for (const Bytes& name : chosen) call.out.Bulk(name);
+  return reply;
 }
 
 }  // namespace
 
-std::vector<CommandEntry> HashCommands() {
-  using Access = CommandType::Access;
-  using Keys = CommandType::Keys;
-  using Needs = CommandType::Needs;
-  return {
-      {{"hdel", -3, Access::kWrite, Keys::kFirst, Needs::kNamed}, Remove<Kind::kHash>},
-      {{"hexists", 3, Access::kRead, Keys::kFirst, Needs::kOne}, Contains<Kind::kHash>},
-      {{"hget", 3, Access::kRead, Keys::kFirst, Needs::kOne}, HGet},
-      {{"hgetall", 2, Access::kRead, Keys::kFirst}, HGetAll},
-      {{"hincrby", 4, Access::kWrite, Keys::kFirst, Needs::kOne}, HIncrBy},
-      {{"hincrbyfloat", 4, Access::kWrite, Keys::kFirst, Needs::kOne}, HIncrByFloat},
-      {{"hkeys", 2, Access::kRead, Keys::kFirst}, Names<Kind::kHash>},
-      {{"hlen", 2, Access::kRead, Keys::kFirst, Needs::kNone}, Count<Kind::kHash>},
-      {{"hmget", -3, Access::kRead, Keys::kFirst, Needs::kNamed}, HMGet},
-      {{"hmset", -4, Access::kWrite, Keys::kFirst, Needs::kPairs}, HSet},
-      {{"hrandfield", -2, Access::kRead, Keys::kFirst}, Random<Kind::kHash>},
-      {{"hscan", -3, Access::kRead, Keys::kFirst}, Scan<Kind::kHash>},
-      {{"hset", -4, Access::kWrite, Keys::kFirst, Needs::kPairs}, HSet},
-      {{"hsetnx", 4, Access::kWrite, Keys::kFirst, Needs::kOne}, HSetNx},
-      {{"hstrlen", 3, Access::kRead, Keys::kFirst, Needs::kOne}, HStrLen},
-      {{"hvals", 2, Access::kRead, Keys::kFirst}, HVals},
-  };
+// ---- Hashes
+
+Reply HSet(Call& call) {
+  if (call.words.size() % 2 != 0) return ArityError(call.words[0]);
+  if (!call.Is(Kind::kHash)) return WrongType();
+  NewFields fields;
+  for (size_t at = 2; at < call.words.size(); at += 2) fields.insert_or_assign(call.words[at], call.words[at + 1]);
+  return WriteFields(call, Kind::kHash, fields);
 }
 
-std::vector<CommandEntry> SetCommands() {
-  using Access = CommandType::Access;
-  using Keys = CommandType::Keys;
-  using Needs = CommandType::Needs;
-  return {
-      {{"sadd", -3, Access::kWrite, Keys::kFirst, Needs::kNamed}, SAdd},
-      {{"scard", 2, Access::kRead, Keys::kFirst, Needs::kNone}, Count<Kind::kSet>},
-      {{"sdiff", -2, Access::kRead, Keys::kAll}, Names<Kind::kSet>},
-      {{"sinter", -2, Access::kRead, Keys::kAll}, Names<Kind::kSet>},
-      {{"sismember", 3, Access::kRead, Keys::kFirst, Needs::kOne}, Contains<Kind::kSet>},
-      {{"smembers", 2, Access::kRead, Keys::kFirst}, Names<Kind::kSet>},
-      {{"smismember", -3, Access::kRead, Keys::kFirst, Needs::kNamed}, SMIsMember},
-      {{"spop", -2, Access::kWrite, Keys::kFirst}, SPop},
-      {{"srandmember", -2, Access::kRead, Keys::kFirst}, Random<Kind::kSet>},
-      {{"srem", -3, Access::kWrite, Keys::kFirst, Needs::kNamed}, Remove<Kind::kSet>},
-      {{"sscan", -3, Access::kRead, Keys::kFirst}, Scan<Kind::kSet>},
-      {{"sunion", -2, Access::kRead, Keys::kAll}, Names<Kind::kSet>},
-  };
+Reply HMSet(Call& call) {
+  Reply written = HSet(call);
+  return written.is_error() ? std::move(written) : Reply::Ok();
 }
 
-}  // namespace dynamo::redis
+Reply HSetNx(Call& call) {
+  if (!call.Is(Kind::kHash)) return WrongType();
+  if (FieldOf(call, call.words[2]) != nullptr) return Reply::Flag(false);
+  return WriteField(call, call.words[3], Reply::Flag(true));
+}
+
+Reply HGet(Call& call) { return call.Is(Kind::kHash) ? Reply(ViewOfField(call, call.words[2])) : WrongType(); }
+
+Reply HMGet(Call& call) {
+  if (!call.Is(Kind::kHash)) return WrongType();
+  Reply values = Reply::Array();
+  for (size_t at = 2; at < call.words.size(); ++at) {
+    const ReplyView value = ViewOfField(call, call.words[at]);
+    const bool fits = values.bytes() + value.text.size() <= ReplyBytesMax(call.terms.value_bytes_max);
+    if (!fits) return ReplyTooLarge(call.terms.value_bytes_max);
+    values.Add(value);
+  }
+  return values;
+}
+
+Reply HGetAll(Call& call) {
+  if (!call.Is(Kind::kHash)) return WrongType();
+  Reply all = Reply::Map();
+  for (const auto& [name, field] : call.key.fields()) all.AddBulk(name).AddBulk(field.value);
+  return all;
+}
+
+Reply HVals(Call& call) {
+  if (!call.Is(Kind::kHash)) return WrongType();
+  Reply values = Reply::Array();
+  for (const auto& [name, field] : call.key.fields()) values.AddBulk(field.value);
+  return values;
+}
+
+Reply HStrLen(Call& call) {
+  return call.Is(Kind::kHash) ? Reply::Count(ViewOfField(call, call.words[2]).text.size()) : WrongType();
+}
+
+Reply HIncrBy(Call& call) {
+  const auto by = call.Integer(3);
+  if (!by) return NotAnInteger();
+  if (!call.Is(Kind::kHash)) return WrongType();
+  const Bytes* value = FieldOf(call, call.words[2]);
+  const auto before = value == nullptr ? std::optional<int64_t>(0) : ParseInteger(*value);
+  if (!before) return Reply::Error("ERR hash value is not an integer");
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*before, *by, &sum)) return WouldOverflow();
+  return WriteField(call, std::to_string(sum), Reply::Integer(sum));
+}
+
+Reply HIncrByFloat(Call& call) {
+  const auto by = ParseFloat(call.words[3]);
+  if (!by) return NotAFloat();
+  if (std::isinf(*by)) return Reply::Error("ERR value is NaN or Infinity");
+  if (!call.Is(Kind::kHash)) return WrongType();
+  const Bytes* value = FieldOf(call, call.words[2]);
+  const auto before = value == nullptr ? std::optional<long double>(0) : ParseFloat(*value);
+  if (!before) return Reply::Error("ERR hash value is not a float");
+  if (!std::isfinite(*before + *by)) return NotFinite();
+  const std::string sum = FloatText(*before + *by);
+  return WriteField(call, sum, Reply::Bulk(sum));
+}
+
+Reply HDel(Call& call) { return RemoveFields(call, Kind::kHash); }
+Reply HExists(Call& call) { return HasField(call, Kind::kHash); }
+Reply HLen(Call& call) { return call.Is(Kind::kHash) ? Reply::Count(call.key.field_count()) : WrongType(); }
+Reply HKeys(Call& call) { return NamesOfFields(call, Kind::kHash, Reply::Array()); }
+Reply HScan(Call& call) { return ScanFields(call, Kind::kHash); }
+Reply HRandField(Call& call) { return RandomFields(call, Kind::kHash); }
+
+// ---- Sets
+
+Reply SAdd(Call& call) {
+  if (!call.Is(Kind::kSet)) return WrongType();
+  NewFields members;
+  for (size_t at = 2; at < call.words.size(); ++at) {
+    if (FieldOf(call, call.words[at]) == nullptr) members.emplace(call.words[at], "");
+  }
+  return WriteFields(call, Kind::kSet, members);
+}
+
+Reply SMIsMember(Call& call) {
+  if (!call.Is(Kind::kSet)) return WrongType();
+  Reply flags = Reply::Array();
+  for (size_t at = 2; at < call.words.size(); ++at) flags.Add(Reply::Flag(FieldOf(call, call.words[at]) != nullptr));
+  return flags;
+}
+
+Reply SPop(Call& call) {
+  if (call.words.size() > 3) return SyntaxError();
+  const bool many = call.words.size() == 3;
+  const std::optional<int64_t> count = many ? call.Integer(2) : 1;
+  if (!count || *count < 0) return Reply::Error("ERR value is out of range, must be positive");
+  if (!call.Is(Kind::kSet)) return WrongType();
+  Reply members = Reply::Set();
+  for (const auto* member : ChooseFields(call, *count)) members.AddBulk(member->first);
+  for (ReplyView left = members.view(); left.number > 0;) call.key.RemoveField(Bytes(left.TakeItem().text));
+  if (many) return members;
+  return members.number() == 0 ? Reply::Null() : Reply(members.view().TakeItem());
+}
+
+Reply SRem(Call& call) { return RemoveFields(call, Kind::kSet); }
+Reply SIsMember(Call& call) { return HasField(call, Kind::kSet); }
+Reply SCard(Call& call) { return call.Is(Kind::kSet) ? Reply::Count(call.key.field_count()) : WrongType(); }
+Reply SMembers(Call& call) { return NamesOfFields(call, Kind::kSet, Reply::Set()); }
+Reply SScan(Call& call) { return ScanFields(call, Kind::kSet); }
+Reply SRandMember(Call& call) { return RandomFields(call, Kind::kSet); }
+
+}  // namespace dynamo::redis::command

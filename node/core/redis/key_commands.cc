@@ -1,10 +1,9 @@
-#include <utility>
-
+// Commands for keys of any kind.
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
 
-namespace dynamo::redis {
+namespace dynamo::redis::command {
 namespace {
 
 // DUMP and RESTORE: the kind, and the string or the fields. RENAME and COPY move values by it.
@@ -24,8 +23,9 @@ Bytes DumpOf(const KeyState& key) {
   return content;
 }
 
-// False: it is not from DumpOf.
-bool LoadDump(std::string_view dump, Call& call) {
+// Calls visit(kind, name, value) for each field, or once for a string. False: it is not from DumpOf.
+template <class Visit>
+bool VisitDump(std::string_view dump, Visit visit) {
   constexpr size_t kChecksumBytes = sizeof(uint64_t);
   if (!dump.starts_with(kDumpMark) || dump.size() < kDumpMark.size() + 1 + kChecksumBytes) return false;
   const std::string_view content = dump.substr(0, dump.size() - kChecksumBytes);
@@ -33,65 +33,78 @@ bool LoadDump(std::string_view dump, Call& call) {
   ByteReader in(content.substr(kDumpMark.size()));
   const auto kind = static_cast<Kind>(in.U8());
   if (kind > Kind::kSet) return false;
-  call.key.Remove(call.terms.write);
-  if (kind == Kind::kString) call.Set(Bytes(in.String()));
-  while (in.ok() && !in.at_end()) {
-    const Bytes name(in.String());
-    call.key.SetField(kind, name, Bytes(in.String()), call.terms.write);
+  do {
+    const std::string_view name = kind == Kind::kString ? "" : in.String(), value = in.String();
+    if (kind == Kind::kSet && !value.empty()) return false;
+    visit(kind, name, value);
+  } while (kind != Kind::kString && in.ok() && !in.at_end());
+  return in.at_end();
+}
+
+// Each write has a dot of its own. Siblings come and go together with theirs, whatever nodes have forgotten since.
+Bytes VersionOfKey(const Call& call) {
+  Bytes version;
+  ByteWriter out(&version);
+  out.U8(call.key.exists() ? 1 : 0);
+  for (const Sibling& sibling : call.terms.object->siblings) {
+    out.U64(sibling.dot.actor.value);
+    out.U64(sibling.dot.counter);
   }
-  return in.ok();
-}
-
-void Dump(Call& call) { call.key.exists() ? call.out.Bulk(DumpOf(call.key)) : call.out.Null(); }
-
-void Restore(Call& call) {
-  bool replace = false, absolute = false;
-  for (size_t at = 4; at < call.words.size(); ++at) {
-    replace |= SameWord(call.words[at], "replace");
-    absolute |= SameWord(call.words[at], "absttl");
-    if (!SameWord(call.words[at], "replace") && !SameWord(call.words[at], "absttl"))
-      return call.out.Error(kSyntaxError);
-  }
-  if (!replace && call.key.exists()) return call.out.Error("BUSYKEY Target key name already exists.");
-  const auto time = call.Integer(2);
-  if (!time) return;
-  int64_t expiry = *time;
-  const bool relative = expiry != 0 && !absolute;
-  if (*time < 0 || (relative && __builtin_add_overflow(*time, call.now_ms(), &expiry)))
-    return call.out.Error("ERR Invalid TTL value, must be >= 0");
-  if (!LoadDump(call.words[3], call)) return call.out.Error("ERR DUMP payload version or checksum are wrong");
-  if (expiry != 0) call.key.SetExpiry(static_cast<uint64_t>(expiry), call.terms.write);
-  call.out.Ok();
-}
-
-void Del(Call& call) {
-  const bool existed = call.key.exists();
-  if (existed) call.key.Remove(call.terms.write);
-  call.out.Integer(existed ? 1 : 0);
-}
-
-void Exists(Call& call) { call.out.Integer(call.key.exists() ? 1 : 0); }
-
-void Type(Call& call) {
-  constexpr std::string_view kNames[] = {"string", "hash", "set"};
-  call.out.Simple(call.key.exists() ? kNames[static_cast<size_t>(call.key.kind())] : "none");
+  return version;
 }
 
 }  // namespace
 
-std::vector<CommandEntry> KeyCommands() {
-  using Access = CommandType::Access;
-  using Keys = CommandType::Keys;
-  using Needs = CommandType::Needs;
-  return {
-      {{"del", -2, Access::kRemove, Keys::kAll, Needs::kNone}, Del},
-      {{"dump", 2, Access::kRead, Keys::kFirst}, Dump},
-      {{"exists", -2, Access::kRead, Keys::kAll, Needs::kNone}, Exists},
-      {{"restore", -4, Access::kWrite, Keys::kFirst}, Restore},
-      {{"touch", -2, Access::kRead, Keys::kAll, Needs::kNone}, Exists},
-      {{"type", 2, Access::kRead, Keys::kFirst, Needs::kNone}, Type},
-      {{"unlink", -2, Access::kRemove, Keys::kAll, Needs::kNone}, Del},
-  };
+Reply Dump(Call& call) { return call.key.exists() ? Reply::Bulk(DumpOf(call.key)) : Reply::Null(); }
+
+Reply Restore(Call& call) {
+  bool replace = false, absolute = false;
+  for (size_t at = 4; at < call.words.size(); ++at) {
+    const auto is = [&](std::string_view name) { return SameWord(call.words[at], name); };
+    if (is("replace")) {
+      replace = true;
+    } else if (is("absttl")) {
+      absolute = true;
+    } else if ((!is("idletime") && !is("freq")) || ++at == call.words.size()) {
+      return SyntaxError();
+    } else if (!call.Integer(at)) {  // These two are for eviction, which there is not.
+      return NotAnInteger();
+    }
+  }
+  if (!replace && call.key.exists()) return Reply::Error("BUSYKEY Target key name already exists.");
+  const auto time = call.Integer(2);
+  if (!time) return NotAnInteger();
+  int64_t expiry = *time;
+  if (*time < 0 || (expiry != 0 && !absolute && __builtin_add_overflow(*time, call.now_ms(), &expiry))) {
+    return Reply::Error("ERR Invalid TTL value, must be >= 0");
+  }
+  if (!VisitDump(call.words[3], [](auto...) {})) return Reply::Error("ERR DUMP payload version or checksum are wrong");
+  call.key.Remove();
+  VisitDump(call.words[3], [&](Kind kind, std::string_view name, std::string_view value) {
+    kind == Kind::kString ? call.key.Set(Bytes(value)) : call.key.SetField(kind, Bytes(name), Bytes(value));
+  });
+  if (expiry != 0) call.key.SetExpiry(static_cast<uint64_t>(expiry));
+  return Reply::Ok();
 }
 
-}  // namespace dynamo::redis
+// Also of a value that has expired, so that no renewal on another node brings it back.
+Reply Del(Call& call) {
+  const bool existed = call.key.exists();
+  if (existed || call.key.hides_value()) call.key.Remove();
+  return Reply::Flag(existed);
+}
+
+Reply Exists(Call& call) { return Reply::Flag(call.key.exists()); }
+
+Reply Type(Call& call) {
+  constexpr const char* kNames[] = {"string", "hash", "set"};
+  return Reply::Status(call.key.exists() ? kNames[static_cast<size_t>(call.key.kind())] : "none");
+}
+
+Reply Version(Call& call) { return Reply::Bulk(VersionOfKey(call)); }
+Reply Unchanged(Call& call) { return VersionOfKey(call) == call.words[2] ? Reply::Ok() : Reply::Null(); }
+
+Reply Mark(Call& call) { return Reply::Bulk(call.key.Mark()); }
+Reply RemoveMarked(Call& call) { return call.key.RemoveMarked(call.words[2]) ? Reply::Ok() : SyntaxError(); }
+
+}  // namespace dynamo::redis::command

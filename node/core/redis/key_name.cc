@@ -55,6 +55,8 @@ uint16_t SlotOf(std::string_view key) {
   return Crc16(key) & ((1u << kSlotBits) - 1);
 }
 
+bool IsRedisKey(const ObjectKey& key) { return key.type == kBucketType && key.bucket.starts_with(kPositionInKeyMark); }
+
 std::string BucketOf(int database) { return std::string(1, kPositionInKeyMark) + std::to_string(database); }
 
 ObjectKey ObjectOf(int database, std::string_view key) {

@@ -20,6 +20,9 @@ inline constexpr int kScriptsDatabase = kDatabases;  // Holds the texts of scrip
 // Of 0 to 16383; only the part in the first pair of braces counts, unless it is empty.
 uint16_t SlotOf(std::string_view key);
 
+// Whether commands can reach the object.
+bool IsRedisKey(const ObjectKey& key);
+
 std::string BucketOf(int database);
 ObjectKey ObjectOf(int database, std::string_view key);
 // The key in the name of an object in such a bucket.

@@ -2,226 +2,216 @@
 
 #include <algorithm>
 #include <limits>
-#include <tuple>
-#include <utility>
 
 #include "node/core/redis/large_key.h"
 #include "node/core/redis/numbers.h"
 
 namespace dynamo::redis {
+namespace {
+
+// A removed sum matters only while its actor counts on, unaware of the removal. Each restart makes a new actor.
+constexpr ptrdiff_t kRemovedSumsMax = 16;
+
+void ForgetOldestRemovedSums(std::vector<Sum>* sums) {
+  for (ptrdiff_t removed = std::ranges::count(*sums, false, &Sum::counts); removed > kRemovedSumsMax; --removed) {
+    sums->erase(std::ranges::min_element(*sums, {}, [](const Sum& sum) { return std::pair(sum.counts(), sum.last); }));
+  }
+}
+
+// Of the tombstone that a removal leaves.
+KeyMetadata AfterRemoval(std::vector<Sum> sums, const Stamp& removal) {
+  KeyMetadata after;
+  after.removed = removal;
+  after.latest = removal.time;
+  after.sums = std::move(sums);
+  for (Sum& sum : after.sums) sum.removed = sum.added;
+  return after;
+}
+
+}  // namespace
+
 KeyState::KeyState(const Object& object, WallMicros now) {
-  Stamp removed;
+  Merge(ValuesOf(object), now);
   for (const Sibling& sibling : object.siblings) {
-    if (sibling.tombstone) {
-      removed = std::max(removed, Stamp{sibling.last_modified_us, sibling.dot.actor});
-    } else {
-      Join(Decode(sibling));
+    if (!sibling.tombstone) {
+      hides_value_ = !exists();
+    } else if (sibling.content.user_metadata.empty()) {
+      plain_tombstone_ = std::max(plain_tombstone_, Stamp{sibling.last_modified_us, sibling.dot.actor});
     }
   }
-  if (!exists_) set_ = removed;
-  if (exists_ && kind_ != Kind::kString && fields_.empty()) {
-    // Each side of a cut has removed what the other one had. What was seen still tells old fields from new ones.
-    exists_ = false;
-    expires_at_ = 0;
-    changed_ = true;
-  }
-  RemoveExpired(now);
+  value_.metadata.latest = std::max(latest(), plain_tombstone_.time);
+  CountFieldBytes();
 }
 
 KeyState::KeyState(const Object& head, Fields some, WallMicros now) {
-  std::optional<KeyState> state = DecodeMetadataOf(head.siblings.front());
-  *this = std::move(state).value_or(KeyState());
-  fields_ = std::move(some);
+  std::vector<SiblingValue> values(1);
+  values.front() = {MetadataOf(head.siblings.front()).value_or(KeyMetadata()), /*exists=*/true, {}, std::move(some)};
+  Merge(std::move(values), now);
+  hides_value_ = !exists();
+  if (hides_value_) return;
   others_ = SummaryOf(head).value_or(FieldsSummary());
-  for (const auto& [name, field] : fields_) others_.Remove(name, field.value, field.written);
-  RemoveExpired(now);
+  field_bytes_ = others_.bytes;
+  for (const auto& [name, field] : fields()) others_.Remove(name, field.value, field.written);
 }
 
-void KeyState::RemoveExpired(WallMicros now) {
-  if (expires_at_ == 0 || expires_at_ > now / 1000) return;
-  // The time of expiry is the same everywhere, so increments on both sides of a cut still add up.
-  const WallMicros expiry = expires_at_ * 1000;
-  *this = KeyState();
-  set_ = {expiry, {}};
+void KeyState::Merge(std::vector<SiblingValue> values, WallMicros now) {
+  const Stamp removal = LatestRemoval(values, now), certain = LatestRemoval(values, /*now=*/0);
+  if (removal != certain) {
+    freed_ = values.size() == 1 ? values.front().metadata : MergeValues(values, certain).metadata;
+    freed_->freed = true;
+    freed_->seen.clear();
+    if (freed_->expiry.at_ms == 0) freed_.reset();
+  }
+  value_ = MergeValues(std::move(values), removal);
+}
+
+void KeyState::CountFieldBytes() {
+  field_bytes_ = 0;
+  for (const auto& [name, field] : fields()) field_bytes_ += name.size() + field.value.size();
+}
+
+// ---- Changes
+
+void KeyState::BeginWrite(const Stamp& write, MetadataFormat format) {
+  write_ = {std::max(write.time, latest() + 1), write.writer};
+  format_ = format;
+  // In the first format the greatest removal takes all siblings, so a new value needs that of its tombstone.
+  if (format == MetadataFormat::kFirst && !exists()) {
+    value_.metadata.removed = std::max(value_.metadata.removed, plain_tombstone_);
+  }
+}
+
+Stamp KeyState::Tick() {
+  write_.time = std::max(write_.time, value_.metadata.removed.time + 1);
+  value_.metadata.latest = write_.time;
   changed_ = true;
+  return write_;
 }
 
-std::optional<KeyState> KeyState::DecodeMetadataOf(const Sibling& sibling) {
-  const auto& entries = sibling.content.user_metadata;
-  const auto found = std::ranges::find(entries, kMetadataName, &std::pair<std::string, std::string>::first);
-  std::optional<KeyMetadata> metadata = found == entries.end() ? std::nullopt : DecodeMetadata(found->second);
-  if (!metadata) return std::nullopt;
-  KeyState state;
-  state.exists_ = true;
-  state.set_ = metadata->set;
-  state.expiry_set_ = metadata->expiry_set;
-  state.expires_at_ = metadata->expires_at;
-  state.kind_ = metadata->kind;
-  state.seen_ = std::move(metadata->seen);
-  state.added_ = std::move(metadata->added);
-  if (!state.added_.empty()) state.text_ = std::to_string(metadata->number);
-  return state;
+Stamp KeyState::Create(Kind kind) {
+  if (exists()) return Tick();
+  // No expiry of an earlier life applies to this one.
+  value_.metadata.expiry = {latest(), 0};
+  value_.metadata.kind = kind;
+  value_.exists = true;
+  value_.metadata.born = Tick().time;
+  return write_;
 }
 
-KeyState KeyState::Decode(const Sibling& sibling) {
-  if (std::optional<KeyState> state = DecodeMetadataOf(sibling)) {
-    const auto add = [&](std::string_view name, std::string_view value, const Stamp& written) {
-      state->fields_.emplace_hint(state->fields_.end(), name, Field{written, Bytes(value)});
-    };
-    if (state->kind_ == Kind::kString && state->added_.empty()) state->text_ = sibling.content.value;
-    if (state->kind_ == Kind::kString || VisitFields(sibling.content.value, state->seen_, add))
-      return *std::move(state);
-  }
-  // Over the other APIs anything can be written: it is a string then.
-  KeyState text;
-  text.exists_ = true;
-  text.set_ = text.expiry_set_ = {sibling.last_modified_us, sibling.dot.actor};
-  text.text_ = sibling.content.value;
-  return text;
-}
-
-void KeyState::Join(const KeyState& other) {
-  if (!exists_ || other.set_ > set_) {
-    *this = other;
-    return;
-  }
-  if (other.set_ < set_) return;
-  // Both sides of a cut have made a value where there was none.
-  if (other.kind_ != kind_) {
-    if (other.kind_ > kind_) *this = other;
-    return;
-  }
-  text_ = std::max(text_, other.text_);
-  std::tie(expiry_set_, expires_at_) =
-      std::max(std::tuple(expiry_set_, expires_at_), std::tuple(other.expiry_set_, other.expires_at_));
-  if (kind_ != Kind::kString) return JoinFields(other);
-  for (const Added& added : other.added_) {
-    const auto at = std::ranges::lower_bound(added_, added.actor, {}, &Added::actor);
-    if (at == added_.end() || at->actor != added.actor) {
-      added_.insert(at, added);
-    } else if (added.times > at->times) {
-      *at = added;
-    }
-  }
-}
-
-bool KeyState::HasSeen(const Stamp& change) const {
-  const auto latest = std::ranges::lower_bound(seen_, change.writer, {}, &Stamp::writer);
-  return latest != seen_.end() && latest->writer == change.writer && latest->time >= change.time;
-}
-
-void KeyState::JoinFields(const KeyState& other) {
-  std::erase_if(fields_, [&](const auto& entry) {
-    return !other.fields_.contains(entry.first) && other.HasSeen(entry.second.written);
-  });
-  for (const auto& [name, field] : other.fields_) {
-    const auto here = fields_.find(name);
-    if (here == fields_.end()) {
-      if (!HasSeen(field.written)) fields_.emplace(name, field);
-    } else if (field.written > here->second.written) {
-      here->second = field;
-    }
-  }
-  for (const Stamp& latest : other.seen_) {
-    const auto at = std::ranges::lower_bound(seen_, latest.writer, {}, &Stamp::writer);
-    if (at == seen_.end() || at->writer != latest.writer) {
-      seen_.insert(at, latest);
-    } else {
-      at->time = std::max(at->time, latest.time);
-    }
-  }
-}
-
-Stamp KeyState::Next(const Stamp& write) {
-  auto own = std::ranges::lower_bound(seen_, write.writer, {}, &Stamp::writer);
-  if (own == seen_.end() || own->writer != write.writer) own = seen_.insert(own, {0, write.writer});
-  own->time = std::max(own->time + 1, write.time);
-  return *own;
-}
-
-void KeyState::SetField(Kind kind, const Bytes& field, Bytes value, const Stamp& write) {
-  if (!exists_) expiry_set_ = set_;
-  exists_ = changed_ = true;
-  kind_ = kind;
-  fields_[field] = {Next(write), std::move(value)};
-}
-
-bool KeyState::RemoveField(const Bytes& field, const Stamp& write) {
-  if (fields_.erase(field) == 0) return false;
-  Next(write);
-  changed_ = true;
-  if (field_count() == 0) Remove(write);
-  return true;
-}
-
-Bytes KeyState::value() const {
-  if (added_.empty()) return text_;
-  __int128 total = ParseInteger(text_).value_or(0);
-  for (const Added& added : added_) total += added.sum;
-  // Two sides of a cut can exceed the limit together.
-  constexpr __int128 kMin = std::numeric_limits<int64_t>::min(), kMax = std::numeric_limits<int64_t>::max();
-  return std::to_string(static_cast<int64_t>(std::clamp(total, kMin, kMax)));
-}
-
-void KeyState::Set(Bytes value, const Stamp& write, bool keep_expiry) {
-  exists_ = changed_ = true;
-  kind_ = Kind::kString;
-  set_ = write;
-  text_ = std::move(value);
-  added_.clear();
-  fields_.clear();
+void KeyState::Remove() {
+  const Stamp removal = Tick();
+  value_ = {AfterRemoval(std::move(value_.metadata.sums), removal), /*exists=*/false, {}, {}};
   others_ = {};
-  seen_.clear();
-  if (!keep_expiry) SetExpiry(0, write);
+  field_bytes_ = 0;
 }
 
-bool KeyState::Add(int64_t by, const Stamp& write) {
-  const std::optional<int64_t> number = exists_ ? ParseInteger(value()) : 0;
+void KeyState::Set(Bytes value, bool keep_expiry) {
+  const uint64_t at_ms = keep_expiry ? expires_at() : 0;
+  Remove();
+  value_.exists = value_.metadata.was_set = true;
+  value_.metadata.born = latest();
+  value_.metadata.expiry = {latest(), at_ms};
+  value_.text = std::move(value);
+}
+
+bool KeyState::Add(int64_t by) {
+  const std::optional<int64_t> number = exists() ? ParseInteger(value()) : 0;
   int64_t total = 0;
   if (!number || __builtin_add_overflow(*number, by, &total)) return false;
-  if (!exists_) {
-    kind_ = Kind::kString;
-    seen_.clear();
-    text_ = "0";
-    expiry_set_ = set_;
-  }
-  exists_ = changed_ = true;
-  auto own = std::ranges::lower_bound(added_, write.writer, {}, &Added::actor);
-  if (own == added_.end() || own->actor != write.writer) own = added_.insert(own, {write.writer});
-  ++own->times;
+  const Stamp now = Create(Kind::kString);
+  if (!value_.has_sums()) value_.metadata.number = *number;
+  std::vector<Sum>& sums = value_.metadata.sums;
+  auto own = std::ranges::lower_bound(sums, now.writer, {}, &Sum::actor);
+  if (own == sums.end() || own->actor != now.writer) own = sums.emplace(own);
+  // The first format cannot tell when a sum began.
+  const WallMicros first = format_ == MetadataFormat::kFirst ? value_.metadata.removed.time : now.time;
+  if (!own->counts()) *own = {now.writer, first, now.time, {}, {}};
+  own->last = now.time;
+  ++own->added.times;
+  value_.text = std::to_string(total);
   // The sums of single actors can go further than the total.
-  if (__builtin_add_overflow(own->sum, by, &own->sum)) Set(std::to_string(total), write, /*keep_expiry=*/true);
+  if (__builtin_add_overflow(own->added.sum, by, &own->added.sum) || value_.Total() != total) {
+    Set(std::to_string(total), /*keep_expiry=*/true);
+  }
   return true;
 }
 
-void KeyState::SetExpiry(uint64_t at, const Stamp& write) {
-  expiry_set_ = write;
-  expires_at_ = at;
-  changed_ = true;
+void KeyState::SetField(Kind kind, const Bytes& field, Bytes value) {
+  const Stamp now = Create(kind);
+  NoteChange(now, &value_.metadata.seen);
+  const auto [at, is_new] = value_.fields.try_emplace(field);
+  field_bytes_ += (is_new ? field.size() : 0) + value.size() - at->second.value.size();
+  at->second = {now, std::move(value)};
 }
 
-void KeyState::Remove(const Stamp& write) {
-  *this = KeyState();
-  set_ = write;
-  changed_ = true;
+bool KeyState::RemoveField(const Bytes& field) {
+  const auto removed = value_.fields.extract(field);
+  if (!removed) return false;
+  field_bytes_ -= removed.key().size() + removed.mapped().value.size();
+  KeyMetadata& metadata = value_.metadata;
+  const Stamp now = Tick();
+  NoteChange(now, &metadata.seen);
+  NoteChange(now, &metadata.removals);
+  if (field_count() > 0) return true;
+  // This is no DEL: fields that a sibling has added stay, and `seen` tells them from those that were removed.
+  value_.exists = false;
+  metadata.kind = Kind::kString;
+  metadata.expiry = {};
+  if (format_ == MetadataFormat::kFirst) Remove();
+  return true;
 }
 
-Content KeyState::ToContent(const Stamp& write) const {
+void KeyState::SetExpiry(uint64_t at_ms) { value_.metadata.expiry = {Tick().time, at_ms}; }
+
+Bytes KeyState::Mark() const {
+  const Stamp after_all{latest(), {std::numeric_limits<uint64_t>::max()}};
+  return EncodeMetadata(AfterRemoval(value_.metadata.sums, after_all));
+}
+
+bool KeyState::RemoveMarked(std::string_view mark) {
+  std::optional<KeyMetadata> metadata = DecodeMetadata(mark);
+  if (!metadata) return false;
+  if (!exists()) return true;
+  const Stamp removal = std::max(metadata->removed, value_.metadata.removed);
+  std::vector<SiblingValue> both(2);
+  both[0].metadata = *std::move(metadata);
+  both[1] = std::move(value_);
+  value_ = MergeValues(std::move(both), removal);
+  CountFieldBytes();
+  write_.time = std::max(write_.time, latest());
+  Tick();
+  return true;
+}
+
+Content KeyState::ToContent(WallMicros written_at) const {
   Content content;
+  if (!exists() && format_ == MetadataFormat::kFirst) return content;
   if (is_part()) {
     FieldsSummary all = others_;
-    for (const auto& [name, field] : fields_) all.Add(name, field.value, field.written);
+    for (const auto& [name, field] : fields()) all.Add(name, field.value, field.written);
     content.value = EncodeSummary(all);
-  } else if (kind_ != Kind::kString) {
-    content.value = EncodeFields(fields_, seen_);
-  } else {
-    content.value = value();
-    if (set_ == write && added_.empty() && expires_at_ == 0) return content;
+  } else if (exists()) {
+    content.value = kind() == Kind::kString ? value() : EncodeFields(fields(), value_.metadata.seen);
   }
-  const int64_t number = added_.empty() ? 0 : ParseInteger(text_).value_or(0);
-  content.user_metadata.emplace_back(kMetadataName,
-                                     EncodeMetadata({set_, expiry_set_, expires_at_, kind_, seen_, number, added_}));
+  const KeyMetadata& own = value_.metadata;
+  const bool plain = own.was_set && own.sums.empty() && expires_at() == 0 && latest() == written_at;
+  if (plain && own.removed == Stamp{written_at, write_.writer}) return content;
+  KeyMetadata metadata = freed_ && !exists() && !changed_ ? *freed_ : own;
+  metadata.format = format_;
+  ForgetOldestRemovedSums(&metadata.sums);
+  content.user_metadata.emplace_back(kMetadataName, EncodeMetadata(metadata));
   return content;
+}
+
+Object WithMergedSiblings(Object object, WallMicros now) {
+  if (object.siblings.empty()) return object;
+  const KeyState key(object, now);
+  if (key.exists() && object.siblings.size() == 1) return object;
+  Sibling merged = *std::ranges::max_element(object.siblings, {}, &Sibling::last_modified_us);
+  merged.tombstone = !key.exists();
+  merged.content = key.exists() ? key.ToContent() : Content();
+  object.siblings = {std::move(merged)};
+  return object;
 }
 
 }  // namespace dynamo::redis

@@ -63,7 +63,7 @@ std::tuple<uint64_t, bool, Dot> RegisterOf(const ObjectHeader& header) {
 }
 
 Sibling MakeSibling(const Dot& dot, Write write) {
-  if (write.tombstone) write.content = {};
+  if (write.tombstone && !write.tombstone_has_content) write.content = {};
   return {dot, write.tombstone, write.now_us, std::move(write.content)};
 }
 

@@ -47,7 +47,7 @@ struct Content {
 
 struct Sibling {
   Dot dot;
-  bool tombstone = false;  // A delete; `content` is empty.
+  bool tombstone = false;  // A delete. `content` is empty, but for the metadata that a Redis key leaves.
   WallMicros last_modified_us = 0;
   Content content;
 
@@ -102,12 +102,14 @@ struct Write {
   WallMicros now_us = 0;
   uint64_t timestamp = 0;
   uint64_t floor = 0;  // The counter of a new dot in the version vector exceeds it.
+  bool tombstone_has_content = false;
 };
 Object ApplyWrite(const Object& state, const CausalContext& context, Write write);
 
 // Canonical: equal objects have equal encodings, and DecodeObject rejects all others. Layout: version byte, 8 bytes
 // XXH3-64 of everything after them; in version 1, policy byte, vclock or timestamp; in version 2, which has both,
-// vclock, timestamp; then the siblings. The coordinator computes the checksum, and every reader verifies it, so it
+// vclock, timestamp; then the siblings. Versions 6 and 7 are 1 and 2 with the content of tombstones, if one of them has
+// any. The coordinator computes the checksum, and every reader verifies it, so it
 // protects the object end to end.
 Bytes EncodeObject(const Object& object);
 // kCorrupt: truncated, modified, not canonical, or of an unknown version.

@@ -16,6 +16,10 @@ namespace {
 // Version bytes.
 constexpr uint8_t kOneHalf = 1;  // Siblings or a register.
 constexpr uint8_t kBothHalves = 2;
+// The same, if a tombstone has content.
+constexpr uint8_t kOneHalfWithRemains = 6, kBothHalvesWithRemains = 7;
+// What a sibling is.
+constexpr uint8_t kValueSibling = 0, kPlainTombstone = 1, kTombstoneWithContent = 2;
 constexpr size_t kChecksumAt = 1;
 constexpr size_t kBodyAt = 9;
 constexpr size_t kSiblingBytesMin = 11;    // Actor, counter, tombstone flag, time.
@@ -26,6 +30,7 @@ constexpr size_t kDescriptionBytes = 256;  // An estimate, to allocate only once
 struct SiblingView {
   Dot dot;
   bool tombstone = false;
+  bool remains = false;  // A tombstone with content.
   std::string_view rest;
 };
 
@@ -35,21 +40,26 @@ struct ObjectView {
   std::vector<SiblingView> siblings;
 };
 
+bool HasRemains(const Sibling& sibling) { return sibling.tombstone && sibling.content != Content(); }
+
 void WriteSibling(const Sibling& sibling, ByteWriter& out) {
   out.U64(sibling.dot.actor.value);
   out.Varint(sibling.dot.counter);
-  out.U8(sibling.tombstone ? 1 : 0);
+  const uint8_t kind = !sibling.tombstone    ? kValueSibling
+                       : HasRemains(sibling) ? kTombstoneWithContent
+                                             : kPlainTombstone;
+  out.U8(kind);
   out.Varint(sibling.last_modified_us);
-  if (!sibling.tombstone) WriteContent(sibling.content, out);
+  if (kind != kPlainTombstone) WriteContent(sibling.content, out);
 }
 
 Sibling ReadSibling(const SiblingView& view) {
   ByteReader in(view.rest);
   Sibling sibling;
   sibling.dot = view.dot;
-  sibling.tombstone = in.U8() == 1;
+  sibling.tombstone = in.U8() != kValueSibling;
   sibling.last_modified_us = in.Varint();
-  if (!sibling.tombstone) sibling.content = ReadContent(in);
+  if (!view.tombstone || view.remains) sibling.content = ReadContent(in);
   return sibling;
 }
 
@@ -57,11 +67,12 @@ SiblingView ViewSibling(ByteReader& in, std::string_view encoded) {
   SiblingView view;
   view.dot = {{in.U64()}, in.Varint()};
   const size_t begin = encoded.size() - in.remaining();
-  const uint8_t tombstone = in.U8();
-  view.tombstone = tombstone != 0;
+  const uint8_t kind = in.U8();
+  view.tombstone = kind != kValueSibling;
+  view.remains = kind == kTombstoneWithContent;
   in.Varint();
-  if (tombstone > 1) in.Invalidate();
-  if (tombstone == 0) SkipContent(in);
+  if (kind > kTombstoneWithContent || (view.remains && ReadContent(in) == Content())) in.Invalidate();
+  if (kind == kValueSibling) SkipContent(in);
   if (in.ok()) view.rest = encoded.substr(begin, encoded.size() - in.remaining() - begin);
   return view;
 }
@@ -100,16 +111,19 @@ ObjectHeader ReadHeader(bool both_halves, ByteReader& in) {
 Result<ObjectView> View(std::string_view encoded) {
   ByteReader in(encoded);
   const uint8_t version = in.U8();
-  if (version != kOneHalf && version != kBothHalves) return Fail(Errc::kCorrupt, "decode object: unknown version");
+  const bool remains = version == kOneHalfWithRemains || version == kBothHalvesWithRemains;
+  if (version != kOneHalf && version != kBothHalves && !remains)
+    return Fail(Errc::kCorrupt, "decode object: unknown version");
   if (in.U64() != Checksum64(encoded.substr(std::min(kBodyAt, encoded.size())))) {
     return Fail(Errc::kCorrupt, "decode object: wrong checksum");
   }
   ObjectView view;
-  view.header = ReadHeader(version == kBothHalves, in);
+  view.header = ReadHeader(version == kBothHalves || version == kBothHalvesWithRemains, in);
   const size_t count = in.Count(kSiblingBytesMin);
   view.siblings.reserve(count);
   for (size_t i = 0; i < count && in.ok(); ++i) view.siblings.push_back(ViewSibling(in, encoded));
-  if (!in.at_end() || !Holds(view)) return Fail(Errc::kCorrupt, "decode object: malformed");
+  if (!in.at_end() || !Holds(view) || remains != std::ranges::any_of(view.siblings, &SiblingView::remains))
+    return Fail(Errc::kCorrupt, "decode object: malformed");
   for (const SiblingView& sibling : view.siblings) {
     if (!view.header.vclock.Covers(sibling.dot)) view.header.lww_dot = sibling.dot;
     if (!sibling.tombstone) view.header.has_value = true;
@@ -146,7 +160,11 @@ Bytes EncodeObject(const Object& object) {
   const bool has_register = object.timestamp != 0;
   const bool both_halves = has_register && !object.vclock.empty();
   ByteWriter writer(&out);
-  writer.U8(both_halves ? kBothHalves : kOneHalf);
+  if (std::ranges::any_of(object.siblings, HasRemains)) {
+    writer.U8(both_halves ? kBothHalvesWithRemains : kOneHalfWithRemains);
+  } else {
+    writer.U8(both_halves ? kBothHalves : kOneHalf);
+  }
   writer.U64(0);
   if (!both_halves) {
     writer.U8(static_cast<uint8_t>(has_register ? ConflictPolicy::kLastWriterWins : ConflictPolicy::kSiblings));

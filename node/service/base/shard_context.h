@@ -53,6 +53,8 @@ class ShardContext {
   // How far this node's wall clock is ahead of the clocks of the other members (negative: behind).
   // Zero if the difference is within clock_ahead_max, or if no other clock is known.
   Duration ClockOff() const;
+  // The wall clock, or that of the other members if this node's is wrong.
+  WallMicros TrueTime() const { return env.clock->WallNow() - static_cast<WallMicros>(ClockOff().count()); }
   // The clock of another member is known, or there is no other member.
   bool IsClockCompared() const;
   // kUnavailable: the clock is wrong, and this node must not assign timestamps.

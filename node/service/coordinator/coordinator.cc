@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/core/datatype/data_codec.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/protocol/spoken_versions.h"
@@ -51,6 +52,22 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
   }
   // Older releases keep these objects as they are.
   return CheckMembersSpeak(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
+}
+
+Result<CommandsReply> ReplyOfRead(const CommandsRequest& request, const ServiceConfig& config, const Object& object,
+                                  redis::KeyState key, WallMicros now) {
+  const redis::Terms terms{now, request.protocol, config.object_bytes_max, request.denied, &object};
+  Result<redis::Results> results = redis::Run(request.commands, terms, &key);
+  if (!results) return Fail(std::move(results.error()));
+  return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
+}
+
+// A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
+// many that one of W is among them.
+uint32_t ReadQuorumOfCommands(ShardContext& shard, const WritePlan& plan, const BucketProperties& properties) {
+  const auto up = std::ranges::count_if(shard.ListOf(*plan.key).owners, [&](NodeId node) { return shard.IsUp(node); });
+  const uint32_t overlapping = plan.quorum.n - std::min(plan.quorum.w, plan.quorum.n) + 1;
+  return std::max(Resolve({}, properties.r, plan.quorum.n), std::min(overlapping, static_cast<uint32_t>(up)));
 }
 
 std::optional<DataValue> ShownValue(const DataState& state) {
@@ -103,7 +120,10 @@ Async<Result<GetReply>> Coordinator::Read(KeyPtr key, ReadOptions options, Origi
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   Result<GetReply> reply = co_await ReadObject(key, *properties, options, origin.deadline);
-  if (reply && !origin.forwarded) reply->object = AsRead(std::move(reply->object), properties->allow_mult);
+  if (!reply || origin.forwarded) co_return reply;
+  reply->object = redis::IsRedisKey(key->key)
+                      ? redis::WithMergedSiblings(std::move(reply->object), parts_.shard->TrueTime())
+                      : AsRead(std::move(reply->object), properties->allow_mult);
   co_return reply;
 }
 
@@ -157,7 +177,8 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   for (;;) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
-    if (!unavailable) unavailable = UnavailableForWrites(*properties, origin);
+    const bool by_clock = std::is_same_v<Request, CommandsRequest> || properties->conflicts().by_clock();
+    if (!unavailable) unavailable = UnavailableForWrites(by_clock, origin);
     Result<WritePlan> plan = Plan(key, *properties, &request, origin.deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
     const NodeId next = CoordinatorOf(*plan, *unavailable, origin);
@@ -183,11 +204,11 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 }
 
 // Nodes whose storage has failed. A node that cannot write lets others coordinate. So does one whose clock is wrong, if
-// the bucket needs it.
-std::set<NodeId> Coordinator::UnavailableForWrites(const BucketProperties& properties, const Origin& origin) const {
+// the write needs it.
+std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool cannot = parts_.replica->read_only() || (properties.conflicts().by_clock() && !shard.CheckClock());
+  const bool cannot = parts_.replica->read_only() || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }
@@ -331,12 +352,12 @@ Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WritePlan plan, Bucke
   // but changes do not wait until one is possible.
   const bool removes_found = request->context.empty() && (change.clear || !change.remove.empty());
   if (removes_found || request->return_value) {
-    const Status merged = co_await CatchUp(key, properties, plan.deadline);
+    const Result<CaughtUp> merged = co_await CatchUp(key, properties, plan.deadline);
     if (!merged && removes_found) co_return Fail(merged.error());
   }
   PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);
   if (!done.written && done.written.error().code == Errc::kConflict) {
-    const Status merged = co_await CatchUp(key, properties, plan.deadline);
+    const Result<CaughtUp> merged = co_await CatchUp(key, properties, plan.deadline);
     if (!merged) co_return Fail(merged.error());
     done = co_await PutOperation::CarryOut(parts_, std::move(plan));
   }
@@ -369,23 +390,17 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(shard, key->key, *properties); !may) co_return Fail(std::move(may.error()));
-  redis::Terms terms{{shard.env.clock->WallNow(), {}}, request.protocol, shard.config->object_bytes_max};
+  const WallMicros now = shard.TrueTime();
   if (auto names = redis::FieldsNeededBy(request.commands)) {
     auto some = co_await ReadSomeFields(parts_, key, *properties, std::move(*names), deadline);
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
-    if (head) {
-      terms.object = &*head;
-      redis::KeyState part(*head, std::move(some->fields), terms.write.time);
-      co_return CommandsReply{redis::Run(request.commands, terms, &part)};
-    }
+    if (head) co_return ReplyOfRead(request, *shard.config, *head, {*head, std::move(some->fields), now}, now);
   }
   const Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline);
   if (!found) co_return Fail(found.error());
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
-  terms.object = &*object;
-  redis::KeyState state(*object, terms.write.time);
-  co_return CommandsReply{redis::Run(request.commands, terms, &state)};
+  co_return ReplyOfRead(request, *shard.config, *object, {*object, now}, now);
 }
 
 bool Coordinator::RunsCommandsOf(const PlacedKey& key) const {
@@ -398,7 +413,7 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
                                     TimePoint deadline) const {
   if (Status may = CheckRunsCommands(*parts_.shard, key->key, properties); !may) return Fail(std::move(may.error()));
   Result<WritePlan> plan = PlanWrite(*parts_.shard, key, properties, request->options, deadline);
-  if (plan) plan->value = std::make_shared<CommandsRun>(request->commands, request->protocol);
+  if (plan) plan->value = std::make_shared<CommandsRun>(request->commands, request->protocol, request->denied);
   return plan;
 }
 
@@ -407,28 +422,35 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
   // What another owner has accepted while this node was away, the commands must see.
   if (!redis::ReplacesAll(run->commands)) {
-    const Status merged = co_await CatchUp(plan.key, properties, plan.deadline);
+    const uint32_t r = ReadQuorumOfCommands(*parts_.shard, plan, properties);
+    properties.r = QuorumValue::Number(r);
+    const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
+    const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline);
     if (!merged) co_return Fail(merged.error());
+    // Other owners of a large hash or set may have less of it.
+    if (*merged == CaughtUp::kWasCurrent && own && !own->has_records && r >= plan.quorum.w)
+      run->on_w_nodes = own->digest;
   }
   const PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(plan));
   if (done.unbegun) co_return std::nullopt;
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());
-  co_return CommandsReply{std::move(run->replies), static_cast<uint32_t>(done.participants.replicas.size())};
+  co_return CommandsReply{std::move(run->results.replies), static_cast<uint32_t>(done.participants.replicas.size()),
+                          std::move(run->results.unknown), run->protocol};
 }
 
-Async<Status> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  if (co_await IsCurrent(parts_, key, properties, deadline)) co_return Status{};
+Async<Result<Coordinator::CaughtUp>> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  if (co_await IsCurrent(parts_, key, properties, deadline)) co_return CaughtUp::kWasCurrent;
   const Result<bool> large = co_await CatchUpIfLarge(parts_, key, properties, deadline);
   if (!large) co_return Fail(large.error());
-  if (*large) co_return Status{};
+  if (*large) co_return CaughtUp::kMerged;
   for (;;) {
     const ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
     Result<ReadState> found = co_await ReadReplicas(parts_, key, properties, {}, deadline);
     if (!found) co_return Fail(std::move(found.error()));
     // A node that no longer owns the key does not coordinate the update either.
-    if (found->joined.empty() || !parts_.shard->IsOwner(parts_.shard->self, *key)) co_return Status{};
+    if (found->joined.empty() || !parts_.shard->IsOwner(parts_.shard->self, *key)) co_return CaughtUp::kMerged;
     const auto merged = co_await parts_.replica->Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
-    if (merged) co_return Status{};
+    if (merged) co_return CaughtUp::kMerged;
     if (merged.error().code == Errc::kCorrupt) {
       co_return Fail(Errc::kUnavailable, "this node cannot read its own state of the key: " + merged.error().message);
     }
@@ -436,7 +458,7 @@ Async<Status> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, Time
     if (merged.error().code != Errc::kConflict) co_return Fail(merged.error());
     // A read from memory with R=1 does not suspend: without this wait the shard would never do anything else.
     const Status raised = co_await parts_.replica->generations().FinishRaising(key->partition);
-    if (!raised) co_return raised;
+    if (!raised) co_return Fail(raised.error());
   }
 }
 

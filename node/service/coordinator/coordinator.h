@@ -57,7 +57,7 @@ class Coordinator {
   // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.
   template <class Reply, class Request>
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
-  std::set<NodeId> UnavailableForWrites(const BucketProperties& properties, const Origin& origin) const;
+  std::set<NodeId> UnavailableForWrites(bool by_clock, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
   NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
 
@@ -79,7 +79,8 @@ class Coordinator {
                                                   CommandsRequest* request);
   Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
   // Merges what R replicas have of a counter, set or Redis key into this node's own state.
-  Async<Status> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline);
+  enum class CaughtUp : uint8_t { kWasCurrent, kMerged };
+  Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline);
 
   DataPath parts_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/core/redis/resp_writer.h"
 #include "node/core/version/content_codec.h"
 #include "node/core/version/object.h"
 #include "node/protocol/messages.h"
@@ -268,6 +269,7 @@ SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id) {
     for (const Bytes& word : command) out->add_words(word);
   }
   forward.set_protocol(static_cast<uint32_t>(request.protocol));
+  forward.set_denied(request.denied);
   EncodeOptions(request.options, forward.mutable_options());
   return RequestBody(std::move(forward));
 }
@@ -279,6 +281,7 @@ Result<CommandsRequest> DecodeForward(const peer::ForwardCommands& message) {
     request.commands.emplace_back(command.words().begin(), command.words().end());
   }
   request.protocol = message.protocol() == 3 ? 3 : 2;
+  request.denied = static_cast<redis::Rights>(message.denied());
   request.options = DecodeOptions(message.options());
   return request;
 }
@@ -287,7 +290,8 @@ SharedBytes EncodeForwardReply(const Result<CommandsReply>& reply) {
   if (!reply) return EncodeFailure(reply.error());
   peer::Response response;
   peer::ForwardCommandsReply* forward = response.mutable_forward_commands_reply();
-  for (const Bytes& one : reply->replies) forward->add_replies(one);
+  for (const redis::Reply& one : reply->replies) redis::WriteResp(one.view(), reply->protocol, forward->add_replies());
+  for (const std::string& name : reply->unknown) forward->add_unknown(name);
   forward->set_copies(reply->copies);
   return EncodeResponse(response);
 }
@@ -298,7 +302,14 @@ Result<CommandsReply> DecodeForwardReply(const CommandsRequest& request, peer::R
   if (static_cast<size_t>(message->replies_size()) != request.commands.size()) {
     return Fail(Errc::kCorrupt, "a forwarded request has another number of replies than of commands");
   }
-  return CommandsReply{{message->replies().begin(), message->replies().end()}, message->copies()};
+  CommandsReply reply{{}, message->copies(), {message->unknown().begin(), message->unknown().end()}};
+  for (const Bytes& written : message->replies()) {
+    // Earlier releases leave the replies after a failed WATCH empty.
+    std::optional<redis::Reply> one = written.empty() ? redis::Reply::Null() : redis::ReadResp(written);
+    if (!one) return Fail(Errc::kCorrupt, "the reply to a forwarded command is malformed");
+    reply.replies.push_back(*std::move(one));
+  }
+  return reply;
 }
 
 }  // namespace dynamo

@@ -11,6 +11,7 @@
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/replication/local_state.h"
+#include "node/protocol/spoken_versions.h"
 
 namespace dynamo {
 namespace {
@@ -30,14 +31,6 @@ Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const NewV
                                              version.message->size(), config.object_bytes_max));
   }
   return {};
-}
-
-// Some messages have all fields. Both are heads.
-Status CheckFieldsFit(const ServiceConfig& config, const ObjectKey& key, const Object& before, const Object& after) {
-  const auto had = redis::SummaryOf(before), has = redis::SummaryOf(after);
-  if (!had || !has || has->bytes <= std::max<uint64_t>(config.object_bytes_max, had->bytes)) return {};
-  return Fail(Errc::kTooLarge, fmt::format("{} would have {} bytes of fields; the limit is {}", ToString(key),
-                                           has->bytes, config.object_bytes_max));
 }
 
 // The elements that a change names; nullopt: all are needed.
@@ -89,22 +82,6 @@ Result<std::shared_ptr<NewVersion>> CreateDatatypeVersion(DataPath parts, const 
   return version;
 }
 
-// nullopt: nothing is to be written. `changes`: of a large hash or set of which only some fields are known.
-std::optional<ObjectWrite> RunCommands(CommandsRun& run, const StateBefore& state, const redis::Stamp& write,
-                                       size_t value_bytes_max,
-                                       std::optional<std::vector<redis::RecordChange>>* changes) {
-  const Object& before = std::get<Object>(state.state);
-  redis::KeyState key =
-      state.fields ? redis::KeyState(before, *state.fields, write.time) : redis::KeyState(before, write.time);
-  run.replies = redis::Run(run.commands, {write, run.protocol, value_bytes_max, &before}, &key);
-  run.unchanged = !key.changed();
-  if (run.unchanged) return std::nullopt;
-  ObjectWrite result{ConflictRule::DefaultOf(ConflictPolicy::kSiblings), ContextOf(before), !key.exists()};
-  if (key.exists()) result.content = key.ToContent(write);
-  if (key.is_part()) *changes = redis::ChangesBetween(*state.fields, key.fields());
-  return result;
-}
-
 // Makes the replica contain what `version->message` has.
 void StoreParts(const Replica& replica, const PlacedKey& key, StoredParts parts, ObjectHeader header,
                 NewVersion* version) {
@@ -140,7 +117,52 @@ std::shared_ptr<NewVersion> PatchedVersionOf(DataPath parts, const PlacedKey& ke
   return version;
 }
 
+// A reply such as "the member is there" acknowledges the state, which an earlier write may have left on too few nodes.
+// So that state is sent again, without a new dot.
+Result<std::shared_ptr<NewVersion>> VersionOfUnchanged(DataPath parts, const PlacedKey& key, CommandsRun* run,
+                                                       const StateBefore& state) {
+  const Object& before = std::get<Object>(state.state);
+  const std::optional<CachedState> known = parts.replica->Known(key);
+  run->unchanged = before.siblings.empty() || run->commands.empty() || (known && known->digest == run->on_w_nodes);
+  if (run->unchanged) return Fail(Errc::kConflict, "the commands have changed nothing");
+  const ActorId writer = before.siblings.front().dot.actor;
+  return state.fields ? PatchedVersionOf(parts, key, writer, before, {}, before)
+                      : VersionOf(parts, key, writer, state.has_records, before);
+}
+
+Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const PlacedKey& key, ActorId actor,
+                                                      CommandsRun* run, const StateBefore& state) {
+  const Object& before = std::get<Object>(state.state);
+  Replica& replica = *parts.replica;
+  const WallMicros now = parts.shard->env.clock->WallNow();
+  redis::KeyState value = state.fields ? redis::KeyState(before, *state.fields, now) : redis::KeyState(before, now);
+  const Result<uint64_t> time = replica.Timestamp(now, value.latest());
+  if (!time) return Fail(time.error());
+  value.BeginWrite({*time, actor}, RedisFormatOf(*parts.shard));
+
+  const redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
+  Result<redis::Results> results = redis::Run(run->commands, terms, &value);
+  if (!results) return Fail(std::move(results.error()));
+  run->results = std::move(*results);
+  // A request without commands makes one sibling of several.
+  const bool merges = run->commands.empty() && before.siblings.size() > 1;
+  if (!value.changed() && !merges) return VersionOfUnchanged(parts, key, run, state);
+
+  Write change{actor, !value.exists(), value.ToContent(now), now};
+  change.floor = replica.actors().FloorOf(key.partition);
+  change.tombstone_has_content = true;
+  Object after = replica.WithoutCut(key, ApplyWrite(before, ContextOf(before), std::move(change)));
+  if (!value.is_part()) return VersionOf(parts, key, actor, state.has_records, std::move(after));
+  return PatchedVersionOf(parts, key, actor, before, redis::ChangesBetween(*state.fields, value.fields()),
+                          std::move(after));
+}
+
 }  // namespace
+
+redis::MetadataFormat RedisFormatOf(const ShardContext& shard) {
+  return AllMembersSpeak(*shard.view(), kRedisLivesVersion) ? redis::MetadataFormat::kLives
+                                                            : redis::MetadataFormat::kFirst;
+}
 
 Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   if (plan->of_datatype()) co_return co_await ReadDatatypeBefore(parts, plan);
@@ -148,11 +170,12 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   const auto* write = std::get_if<ObjectWrite>(&plan->value);
   const auto* run = std::get_if<CommandsWrite>(&plan->value);
   const std::optional<CachedState> known = parts.replica->Known(*key);
-  const bool header_suffices = run != nullptr
-                                   ? redis::ReplacesAll((*run)->commands)
-                                   : known && write != nullptr && write->conflicts.is_default() &&
-                                         SupersedesAll(known->header, write->conflicts.policy, write->context);
-  if (known && header_suffices) {
+  // Even SET reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
+  const bool header_suffices =
+      known && (run != nullptr ? known->header.never_written()
+                               : write != nullptr && write->conflicts.is_default() &&
+                                     SupersedesAll(known->header, write->conflicts.policy, write->context));
+  if (header_suffices) {
     Object header;
     header.vclock = known->header.vclock;
     header.timestamp = known->header.timestamp;
@@ -180,32 +203,23 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
     return VersionOf(parts, key, restored->actor, state.has_records,
                      replica.WithoutCut(key, Join(restored->object, before)));
   }
-  const redis::Stamp here{shard.env.clock->WallNow(), replica.actors().For(key.partition)};
-  std::optional<std::vector<redis::RecordChange>> changes;
+  const ActorId actor = replica.actors().For(key.partition);
   if (const auto* run = std::get_if<CommandsWrite>(&plan->value)) {
-    std::optional<ObjectWrite> result = RunCommands(**run, state, here, shard.config->object_bytes_max, &changes);
-    if (!result) return Fail(Errc::kConflict, "the commands have changed nothing");
-    plan->value = std::move(*result);
+    return VersionOfCommands(parts, key, actor, run->get(), state);
   }
+
   auto& [conflicts, context, tombstone, content] = std::get<ObjectWrite>(plan->value);
   // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
-  Write write{here.writer, tombstone, std::move(content), here.time, 0};
+  Write write{actor, tombstone, std::move(content), shard.env.clock->WallNow(), 0};
   if (conflicts.by_clock()) {
     Result<uint64_t> timestamp = replica.Timestamp(write.now_us, LatestTimestamp(before, context));
     if (!timestamp) return Fail(std::move(timestamp.error()));
     write.timestamp = *timestamp;
   }
   write.floor = replica.actors().FloorOf(key.partition);
-  const ActorId actor = write.actor;
   Object after = replica.WithoutCut(key, ApplyWrite(before, context, std::move(write), conflicts));
-  if (changes) {
-    if (Status fits = CheckFieldsFit(*shard.config, key.key, before, after); !fits) {
-      return Fail(std::move(fits.error()));
-    }
-    return PatchedVersionOf(parts, key, actor, before, *std::move(changes), std::move(after));
-  }
   auto version = VersionOf(parts, key, actor, state.has_records, std::move(after));
   if (Status within = CheckLimits(*shard.config, key.key, *version, before); !within) {
     return Fail(std::move(within.error()));

@@ -45,8 +45,11 @@ struct StateBefore {
 // kUnavailable: this node cannot read its own state.
 Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan);
 // Takes the content out of the plan. kTooManySiblings, kTooLarge. kUnavailable: this node's clock is wrong, and the
-// last writer wins. For counters and sets, the errors of CreateOperation.
+// last writer wins or the key is one of Redis. For counters and sets, the errors of CreateOperation.
 Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* plan, const StateBefore& state);
+
+// The newest format of Redis keys that all members read.
+redis::MetadataFormat RedisFormatOf(const ShardContext& shard);
 
 // Whether the message is the patch of a hash or set that is large no more.
 bool IsPatchOfSmall(const NewVersion& version);

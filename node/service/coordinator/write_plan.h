@@ -41,7 +41,9 @@ struct RestoredWrite {
 struct CommandsRun {
   std::vector<redis::Command> commands;
   int protocol = 2;
-  std::vector<Bytes> replies = {};
+  redis::Rights denied = 0;
+  Hash128 on_w_nodes = {};  // The digest of a state that W nodes are known to have.
+  redis::Results results = {};
   bool unchanged = false;  // They have run, and there is nothing to write.
 };
 using CommandsWrite = std::shared_ptr<CommandsRun>;

@@ -87,17 +87,22 @@ Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
   const WallMicros now = shard.env.clock->WallNow();
   const bool leads = self->coordinator_->RunsCommandsOf(*key);
   if (!leads && now < due + kLeaderTakes) co_return false;
-  const Result<Bytes> stored = co_await self->parts_.replica->Read(key);
-  if (!stored) co_return false;
-  if (!HasExpired(*key, *stored, now)) co_return true;
+  const Result<Bytes> stored = co_await self->parts_.replica->ReadForDigest(key);
+  // A clock that has jumped ahead would delete keys that live.
+  if (!stored || !shard.IsClockCompared() || !shard.CheckClock()) co_return false;
+  const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
+  if (!work) co_return true;
   if (!leads) co_return false;
-  if (self->reaper_->MayBegin() && now < due + kSameWithin) {
+  // What is left of several siblings at an owner that misses the removal could show a value. And the round moves all
+  // clocks past the expiry, so that no later write counts as earlier.
+  if (!work->has_siblings && self->reaper_->MayBegin() && now < due + kSameWithin &&
+      self->parts_.replica->Observe(work->latest)) {
     const TreeName tree{key->partition, shard.NOf(key->key)};
     self->expired_keys_ += self->expired_[tree].emplace(key->storage_key, DigestOf(*stored)).second ? 1 : 0;
     co_return false;
   }
   const Origin origin{shard.Now() + shard.config->request_timeout, /*forwarded=*/true};
-  CommandsRequest removal;  // Any write removes what has expired, also one without commands.
+  CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
   removal.key = key->key;
   co_return (co_await self->coordinator_->Execute(key, std::move(removal), origin)).has_value();
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "node/core/redis/key_name.h"
 #include "node/protocol/spoken_versions.h"
 
 namespace dynamo {
@@ -40,13 +41,26 @@ Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uin
                           feature, version, older));
 }
 
+bool AllMembersSpeak(const ClusterView& view, uint32_t version) {
+  return std::ranges::all_of(view.topology->members, [&](const Member& member) {
+    const auto known = view.nodes.find(member.id);
+    return (known != view.nodes.end() && known->second.protocol_version >= version) ||
+           view.topology->StatusOf(member.id) == MembershipStatus::kRemoved;
+  });
+}
+
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
-  if (!HasDataTypes(next)) return {};
-  std::vector<Member> readers = next.members;
-  if (HasDataTypes(*view.topology)) {
-    std::erase_if(readers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
+  std::vector<Member> newcomers = next.members;
+  std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
+  // A member that is down may be of an unknown release.
+  if (next.types.contains(std::string(redis::kBucketType)) &&
+      CheckMembersSpeak(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
+    Status reads = CheckSpeak(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
+    if (!reads) return reads;
   }
-  return CheckSpeak(view, readers, kDataTypesVersion, "a bucket type of counters or sets");
+  if (!HasDataTypes(next)) return {};
+  return CheckSpeak(view, HasDataTypes(*view.topology) ? newcomers : next.members, kDataTypesVersion,
+                    "a bucket type of counters or sets");
 }
 
 }  // namespace dynamo

@@ -37,12 +37,15 @@ enum class UnknownRelease { kOlder, kIgnored };
 // members speak it. The message names the others; a member that is down counts by the release that it ran last.
 Status CheckMembersSpeak(const ClusterView& view, uint32_t version, std::string_view feature,
                          UnknownRelease unknown = UnknownRelease::kOlder);
-// The same for nodes that are to become members while the feature is in use.
+// As CheckMembersSpeak, if an unknown release is an older one.
+bool AllMembersSpeak(const ClusterView& view, uint32_t version);
+// As CheckMembersSpeak, for nodes that are to become members while the feature is in use.
 Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version, std::string_view feature,
                   UnknownRelease unknown = UnknownRelease::kOlder);
 
 // Call it before the view's topology is replaced by `next`. With the first bucket type of counters or sets all members
-// must be able to read it, then each new member. kConflict: as CheckMembersSpeak.
+// must be able to read it, then each new member. Likewise, new members must read the Redis keys that the others
+// write. kConflict: as CheckMembersSpeak.
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next);
 
 }  // namespace dynamo

@@ -6,6 +6,8 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/core/datatype/data_codec.h"
 #include "node/core/reap/prune.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/env/task_group.h"
 #include "node/protocol/reap_messages.h"
@@ -196,7 +198,8 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
       }
       // The clock may have restarted without having seen this timestamp. A tombstone from the future must stay, because
       // the next write would be older.
-      if (!parts_.replica->Observe(object->timestamp)) {
+      const WallMicros removed_at = redis::IsRedisKey(*key) ? redis::KeyState(*object, now).latest() : 0;
+      if (!parts_.replica->Observe(std::max(object->timestamp, removed_at))) {
         found.young = true;
         continue;
       }

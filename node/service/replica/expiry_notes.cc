@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/version/object.h"
@@ -35,12 +36,18 @@ uint64_t MarkOfNote(Bytes note) {
   return ByteReader(std::string_view(note).substr(kMarkPositionBytes)).U64();
 }
 
+struct StoredKey {
+  redis::KeyState state;
+  bool has_siblings = false;  // One of which is a value.
+};
+
 // nullopt: no Redis key.
-std::optional<redis::KeyState> StateOf(const PlacedKey& key, std::string_view object, WallMicros now) {
-  if (!key.key.bucket.starts_with(kPositionInKeyMark)) return std::nullopt;
+std::optional<StoredKey> StoredKeyOf(const PlacedKey& key, std::string_view object, WallMicros now) {
+  if (!redis::IsRedisKey(key.key)) return std::nullopt;
   const Result<Object> decoded = redis::DecodeStored(object);
   if (!decoded) return std::nullopt;
-  return redis::IsHead(object) ? redis::KeyState(*decoded, /*some=*/{}, now) : redis::KeyState(*decoded, now);
+  return StoredKey{redis::IsHead(object) ? redis::KeyState(*decoded, /*some=*/{}, now) : redis::KeyState(*decoded, now),
+                   decoded->siblings.size() > 1 && !decoded->deleted()};
 }
 
 }  // namespace
@@ -51,8 +58,9 @@ NotesPlace NotesOfEarlierReleases() { return {ColumnFamily::kMeta, "expiry/"}; }
 
 std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, std::string_view object,
                                   WallMicros now) {
-  const std::optional<redis::KeyState> state = StateOf(key, object, /*now=*/0);
-  const uint64_t expiry = state ? state->expires_at() / kSecondMs : 0;
+  const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
+  if (!stored) return std::nullopt;
+  const uint64_t expiry = stored->has_siblings ? now / kSecondUs : stored->state.expires_at() / kSecondMs;
   if (expiry == 0) return std::nullopt;
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::max(kStepMin, std::bit_floor(left / 8));
@@ -115,9 +123,15 @@ WriteOp NotesScan::Deletion(std::string_view note) const {
   return {WriteOp::Kind::kDelete, place_.family, Bytes(place_.prefix).append(note), {}};
 }
 
+std::optional<DueWork> WorkDueFor(const PlacedKey& key, std::string_view object, WallMicros now) {
+  const std::optional<StoredKey> stored = StoredKeyOf(key, object, now);
+  if (!stored || !(stored->has_siblings || stored->state.hides_value())) return std::nullopt;
+  return DueWork{stored->has_siblings, stored->state.latest()};
+}
+
 bool HasExpired(const PlacedKey& key, std::string_view object, WallMicros now) {
-  const std::optional<redis::KeyState> state = StateOf(key, object, now);
-  return state && state->changed();
+  const std::optional<DueWork> work = WorkDueFor(key, object, now);
+  return work && !work->has_siblings;
 }
 
 }  // namespace dynamo

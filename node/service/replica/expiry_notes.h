@@ -54,7 +54,14 @@ class NotesScan {
   bool at_end_ = false;
 };
 
-// Whether the encoded object is a Redis key without a value, though it was not deleted.
+// A Redis key has expired, or has siblings, which may hide a value or have several expiries. Their note is due at once.
+struct DueWork {
+  bool has_siblings = false;
+  WallMicros latest = 0;  // See KeyState.
+};
+// nullopt: there is none for the encoded object.
+std::optional<DueWork> WorkDueFor(const PlacedKey& key, std::string_view object, WallMicros now);
+// Whether the encoded object is a Redis key whose only value has expired.
 bool HasExpired(const PlacedKey& key, std::string_view object, WallMicros now);
 
 }  // namespace dynamo

@@ -485,10 +485,7 @@ uint64_t Replica::OperationFloor(PartitionId partition) const {
   return std::max(LatestTime(), actors_.OperationFloorOf(partition));
 }
 
-uint64_t Replica::LatestTime() const {
-  const WallMicros now = shard_->env.clock->WallNow() - static_cast<WallMicros>(shard_->ClockOff().count());
-  return std::max<uint64_t>(hybrid_clock_.last(), now);
-}
+uint64_t Replica::LatestTime() const { return std::max<uint64_t>(hybrid_clock_.last(), shard_->TrueTime()); }
 
 bool Replica::Observe(uint64_t timestamp) {
   const WallMicros now = shard_->env.clock->WallNow();
@@ -621,8 +618,8 @@ Result<bool> Replica::BeginReap(const PlacedKey& key, const Bytes& stored) {
   }
   const Result<Object> object = redis::DecodeStored(stored);
   if (!object) return Fail(object.error());
-  if (!AsShown(*shard_, key.key, *object).deleted() && !HasExpired(key, stored, shard_->env.clock->WallNow()))
-    return false;
+  // The round has moved the hybrid clock past the expiry, so that an owner whose clock is behind removes the key, too.
+  if (!AsShown(*shard_, key.key, *object).deleted() && !HasExpired(key, stored, LatestTime())) return false;
   actors_.OnReaped(key.partition, object->vclock);
   return true;
 }
@@ -669,7 +666,8 @@ Async<Result<StoredData>> Replica::ReadDataLocked(KeyPtr key, DataType type, std
 
 Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optional<std::vector<Bytes>> only) {
   LockedState state;
-  Result<Bytes> stored = co_await ReadStored(key);
+  const std::optional<ObjectCache::Found> cached = cache_.Read(key->position);
+  Result<Bytes> stored = cached && cached->object != nullptr ? *cached->object : co_await ReadStored(key);
   if (!stored) co_return Fail(std::move(stored.error()));
   state.replica_has_value = HasValue(*stored);
   state.has_records = redis::IsHead(*stored);

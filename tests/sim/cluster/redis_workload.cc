@@ -9,6 +9,7 @@
 
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::sim {
 namespace {
@@ -126,13 +127,14 @@ Async<Result<std::vector<std::string>>> RedisWorkload::SendTo(size_t node, std::
                                                               Duration timeout) {
   CommandsRequest request{redis::ObjectOf(0, key), {command}, 2, WriteOptionsOf(requests_, timeout)};
   const auto reply = co_await cluster_->Execute(node, std::move(request), timeout + kExtraWait);
+  const std::string written = reply ? redis::RespOf(reply->replies) : "";
   if (say_) {
     say_(fmt::format("{} {} {} ({} words) at {}: {}", command[0], key, command.back(), command.size(), node,
-                     reply ? Quoted(reply->replies.front().substr(0, 100)) : reply.error().message));
+                     reply ? Quoted(written.substr(0, 100)) : reply.error().message));
   }
   if (!reply) co_return Fail(reply.error());
   std::vector<std::string> lines;
-  std::string_view left = reply->replies.front();
+  std::string_view left = written;
   for (size_t end = left.find(kLineEnd); end != std::string_view::npos; end = left.find(kLineEnd)) {
     lines.emplace_back(left.substr(0, end));
     left.remove_prefix(end + kLineEnd.size());

@@ -70,7 +70,7 @@ class BusyHash : public TestCluster {
     EXPECT_EQ(AwaitRest(), "");
     RunFor(std::chrono::seconds(3));
     EXPECT_TRUE(AwaitDelivered());
-    for (const auto& answer : answers_) EXPECT_EQ(Must(answer->value()).replies.at(0), ":1\r\n");
+    for (const auto& answer : answers_) EXPECT_EQ(Must(answer->value()).replies.at(0), redis::Reply::Integer(1));
     const std::vector<size_t> owners = WalkOf(key_);
     const auto records = [&](size_t place) { return node(owners[place]).disk().applied(ColumnFamily::kElements); };
     // One record is the head.

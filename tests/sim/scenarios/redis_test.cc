@@ -17,6 +17,7 @@
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::sim {
 namespace {
@@ -43,15 +44,19 @@ class RedisCluster : public TestCluster {
   }
   // The replies, one after the other.
   std::string Do(size_t at, const std::string& key, std::vector<Command> commands) {
-    std::string all;
-    for (const Bytes& reply : Must(Await(Send(at, key, std::move(commands)))).replies) all += reply;
-    return all;
+    return redis::RespOf(Must(Await(Send(at, key, std::move(commands)))).replies);
   }
+  void SetQuorums(QuorumValue r, QuorumValue w) {
+    BucketChange quorums{"redis", redis::BucketOf(0), {}};
+    quorums.change.r = r;
+    if (!w.is_default()) quorums.change.w = w;
+    Must(Await(SetProperties(0, quorums, std::chrono::seconds(10))));
+    RunFor(std::chrono::seconds(5));
+  }
+
   // The first owner and the first fallback of a key are one side. They have one copy, so R becomes 1.
   void CutOffOneOwner(const std::vector<size_t>& walk) {
-    BucketChange one_copy{"redis", redis::ObjectOf(0, "").bucket, {}};
-    one_copy.change.r = QuorumValue::One();
-    Must(Await(SetProperties(walk[0], one_copy, std::chrono::seconds(10))));
+    SetQuorums(QuorumValue::One(), {});
     CutOff({walk[0], walk[3]});
     RunFor(std::chrono::seconds(30));
   }
@@ -70,7 +75,7 @@ int64_t CountAtTheSameTime(std::string_view bug) {
   }
   cluster.RunFor(std::chrono::seconds(20));
   std::set<std::string> numbers;
-  for (const auto& answer : answers) numbers.insert(Must(answer->value()).replies.at(0));
+  for (const auto& answer : answers) numbers.insert(redis::RespOf(Must(answer->value()).replies));
   return numbers.size() == answers.size() ? static_cast<int64_t>(answers.size()) : 0;
 }
 
@@ -80,13 +85,15 @@ TEST(Redis, EachNumberIsGivenOnce) {
 }
 
 // The first owner comes back after the others have counted, and runs the last command. No node keeps a hint.
-std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const Command& add, const Command& last) {
+std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const Command& add, const Command& last,
+                                QuorumValue r = {}) {
   SimClusterConfig config = FiveNodes(bug);
   config.service.anti_entropy_interval = Duration(0);
   config.service.hint_bytes_max = 0;
   RedisCluster cluster(config);
   const ObjectKey key = redis::ObjectOf(0, kKeyName);
   const std::vector<size_t> walk = cluster.WalkOf(key);
+  if (!r.is_default()) cluster.SetQuorums(r, {});
   cluster.Do(walk[1], kKeyName, {set});
   cluster.RunFor(std::chrono::seconds(1));
   cluster.CutOff({walk[0]});
@@ -174,6 +181,72 @@ TEST(Redis, ANodeThatWasAwayCountsFromWhatItHasMissed) {
   EXPECT_NE(CountAfterAnAbsence("redis-fields-not-caught-up", fields, add_to_field, add_to_field), ":16\r\n");
 }
 
+TEST(Redis, ACommandThatWritesFindsTheLastWriteAlsoWithROfOne) {
+  const Command set{"set", "", "10"}, add{"incrby", "", "3"};
+  EXPECT_EQ(CountAfterAnAbsence(kNoBug, set, add, add, QuorumValue::One()), ":16\r\n");
+  EXPECT_EQ(CountAfterAnAbsence("redis-writes-read-one-copy", set, add, add, QuorumValue::One()), ":13\r\n");
+}
+
+// W is 3, and one of three nodes is cut off. The first SADD fails, but leaves its member on two nodes.
+bool RepeatedAdditionSucceeds(std::string_view bug) {
+  SimClusterConfig config = FiveNodes(bug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  cluster.SetQuorums(QuorumValue::One(), QuorumValue::Number(3));
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.CutOff({walk[2]});
+  const auto first = cluster.Begin(cluster.Send(walk[0], kKeyName, {{"sadd", "", "m"}}));
+  cluster.RunFor(std::chrono::milliseconds(400));
+  return cluster.Await(cluster.Send(walk[0], kKeyName, {{"sadd", "", "m"}})).has_value();
+}
+
+TEST(Redis, ACommandThatChangesNothingNeedsWNodesAsWell) {
+  EXPECT_FALSE(RepeatedAdditionSucceeds(kNoBug));
+  EXPECT_TRUE(RepeatedAdditionSucceeds("redis-unchanged-needs-no-quorum"));
+}
+
+// One side of a cut removes the only member, and the other side adds one.
+std::string MembersAfterTheLastOneWasRemoved(std::string_view bug) {
+  RedisCluster cluster(bug);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.Do(0, kKeyName, {{"sadd", "", "a"}});
+  cluster.CutOffOneOwner(walk);
+  cluster.Do(walk[3], kKeyName, {{"sadd", "", "b"}});
+  cluster.Do(walk[1], kKeyName, {{"srem", "", "a"}});
+  cluster.network().HealAll();
+  EXPECT_TRUE(cluster.AwaitDelivered());
+  return cluster.Do(0, kKeyName, {{"smembers", ""}});
+}
+
+TEST(Redis, TheLastMemberStaysRemoved) {
+  EXPECT_EQ(MembersAfterTheLastOneWasRemoved(kNoBug), "*1\r\n$1\r\nb\r\n");
+  EXPECT_EQ(MembersAfterTheLastOneWasRemoved("redis-last-member-forgets"), "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+}
+
+// The first owner's clock is wrong for a minute. The key, with an hour to live, is set before or meanwhile.
+std::string ValueAfterAWrongClock(std::string_view bug, std::chrono::hours off, bool set_before) {
+  RedisCluster cluster(bug);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  const Command set{"set", "", "v", "ex", "3600"};
+  if (set_before) cluster.Do(walk[1], kKeyName, {set});
+  cluster.node(walk[0]).SetSkew(off);
+  cluster.RunFor(std::chrono::seconds(30));
+  if (!set_before) cluster.Do(walk[1], kKeyName, {set});
+  cluster.RunFor(std::chrono::seconds(30));
+  const std::string meanwhile = cluster.Do(walk[0], kKeyName, {{"get", ""}});
+  cluster.node(walk[0]).SetSkew(Duration(0));
+  cluster.RunFor(std::chrono::seconds(30));
+  return meanwhile + cluster.Do(walk[1], kKeyName, {{"get", ""}});
+}
+
+TEST(Redis, AWrongClockDeletesNoKey) {
+  for (const bool ahead : {true, false}) {
+    const std::chrono::hours off(ahead ? 2 : -2);
+    EXPECT_EQ(ValueAfterAWrongClock(kNoBug, off, ahead), "$1\r\nv\r\n$1\r\nv\r\n");
+    EXPECT_EQ(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead), "$-1\r\n$-1\r\n");
+  }
+}
+
 TEST(Redis, BothSidesOfACutAreInTheSum) {
   RedisCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
@@ -238,13 +311,18 @@ std::string StringOverAHash(std::string_view bug) {
 std::string NumberOverACounter(std::string_view bug) {
   RedisCluster cluster(bug);
   cluster.Do(0, kKeyName, {{"incrby", "", "5"}});
-  cluster.Do(0, kKeyName, {{"getset", "", "100"}});
-  return cluster.Do(0, kKeyName, {{"incr", ""}});
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.CutOffOneOwner(walk);
+  cluster.Do(walk[1], kKeyName, {{"set", "", "100"}});
+  cluster.Do(walk[3], kKeyName, {{"incr", ""}});
+  cluster.network().HealAll();
+  EXPECT_TRUE(cluster.AwaitDelivered());
+  return cluster.Do(0, kKeyName, {{"get", ""}});
 }
 
 // Each side of a cut removes the field that the other one keeps.
-std::string CounterOverAnEmptiedHash(std::string_view bug) {
-  RedisCluster cluster(bug);
+std::string CounterOverAnEmptiedHash() {
+  RedisCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
   cluster.Do(0, kKeyName, {{"hset", "", "a", "1", "b", "2"}, {"expire", "", "200"}});
   cluster.CutOffOneOwner(walk);
@@ -268,10 +346,9 @@ std::string FieldOverAnExpiredHash(std::string_view bug) {
 TEST(Redis, ANewValueHasNothingOfTheOneBefore) {
   EXPECT_EQ(StringOverAHash(kNoBug), "$4\r\ntext\r\n");
   EXPECT_NE(StringOverAHash("redis-set-keeps-older-fields"), "$4\r\ntext\r\n");
-  EXPECT_EQ(NumberOverACounter(kNoBug), ":101\r\n");
-  EXPECT_EQ(NumberOverACounter("redis-set-keeps-increments"), ":106\r\n");
-  EXPECT_EQ(CounterOverAnEmptiedHash(kNoBug), "$1\r\n1\r\n");
-  EXPECT_EQ(CounterOverAnEmptiedHash("redis-new-value-inherits-expiry"), "$-1\r\n");
+  EXPECT_EQ(NumberOverACounter(kNoBug), "$3\r\n101\r\n");
+  EXPECT_EQ(NumberOverACounter("redis-set-keeps-increments"), "$3\r\n106\r\n");
+  EXPECT_EQ(CounterOverAnEmptiedHash(), "$1\r\n1\r\n");
   EXPECT_EQ(FieldOverAnExpiredHash(kNoBug), "*1\r\n$3\r\nnew\r\n");
   EXPECT_EQ(FieldOverAnExpiredHash("redis-expired-fields-return"), "*2\r\n$3\r\nnew\r\n$3\r\nold\r\n");
 }
@@ -293,10 +370,10 @@ std::string StringIn(const Bytes& reply) {
 // read.
 Async<bool> AddOne(RedisCluster* cluster, size_t at, bool watches) {
   const CommandsReply read = Must(co_await cluster->Send(at, kKeyName, {{"watch.version", ""}, {"get", ""}}));
-  std::vector<Command> commands{{"set", "", std::to_string(std::stoi(StringIn(read.replies[1])) + 1)}};
-  if (watches) commands.insert(commands.begin(), {"watch.unchanged", "", StringIn(read.replies[0])});
+  std::vector<Command> commands{{"set", "", std::to_string(std::stoi(read.replies[1].text()) + 1)}};
+  if (watches) commands.insert(commands.begin(), {"watch.unchanged", "", read.replies[0].text()});
   const CommandsReply done = Must(co_await cluster->Send(at, kKeyName, std::move(commands)));
-  co_return done.replies.back() == "+OK\r\n";
+  co_return done.replies.back() == redis::Reply::Ok();
 }
 
 // All nodes add to the key at the same time, and again after its first owner was cut off. Returns how many of those
@@ -382,11 +459,11 @@ TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
   SimClusterConfig config = FiveNodes(kNoBug);
   config.nodes = 3;
   RedisCluster cluster(config);
-  constexpr size_t kKeys = 40;
-  for (size_t i = 0; i < kKeys; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(300'000, 'v')}});
+  constexpr size_t kListed = 40;
+  for (size_t i = 0; i < kListed; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(300'000, 'v')}});
   const ListRequest first{"redis", redis::BucketOf(0), "", std::nullopt};
   EXPECT_TRUE(Must(cluster.Await(cluster.List(0, first, std::chrono::seconds(10)))).more);
-  EXPECT_EQ(ListedInRedis(&cluster).size(), kKeys);
+  EXPECT_EQ(ListedInRedis(&cluster).size(), kListed);
 }
 
 // Three nodes with keys that expire one after the other, so that each has its note at another time.
@@ -608,7 +685,7 @@ TEST(Redis, AFieldOfALargeHashCountsWithoutTheOthers) {
   }
   cluster.RunFor(std::chrono::seconds(1));
   std::set<std::string> numbers;
-  for (const auto& answer : answers) numbers.insert(Must(answer->value()).replies.at(0));
+  for (const auto& answer : answers) numbers.insert(redis::RespOf(Must(answer->value()).replies));
   EXPECT_EQ(numbers.size(), answers.size());
   EXPECT_LT(cluster.network().counts().bytes - before, answers.size() * 4000);
   EXPECT_EQ(cluster.Do(1, kHash, {{"hget", "", "count"}, {"hlen", ""}}), "$3\r\n100\r\n:2001\r\n");

@@ -1,32 +1,38 @@
 // Runs Redis commands on objects in memory.
 #pragma once
 
+#include <functional>
 #include <map>
-#include <utility>
+#include <string>
+#include <vector>
 
-#include "node/core/redis/commands.h"
-#include "node/core/version/object.h"
+#include "node/core/redis/key_name.h"
 #include "node/env/redis_handler.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo {
 
 class FakeRedisHandler : public RedisHandler {
  public:
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override {
-    Object& object = objects_[request.key];
-    const redis::Terms terms{{++now_, {1}}, request.protocol, /*value_bytes_max=*/1u << 20, &object};
-    redis::KeyState key(object, terms.write.time);
-    CommandsReply reply{redis::Run(request.commands, terms, &key), /*copies=*/3};
-    if (key.changed()) {
-      Write write{terms.write.writer, !key.exists(), key.exists() ? key.ToContent(terms.write) : Content(), now_};
-      object = ApplyWrite(object, ContextOf(object), std::move(write));
-    }
-    co_return reply;
+    const std::string name(redis::KeyIn(request.key.key));
+    const bool of_scripts = request.key.bucket == redis::BucketOf(redis::kScriptsDatabase);
+    if (!of_scripts) steps.push_back(name + ":" + std::to_string(request.commands.size()));
+    if (Status allowed = before_step ? before_step(name) : Status(); !allowed) co_return Fail(allowed.error());
+    Result<redis::Results> results = CopyOf(request.key).Run(request.commands, request.protocol, request.denied);
+    if (!results) co_return Fail(results.error());
+    co_return CommandsReply{std::move(results->replies), /*copies=*/3, std::move(results->unknown)};
   }
 
+  redis::KeyCopy& CopyOf(const ObjectKey& key) {
+    return copies_.try_emplace(key, redis::KeyCopy{.actor = {1}, .value_bytes_max = 1u << 20}).first->second;
+  }
+
+  std::vector<std::string> steps;  // The key and the number of commands.
+  std::function<Status(const std::string& key)> before_step;
+
  private:
-  std::map<ObjectKey, Object> objects_;
-  WallMicros now_ = 1'700'000'000'000'000;
+  std::map<ObjectKey, redis::KeyCopy> copies_;
 };
 
 }  // namespace dynamo

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "node/adapter/asio_clock.h"
 #include "tests/unit/api/fake_redis_handler.h"
 #include "tests/unit/api/socket_fixture.h"
 
@@ -27,8 +28,9 @@ class RedisApiTest : public SocketTest {
     return Serve([this](std::shared_ptr<Connection> connection) {
       ApiEnv env = Env();
       env.redis = &redis_;
+      env.clock = &clock_;
       env.scope = &scope_;
-      return ServeRedis(std::move(connection), std::move(env), &redis_metrics_);
+      return ServeRedis(std::move(connection), std::move(env), &redis_shard_);
     });
   }
   // The replies to lines of commands that arrive together.
@@ -43,7 +45,8 @@ class RedisApiTest : public SocketTest {
 
   FakeRedisHandler redis_;
   Scope scope_{io_.get_executor()};
-  RedisMetrics redis_metrics_{&metrics_};
+  AsioClock clock_{io_.get_executor()};
+  RedisShard redis_shard_{&metrics_, {}};
 };
 
 TEST_F(RedisApiTest, ExecChangesNothingOnceTheWatchedKeyHasChanged) {
@@ -59,6 +62,14 @@ TEST_F(RedisApiTest, ExecChangesNothingOnceTheWatchedKeyHasChanged) {
   Ask(client, "WATCH k\r\n");
   Ask(other, "INCR k\r\n");
   EXPECT_EQ(Ask(client, "UNWATCH\r\n" + transaction), "+OK\r\n" + begun + "*2\r\n:5\r\n+OK\r\n");
+}
+
+TEST_F(RedisApiTest, AnswersAPipelineThatIsSentWholeBeforeAnyReplyIsRead) {
+  RawClient client(ServeRedisApi());
+  const std::string word(50'000, 'x'), reply = "$50000\r\n" + word + "\r\n";
+  constexpr size_t kCommands = 1000;
+  for (size_t i = 0; i < kCommands; ++i) ASSERT_TRUE(client.Send("*2\r\n$4\r\nECHO\r\n" + reply));
+  for (size_t i = 0; i < kCommands; ++i) ASSERT_EQ(client.Read(reply.size()), reply);
 }
 
 TEST_F(RedisApiTest, WatchesOneKey) {

@@ -39,13 +39,20 @@ TEST(RespReader, ReadsTheSameHoweverTheBytesArrive) {
     EXPECT_EQ(ReadAll(text, piece), expected);
 }
 
+TEST(RespReader, ReadsEscapesAsRedisDoes) {
+  const std::string line = R"(SET "{\"a\":1}\n\x41\xzz\\" 'it\'s\n' a\n)";
+  const std::vector<redis::Command> expected{{"SET", "{\"a\":1}\nAxzz\\", "it's\\n", "a\\n"}};
+  EXPECT_EQ(ReadAll(line + "\r\n", 3), expected);
+}
+
 TEST(RespReader, StopsAtWhatIsNoCommand) {
   const std::vector<std::pair<std::string, std::string>> examples{
-      {"*5\r\n", "Protocol error: invalid multibulk length"},
+      {"*5\r\n", "Protocol error: invalid multibulk length: 5 words in one command; the limit is 4"},
       {"*x\r\n", "Protocol error: invalid multibulk length"},
       {"*1\r\n+OK\r\n", "Protocol error: expected '$', got '+'"},
       {"*1\r\n$-1\r\n", "Protocol error: invalid bulk length"},
-      {"*1\r\n$100001\r\n", "Protocol error: invalid bulk length"},
+      {"*1\r\n$100001\r\n", "Protocol error: invalid bulk length: 100001 bytes in one word; the limit is 100000"},
+      {"get \"a\"b\r\n", "Protocol error: unbalanced quotes in request"},
       {"get \"a\r\n", "Protocol error: unbalanced quotes in request"},
       {std::string(70'000, 'a'), "Protocol error: too big inline request"},
   };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/adapter/asio_clock.h"
 #include "node/api/client_auth.h"
 #include "node/api/connection.h"
 #include "node/api/http_api.h"
@@ -119,7 +120,8 @@ class UsersApiTest : public ::testing::Test {
     Serve([this](std::shared_ptr<Connection> connection) {
       ApiEnv env = Env();
       env.redis = &redis_;
-      return ServeRedis(std::move(connection), std::move(env), &redis_metrics_);
+      env.clock = &clock_;
+      return ServeRedis(std::move(connection), std::move(env), &redis_shard_);
     });
   }
   uint64_t Count(const std::string& what, const char* api) {
@@ -134,7 +136,7 @@ class UsersApiTest : public ::testing::Test {
   ApiLimits limits_;
   FakeHandler handler_;
   FakeRedisHandler redis_;
-  RedisMetrics redis_metrics_{&metrics_};
+  RedisShard redis_shard_{&metrics_, {}};
   FixedRandom random_;
   Gauge open_;
   Counter refused_;
@@ -142,6 +144,7 @@ class UsersApiTest : public ::testing::Test {
   std::unique_ptr<ClientAuth> auth_;
   asio::io_context io_{1};
   Scope scope_{io_.get_executor()};
+  AsioClock clock_{io_.get_executor()};
   std::unique_ptr<HttpApi> api_;
   std::unique_ptr<ConnectionSet> connections_;
   std::unique_ptr<Listener> listener_;
@@ -186,6 +189,11 @@ TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {
     ASSERT_TRUE(client->Send("PING\r\n"));
     for (std::string all; !all.ends_with("+PONG\r\n");) all += client->Read(1);
   }
+  Expect(*client, "MULTI\r\nSET m 1\r\nDEL k\r\n", "+OK\r\n+QUEUED\r\n-NOPERM");
+  ASSERT_TRUE(client->Send("EXEC\r\nEVAL \"redis.call('del', KEYS[1])\" 1 k\r\nEXISTS k m\r\nPING\r\n"));
+  std::string replies;
+  while (!replies.ends_with("+PONG\r\n")) replies += client->Read(1);
+  EXPECT_THAT(replies, testing::ContainsRegex("-EXECABORT.*-NOPERM.*\n:1\r"));
   Expect(*client, "SELECT 1\r\nGET k\r\n", "+OK\r\n-NOPERM");
 }
 

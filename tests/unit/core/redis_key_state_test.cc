@@ -11,38 +11,14 @@
 #include "common/base/hash.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_state.h"
-#include "node/core/version/allow_mult.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::redis {
 namespace {
 
-constexpr WallMicros kStart = 1'700'000'000'000'000, kSecond = 1'000'000;
+constexpr WallMicros kSecond = 1'000'000;
 constexpr ActorId kA{1}, kB{2};
-
-// A node's copy of one key.
-struct Copy {
-  ActorId actor;
-  Object object = {};
-  WallMicros now = kStart;
-
-  // The replies, one after the other.
-  std::string Do(const std::vector<Command>& commands) {
-    now += 1000;
-    const Terms terms{{now, actor}, /*protocol=*/2, /*value_bytes_max=*/1000, &object};
-    KeyState key(object, now);
-    std::string all;
-    for (const Bytes& reply : Run(commands, terms, &key)) all += reply;
-    if (!key.changed()) return all;
-    Write write{actor, !key.exists(), key.exists() ? key.ToContent(terms.write) : Content(), now};
-    object = ApplyWrite(object, ContextOf(object), std::move(write));
-    return all;
-  }
-  std::string Get() { return Do({{"get", "k"}}); }
-  void MeetWith(Copy* other) {
-    object = other->object = Join(object, other->object);
-    now = other->now = std::max(now, other->now);
-  }
-};
+using Copy = KeyCopy;
 
 RC_GTEST_PROP(RedisKeyState, IncrementsOnBothSidesOfACutAddUp, ()) {
   Copy a{kA}, b{kB};
@@ -86,7 +62,7 @@ TEST(RedisKeyState, EachChangeOfAWatchedKeyEndsTheTransaction) {
       EXPECT_EQ(Copy(a).Do(transaction), "+OK\r\n:2\r\n");
       (elsewhere ? b : a).Do(change);
       a.MeetWith(&b);
-      EXPECT_EQ(a.Do(transaction), "$-1\r\n") << change.front().front();
+      EXPECT_EQ(a.Do(transaction), "$-1\r\n$-1\r\n") << change.front().front();
     }
   }
 }
@@ -198,6 +174,15 @@ RC_GTEST_PROP(RedisKeyState, AnElementStaysUnlessItWasRemovedWhereItWasSeen, ())
     if (!changes.second) RC_ASSERT(there == (at_a[element] || at_b[element]));
     if (!changes.first) RC_ASSERT(there == (at_a[element] && at_b[element]));
   }
+}
+
+TEST(RedisKeyState, NoCommandTakesAHashPastTheLimit) {
+  Copy a{kA};
+  const std::string half(600, 'x');
+  EXPECT_TRUE(a.Do({{"hset", "k", "a", half, "b", half}}).starts_with("-ERR the key would have 1202 bytes"));
+  EXPECT_EQ(a.Do({{"hset", "k", "a", half, "a", half}, {"hlen", "k"}}), ":1\r\n:1\r\n");
+  EXPECT_TRUE(a.Do({{"hsetnx", "k", "b", half}}).starts_with("-ERR the key would have"));
+  EXPECT_TRUE(a.Do({{"hrandfield", "k", "-1000000", "withvalues"}}).starts_with("-ERR the reply would exceed"));
 }
 
 TEST(RedisKeyState, OtherKindsAreRefused) {

@@ -11,6 +11,7 @@
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::redis {
 namespace {
@@ -38,21 +39,18 @@ struct Node {
   }
 };
 
-Object Written(const Object& before, const KeyState& key, const Stamp& write) {
-  Write next{write.writer, !key.exists(), key.exists() ? key.ToContent(write) : Content(), write.time};
-  return ApplyWrite(before, ContextOf(before), std::move(next));
-}
-
-std::vector<Bytes> RunOnWhole(const std::vector<Command>& commands, Terms terms, Object* object) {
+std::vector<Reply> RunOnWhole(const std::vector<Command>& commands, Terms terms, ActorId writer, Object* object) {
   terms.object = object;
-  KeyState key(*object, terms.write.time);
-  std::vector<Bytes> replies = Run(commands, terms, &key);
-  if (key.changed()) *object = Written(*object, key, terms.write);
+  KeyState key(*object, terms.now);
+  key.BeginWrite({terms.now, writer}, MetadataFormat::kLives);
+  std::vector<Reply> replies = Run(commands, terms, &key).value().replies;
+  if (key.changed()) *object = WrittenObject(*object, key, writer, terms.now);
   return replies;
 }
 
 // nullopt: they need all fields, or leave few.
-std::optional<std::vector<Bytes>> RunOnPart(const std::vector<Command>& commands, Terms terms, Node* node) {
+std::optional<std::vector<Reply>> RunOnPart(const std::vector<Command>& commands, Terms terms, ActorId writer,
+                                            Node* node) {
   const auto needed = FieldsNeededBy(commands);
   if (!needed || !IsHead(node->stored)) return std::nullopt;
   Fields some;
@@ -62,10 +60,11 @@ std::optional<std::vector<Bytes>> RunOnPart(const std::vector<Command>& commands
   }
   const Object head = DecodeHead(node->stored).value();
   terms.object = &head;
-  KeyState key(head, some, terms.write.time);
-  std::vector<Bytes> replies = Run(commands, terms, &key);
+  KeyState key(head, some, terms.now);
+  key.BeginWrite({terms.now, writer}, MetadataFormat::kLives);
+  std::vector<Reply> replies = Run(commands, terms, &key).value().replies;
   if (!key.changed()) return replies;
-  const Object after = Written(head, key, terms.write);
+  const Object after = WrittenObject(head, key, writer, terms.now);
   if (!key.is_part()) {
     node->Store(EncodeObject(after));
     return replies;
@@ -115,18 +114,19 @@ Command AnyCommand() {
 RC_GTEST_PROP(RedisLargeKey, CommandsOnSomeFieldsDoWhatTheyDoOnAll, ()) {
   Object object;
   Node node;
-  Terms terms{{kBegin, {1}}, /*protocol=*/2, /*value_bytes_max=*/1000};
+  Terms terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
   Command fill{"hset", "k"};
   const uint64_t fields = *rc::gen::inRange<uint64_t>(kLimit - 3, kLimit + 6);
   for (uint64_t number = 0; number < fields; ++number) fill.insert(fill.end(), {Name(number), "value"});
-  RunOnWhole({fill}, terms, &object);
+  RunOnWhole({fill}, terms, {1}, &object);
   node.Store(EncodeObject(object));
   for (int step = *rc::gen::inRange(1, 40); step > 0; --step) {
-    terms.write = {terms.write.time + 900, {*rc::gen::inRange<uint64_t>(1, 4)}};
+    terms.now += 900;
+    const ActorId writer{*rc::gen::inRange<uint64_t>(1, 4)};
     std::vector<Command> commands;
     for (int count = *rc::gen::inRange(1, 4); count > 0; --count) commands.push_back(AnyCommand());
-    const std::vector<Bytes> replies = RunOnWhole(commands, terms, &object);
-    const auto of_part = RunOnPart(commands, terms, &node);
+    const std::vector<Reply> replies = RunOnWhole(commands, terms, writer, &object);
+    const auto of_part = RunOnPart(commands, terms, writer, &node);
     if (of_part) RC_ASSERT(*of_part == replies);
     if (!of_part) node.Store(EncodeObject(object));
     RC_ASSERT(node.whole() == EncodeObject(object));
@@ -141,7 +141,7 @@ class LargeHash : public testing::Test {
   LargeHash() {
     Command fill{"hset", "k"};
     for (uint64_t number = 0; number <= kLimit; ++number) fill.insert(fill.end(), {Name(number), "value"});
-    RunOnWhole({fill}, {{kBegin, {1}}, 2, 1000}, &object_);
+    RunOnWhole({fill}, {kBegin, 2, 1u << 20}, {1}, &object_);
     node_.Store(EncodeObject(object_));
   }
   Object object_;

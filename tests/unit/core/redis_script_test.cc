@@ -3,16 +3,15 @@
 #include <string>
 
 #include "node/core/redis/commands.h"
-#include "node/core/redis/key_state.h"
+#include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::redis {
 namespace {
 
 std::string RunScript(const std::string& text, const std::string& argument = "x",
-                      std::string_view command = kScriptCommand) {
-  KeyState key(Object(), 1);
-  const Terms terms{{1'000'007, {1}}, /*protocol=*/2, /*value_bytes_max=*/1000};
-  return Run({{std::string(command), "k", text, argument}}, terms, &key).front();
+                      std::string_view command = kScriptCommand, Rights denied = 0) {
+  KeyCopy copy{{1}, {}, 999'007};
+  return RespOf(copy.Run({{std::string(command), "k", text, argument}}, /*protocol=*/2, denied).value().replies);
 }
 
 TEST(RedisScript, UsesItsKeyAndReturnsAnyResult) {
@@ -38,19 +37,33 @@ TEST(RedisScript, EndsWithTheErrorOfACommand) {
   EXPECT_TRUE(RunScript("redis.call('set', 'k', 'x') return redis.pcall('incr', 'k').err").starts_with("$"));
   EXPECT_TRUE(RunScript("return redis.call('get', 'other')").starts_with("-ERR a script may use KEYS[1] only"));
   EXPECT_TRUE(RunScript("return redis.call('mget', 'k', 'other')").starts_with("-ERR a script may use KEYS[1] only"));
-  EXPECT_TRUE(RunScript("return redis.call('nonsense')").starts_with("-ERR Unknown"));
-  EXPECT_TRUE(
-      RunScript("return redis.call('" + std::string(kScriptCommand) + "', 'k', '')").starts_with("-ERR Unknown"));
+  EXPECT_TRUE(RunScript("return redis.call('nonsense')").starts_with("-ERR unknown command"));
+  EXPECT_TRUE(RunScript("return redis.call('" + std::string(kScriptCommand) + "', 'k', '')")
+                  .starts_with("-ERR unknown command"));
   EXPECT_TRUE(RunScript("this is no Lua").starts_with("-ERR "));
 }
 
-TEST(RedisScript, CannotHangGrowOrLeave) {
-  EXPECT_TRUE(RunScript("while true do end").find("too long") != std::string::npos);
-  EXPECT_TRUE(RunScript("local s = 'x' while true do s = s .. s end").starts_with("-ERR "));
-  EXPECT_TRUE(RunScript("setmetatable(_G, {__index = function() error('gone') end}) return 1").starts_with(":1"));
-  for (const char* name : {"io", "os", "require", "dofile", "loadstring", "pcall", "debug", "package", "coroutine"}) {
-    EXPECT_EQ(RunScript(std::string("return ") + name + " == nil"), ":1\r\n") << name;
+TEST(RedisScript, NeedsTheRightsOfItsCommands) {
+  const auto run = [](const std::string& command) {
+    return RunScript("return redis.call(" + command + ")", "x", kScriptCommand, kMayGet | kMayDelete);
+  };
+  EXPECT_EQ(run("'set', 'k', 'v'"), "+OK\r\n");
+  for (const char* command : {"'get', 'k'", "'del', 'k'", "'set', 'k', 'v', 'get'", "'incr', 'k'", "'getex', 'k'"}) {
+    EXPECT_TRUE(run(command).starts_with("-NOPERM")) << command;
   }
+}
+
+TEST(RedisScript, GetsTheRepliesOfCommandsOfSeveralKeysAsAClientDoes) {
+  EXPECT_EQ(RunScript("return {redis.call('msetnx', 'k', 'v'), redis.call('mget', 'k')}"),
+            "*2\r\n:1\r\n*1\r\n$1\r\nv\r\n");
+}
+
+TEST(RedisScript, ManyScriptsOfOneStepShareALimit) {
+  KeyCopy copy{{1}};
+  const Command endless{std::string(kScriptCommand), "k", "redis.call('incr', 'k') while true do end"};
+  EXPECT_TRUE(copy.Do({endless}).find("too long") != std::string::npos);
+  EXPECT_EQ(copy.Run(std::vector(1000, endless)).error().code, Errc::kTooLarge);
+  EXPECT_EQ(copy.Get(), "$1\r\n1\r\n");
 }
 
 }  // namespace

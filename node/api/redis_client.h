@@ -1,0 +1,80 @@
+// What one client of the Redis API has set, and what it may do.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/api/api_env.h"
+#include "node/api/client_auth.h"
+#include "node/api/redis_key_counts.h"
+#include "node/api/redis_keyspace.h"
+#include "node/api/redis_metrics.h"
+#include "node/api/redis_reply_budget.h"
+#include "node/api/redis_scripts.h"
+#include "node/core/redis/commands.h"
+
+namespace dynamo {
+
+// What the Redis clients of one shard share.
+struct RedisShard {
+  // `all` outlives this.
+  RedisShard(Metrics* all, TimePoint now) : metrics(all), started(now) {}
+
+  RedisMetrics metrics;
+  RedisScripts scripts;
+  RedisKeyCounts key_counts;
+  TimePoint started;
+};
+
+// The other end of a connection.
+struct RedisPeer {
+  std::string address;
+  bool secured = false;  // By TLS.
+};
+
+// A command of a client on its way to the reply.
+struct RedisRequest {
+  const redis::CommandType* type = nullptr;  // nullptr: there is no such command.
+  redis::Command words;
+  int database = 0;
+  std::vector<size_t> keys = {};  // Indices of words.
+  std::optional<redis::Reply> reply = std::nullopt;
+  bool fails_alone = false;  // As in Redis, its error comes with EXEC, and does not discard the transaction.
+};
+
+// The key that a client watches, and its version then.
+struct WatchedKey {
+  RedisKeyspace::Key key;
+  Bytes version;
+};
+
+struct RedisClient {
+  // `api` and `shared` outlive this.
+  RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end);
+
+  // Whether the client may send other commands than AUTH.
+  bool authenticated() const;
+  // The error reply, which is counted as a denial; nullopt: the user has these rights.
+  std::optional<redis::Reply> Refuse(redis::Rights needed, int in_database) const;
+  redis::Rights DeniedIn(int in_database) const;
+  // As for a new connection.
+  void Reset();
+
+  const ApiEnv* env;
+  RedisShard* shard;
+  RedisPeer peer;
+  RedisKeyspace keys;
+  RedisReplyBudget replies;
+  uint64_t id;
+  int protocol = 2;
+  int database = 0;
+  std::string name;
+  std::optional<UserIdentity> user;
+  std::optional<WatchedKey> watched;
+  uint32_t copies = 0;  // Of the last write.
+  bool ended = false;   // No further command is answered.
+};
+
+}  // namespace dynamo

@@ -1,0 +1,34 @@
+#include "node/api/redis_key_counts.h"
+
+#include <algorithm>
+#include <cmath>
+#include <vector>
+
+#include "node/api/redis_keyspace.h"
+#include "node/env/task_group.h"
+
+namespace dynamo {
+
+Async<Result<RedisKeyCounts::Counts>> RedisKeyCounts::Get(const ApiEnv* env) {
+  constexpr int kRestPerCounting = 20;
+  constexpr Duration kRestMax = std::chrono::seconds(10);
+  const TimePoint began = env->clock->Now();
+  if (began < good_until_) co_return counts_;
+
+  const RedisKeyspace keys(env);
+  std::vector<Async<Result<RedisKeyspace::Names>>> calls;
+  calls.reserve(redis::kDatabases);
+  for (int database = 0; database < redis::kDatabases; ++database) calls.push_back(keys.NamesFrom(database, 0));
+  const auto pages = co_await AwaitAll(env->scope, std::move(calls));
+  for (size_t database = 0; database < pages.size(); ++database) {
+    if (!pages[database]) co_return Fail(pages[database].error());
+    const auto& [names, next] = *pages[database];
+    const double part = next == 0 ? 1 : std::ldexp(static_cast<double>(next), -8 * int{kPositionInKeyBytes});
+    counts_[database] = static_cast<uint64_t>(static_cast<double>(names.size()) / part);
+  }
+  const TimePoint now = env->clock->Now();
+  good_until_ = now + std::min<Duration>(kRestMax, kRestPerCounting * (now - began));
+  co_return counts_;
+}
+
+}  // namespace dynamo

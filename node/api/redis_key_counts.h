@@ -1,0 +1,29 @@
+// How many keys each database has, for INFO, which monitors send every few seconds.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "common/base/result.h"
+#include "common/base/time.h"
+#include "node/api/api_env.h"
+#include "node/core/redis/key_name.h"
+#include "node/env/async.h"
+
+namespace dynamo {
+
+// Of one shard. Reads one page of names of each database. The count is exact if that is all; otherwise it is estimated
+// from the part of the ring that the page covers.
+class RedisKeyCounts {
+ public:
+  using Counts = std::array<uint64_t, redis::kDatabases>;
+
+  // Returns the last counts while counting again would take more than a small share of the time.
+  Async<Result<Counts>> Get(const ApiEnv* env);
+
+ private:
+  Counts counts_{};
+  TimePoint good_until_;
+};
+
+}  // namespace dynamo

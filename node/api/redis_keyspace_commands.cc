@@ -1,0 +1,215 @@
+// Commands that move a value to another key, or go through the keys of a database.
+#include <fmt/format.h>
+
+#include "common/base/text.h"
+#include "node/api/redis_commands.h"
+#include "node/core/redis/call.h"
+#include "node/core/redis/glob.h"
+
+namespace dynamo::redis_command {
+namespace {
+
+using redis::Reply;
+
+constexpr int kExactRenameTries = 3;
+
+// A key as one read finds it.
+struct Snapshot {
+  std::optional<Bytes> dump;  // nullopt: it has no value.
+  int64_t expires_at = 0;
+  Bytes version, mark;
+};
+
+Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key) {
+  std::vector<redis::Command> reads{{"dump", ""},
+                                    {"pexpiretime", ""},
+                                    {std::string(redis::kVersionCommand), ""},
+                                    {std::string(redis::kMarkCommand), ""}};
+  auto read = co_await client->keys.Run(std::move(key), std::move(reads));
+  if (!read) co_return Fail(read.error());
+  std::vector<Reply>& replies = read->replies;
+  Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[1].number()), replies[2].text(), replies[3].text()};
+  if (replies[0].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[0]).TakeText();
+  co_return snapshot;
+}
+
+// Replies 1, or 0 if there is a target that is not to be replaced.
+Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* source, bool replace) {
+  redis::Command restore{"restore", "", std::to_string(source->expires_at), "", "absttl"};
+  restore[3] = *std::move(source->dump);
+  if (replace) restore.emplace_back("replace");
+  Reply done = co_await client->keys.RunOne(std::move(to), std::move(restore));
+  if (done.is_error() && !done.text().starts_with("BUSYKEY")) co_return done;
+  co_return Reply::Flag(!done.is_error());
+}
+
+// Replies OK, or null if the key has changed since. `whatever_changed`: then only what the snapshot has is removed.
+Async<Reply> RemoveSource(RedisClient* client, RedisKeyspace::Key key, const Snapshot* source, bool whatever_changed) {
+  const auto done =
+      co_await client->keys.Run(key, {{std::string(redis::kUnchangedCommand), "", source->version}, {"del", ""}});
+  if (!done) co_return RedisErrorOf(done.error());
+  if (done->replies.front() == Reply::Ok() || !whatever_changed) co_return done->replies.front();
+  co_return co_await client->keys.RunOne(key, {std::string(redis::kRemoveMarkedCommand), "", source->mark});
+}
+
+struct ScanOptions {
+  std::string pattern = "*";
+  std::optional<std::string> type;
+};
+
+std::variant<ScanOptions, Reply> OptionsOfScan(const redis::Command& command) {
+  ScanOptions options;
+  for (size_t at = 2; at < command.size(); at += 2) {
+    if (at + 1 == command.size()) return redis::SyntaxError();
+    const auto count = redis::ParseInteger(command[at + 1]);
+    if (SameWord(command[at], "match")) {
+      options.pattern = command[at + 1];
+    } else if (SameWord(command[at], "type")) {
+      options.type = command[at + 1];
+    } else if (SameWord(command[at], "count") && !count) {
+      return redis::NotAnInteger();
+    } else if (!SameWord(command[at], "count") || *count < 1) {
+      return redis::SyntaxError();
+    }
+  }
+  return options;
+}
+
+// Matching takes the product of both lengths.
+Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t cursor, std::string pattern) {
+  const size_t most = 2 * client->env->limits.key_bytes_max;
+  if (pattern.size() > most) {
+    co_return Fail(Errc::kInvalidArgument,
+                   fmt::format("a pattern has {} bytes; the limit is {}", pattern.size(), most));
+  }
+  auto page = co_await client->keys.NamesFrom(client->database, cursor);
+  if (!page) co_return page;
+  constexpr size_t kStepsAtOnce = 10'000'000;
+  size_t steps = 0;
+  for (std::string& name : std::exchange(page->names, {})) {
+    steps += pattern.size() * name.size();
+    if (redis::MatchesGlob(pattern, name)) page->names.push_back(std::move(name));
+    if (steps < kStepsAtOnce) continue;
+    steps = 0;
+    co_await client->env->scope->Yield();
+  }
+  co_return page;
+}
+
+}  // namespace
+
+std::variant<CopyOptions, Reply> OptionsOfCopy(const redis::Command& command, int database) {
+  CopyOptions options{database};
+  for (size_t at = 3; at < command.size(); ++at) {
+    if (SameWord(command[at], "replace")) {
+      options.replace = true;
+      continue;
+    }
+    if (!SameWord(command[at], "db") || ++at == command.size()) return redis::SyntaxError();
+    auto named = DatabaseNamed(command[at]);
+    if (auto* error = std::get_if<Reply>(&named)) return std::move(*error);
+    options.to_database = std::get<int>(named);
+  }
+  return options;
+}
+
+Async<Reply> Copy(RedisClient* client, redis::Command command) {
+  auto options = OptionsOfCopy(command, client->database);
+  if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
+  const auto [to_database, replace] = std::get<CopyOptions>(options);
+  const RedisKeyspace::Key from{client->database, command[1]}, to{to_database, command[2]};
+  if (from == to) co_return Reply::Error("ERR source and destination objects are the same");
+  Result<Snapshot> source = co_await SnapshotOf(client, from);
+  if (!source) co_return RedisErrorOf(source.error());
+  if (!source->dump) co_return Reply::Flag(false);
+  co_return co_await WriteCopy(client, to, &*source, replace);
+}
+
+// The source goes only as far as the target has it. If it has changed meanwhile, it is copied again. If it changes all
+// the time, those changes stay under its name, as if they had followed the command.
+Async<Reply> Rename(RedisClient* client, redis::Command command) {
+  constexpr std::string_view kBothThere = "the value was copied, but both keys are there";
+  const bool replace = SameWord(command[0], "rename");
+  const Reply done = replace ? Reply::Ok() : Reply::Flag(true);
+  const RedisKeyspace::Key from{client->database, command[1]}, to{client->database, command[2]};
+  for (int tries = 1;; ++tries) {
+    const auto failure = [&](const Reply& error) { return tries == 1 ? error : AfterPartialEffect(error, kBothThere); };
+    Result<Snapshot> source = co_await SnapshotOf(client, from);
+    if (!source) co_return failure(RedisErrorOf(source.error()));
+    if (!source->dump) co_return tries == 1 ? Reply::Error("ERR no such key") : done;
+    if (from == to) co_return replace ? done : Reply::Flag(false);
+    const Reply copied = co_await WriteCopy(client, to, &*source, replace || tries > 1);
+    if (copied.is_error()) co_return failure(copied);
+    if (copied.number() == 0) co_return copied;
+    const Reply removed = co_await RemoveSource(client, from, &*source, tries == kExactRenameTries);
+    if (removed.is_error()) co_return AfterPartialEffect(removed, kBothThere);
+    if (removed == Reply::Ok()) co_return done;
+  }
+}
+
+Async<Reply> Scan(RedisClient* client, redis::Command command) {
+  const auto cursor = redis::ParseInteger(command[1]);
+  if (!cursor || *cursor < 0) co_return Reply::Error("ERR invalid cursor");
+  auto options = OptionsOfScan(command);
+  if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
+  const auto& [pattern, type] = std::get<ScanOptions>(options);
+  const auto page = co_await NamesMatching(client, static_cast<uint64_t>(*cursor), pattern);
+  if (!page) co_return RedisErrorOf(page.error());
+  Result<std::vector<Reply>> types;
+  if (type) types = co_await client->keys.RunOnEach(client->database, page->names, {"type", ""});
+  if (!types) co_return RedisErrorOf(types.error());
+  Reply names = Reply::Array();
+  for (size_t i = 0; i < page->names.size(); ++i) {
+    if (!type || SameWord((*types)[i].text(), *type)) names.AddBulk(page->names[i]);
+  }
+  co_return std::move(Reply::Array().AddBulk(std::to_string(page->next)).Add(names));
+}
+
+Async<Reply> Keys(RedisClient* client, redis::Command command) {
+  Reply names = Reply::Array();
+  RedisReplyBudget so_far(client->env->limits.answers);
+  uint64_t cursor = 0;
+  do {
+    const auto page = co_await NamesMatching(client, cursor, command[1]);
+    if (!page) co_return RedisErrorOf(page.error());
+    for (const std::string& name : page->names) names.AddBulk(name);
+    if (std::optional<Reply> refusal = so_far.Take(names.bytes() - so_far.bytes())) co_return *std::move(refusal);
+    cursor = page->next;
+  } while (cursor != 0);
+  co_return names;
+}
+
+Async<Reply> DbSize(RedisClient* client) {
+  uint64_t cursor = 0, count = 0;
+  do {
+    const auto page = co_await client->keys.NamesFrom(client->database, cursor);
+    if (!page) co_return RedisErrorOf(page.error());
+    count += page->names.size();
+    cursor = page->next;
+  } while (cursor != 0);
+  co_return Reply::Count(count);
+}
+
+// From a random place to the end, and then from the beginning. A page can be empty, if its keys have expired.
+Async<Reply> RandomKey(RedisClient* client) {
+  uint64_t cursor = client->env->random->rng().Next() >> 16;
+  for (int ends = 0; ends < 2; ends += cursor == 0 ? 1 : 0) {
+    const auto page = co_await client->keys.NamesFrom(client->database, cursor);
+    if (!page) co_return RedisErrorOf(page.error());
+    if (!page->names.empty()) co_return Reply::Bulk(page->names.front());
+    cursor = page->next;
+  }
+  co_return Reply::Null();
+}
+
+Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int last) {
+  const bool option = command.size() == 2 && (SameWord(command[1], "async") || SameWord(command[1], "sync"));
+  if (command.size() > 1 && !option) co_return redis::SyntaxError();
+  for (int database = first; database <= last; ++database) {
+    const Status done = co_await client->keys.Clear(database);
+    if (!done) co_return AfterPartialEffect(RedisErrorOf(done.error()), "some of the keys may be deleted");
+  }
+  co_return Reply::Ok();
+}
+
+}  // namespace dynamo::redis_command

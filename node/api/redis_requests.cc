@@ -1,0 +1,219 @@
+#include "node/api/redis_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "common/base/check.h"
+#include "common/base/text.h"
+#include "node/api/redis_batch.h"
+#include "node/api/redis_commands.h"
+#include "node/core/redis/key_name.h"
+
+namespace dynamo {
+namespace {
+
+using redis::SessionCommand;
+
+std::optional<redis::Reply> CheckWords(const RedisClient& client, RedisRequest* request) {
+  const redis::CommandType* type = request->type;
+  if (!client.authenticated() && (type == nullptr || !type->Has(redis::CommandType::kBeforeAuth))) {
+    return redis::Reply::Error("NOAUTH Authentication required.");
+  }
+  if (type == nullptr) {
+    client.shard->metrics.OnUnsupported(request->words[0]);
+    return redis::UnknownCommand(request->words[0]);
+  }
+  if (!type->Takes(request->words.size())) return redis::ArityError(type->name);
+  auto keys = redis::KeysOf(*type, request->words);
+  request->fails_alone = std::holds_alternative<redis::Reply>(keys);
+  if (request->fails_alone) return std::move(std::get<redis::Reply>(keys));
+  request->keys = std::move(std::get<std::vector<size_t>>(keys));
+  if (request->keys.size() > 1 && type->Has(redis::CommandType::kOneKeyHere)) {
+    const std::string_view what = type->of_session() ? "a script" : type->name;
+    return redis::Reply::Error(fmt::format("ERR {} can have one key at most here, see docs/redis.md", what));
+  }
+  for (const size_t at : request->keys) {
+    if (const Status fits = client.keys.CheckName(request->words[at]); !fits) return RedisErrorOf(fits.error());
+  }
+  return std::nullopt;
+}
+
+// It reads or changes keys, but not as a step of one of them.
+bool IsBarrier(const RedisRequest& request) {
+  return !request.reply && request.type->of_session() && request.type->rights != 0 &&
+         !request.type->Is(SessionCommand::kEval);
+}
+
+bool Touches(const RedisRequest& request, const RedisKeyspace::Key& key) {
+  if (request.reply) return false;
+  if (request.type->Is(SessionCommand::kFlushAll)) return true;
+  if (request.type->Is(SessionCommand::kCopy)) return request.words[1] == key.name || request.words[2] == key.name;
+  const auto is_key = [&](size_t at) { return request.words[at] == key.name; };
+  return request.database == key.database &&
+         (request.type->Is(SessionCommand::kFlushDb) || std::ranges::any_of(request.keys, is_key));
+}
+
+// From the first barrier on, commands are not in the step that checks the watched key.
+std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& requests, const RedisKeyspace::Key& key) {
+  const auto barrier = std::ranges::find_if(requests, IsBarrier);
+  if (std::none_of(barrier, requests.end(), [&](const RedisRequest& later) { return Touches(later, key); })) {
+    return std::nullopt;
+  }
+  return redis::Reply::Error(
+      fmt::format("EXECABORT Transaction discarded: WATCH cannot guard its key from '{}' on, see docs/redis.md",
+                  barrier->type->name));
+}
+
+// Makes EVAL and EVALSHA the command that runs the text. Returns the error reply.
+Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, RedisRequest* request) {
+  redis::Command& words = request->words;
+  RedisScripts& scripts = client->shard->scripts;
+  if (request->type->Has(redis::CommandType::kBySha)) {
+    redis::Reply text = co_await scripts.Find(client->env, words[1]);
+    if (text.is_error()) co_return text;
+    if (auto refusal = client->replies.Take(text.bytes())) co_return refusal;
+    words[1] = std::move(text).TakeText();
+  } else {
+    co_await scripts.OnEval(client->env, words[1], (client->DeniedIn(request->database) & redis::kMayPut) == 0);
+  }
+  // From EVAL TEXT COUNT [KEY] ARGUMENTS to NAME KEY TEXT ARGUMENTS.
+  const bool has_key = !request->keys.empty();
+  words[0] = !has_key                  ? redis::kKeylessScriptCommand
+             : request->type->writes() ? redis::kScriptCommand
+                                       : redis::kReadOnlyScriptCommand;
+  words[2] = std::exchange(words[1], has_key ? std::move(words[3]) : "");
+  if (has_key) {
+    words.erase(words.begin() + 3);
+    request->keys = {1};
+  }
+  co_return std::nullopt;
+}
+
+// Before anything runs, so that a script is in the step of its key. Returns the reply to the whole transaction.
+Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vector<RedisRequest>* requests) {
+  for (RedisRequest& request : *requests) {
+    if (request.reply) continue;
+    if (request.type->Is(SessionCommand::kScript) && SameWord(request.words[1], "load")) {
+      request.reply = co_await redis_command::Script(client, request.words);
+    }
+    if (!request.type->Is(SessionCommand::kEval)) continue;
+    request.reply = co_await ResolveScript(client, &request);
+    if (request.reply && !request.reply->text().starts_with("NOSCRIPT")) co_return request.reply;
+    // Neither compiling nor running a script need suspend.
+    co_await client->env->scope->Yield();
+  }
+  co_return std::nullopt;
+}
+
+redis::Reply RunWithoutKey(const RedisClient& client, redis::Command words) {
+  const redis::Terms terms{client.env->clock->WallNow(), client.protocol, client.env->limits.object_bytes_max};
+  redis::KeyState none({}, terms.now);
+  std::vector<redis::Command> commands;
+  commands.push_back(std::move(words));
+  Result<redis::Results> results = redis::Run(commands, terms, &none);
+  if (!results) return RedisErrorOf(results.error());
+  for (const std::string& name : results->unknown) client.shard->metrics.OnUnsupported(name);
+  return std::move(results->replies.front());
+}
+
+Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* type, redis::Command words) {
+  namespace command = redis_command;
+  if (!type->of_session()) co_return RunWithoutKey(*client, std::move(words));
+  switch (std::get<SessionCommand>(type->run)) {
+    case SessionCommand::kAuth: co_return co_await command::Auth(client, std::move(words));
+    case SessionCommand::kClient: co_return command::Client(client, words);
+    case SessionCommand::kCommand: co_return command::ListCommands(words);
+    case SessionCommand::kConfig: co_return command::Config(words);
+    case SessionCommand::kCopy: co_return co_await command::Copy(client, std::move(words));
+    case SessionCommand::kDbSize: co_return co_await command::DbSize(client);
+    case SessionCommand::kEval:
+      co_await client->env->scope->Yield();
+      co_return RunWithoutKey(*client, std::move(words));
+    case SessionCommand::kFlushAll:
+      co_return co_await command::Flush(client, std::move(words), 0, redis::kDatabases - 1);
+    case SessionCommand::kFlushDb:
+      co_return co_await command::Flush(client, std::move(words), client->database, client->database);
+    case SessionCommand::kHello: co_return co_await command::Hello(client, std::move(words));
+    case SessionCommand::kInfo: co_return co_await command::Info(client, std::move(words));
+    case SessionCommand::kKeys: co_return co_await command::Keys(client, std::move(words));
+    case SessionCommand::kRandomKey: co_return co_await command::RandomKey(client);
+    case SessionCommand::kRename: co_return co_await command::Rename(client, std::move(words));
+    case SessionCommand::kScan: co_return co_await command::Scan(client, std::move(words));
+    case SessionCommand::kScript: co_return co_await command::Script(client, std::move(words));
+    case SessionCommand::kSelect: co_return command::Select(client, words);
+    case SessionCommand::kWait: co_return command::Wait(*client, words);
+    case SessionCommand::kWatch: co_return co_await command::Watch(client, std::move(words));
+    case SessionCommand::kQuit: client->ended = true; break;
+    case SessionCommand::kUnwatch: client->watched.reset(); break;
+    case SessionCommand::kDiscard:
+    case SessionCommand::kExec:
+    case SessionCommand::kMulti:
+    case SessionCommand::kReset: DYNAMO_CHECK(false);
+  }
+  co_return redis::Reply::Ok();
+}
+
+Async<> RunAlone(RedisClient* client, RedisRequest* request) {
+  constexpr size_t kLongReplyBytes = 256;
+  redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
+  const bool long_reply = reply.bytes() > kLongReplyBytes;
+  std::optional<redis::Reply> refusal = long_reply ? client->replies.Take(reply.bytes()) : std::nullopt;
+  request->reply = refusal ? *std::move(refusal) : std::move(reply);
+  // A transaction can have many of them.
+  if (long_reply) co_await client->env->scope->Yield();
+}
+
+}  // namespace
+
+RedisRequest CheckRedisRequest(const RedisClient& client, redis::Command words, int database) {
+  const redis::CommandType* type = redis::TypeOf(words[0]);
+  RedisRequest request{type, std::move(words), database};
+  request.reply = CheckWords(client, &request);
+  if (!request.reply) request.reply = RefuseRedisRequest(client, request);
+  return request;
+}
+
+std::optional<redis::Reply> RefuseRedisRequest(const RedisClient& client, const RedisRequest& request) {
+  if (client.env->auth == nullptr) return std::nullopt;
+  const redis::CommandType& type = *request.type;
+  redis::Rights needed = redis::RightsNeededBy(type, request.words);
+  if (type.Is(SessionCommand::kScript) && SameWord(request.words[1], "load")) needed |= redis::kMayPut;
+  if (type.Is(SessionCommand::kScript) && SameWord(request.words[1], "flush")) needed |= redis::kMayDelete;
+  std::optional<redis::Reply> refusal = client.Refuse(needed, request.database);
+  for (int other = 0; type.Is(SessionCommand::kFlushAll) && other < redis::kDatabases && !refusal; ++other) {
+    refusal = client.Refuse(needed, other);
+  }
+  if (refusal || !type.Is(SessionCommand::kCopy)) return refusal;
+  const auto options = redis_command::OptionsOfCopy(request.words, request.database);
+  const auto* copy = std::get_if<redis_command::CopyOptions>(&options);
+  return copy == nullptr ? std::nullopt : client.Refuse(redis::kMayPut, copy->to_database);
+}
+
+bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request.keys.empty() && !IsBarrier(request); }
+
+Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
+                                                    std::optional<WatchedKey> watched) {
+  if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
+  if (auto refusal = co_await ResolveScripts(client, requests)) co_return refusal;
+  auto next = requests->begin();
+  do {
+    const auto barrier = std::find_if(next, requests->end(), IsBarrier);
+    RedisBatch batch(client);
+    for (auto at = next; at != barrier; ++at) {
+      if (RunsOnKeys(*at)) batch.Add(&*at);
+    }
+    if (watched) {
+      auto refusal = co_await batch.RunUnlessChanged(*std::exchange(watched, std::nullopt));
+      if (refusal) co_return refusal;
+    }
+    co_await batch.Run();
+    for (const auto end = barrier == requests->end() ? barrier : barrier + 1; next != end; ++next) {
+      if (!next->reply) co_await RunAlone(client, &*next);
+    }
+  } while (next != requests->end());
+  co_return std::nullopt;
+}
+
+}  // namespace dynamo

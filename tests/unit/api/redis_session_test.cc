@@ -1,0 +1,198 @@
+// What a Redis session answers to bytes, without a socket.
+#include "node/api/redis_session.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "node/adapter/asio_clock.h"
+#include "tests/unit/api/fake_redis_handler.h"
+#include "tests/unit/api/socket_fixture.h"
+
+namespace dynamo {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+class RedisSessionTest : public SocketTest {
+ protected:
+  RedisSessionTest() {
+    limits_.object_bytes_max = 1u << 20;
+    limits_.bodies = &bodies_;
+    limits_.answers = &answers_;
+    env_ = Env();
+    env_.redis = &redis_;
+    env_.scope = &scope_;
+    env_.clock = &clock_;
+    Connect();
+  }
+
+  void Connect() { session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer()); }
+
+  static Async<> AnswerAll(RedisSession* session, std::string* all, bool* done) {
+    for (Bytes more = co_await session->Answer(); !more.empty(); more = co_await session->Answer()) *all += more;
+    *done = true;
+  }
+  std::string Ask(const std::string& bytes) {
+    session_->Receive(bytes);
+    std::string all;
+    bool done = false;
+    scope_.Spawn(AnswerAll(session_.get(), &all, &done));
+    io_.restart();
+    while (!done) io_.run_one();
+    return all;
+  }
+  static std::string SetOf(const std::string& key, size_t bytes) {
+    return fmt::format("*3\r\n$3\r\nSET\r\n${}\r\n{}\r\n${}\r\n{}\r\n", key.size(), key, bytes,
+                       std::string(bytes, 'x'));
+  }
+  static std::string Repeated(const std::string& text, int times) {
+    std::string all;
+    for (; times > 0; --times) all += text;
+    return all;
+  }
+
+  BodyBudget bodies_{4u << 20, &metrics_}, answers_{4u << 20, &metrics_};
+  FakeRedisHandler redis_;
+  Scope scope_{io_.get_executor()};
+  AsioClock clock_{io_.get_executor()};
+  RedisShard shard_{&metrics_, clock_.Now()};
+  ApiEnv env_;
+  std::unique_ptr<RedisSession> session_;
+};
+
+TEST_F(RedisSessionTest, APipelineRunsInItsOrder) {
+  Ask("INCR a\r\nEXPIRE a 9\r\nSET b 1\r\nGET a\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:1", "a:1"));
+}
+
+TEST_F(RedisSessionTest, ATransactionHasOneStepForEachKeyInTheOrderOfTheirLastCommands) {
+  const std::string replies =
+      Ask("MULTI\r\nGET lock\r\nINCR data\r\nPING\r\nEVAL \"return redis.call('incr', KEYS[1])\" 1 data\r\nDEL lock\r\n"
+          "SELECT 1\r\nGET data\r\nEXEC\r\n");
+  EXPECT_THAT(replies, EndsWith("*7\r\n$-1\r\n:1\r\n+PONG\r\n:2\r\n:0\r\n+OK\r\n$-1\r\n"));
+  EXPECT_THAT(redis_.steps, ElementsAre("data:2", "lock:2", "data:1"));
+}
+
+TEST_F(RedisSessionTest, WatchGuardsScriptsAndWhatFollowsACommandWithoutAKey) {
+  Ask("WATCH k\r\n");
+  redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"set", "k", "other"}});
+  EXPECT_THAT(Ask("MULTI\r\nSELECT 0\r\nEVAL \"redis.call('set', KEYS[1], 1)\" 1 k\r\nEXEC\r\nGET k\r\n"),
+              EndsWith("*-1\r\n$5\r\nother\r\n"));
+  redis_.steps.clear();
+  Ask("WATCH k\r\nMULTI\r\nTIME\r\nEVAL \"redis.call('set', KEYS[1], 1)\" 1 k\r\nINCR k\r\nEXEC\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("k:1", "k:3"));
+}
+
+TEST_F(RedisSessionTest, ATransactionThatWatchCannotGuardIsRefused) {
+  EXPECT_THAT(Ask("SET k 1\r\nWATCH k\r\nMULTI\r\nSET l 1\r\nRENAME k m\r\nEXEC\r\nEXISTS l m\r\n"),
+              EndsWith("from 'rename' on, see docs/redis.md\r\n:0\r\n"));
+  EXPECT_THAT(Ask("WATCH l\r\nMULTI\r\nSET l 1\r\nRENAME k m\r\nEXEC\r\n"), EndsWith("*2\r\n+OK\r\n+OK\r\n"));
+}
+
+TEST_F(RedisSessionTest, ATransactionWithAWrongCommandRunsNone) {
+  for (const char* wrong : {"NONSENSE", "GET", "EVAL x 2 a b", "MSETNX a 1 b 2"}) {
+    EXPECT_THAT(Ask(fmt::format("MULTI\r\nSET k 1\r\n{}\r\nEXEC\r\n", wrong)), HasSubstr("-EXECABORT")) << wrong;
+  }
+  EXPECT_THAT(redis_.steps, ElementsAre());
+}
+
+TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
+  int added = 0;
+  redis_.before_step = [&](const std::string& /*key*/) {
+    redis_.CopyOf(redis::ObjectOf(0, "queue")).Do({{"sadd", "queue", std::to_string(++added)}});
+    return Status();
+  };
+  EXPECT_EQ(Ask("RENAME queue taken\r\n"), "+OK\r\n");
+  redis_.before_step = nullptr;
+  EXPECT_THAT(Ask("SUNION queue taken\r\n"), StartsWith(fmt::format("*{}\r\n", added)));
+  EXPECT_EQ(Ask("SINTER queue taken\r\n"), "*0\r\n");
+}
+
+TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
+  redis_.before_step = [](const std::string& key) { return key == "a" ? Status() : Fail(Errc::kOverloaded, "busy"); };
+  EXPECT_EQ(Ask("MSET a 1 b 2\r\n"), "-ERR some of the keys may have changed: busy\r\n");
+  EXPECT_EQ(Ask("MSET b 1 c 2\r\n"), "-TRYAGAIN busy\r\n");
+}
+
+TEST_F(RedisSessionTest, ManyValuesAreAnsweredInAPipelineAndRefusedInOneReply) {
+  constexpr size_t kBytes = 400'000;
+  std::string keys;
+  for (int key = 0; key < 100; ++key) {
+    Ask(SetOf(std::to_string(key), kBytes));
+    keys += " " + std::to_string(key);
+  }
+  EXPECT_EQ(Ask(Repeated("GET 0\r\n", 100)).size(), 100 * (kBytes + 11));
+  redis_.steps.clear();
+  EXPECT_THAT(Ask("MGET" + keys + "\r\n"), StartsWith("-ERR the reply would exceed the limit of 4194304 bytes"));
+  EXPECT_LT(redis_.steps.size(), 30u);
+  EXPECT_THAT(Ask("MULTI\r\nSET 0 y GET NX\r\n" + Repeated("GET 0\r\n", 100) + "DEL 0\r\nEXEC\r\nEXISTS 0\r\n"),
+              EndsWith("the commands have changed nothing\r\n:1\r\n"));
+}
+
+TEST_F(RedisSessionTest, ATransactionEndsAtTheMemoryBudget) {
+  Ask("MULTI\r\n");
+  std::string reply = "+QUEUED\r\n";
+  for (int sent = 0; sent < 20 && reply == "+QUEUED\r\n"; ++sent) reply = Ask(SetOf("k", 1'000'000));
+  EXPECT_THAT(reply, StartsWith("-ERR the transaction exceeds the limit of 4194304 bytes"));
+  EXPECT_THAT(Ask("EXEC\r\n"), StartsWith("-EXECABORT"));
+  EXPECT_EQ(Ask("EXISTS k\r\n"), ":0\r\n");
+}
+
+TEST_F(RedisSessionTest, CommandsBeforeAnErrorThatEndsTheSessionAreAnswered) {
+  EXPECT_THAT(Ask("SET a 1\r\n" + SetOf("b", 1'100'000)),
+              StartsWith("+OK\r\n-ERR Protocol error: invalid bulk length"));
+  EXPECT_TRUE(session_->ended());
+  Connect();
+  for (int sent = 0; sent < 9; ++sent) session_->Receive(SetOf("k", 1'000'000));
+  EXPECT_THAT(Ask(""), StartsWith(Repeated("+OK\r\n", 5) + "-ERR the commands that wait for their turn exceed"));
+  EXPECT_TRUE(session_->ended());
+}
+
+TEST_F(RedisSessionTest, AnHttpRequestRunsNoCommand) {
+  for (const char* method : {"POST", "PUT"}) {
+    Connect();
+    EXPECT_THAT(Ask(fmt::format("{} / HTTP/1.1\r\nHost: h\r\n\r\nSET k 1\r\n", method)), EndsWith("not HTTP\r\n"));
+  }
+  EXPECT_THAT(redis_.steps, ElementsAre());
+}
+
+TEST_F(RedisSessionTest, ScriptsAreCheckedAndExpire) {
+  EXPECT_THAT(Ask("SCRIPT LOAD \"this is no lua\"\r\n"), StartsWith("-ERR"));
+  Ask("EVAL \"return 1\" 0\r\n");
+  const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  EXPECT_EQ(redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha)).Do({{"ttl", ""}}), ":3600\r\n");
+  EXPECT_EQ(Ask("EVALSHA " + sha + " 0\r\n"), ":1\r\n");
+}
+
+TEST_F(RedisSessionTest, AReadOnlyScriptCannotWrite) {
+  EXPECT_THAT(Ask("EVAL_RO \"return redis.call('set', KEYS[1], 1)\" 1 k\r\n"), StartsWith("-ERR Write commands"));
+}
+
+TEST_F(RedisSessionTest, ACommandThatAScriptMissesIsNamedAndCounted) {
+  EXPECT_THAT(Ask("EVAL \"return redis.call('zadd', KEYS[1])\" 1 k\r\n"), HasSubstr("'zadd'"));
+  EXPECT_EQ(metrics_.counter("dynamo_redis_unsupported_total", "", {{"command", "zadd"}}).value(), 1u);
+}
+
+TEST_F(RedisSessionTest, AStatusIsOneLine) {
+  EXPECT_EQ(Ask("EVAL \"return redis.status_reply(ARGV[1])\" 0 \"a\\r\\n+b\"\r\n"), "+a  +b\r\n");
+}
+
+TEST_F(RedisSessionTest, InfoAndCommandHaveWhatToolsRead) {
+  EXPECT_THAT(Ask("PING\r\nINFO stats\r\n"), HasSubstr("total_commands_processed:1\r\n"));
+  const std::string memory = Ask("INFO Memory\r\n");
+  EXPECT_THAT(memory, HasSubstr("maxmemory_policy:noeviction"));
+  EXPECT_THAT(memory, Not(HasSubstr("redis_version")));
+  EXPECT_THAT(Ask("COMMAND INFO rename\r\n"), StartsWith("*1\r\n*10\r\n$6\r\nrename\r\n:3\r\n"));
+  EXPECT_EQ(Ask("COMMAND GETKEYS mset a 1 b 2\r\n"), "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+  EXPECT_EQ(Ask("AUTH default old\r\n"), "+OK\r\n");
+}
+
+}  // namespace
+}  // namespace dynamo
