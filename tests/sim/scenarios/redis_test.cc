@@ -347,7 +347,7 @@ TEST(Redis, ANewValueHasNothingOfTheOneBefore) {
   EXPECT_EQ(StringOverAHash(kNoBug), "$4\r\ntext\r\n");
   EXPECT_NE(StringOverAHash("redis-set-keeps-older-fields"), "$4\r\ntext\r\n");
   EXPECT_EQ(NumberOverACounter(kNoBug), "$3\r\n101\r\n");
-  EXPECT_EQ(NumberOverACounter("redis-set-keeps-increments"), "$3\r\n106\r\n");
+  EXPECT_EQ(NumberOverACounter("redis-set-keeps-increments"), "$1\r\n6\r\n");
   EXPECT_EQ(CounterOverAnEmptiedHash(), "$1\r\n1\r\n");
   EXPECT_EQ(FieldOverAnExpiredHash(kNoBug), "*1\r\n$3\r\nnew\r\n");
   EXPECT_EQ(FieldOverAnExpiredHash("redis-expired-fields-return"), "*2\r\n$3\r\nnew\r\n$3\r\nold\r\n");
