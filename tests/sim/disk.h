@@ -140,6 +140,8 @@ class SimDisk {
   Rng& rng() { return rng_; }
   uint64_t lost_batches() const { return lost_batches_; }
   uint64_t torn_batches() const { return torn_batches_; }
+  // Keys and values that scans of this family have returned.
+  uint64_t& scanned_bytes(ColumnFamily family) { return scanned_bytes_[static_cast<size_t>(family)]; }
   uint64_t failed_reads() const { return failed_reads_; }
   uint64_t failed_syncs() const { return failed_syncs_; }
 
@@ -195,6 +197,7 @@ class SimDisk {
   TimePoint busy_until_{};
   uint64_t lost_batches_ = 0, torn_batches_ = 0;
   uint64_t failed_reads_ = 0, failed_syncs_ = 0;
+  std::array<uint64_t, kColumnFamilies> scanned_bytes_{};
 };
 
 }  // namespace dynamo::sim

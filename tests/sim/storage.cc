@@ -86,6 +86,7 @@ Async<Result<std::vector<KeyValue>>> SimStorage::Scan(ColumnFamily family, Bytes
   std::vector<KeyValue> items = Range(family, begin, end, max_items, max_bytes);
   uint64_t bytes = 0;
   for (const KeyValue& item : items) bytes += item.key.size() + item.value.size();
+  disk_->scanned_bytes(family) += bytes;
   const bool full = !items.empty() && (items.size() >= max_items || bytes >= max_bytes);
   const Bytes read_to = full ? items.back().key + '\0' : end;
   co_await WaitForDisk(bytes);

@@ -27,6 +27,7 @@ struct Step {
   KeyState& key;
   uint64_t work = 0;  // In the units of kScriptWorkMax, beyond what the size of the request explains.
   std::vector<std::string> unknown = {};
+  size_t draws_used = 0;  // Of SomeFields::drawn.
 };
 
 // One command on its way through the function for it.
@@ -45,6 +46,10 @@ struct Call {
 
 // Runs a command of the table whose number of words is right, and counts its work.
 Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step);
+
+// Of commands with Needs::kPage and kRandom. nullopt and 0 also if their arguments are wrong.
+std::optional<FieldsNeeded::Page> PageNeededBy(const Command& command);
+uint64_t RandomFieldsNeededBy(const Command& command);
 
 enum class Unit : uint8_t { kSeconds, kMilliseconds };
 

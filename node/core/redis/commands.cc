@@ -107,7 +107,9 @@ Reply Call::InvalidExpiry() const {
 }
 
 Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step) {
-  const bool walks = type.needs == CommandType::Needs::kAll && !type.Has(CommandType::kInternal);
+  using Needs = CommandType::Needs;
+  const bool searches = (type.needs == Needs::kRandom && !step->key.is_part()) || type.needs == Needs::kPage;
+  const bool walks = searches || (type.needs == Needs::kAll && !type.Has(CommandType::kInternal));
   if (walks) step->work += kWorkOfAField * step->key.fields().size();
   Call call{command, terms, step->key, *step};
   Reply reply = std::get<Reply (*)(Call&)>(type.run)(call);
@@ -144,20 +146,26 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   return Results{std::move(replies), std::move(step.unknown)};
 }
 
-std::optional<std::vector<Bytes>> FieldsNeededBy(const std::vector<Command>& commands) {
+std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) {
   using Needs = CommandType::Needs;
-  std::vector<Bytes> fields;
+  FieldsNeeded needed;
   for (const Command& command : commands) {
     const CommandType* type = KeyCommandOf(command);
-    const Needs needs = type == nullptr ? Needs::kNone : type->needs;
-    if (needs == Needs::kAll) return std::nullopt;
-    const size_t end = needs == Needs::kNone ? 0 : std::min<size_t>(command.size(), needs == Needs::kOne ? 3 : -1);
-    for (size_t at = 2; at < end; at += needs == Needs::kPairs ? 2 : 1) fields.push_back(command[at]);
+    if (type == nullptr || type->needs == Needs::kNone || !type->Takes(command.size())) continue;
+    if (type->needs == Needs::kAll || (type->needs == Needs::kPage && needed.page)) return std::nullopt;
+    if (type->needs == Needs::kPage) {
+      needed.page = PageNeededBy(command);
+    } else if (type->needs == Needs::kRandom) {
+      needed.random += RandomFieldsNeededBy(command);
+    } else {
+      const size_t end = type->needs == Needs::kOne ? 3 : command.size();
+      for (size_t at = 2; at < end; at += type->needs == Needs::kPairs ? 2 : 1) needed.names.push_back(command[at]);
+    }
   }
-  std::ranges::sort(fields);
-  const auto repeated = std::ranges::unique(fields);
-  fields.erase(repeated.begin(), repeated.end());
-  return fields;
+  std::ranges::sort(needed.names);
+  const auto repeated = std::ranges::unique(needed.names);
+  needed.names.erase(repeated.begin(), repeated.end());
+  return needed;
 }
 
 bool IsRead(const Command& command) {

@@ -14,6 +14,7 @@
 #include "common/base/result.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/reply.h"
+#include "node/core/redis/some_fields.h"
 
 namespace dynamo::redis {
 
@@ -69,9 +70,11 @@ struct CommandType {
   enum class Needs : uint8_t {
     kNone,
     kAll,
-    kOne,    // The one after the key.
-    kNamed,  // All arguments after the key.
-    kPairs,  // The same, but each is followed by a value.
+    kOne,     // The one after the key.
+    kNamed,   // All arguments after the key.
+    kPairs,   // The same, but each is followed by a value.
+    kRandom,  // Any, as many as the argument after the key says.
+    kPage,    // As many as COUNT says, from the cursor on.
   };
   enum Flag : uint16_t {
     kLargeReply = 1 << 0,    // A few bytes can ask for a whole value.
@@ -142,8 +145,9 @@ struct Terms {
   WallMicros now = 0;  // By the wall clock.
   int protocol = 2;    // Of the client.
   size_t value_bytes_max = 0;
-  Rights denied = 0;               // To the commands of scripts. The API has checked the others.
-  const Object* object = nullptr;  // What the key's state was made of. Needed by WATCH.
+  Rights denied = 0;                 // To the commands of scripts. The API has checked the others.
+  const Object* object = nullptr;    // What the key's state was made of. Needed by WATCH.
+  const SomeFields* some = nullptr;  // Likewise, if it has only the fields that the commands need.
 };
 
 struct Results {
@@ -155,8 +159,8 @@ struct Results {
 // much memory or work; the key must not be written.
 Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key);
 
-// The fields that the commands need, sorted; nullopt: all.
-std::optional<std::vector<Bytes>> FieldsNeededBy(const std::vector<Command>& commands);
+// nullopt: all.
+std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands);
 // False also for what is no command.
 bool IsRead(const Command& command);
 // Whether the replies do not depend on what is there: the only command replaces it.

@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdlib>
 #include <map>
+#include <set>
 
 #include "common/base/rng.h"
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/glob.h"
 
-namespace dynamo::redis::command {
+namespace dynamo::redis {
+namespace command {
 namespace {
 
 using NewFields = std::map<std::string_view, std::string_view>;
@@ -64,35 +67,74 @@ Reply NamesOfFields(const Call& call, Kind kind, Reply names) {
   return names;
 }
 
-// Returns everything at once, since a page would read the whole value as well.
-Reply ScanFields(const Call& call, Kind kind) {
+struct ScanOptions {
+  FieldsNeeded::Page page;
   std::string_view pattern = "*";
-  if (!call.Integer(2)) return Reply::Error("ERR invalid cursor");
-  for (size_t at = 3; at < call.words.size(); at += 2) {
-    const bool last = at + 1 == call.words.size();
-    const auto count = last ? std::nullopt : call.Integer(at + 1);
-    if (!last && SameWord(call.words[at], "match")) {
-      pattern = call.words[at + 1];
-    } else if (!last && SameWord(call.words[at], "count") && !count) {
-      return NotAnInteger();
-    } else if (last || !SameWord(call.words[at], "count") || *count < 1) {
-      return SyntaxError();
+};
+
+std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
+  constexpr uint64_t kUsualCount = 10;
+  const std::optional<int64_t> cursor = ParseInteger(words[2]);
+  if (!cursor) return Reply::Error("ERR invalid cursor");
+  ScanOptions options{{static_cast<uint64_t>(*cursor), kUsualCount}};
+  for (size_t at = 3; at < words.size(); at += 2) {
+    if (at + 1 == words.size()) return SyntaxError();
+    if (SameWord(words[at], "match")) {
+      options.pattern = words[at + 1];
+      continue;
     }
+    if (!SameWord(words[at], "count")) return SyntaxError();
+    const std::optional<int64_t> count = ParseInteger(words[at + 1]);
+    if (!count) return NotAnInteger();
+    if (*count < 1) return SyntaxError();
+    options.page.count = static_cast<uint64_t>(*count);
   }
+  return options;
+}
+
+// If all fields are here, it returns all, since the next page would read all of them again.
+Reply ScanFields(Call& call, Kind kind) {
+  // Usual patterns take a few steps for each byte of a name. The limit is for the steps beyond these.
+  constexpr int64_t kUsualStepsOfAByte = 8, kStepsOfAWorkUnit = 8, kMatchStepsMax = 16'000'000;
+  auto options = OptionsOfFieldScan(call.words);
+  if (auto* error = std::get_if<Reply>(&options)) return std::move(*error);
   if (!call.Is(kind)) return WrongType();
+  const SomeFields::Page page = call.key.is_part() ? call.terms.some->page.value() : SomeFields::Page();
+  const Fields& fields = call.key.fields();
   Reply found = Reply::Array();
-  for (const auto& [name, field] : call.key.fields()) {
-    if (!MatchesGlob(pattern, name)) continue;
-    found.AddBulk(name);
-    if (kind == Kind::kHash) found.AddBulk(field.value);
+  int64_t steps_left = kMatchStepsMax;
+  for (auto at = fields.lower_bound(page.from); at != fields.end() && (!page.next || at->first < *page.next); ++at) {
+    const int64_t allowed = steps_left + kUsualStepsOfAByte * (std::ssize(at->first) + 1);
+    steps_left = allowed;
+    const bool matches = MatchesGlob(std::get<ScanOptions>(options).pattern, at->first, &steps_left);
+    call.step.work += static_cast<uint64_t>((allowed - steps_left) / kStepsOfAWorkUnit);
+    if (steps_left < 0) {
+      return Reply::Error(fmt::format(
+          "ERR the pattern exceeds the limit of {} steps: use a simpler one, or a lower COUNT", kMatchStepsMax));
+    }
+    if (!matches) continue;
+    found.AddBulk(at->first);
+    if (kind == Kind::kHash) found.AddBulk(at->second.value);
   }
-  return std::move(Reply::Array().AddBulk("0").Add(found));
+  return std::move(Reply::Array().AddBulk(std::to_string(page.next ? CursorOfField(*page.next) : 0)).Add(found));
 }
 
 using Chosen = std::vector<const Fields::value_type*>;
 
+// Of a key that is here in part. No command uses up more new names than it has asked for, so there are enough.
+Chosen ChooseDrawn(Call& call, int64_t count) {
+  Chosen chosen;
+  std::set<std::string_view> names;
+  while (std::ssize(chosen) < std::abs(count)) {
+    const auto found = call.key.fields().find(call.terms.some->drawn.at(call.step.draws_used++));
+    if (found != call.key.fields().end() && (count < 0 || names.insert(found->first).second)) chosen.push_back(&*found);
+  }
+  return chosen;
+}
+
 // Random fields. `count`: negative: so many, perhaps the same one several times.
 Chosen ChooseFields(Call& call, int64_t count) {
+  if (call.key.is_part()) return ChooseDrawn(call, count);
   Chosen all;
   for (const auto& field : call.key.fields()) all.push_back(&field);
   // The work so far tells the commands of one step apart.
@@ -262,4 +304,19 @@ Reply SMembers(Call& call) { return NamesOfFields(call, Kind::kSet, Reply::Set()
 Reply SScan(Call& call) { return ScanFields(call, Kind::kSet); }
 Reply SRandMember(Call& call) { return RandomFields(call, Kind::kSet); }
 
-}  // namespace dynamo::redis::command
+}  // namespace command
+
+std::optional<FieldsNeeded::Page> PageNeededBy(const Command& command) {
+  const auto options = command::OptionsOfFieldScan(command);
+  const auto* valid = std::get_if<command::ScanOptions>(&options);
+  return valid == nullptr ? std::nullopt : std::optional(valid->page);
+}
+
+uint64_t RandomFieldsNeededBy(const Command& command) {
+  // No key has so many, and no sum of such counts overflows.
+  constexpr int64_t kAll = int64_t{1} << 32;
+  const int64_t count = command.size() > 2 ? ParseInteger(command[2]).value_or(0) : 1;
+  return static_cast<uint64_t>(std::abs(std::clamp(count, -kAll, kAll)));
+}
+
+}  // namespace dynamo::redis

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <limits>
 #include <utility>
 
 namespace dynamo::redis {
@@ -44,16 +45,25 @@ bool MatchesOne(std::string_view pattern, size_t* at, char c) {
 }  // namespace
 
 bool MatchesGlob(std::string_view pattern, std::string_view text) {
+  int64_t steps = std::numeric_limits<int64_t>::max();
+  return MatchesGlob(pattern, text, &steps);
+}
+
+bool MatchesGlob(std::string_view pattern, std::string_view text, int64_t* steps) {
   size_t at = 0, done = 0;
   // Where to go on if what follows the last "*" does not match: it then takes one character more.
   size_t after_star = std::string_view::npos, taken = 0;
   while (done < text.size()) {
+    if (--*steps < 0) return false;
     if (at < pattern.size() && pattern[at] == '*') {
       after_star = ++at;
       taken = done;
       continue;
     }
-    if (at < pattern.size() && MatchesOne(pattern, &at, text[done])) {
+    const size_t before = at;
+    const bool matches = at < pattern.size() && MatchesOne(pattern, &at, text[done]);
+    *steps -= static_cast<int64_t>(at - before);
+    if (matches) {
       ++done;
       continue;
     }
@@ -61,7 +71,9 @@ bool MatchesGlob(std::string_view pattern, std::string_view text) {
     at = after_star;
     done = ++taken;
   }
-  return pattern.find_first_not_of('*', at) == std::string_view::npos;
+  const size_t end = std::min(pattern.find_first_not_of('*', at), pattern.size());
+  *steps -= static_cast<int64_t>(end - at);
+  return end == pattern.size();
 }
 
 }  // namespace dynamo::redis

@@ -55,8 +55,9 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
 }
 
 Result<CommandsReply> ReplyOfRead(const CommandsRequest& request, const ServiceConfig& config, const Object& object,
-                                  redis::KeyState key, WallMicros now) {
-  const redis::Terms terms{now, request.protocol, config.object_bytes_max, request.denied, &object};
+                                  const redis::SomeFields* some, WallMicros now) {
+  redis::KeyState key = some == nullptr ? redis::KeyState(object, now) : redis::KeyState(object, some->fields, now);
+  const redis::Terms terms{now, request.protocol, config.object_bytes_max, request.denied, &object, some};
   Result<redis::Results> results = redis::Run(request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
@@ -381,32 +382,60 @@ Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WritePlan plan, Bucke
 
 Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest request, Origin origin) {
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
-  if (reads) return Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin.deadline));
+  if (reads) return Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin));
   return Serve(Operation::kPut, key, origin, Write<Result<CommandsReply>>(key, std::move(request), origin));
 }
 
-Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, TimePoint deadline) {
+Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
+  const TimePoint deadline = origin.deadline;
   const ShardContext& shard = *parts_.shard;
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(shard, key->key, *properties); !may) co_return Fail(std::move(may.error()));
   const WallMicros now = shard.TrueTime();
-  if (auto names = redis::FieldsNeededBy(request.commands)) {
-    auto some = co_await ReadSomeFields(parts_, key, *properties, std::move(*names), deadline);
-    const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
-    if (head) co_return ReplyOfRead(request, *shard.config, *head, {*head, std::move(some->fields), now}, now);
+  std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
+  const bool may_pass = needed && !origin.forwarded;
+  // One node serves the pages of a scan, since another one would have to search for the cursor.
+  if (may_pass && needed->page && needed->page->cursor != 0) {
+    if (auto reply = co_await PassRead(FirstOwnerOf(*key), &request, deadline)) co_return *std::move(reply);
   }
-  const Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline);
+  if (needed) {
+    auto some = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
+    const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
+    if (head) co_return ReplyOfRead(request, *shard.config, *head, &some->fields, now);
+  }
+  Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline, /*unless_large=*/may_pass);
+  if (found && found->large_at) {
+    if (auto reply = co_await PassRead(found->large_at, &request, deadline)) co_return *std::move(reply);
+    found = co_await ReadReplicas(parts_, key, *properties, {}, deadline);
+  }
   if (!found) co_return Fail(found.error());
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
-  co_return ReplyOfRead(request, *shard.config, *object, {*object, now}, now);
+  co_return ReplyOfRead(request, *shard.config, *object, /*some=*/nullptr, now);
 }
 
-bool Coordinator::RunsCommandsOf(const PlacedKey& key) const {
+Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, const CommandsRequest* request,
+                                                                  TimePoint deadline) {
+  ShardContext& shard = *parts_.shard;
+  if (!owner || owner == shard.self || !AllMembersSpeak(*shard.view(), kRedisLivesVersion)) co_return std::nullopt;
+  shard.metrics->forwards.Add();
+  const TimePoint half = shard.Now() + (deadline - shard.Now()) / 2;
+  // Without a number, since a read may run twice.
+  Result<peer::Response> response = co_await parts_.peers->Ask(owner, EncodeForward(*request, /*request_id=*/0), half);
+  if (response) co_return DecodeForwardReply(*request, std::move(*response));
+  // Reading all fields would add to the load, or meet the same limit.
+  const Errc code = response.error().code;
+  if (code == Errc::kOverloaded || code == Errc::kTooLarge) co_return Fail(std::move(response.error()));
+  co_return std::nullopt;
+}
+
+bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwnerOf(key) == parts_.shard->self; }
+
+NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;
   const Roles roles = PlanRoles(shard, shard.ListOf(key), /*sloppy=*/false, shard.view()->refuse_writes);
-  return !roles.plan.targets.empty() && roles.plan.targets.front().node == shard.self;
+  return roles.plan.targets.empty() ? NodeId{} : roles.plan.targets.front().node;
 }
 
 Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,

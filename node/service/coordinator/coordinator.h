@@ -51,7 +51,13 @@ class Coordinator {
   Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
   Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
   Async<Result<FetchReply>> ReadValue(KeyPtr key, ReadOptions options, TimePoint deadline);
-  Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, TimePoint deadline);
+  Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
+  // Lets an owner run commands that only read. nullopt: it has not, and half of the time is left at least. `request`
+  // outlives the call.
+  Async<std::optional<Result<CommandsReply>>> PassRead(NodeId owner, const CommandsRequest* request,
+                                                       TimePoint deadline);
+  // Of those that are up and can write; none: there is none.
+  NodeId FirstOwnerOf(const PlacedKey& key) const;
 
   // ---- Writes
   // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.

@@ -81,7 +81,7 @@ NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
 
 void GetOperation::AskReplica(NodeId node, Ask ask) {
   SharedBytes& body = ask == Ask::kDigest ? digest_body_ : whole_body_;
-  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest);
+  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest, plan_.unless_large);
   ++asked_[node].outstanding;
   ++outstanding_;
   // If no other node is left to ask, a slow replica may take until the client's deadline.
@@ -125,6 +125,14 @@ Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
 
 void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response) {
   const bool whole = ask != Ask::kDigest;
+  const bool large =
+      plan_.unless_large && response && response->has_replica_state() && !response->replica_state().seen().empty();
+  if (large && !decided_.is_set() && IsPrimary(node)) {
+    large_at_ = node;
+    decided_.Set();
+  }
+  if (large_at_) return;
+  if (large && whole) response = Fail(Errc::kUnavailable, "the replica has sent only the digest of a large key");
   if (ask == Ask::kFirst) {
     data_node_ = {};
     if (awaited_) ask = Ask::kFetch;
@@ -191,6 +199,7 @@ void GetOperation::OnFailure(NodeId node, Ask ask) {
 }
 
 void GetOperation::Advance() {
+  if (large_at_) return;
   for (const NodeId node : fetches_ ? reconciler_.TakeNodesToFetch() : std::vector<NodeId>()) {
     if (node == parts_.shard->self) continue;  // It has given the whole object already.
     if (node == data_node_) {
@@ -255,6 +264,7 @@ Result<ReadState> GetOperation::Finish() {
     decided_.Set();
   }
   if (parts_.shard->rolled_back) return Fail(parts_.shard->WhyNotServing());
+  if (large_at_) return ReadState{{}, {}, large_at_};
   if (reconciler_.verdict() != Verdict::kMet) {
     const bool late = parts_.shard->Now() >= plan_.deadline;
     return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));

@@ -21,12 +21,14 @@ struct GetPlan {
   bool basic_quorum = false;
   TimePoint deadline;
   Roles roles;
+  bool unless_large = false;  // The read ends as soon as an owner has a large hash or set; see ReadState::large_at.
 };
 
 // What the replicas have.
 struct ReadState {
   Bytes joined;  // Encoded; empty: not found.
   Participants participants;
+  NodeId large_at = {};  // Nothing was read: this owner has a large hash or set.
 };
 
 class GetOperation : public std::enable_shared_from_this<GetOperation> {
@@ -82,6 +84,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   NodeId data_node_;      // While it has not answered with the first whole object.
   bool fetches_ = false;  // The first whole object has arrived, failed or is late: others may be fetched.
   TimerId hedge_ = 0;
+  NodeId large_at_;
 };
 
 }  // namespace dynamo

@@ -135,12 +135,14 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   const Object& before = std::get<Object>(state.state);
   Replica& replica = *parts.replica;
   const WallMicros now = parts.shard->env.clock->WallNow();
-  redis::KeyState value = state.fields ? redis::KeyState(before, *state.fields, now) : redis::KeyState(before, now);
+  redis::KeyState value =
+      state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = replica.Timestamp(now, value.latest());
   if (!time) return Fail(time.error());
   value.BeginWrite({*time, actor}, RedisFormatOf(*parts.shard));
 
-  const redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
+  redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
+  if (state.fields) terms.some = &*state.fields;
   Result<redis::Results> results = redis::Run(run->commands, terms, &value);
   if (!results) return Fail(std::move(results.error()));
   run->results = std::move(*results);
@@ -153,7 +155,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   change.tombstone_has_content = true;
   Object after = replica.WithoutCut(key, ApplyWrite(before, ContextOf(before), std::move(change)));
   if (!value.is_part()) return VersionOf(parts, key, actor, state.has_records, std::move(after));
-  return PatchedVersionOf(parts, key, actor, before, redis::ChangesBetween(*state.fields, value.fields()),
+  return PatchedVersionOf(parts, key, actor, before, redis::ChangesBetween(state.fields->fields, value.fields()),
                           std::move(after));
 }
 

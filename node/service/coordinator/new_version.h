@@ -38,7 +38,7 @@ struct StateBefore {
   bool replica_has_value = false;  // This node's own replica, without hints.
   bool has_records = false;        // Likewise: it is a large hash or set.
   // The fields that the commands need. `state` is the head of the others.
-  std::optional<redis::Fields> fields = std::nullopt;
+  std::optional<redis::SomeFields> fields = std::nullopt;
 };
 
 // The caller holds the key's lock from before ReadBefore until the new version is stored. `plan` outlives the call.

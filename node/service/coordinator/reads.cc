@@ -177,21 +177,22 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
 }
 
 Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
-                                                         std::vector<Bytes> names, TimePoint deadline) {
+                                                         redis::FieldsNeeded needed, TimePoint deadline) {
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (!own || !own->has_records) co_return std::nullopt;
   if (!co_await IsCurrent(parts, key, properties, deadline)) {
     const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
     if (!caught_up || !*caught_up) co_return std::nullopt;
   }
-  co_return co_await parts.replica->ReadSomeFields(key, std::move(names));
+  co_return co_await parts.replica->ReadSomeFields(key, std::move(needed));
 }
 
 Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                      TimePoint deadline) {
+                                      TimePoint deadline, bool unless_large) {
   ShardContext& shard = *parts.shard;
   Result<GetPlan> plan = PlanRead(shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
+  plan->unless_large = unless_large && (!plan->roles.self || plan->roles.self_for);
   const TimePoint began = shard.Now();
   Result<ReadState> state;
   if (std::optional<ReadState> known = co_await ReadMemory(parts, &*plan)) {

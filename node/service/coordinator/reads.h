@@ -20,9 +20,9 @@ Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketPropert
 // The N of a read: the type's, or a lower one.
 Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties);
 
-// What R replicas have. The errors are those of RequestHandler.
+// What R replicas have. The errors are those of RequestHandler. `unless_large`: see GetPlan.
 Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                      TimePoint deadline);
+                                      TimePoint deadline, bool unless_large = false);
 
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
 Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
@@ -31,6 +31,6 @@ Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, T
 Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
 // Some fields of a large hash or set, if this node owns it. nullopt: read the whole object.
 Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
-                                                         std::vector<Bytes> names, TimePoint deadline);
+                                                         redis::FieldsNeeded needed, TimePoint deadline);
 
 }  // namespace dynamo

@@ -32,7 +32,8 @@ Roles PlanRoles(const ShardContext& shard, const PreferenceList& list, bool slop
                 const std::set<NodeId>& unavailable);
 
 // Bodies of requests to replicas, encoded once for all the nodes they go to.
-SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only);
+SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only,
+                           bool unless_large = false);
 // `hint_for`: none if the receiver is an owner.
 SharedBytes ReplicaPutBody(const ShardContext& shard, const PlacedKey& key, const ObjectAtGeneration& object,
                            NodeId hint_for, bool sync);

@@ -20,11 +20,9 @@ bool MayBeHead(const KeyValue& stored) { return IsHeadOfRecords(stored.value) ||
 Async<Status> DeleteIfHeadless(Storage* storage, KeyLocks* locks, Hash128 position) {
   const Result<KeyLocks::Guard> guard = co_await locks->Acquire(position);
   if (!guard) co_return Fail(guard.error());
-  const Bytes prefix = ToBytes(position);
-  const auto stored =
-      co_await storage->Scan(ColumnFamily::kObjects, prefix, EndOfPrefix(prefix), kUnlimited, kUnlimited);
-  if (!stored) co_return Fail(stored.error());
-  if (std::ranges::any_of(*stored, MayBeHead)) co_return Status{};
+  const Result<bool> in_use = co_await MayHaveHead(storage, position);
+  if (!in_use) co_return Fail(in_use.error());
+  if (*in_use) co_return Status{};
   Result<WriteOps> ops = co_await RemoveRecords(storage, position);
   if (!ops) co_return Fail(std::move(ops.error()));
   const auto written = co_await storage->Write(std::move(*ops));
@@ -32,6 +30,14 @@ Async<Status> DeleteIfHeadless(Storage* storage, KeyLocks* locks, Hash128 positi
 }
 
 }  // namespace
+
+Async<Result<bool>> MayHaveHead(Storage* storage, Hash128 position) {
+  const Bytes prefix = ToBytes(position);
+  const auto stored =
+      co_await storage->Scan(ColumnFamily::kObjects, prefix, EndOfPrefix(prefix), kUnlimited, kUnlimited);
+  if (!stored) co_return Fail(stored.error());
+  co_return std::ranges::any_of(*stored, MayBeHead);
+}
 
 Async<Status> DeleteHeadlessRecords(ShardContext* shard, KeyLocks* locks, PartitionId partition) {
   Storage* storage = shard->env.storage;

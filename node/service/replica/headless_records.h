@@ -7,6 +7,9 @@
 
 namespace dynamo {
 
+// Whether `objects` has a head of records at the position, or something that cannot be read.
+Async<Result<bool>> MayHaveHead(Storage* storage, Hash128 position);
+
 // Deletes the partition's records that have no head in `objects`, at two seeks for each large set or hash. Where
 // either is damaged, the records stay: a repair replaces them, or the next start drops the table. `locks`: those of the
 // shard's writers. Can be repeated after an error.

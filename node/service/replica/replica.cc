@@ -37,7 +37,9 @@ Replica::Replica(ShardContext* shard)
       generations_(shard, &hints_),
       actors_(shard->env.random),
       cuts_(shard->config->reap_interval),
-      names_(shard) {}
+      names_(shard),
+      places_(shard),
+      discarded_(shard, &locks_) {}
 
 Async<Status> Replica::Load() {
   const Result<uint64_t> mark = co_await LoadClockMark(shard_->env.storage);
@@ -104,12 +106,33 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   co_return CachedStateOf(std::move(*header), *stored);
 }
 
-Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, std::vector<Bytes> names) {
-  Result<Bytes> head = co_await ReadStored(key);
-  if (!head || !redis::IsHead(*head)) co_return std::nullopt;
-  auto fields = co_await ReadFields(shard_->env.storage, key, *head, std::move(names));
-  if (!fields || !*fields) co_return std::nullopt;
-  co_return SomeFields{std::move(*head), std::move(**fields)};
+Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed) {
+  // Named fields wait for writers only after one has come between.
+  for (bool locks = !needed.only_named();; locks = true) {
+    Result<KeyLocks::Guard> guard;
+    if (locks) guard = co_await locks_.Acquire(key->position);
+    if (!guard) co_return std::nullopt;
+    Result<Bytes> head = co_await ReadStored(key);
+    if (!head || !redis::IsHead(*head)) co_return std::nullopt;
+    auto fields = co_await ReadNeeded(key, *head, &needed);
+    if (fields && *fields) co_return SomeFields{std::move(*head), std::move(**fields)};
+    if (!fields || locks) co_return std::nullopt;
+  }
+}
+
+Async<Result<std::optional<redis::SomeFields>>> Replica::ReadNeeded(KeyPtr key, Bytes head,
+                                                                    const redis::FieldsNeeded* needed) {
+  auto named = co_await ReadFields(shard_->env.storage, key, head, needed->names);
+  if (!named) co_return Fail(std::move(named.error()));
+  if (!*named) co_return std::nullopt;
+  redis::SomeFields some{std::move(**named)};
+  if (needed->only_named()) co_return some;
+  const Result<Object> object = redis::DecodeHead(head);
+  if (!object) co_return Fail(object.error());
+  const uint64_t count = redis::SummaryOf(*object).value_or(redis::FieldsSummary()).count;
+  const Result<bool> read = co_await places_.Read(key, count, needed, &some);
+  if (!read) co_return Fail(read.error());
+  co_return *read ? std::optional(std::move(some)) : std::nullopt;
 }
 
 std::optional<Result<Bytes>> Replica::TryStored(const PlacedKey& key) {
@@ -217,6 +240,10 @@ Async<Result<Bytes>> Replica::ReadStored(KeyPtr key) {
 
 Async<Result<Replica::StoredWhole>> Replica::ReadWhole(KeyPtr key) {
   Result<Bytes> stored = co_await ReadStored(key);
+  co_return co_await WithRecords(std::move(key), std::move(stored));
+}
+
+Async<Result<Replica::StoredWhole>> Replica::WithRecords(KeyPtr key, Result<Bytes> stored) {
   while (stored && redis::IsHead(*stored)) {
     Result<Bytes> whole = co_await ReadWithRecords(shard_->env.storage, key);
     if (whole) co_return StoredWhole{std::move(*whole), /*has_records=*/true};
@@ -261,14 +288,22 @@ Async<Result<bool>> Replica::MergeLocked(KeyPtr key, Bytes object, bool sync, Ke
   Result<ObjectHeader> header = DecodeObjectHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
   Observe(header->timestamp);
-  const std::optional<CachedState> known = Cached(key->position);
+  std::optional<CachedState> known = Cached(key->position);
+  Result<Bytes> on_disk;
+  if (!known || RelationOf(known->header, *header) == Relation::kUnknown) on_disk = co_await ReadStored(key);
+  // What supersedes a large hash or set needs none of its fields.
+  if (on_disk && redis::IsHead(*on_disk)) {
+    Result<ObjectHeader> of_head = DecodeObjectHeader(*on_disk);
+    if (of_head && RelationOf(*of_head, *header) == Relation::kNewer)
+      known = CachedStateOf(std::move(*of_head), *on_disk);
+  }
   bool had_value = known && known->header.has_value, had_records = known && known->has_records;
   bool write = true;
   switch (known ? RelationOf(known->header, *header) : Relation::kUnknown) {
     case Relation::kNewer: break;
     case Relation::kContained: write = false; break;
     case Relation::kUnknown: {
-      const Result<StoredWhole> whole = co_await ReadWhole(key);
+      const Result<StoredWhole> whole = co_await WithRecords(key, std::move(on_disk));
       if (!whole) co_return Fail(whole.error());
       const Bytes* const stored = &whole->object;
       Result<Bytes> joined = JoinStates(*stored, object);
@@ -377,7 +412,7 @@ Async<Result<WriteSequence>> Replica::WriteObject(KeyPtr key, ObjectHeader heade
   StoredParts parts = PartsOf(*key, std::make_shared<const Bytes>(std::move(object)));
   WriteOps ops = ObjectOps(*key, *parts.stored);
   if (had_records || !parts.records.empty()) {
-    Result<WriteOps> records = co_await ReplaceRecords(shard_->env.storage, key, std::move(parts.records));
+    Result<WriteOps> records = co_await discarded_.Replace(key, std::move(parts.records));
     if (!records) co_return Fail(std::move(records.error()));
     std::move(records->begin(), records->end(), std::back_inserter(ops));
   }
@@ -459,8 +494,12 @@ Async<Result<bool>> Replica::RemoveExactly(KeyPtr key, Hash128 digest, std::func
 
 Async<Status> Replica::RemoveLocked(KeyPtr key, Bytes stored) {
   cache_.Forget(key->position);
-  Result<WriteOps> ops =
-      IsHeadOfRecords(stored) ? co_await RemoveRecords(shard_->env.storage, key->position) : WriteOps();
+  Result<WriteOps> ops;
+  if (redis::IsHead(stored)) {
+    ops = co_await discarded_.Replace(key, /*records=*/{});
+  } else if (IsHeadOfRecords(stored)) {
+    ops = co_await RemoveRecords(shard_->env.storage, key->position);
+  }
   if (!ops) co_return Fail(ops.error());
   AddRemoval(*key, stored, &*ops);
   const auto written = co_await Write(key, std::move(*ops), ValueChange{HasValue(stored), false});
@@ -664,7 +703,7 @@ Async<Result<StoredData>> Replica::ReadDataLocked(KeyPtr key, DataType type, std
   co_return data;
 }
 
-Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optional<std::vector<Bytes>> only) {
+Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only) {
   LockedState state;
   const std::optional<ObjectCache::Found> cached = cache_.Read(key->position);
   Result<Bytes> stored = cached && cached->object != nullptr ? *cached->object : co_await ReadStored(key);
@@ -672,7 +711,7 @@ Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optiona
   state.replica_has_value = HasValue(*stored);
   state.has_records = redis::IsHead(*stored);
   if (state.has_records && only && !ReadsHints(*key)) {
-    auto fields = co_await ReadFields(shard_->env.storage, key, *stored, std::move(*only));
+    auto fields = co_await ReadNeeded(key, *stored, &*only);
     if (!fields) {
       ReadFailed(*key, fields.error());
       co_return Fail(std::move(fields.error()));
@@ -729,7 +768,7 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
   std::vector<HintChange> changes;
   if (write.replica) ops = std::move(state.replica_ops);
   if (write.replica && state.records) {
-    Result<WriteOps> records = co_await ReplaceRecords(shard_->env.storage, key, *std::move(state.records));
+    Result<WriteOps> records = co_await discarded_.Replace(key, *std::move(state.records));
     if (!records) {
       actors_.Invalidate(key->partition);
       co_return Fail(std::move(records.error()));
@@ -781,6 +820,7 @@ void Replica::AddRemoval(const PlacedKey& key, std::string_view stored, WriteOps
 
 Async<Result<WriteSequence>> Replica::Write(KeyPtr key, WriteOps ops, std::optional<ValueChange> change) {
   if (change) names_.OnWrite(*key, *change, &ops);
+  places_.OnWrite(*key, ops);
   // A write that a nearly full disk accepts does not show that there is space again.
   const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kMore;
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));

@@ -22,6 +22,8 @@
 #include "node/service/base/shard_context.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/data_records.h"
+#include "node/service/replica/discarded_records.h"
+#include "node/service/replica/field_places.h"
 #include "node/service/replica/field_records.h"
 #include "node/service/replica/hint_store.h"
 #include "node/service/replica/key_locks.h"
@@ -77,6 +79,8 @@ class Replica {
   // Collects what the directory of names lacks, and deletes the records there that have lost their head. Ends with the
   // shard's scope.
   Async<> CompleteNames();
+  // Deletes what is left of large hashes and sets that ended before the start.
+  Async<> ResumeDiscarding() { return discarded_.Resume(); }
 
   // ---- Reads, of the join of replica and hints. An owner's replica that lacks some of it is repaired. kCorrupt: the
   // stored object fails its checksum.
@@ -90,12 +94,12 @@ class Replica {
   std::optional<ObjectCache::Found> InMemory(const PlacedKey& key);
   // As Known, but a large hash or set is also looked for on the disk.
   Async<std::optional<CachedState>> ReadKnown(KeyPtr key);
-  // Some fields of a large hash or set. nullopt: it is none, or is being changed.
+  // Some fields of a large hash or set. nullopt: it is none, or all have to be read.
   struct SomeFields {
     Bytes head;
-    redis::Fields fields;
+    redis::SomeFields fields;
   };
-  Async<std::optional<SomeFields>> ReadSomeFields(KeyPtr key, std::vector<Bytes> names);
+  Async<std::optional<SomeFields>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed);
   // Whether this object is stored under the position, as far as memory shows.
   bool IsKnownToHave(const Hash128& position, const Hash128& digest) const {
     return !hints_.Has(position) && cache_.Has(position, digest);
@@ -149,10 +153,10 @@ class Replica {
     bool replica_has_value = false;  // Without the hints.
     bool has_records = false;        // Likewise: it is a large hash or set.
     // Only these fields were read: `joined` is the head.
-    std::optional<redis::Fields> fields = std::nullopt;
+    std::optional<redis::SomeFields> fields = std::nullopt;
   };
   // `only`: the fields to read of a large hash or set; nullopt: all.
-  Async<Result<LockedState>> ReadLocked(KeyPtr key, std::optional<std::vector<Bytes>> only);
+  Async<Result<LockedState>> ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only);
   // The header of the whole local state, if memory has it. Once the key is locked, it is enough to create a version
   // that supersedes the state. If there is no object, the header is one that was never written.
   std::optional<CachedState> Known(const PlacedKey& key) const;
@@ -235,6 +239,10 @@ class Replica {
     bool has_records = false;
   };
   Async<Result<StoredWhole>> ReadWhole(KeyPtr key);
+  // The same, once `objects` has been read.
+  Async<Result<StoredWhole>> WithRecords(KeyPtr key, Result<Bytes> stored);
+  // As ReadFields. The caller holds the key's lock, unless it needs only named fields. `needed` outlives the call.
+  Async<Result<std::optional<redis::SomeFields>>> ReadNeeded(KeyPtr key, Bytes head, const redis::FieldsNeeded* needed);
   Async<Result<std::vector<Hint>>> ReadHints(KeyPtr key);
   // The hints that a change of this one concerns. There may be one for each operation on a set: only this one then.
   Async<Result<std::vector<Hint>>> HintsToChange(KeyPtr key, NodeId owner, Hash128 digest, bool adds);
@@ -306,6 +314,8 @@ class Replica {
   ActorIds actors_;
   ReapCuts cuts_;
   Names names_;
+  FieldPlaces places_;
+  DiscardedRecords discarded_;
   HybridClock hybrid_clock_{0};
   // Covers everything that is visible now.
   WriteSequence last_sequence_ = 0;

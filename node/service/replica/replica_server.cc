@@ -70,13 +70,15 @@ void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Respon
   } else if (auto state = replica_->TryRead(*key)) {
     return respond(EncodeState(std::move(*state), false, owner, reap_generation));
   }
-  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), owner, std::move(respond)));
+  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), get.unless_large(), owner, std::move(respond)));
 }
 
-Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, bool owner, Responder respond) {
+Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, bool unless_large, bool owner, Responder respond) {
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
   Result<Bytes> state =
-      digest_only ? co_await replica_->ReadForDigest(std::move(key)) : co_await replica_->Read(std::move(key));
+      digest_only || unless_large ? co_await replica_->ReadForDigest(key) : co_await replica_->Read(key);
+  // Only a head is less than the object.
+  if (unless_large && state && IsHeadOfRecords(*state)) digest_only = true;
   respond(EncodeState(std::move(state), digest_only, owner, reap_generation));
 }
 

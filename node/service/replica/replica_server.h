@@ -26,7 +26,7 @@ class ReplicaServer {
   Async<> Put(KeyPtr key, peer::ReplicaPut put, Responder respond);
 
  private:
-  Async<> ReadAndRespond(KeyPtr key, bool digest_only, bool owner, Responder respond);
+  Async<> ReadAndRespond(KeyPtr key, bool digest_only, bool unless_large, bool owner, Responder respond);
   Async<Result<Replica::Patched>> Store(KeyPtr key, NodeId hint_for, Bytes object, ReapGeneration reap_generation,
                                         bool sync);
   // Whether the topology here sends this write to this node.

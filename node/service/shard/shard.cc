@@ -163,6 +163,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->context_.env.scope->Spawn(shard->reaper_.Run());
     shard->context_.env.scope->Spawn(shard->expirer_.Run());
     shard->context_.env.scope->Spawn(shard->replica_.CompleteNames());
+    shard->context_.env.scope->Spawn(shard->replica_.ResumeDiscarding());
     shard->ReportHintsSoon();
     if (shard->reports_.on_serving) shard->reports_.on_serving();
   }

@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/base/rng.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
@@ -48,16 +50,39 @@ std::vector<Reply> RunOnWhole(const std::vector<Command>& commands, Terms terms,
   return replies;
 }
 
+// nullopt: they need more than the node has.
+std::optional<SomeFields> Read(const FieldsNeeded& needed, const std::map<Bytes, Bytes>& records) {
+  if (2 * (needed.random + needed.names.size()) > records.size() && needed.random > 0) return std::nullopt;
+  SomeFields some;
+  const auto add = [&](auto record) {
+    return some.fields.emplace(record->first, DecodeRecord(record->second).value());
+  };
+  for (const Bytes& name : needed.names) {
+    if (records.contains(name)) add(records.find(name));
+  }
+  Rng chance(*rc::gen::arbitrary<uint64_t>());
+  for (uint64_t missing = needed.random; missing > 0;) {
+    const auto record = std::next(records.begin(), static_cast<ptrdiff_t>(chance.Below(records.size())));
+    some.drawn.push_back(record->first);
+    if (add(record).second) --missing;
+  }
+  if (!needed.page) return some;
+  auto at = std::ranges::find(records, needed.page->cursor, [](const auto& one) { return CursorOfField(one.first); });
+  if (at == records.end()) at = records.begin();
+  some.page = {at->first, std::nullopt};
+  for (uint64_t left = needed.page->count; left > 0 && at != records.end(); --left) add(at++);
+  if (at != records.end()) some.page->next = at->first;
+  return some;
+}
+
 // nullopt: they need all fields, or leave few.
 std::optional<std::vector<Reply>> RunOnPart(const std::vector<Command>& commands, Terms terms, ActorId writer,
                                             Node* node) {
   const auto needed = FieldsNeededBy(commands);
-  if (!needed || !IsHead(node->stored)) return std::nullopt;
-  Fields some;
-  for (const Bytes& name : *needed) {
-    const auto found = node->records.find(name);
-    if (found != node->records.end()) some.emplace(name, DecodeRecord(found->second).value());
-  }
+  const auto read = needed && IsHead(node->stored) ? Read(*needed, node->records) : std::nullopt;
+  if (!read) return std::nullopt;
+  const Fields& some = read->fields;
+  terms.some = &*read;
   const Object head = DecodeHead(node->stored).value();
   terms.object = &head;
   KeyState key(head, some, terms.now);
@@ -133,6 +158,92 @@ RC_GTEST_PROP(RedisLargeKey, CommandsOnSomeFieldsDoWhatTheyDoOnAll, ()) {
     RC_ASSERT(DigestOf(node.stored) == DigestOf(node.whole()));
     RC_ASSERT(IsHead(node.stored) == HeadOf(node.whole()).has_value());
     RC_ASSERT(DecodeObjectHeader(node.stored).value() == HeaderOf(object));
+  }
+}
+
+std::vector<Bytes> TextsOf(ReplyView items) {
+  std::vector<Bytes> texts;
+  while (items.number > 0) texts.emplace_back(items.TakeItem().text);
+  return texts;
+}
+
+// A set in parts, and the members that it must have.
+struct ModelledSet {
+  static constexpr uint64_t kMembers = 2 * kLimit;
+
+  ModelledSet() {
+    Command fill{"sadd", "k"};
+    for (uint64_t number = 0; number < kMembers; ++number) fill.push_back(*members.insert(Name(number)).first);
+    Object object;
+    RunOnWhole({fill}, terms, {1}, &object);
+    node.Store(EncodeObject(object));
+  }
+  std::vector<Reply> Run(const std::vector<Command>& commands) {
+    terms.now += 900;
+    return RunOnPart(commands, terms, {1}, &node).value();
+  }
+  std::set<Bytes> Stored() const {
+    std::set<Bytes> names;
+    for (const auto& [name, record] : RecordsOf(node.whole())) names.insert(name);
+    return names;
+  }
+
+  Terms terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
+  Node node;
+  std::set<Bytes> members;
+};
+
+RC_GTEST_PROP(RedisLargeKey, RandomMembersOfSomeFieldsAreAsManyAsAskedAndInTheSet, ()) {
+  ModelledSet set;
+  std::vector<Command> commands;
+  for (int left = *rc::gen::inRange(1, 7); left > 0; --left) {
+    const Bytes count = std::to_string(*rc::gen::inRange(0, 15)),
+                one = Name(*rc::gen::inRange<uint64_t>(0, 3 * kLimit));
+    commands.push_back(*rc::gen::element(Command{"spop", "k", count}, Command{"srandmember", "k", count},
+                                         Command{"srandmember", "k", "-9"}, Command{"srem", "k", one},
+                                         Command{"sadd", "k", one}));
+  }
+  const std::vector<Reply> replies = set.Run(commands);
+  for (size_t i = 0; i < commands.size(); ++i) {
+    const Bytes &name = commands[i][0], &argument = commands[i][2];
+    if (name == "srem") set.members.erase(argument);
+    if (name == "sadd") set.members.insert(argument);
+    if (name == "srem" || name == "sadd") continue;
+    const std::vector<Bytes> chosen = TextsOf(replies[i].view());
+    RC_ASSERT(std::ssize(chosen) == std::abs(std::stoi(argument)));
+    RC_ASSERT(argument == "-9" || std::set(chosen.begin(), chosen.end()).size() == chosen.size());
+    for (const Bytes& member : chosen)
+      RC_ASSERT((name == "spop" ? set.members.erase(member) : set.members.count(member)) == 1u);
+  }
+  RC_ASSERT(set.Stored() == set.members);
+}
+
+RC_GTEST_PROP(RedisLargeKey, PagesHaveEachMemberThatStays, ()) {
+  ModelledSet set;
+  std::set<Bytes> unseen = set.members;
+  Bytes cursor = "0";
+  do {
+    const Bytes changed = Name(*rc::gen::inRange<uint64_t>(0, 3 * kLimit));
+    const size_t count = *rc::gen::inRange<size_t>(10, 60);
+    const Command change{*rc::gen::element<Bytes>("sadd", "srem"), "k", changed};
+    if (change[0] == "srem") unseen.erase(changed);
+    const Reply reply = set.Run({change, {"sscan", "k", cursor, "count", std::to_string(count)}}).back();
+    ReplyView parts = reply.view();
+    cursor = parts.TakeItem().text;
+    RC_ASSERT(std::stoull(cursor) < (uint64_t{1} << 53));
+    const std::vector<Bytes> page = TextsOf(parts.TakeItem());
+    RC_ASSERT(page.size() <= count + 1);
+    for (const Bytes& member : page) unseen.erase(member);
+  } while (cursor != "0");
+  RC_ASSERT(unseen.empty());
+}
+
+TEST(RedisLargeKey, APatternHasALimitedNumberOfSteps) {
+  KeyCopy copy{.actor = {1}, .value_bytes_max = 1u << 20};
+  copy.Do({{"sadd", "k", Bytes(100'000, 'a')}});
+  EXPECT_EQ(copy.Do({{"sscan", "k", "0", "match", "*ab*"}}), "*2\r\n$1\r\n0\r\n*0\r\n");
+  for (const Bytes& pattern : {"*" + Bytes(50'000, 'a') + "b", "*[" + Bytes(50'000, 'b') + "]"}) {
+    EXPECT_TRUE(copy.Do({{"sscan", "k", "0", "match", pattern}}).starts_with("-ERR the pattern exceeds the limit"));
   }
 }
 

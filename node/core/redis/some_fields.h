@@ -1,0 +1,45 @@
+// What commands need of a large hash or set (large_key.h), and what is read for them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "common/base/hash.h"
+#include "node/core/redis/fields.h"
+
+namespace dynamo::redis {
+
+// The cursor of HSCAN and SSCAN that goes on with this field. It is never 0, and a JavaScript number holds it exactly.
+// A cursor that no field has begins with the first one: a scan may repeat fields, but skips none.
+inline uint64_t CursorOfField(std::string_view name) { return (HashOf(name).low >> 12) + 1; }
+
+struct FieldsNeeded {
+  // Neighbours in the order of names.
+  struct Page {
+    uint64_t cursor = 0;
+    uint64_t count = 0;
+  };
+
+  std::vector<Bytes> names;  // Sorted.
+  uint64_t random = 0;       // So many others, chosen by chance.
+  std::optional<Page> page = std::nullopt;
+
+  bool only_named() const { return random == 0 && !page; }
+};
+
+struct SomeFields {
+  // All fields from one name on and before another one.
+  struct Page {
+    Bytes from;
+    std::optional<Bytes> next;  // nullopt: there are no further ones.
+  };
+
+  Fields fields;
+  // Each is any of the key's fields with the same chance, whatever those before it are.
+  std::vector<Bytes> drawn = {};
+  std::optional<Page> page = std::nullopt;
+};
+
+}  // namespace dynamo::redis

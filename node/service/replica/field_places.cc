@@ -1,0 +1,206 @@
+#include "node/service/replica/field_places.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <string_view>
+
+#include "node/core/redis/large_key.h"
+#include "node/service/base/range_scan.h"
+#include "node/service/replica/data_records.h"
+
+namespace dynamo {
+namespace {
+
+// A draw reads no more than a small key has.
+constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::kBytesOfOneValueMax;
+constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
+// The spans of about ten million fields.
+constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
+// A draw takes as long as this many fields do if all are read.
+constexpr uint64_t kFieldsOfADraw = 32, kDrawsOfAnyKey = 16;
+
+std::string_view NameInRecord(std::string_view record_key) { return record_key.substr(kHash128Bytes + 1); }
+
+// The shortest text after `before` that is not after `name`.
+Bytes Separator(std::string_view before, std::string_view name) {
+  const auto common = static_cast<size_t>(std::ranges::mismatch(before, name).in2 - name.begin());
+  return Bytes(name.substr(0, common + 1));
+}
+
+Status AddField(const KeyValue& record, redis::Fields* fields) {
+  Result<redis::Field> field = redis::DecodeRecord(record.value);
+  if (!field) return Fail(std::move(field.error()));
+  fields->emplace(NameInRecord(record.key), std::move(*field));
+  return {};
+}
+
+}  // namespace
+
+Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
+                                      redis::SomeFields* some) {
+  if (needed->random > 0) {
+    const bool few = needed->random <= std::max(kDrawsOfAnyKey, count / kFieldsOfADraw);
+    if (!few || 2 * (needed->random + needed->names.size()) > count) co_return false;
+    Spans spans = TakeSpans(key->position, count);
+    Result<bool> drawn = co_await Draw(key, &spans, needed, some);
+    if (!drawn || !*drawn) co_return drawn;
+    KeepSpans(key->position, std::move(spans));
+  }
+  if (!needed->page) co_return true;
+  const Status read = co_await ReadPage(key, *needed->page, some);
+  if (!read) co_return Fail(read.error());
+  co_return true;
+}
+
+// ---- Random fields
+
+void FieldPlaces::Spans::Divide(size_t at, uint64_t count, Bytes from) {
+  bytes += sizeof(Span) + from.size();
+  const uint64_t rest = std::exchange(all[at].places, count) - count;
+  all.insert(all.begin() + static_cast<ptrdiff_t>(at) + 1, {std::move(from), rest});
+}
+
+FieldPlaces::Spans FieldPlaces::TakeSpans(const Hash128& position, uint64_t count) {
+  auto known = spans_.extract(position);
+  if (known) span_bytes_ -= known.mapped().bytes;
+  if (known && known.mapped().places >= count) return std::move(known.mapped());
+  return {{{"", count}}, count, kBytesOfAMapEntry + sizeof(Span)};
+}
+
+void FieldPlaces::KeepSpans(const Hash128& position, Spans spans) {
+  if (spans.bytes > kSpanMemoryBytesMax) return;
+  // Positions are hashes, so any key gives way.
+  while (span_bytes_ + spans.bytes > kSpanMemoryBytesMax) {
+    const auto next = spans_.lower_bound({shard_->env.random->rng().Next(), 0});
+    span_bytes_ -= spans_.extract(next == spans_.end() ? spans_.begin() : next).mapped().bytes;
+  }
+  span_bytes_ += spans.bytes;
+  spans_.emplace(position, std::move(spans));
+}
+
+void FieldPlaces::OnWrite(const PlacedKey& key, const WriteOps& ops) {
+  const auto known = spans_.find(key.position);
+  if (known == spans_.end()) return;
+  Spans& spans = known->second;
+  const Bytes head = HeadRecordKey(key);
+  for (const WriteOp& op : ops) {
+    if (op.family != ColumnFamily::kElements) continue;
+    if (op.key == head && op.kind == WriteOp::Kind::kDelete) {
+      span_bytes_ -= spans_.extract(known).mapped().bytes;
+      return;
+    }
+    if (op.key == head || op.kind == WriteOp::Kind::kDelete) continue;
+    // The record may be new.
+    ++std::prev(std::ranges::upper_bound(spans.all, NameInRecord(op.key), std::less(), &Span::from))->places;
+    ++spans.places;
+  }
+}
+
+Async<Result<std::optional<KeyValue>>> FieldPlaces::DrawOne(KeyPtr key, Spans* spans) {
+  uint64_t place = shard_->env.random->rng().Below(spans->places);
+  size_t at = 0;
+  for (; place >= spans->all[at].places; ++at) place -= spans->all[at].places;
+  const bool is_last = at + 1 == spans->all.size();
+  const Bytes end = is_last ? EndOfRecords(key->position) : RecordKey(*key, spans->all[at + 1].from);
+  Bytes last;                      // The name of the last record that was passed.
+  uint64_t passed = 0, bytes = 0;  // Of the span `at`.
+  for (Bytes begin = RecordKey(*key, spans->all[at].from);; begin = RecordKey(*key, last) + '\0') {
+    const size_t items = std::min<uint64_t>(place + 1, kFieldsAtOnce);
+    auto page = co_await shard_->env.storage->Scan(ColumnFamily::kElements, begin, end, items, kFieldBytesAtOnce);
+    if (!page) co_return Fail(std::move(page.error()));
+    for (KeyValue& record : *page) {
+      if (passed >= kSpanFields || bytes >= kSpanBytes) {
+        spans->Divide(at++, std::exchange(passed, 0), Separator(last, NameInRecord(record.key)));
+        bytes = 0;
+      }
+      if (place-- == 0) co_return std::move(record);
+      last = NameInRecord(record.key);
+      ++passed;
+      bytes += record.key.size() + record.value.size();
+    }
+    if (!IsFull(*page, items, kFieldBytesAtOnce)) break;
+  }
+  spans->SetPlaces(at, passed);
+  co_return std::nullopt;
+}
+
+// Each draw that finds nothing takes a place away, and at least half of the others find a field that is still needed.
+Async<Result<bool>> FieldPlaces::Draw(KeyPtr key, Spans* spans, const redis::FieldsNeeded* needed,
+                                      redis::SomeFields* some) {
+  const uint64_t fields_min = 2 * (needed->random + needed->names.size());
+  for (uint64_t missing = needed->random; missing > 0;) {
+    // Records are lost.
+    if (spans->places < fields_min) co_return false;
+    const auto record = co_await DrawOne(key, spans);
+    if (!record) co_return Fail(record.error());
+    if (!*record) continue;
+    some->drawn.emplace_back(NameInRecord((*record)->key));
+    if (some->fields.contains(some->drawn.back())) continue;
+    if (Status added = AddField(**record, &some->fields); !added) co_return Fail(std::move(added.error()));
+    --missing;
+  }
+  co_return true;
+}
+
+// ---- Pages
+
+Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
+  if (cursor == 0) co_return Bytes();
+  if (const auto known = cursors_.find({key->position, cursor}); known != cursors_.end()) {
+    if (--known->second.users > 0) co_return known->second.name;
+    cursor_bytes_ -= kBytesOfAMapEntry + known->second.name.size();
+    co_return std::move(cursors_.extract(known).mapped().name);
+  }
+  // The second cursor of a scan is near the beginning, and may be from another node.
+  size_t items = kSpanFields;
+  for (Bytes begin = RecordKey(*key, "");; items = std::min(2 * items, kFieldsAtOnce)) {
+    const auto page = co_await shard_->env.storage->Scan(ColumnFamily::kElements, begin, EndOfRecords(key->position),
+                                                         items, kFieldBytesAtOnce);
+    if (!page) co_return Fail(page.error());
+    for (const KeyValue& record : *page) {
+      if (redis::CursorOfField(NameInRecord(record.key)) == cursor) co_return Bytes(NameInRecord(record.key));
+    }
+    if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Bytes();
+    begin = page->back().key + '\0';
+  }
+}
+
+void FieldPlaces::KeepCursor(const Hash128& position, const Bytes& name) {
+  const size_t bytes = kBytesOfAMapEntry + name.size();
+  if (bytes > kCursorMemoryBytesMax) return;
+  // Most are of scans that were given up.
+  if (cursor_bytes_ + bytes > kCursorMemoryBytesMax) {
+    cursors_.clear();
+    cursor_bytes_ = 0;
+  }
+  const auto [cursor, is_new] = cursors_.try_emplace({position, redis::CursorOfField(name)}, Cursor{name});
+  ++cursor->second.users;
+  if (is_new) cursor_bytes_ += bytes;
+}
+
+Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some) {
+  Result<Bytes> from = co_await FindCursor(key, wanted.cursor);
+  if (!from) co_return Fail(std::move(from.error()));
+  Storage* storage = shard_->env.storage;
+  const Bytes end = EndOfRecords(key->position);
+  const size_t items = std::min<uint64_t>(wanted.count, kFieldsAtOnce);
+  const auto page =
+      co_await storage->Scan(ColumnFamily::kElements, RecordKey(*key, *from), end, items, kFieldBytesAtOnce);
+  if (!page) co_return Fail(page.error());
+  for (const KeyValue& record : *page) {
+    if (Status added = AddField(record, &some->fields); !added) co_return added;
+  }
+  some->page = {std::move(*from), std::nullopt};
+  if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Status{};
+  // The cursor names a field that the client has not seen, since clients often remove those that they have seen.
+  const auto next =
+      co_await storage->Scan(ColumnFamily::kElements, page->back().key + '\0', end, /*max_items=*/1, kFieldBytesAtOnce);
+  if (!next) co_return Fail(next.error());
+  if (next->empty()) co_return Status{};
+  some->page->next = NameInRecord(next->front().key);
+  KeepCursor(key->position, *some->page->next);
+  co_return Status{};
+}
+
+}  // namespace dynamo

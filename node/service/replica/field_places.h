@@ -1,0 +1,71 @@
+// Finds random fields and pages of large hashes and sets, whose records are sorted by name and have no numbers.
+//
+// For random fields, memory divides the records of a key into *spans*, and knows how many each has at most. A draw
+// chooses one of all these places and reads up to it. If the span has fewer records, it notes that and chooses again.
+// So all fields have the same chance, and deleted records are passed only within one span. A key begins as one span,
+// which the draws divide as they read it: together they read the key once.
+//
+// For pages, memory has the names for the cursors that it has given. Any other cursor is searched for, page by page.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "node/core/redis/some_fields.h"
+#include "node/service/base/shard_context.h"
+
+namespace dynamo {
+
+// Of one shard. For each call the caller holds the key's lock. Errors are those of Storage.
+class FieldPlaces {
+ public:
+  explicit FieldPlaces(ShardContext* shard) : shard_(shard) {}
+
+  // Adds the random fields and the page to `some`. `count`: of all fields. False: it is better to read all of them.
+  // `needed` and `some` outlive the call.
+  Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
+
+  // Precedes each write of the key's records.
+  void OnWrite(const PlacedKey& key, const WriteOps& ops);
+
+ private:
+  struct Span {
+    Bytes from;  // It ends where the next one begins.
+    uint64_t places = 0;
+  };
+  struct Spans {
+    std::vector<Span> all;
+    uint64_t places = 0;
+    size_t bytes = 0;
+
+    void SetPlaces(size_t at, uint64_t now) { places += now - std::exchange(all[at].places, now); }
+    // Begins another span at `from`, after the first `count` records of this one.
+    void Divide(size_t at, uint64_t count, Bytes from);
+  };
+  struct Cursor {
+    Bytes name;
+    size_t users = 0;  // Scans that have got it, and have not come back with it.
+  };
+
+  Spans TakeSpans(const Hash128& position, uint64_t count);
+  void KeepSpans(const Hash128& position, Spans spans);
+  // nullopt: the place has no record.
+  Async<Result<std::optional<KeyValue>>> DrawOne(KeyPtr key, Spans* spans);
+  Async<Result<bool>> Draw(KeyPtr key, Spans* spans, const redis::FieldsNeeded* needed, redis::SomeFields* some);
+
+  // The name to go on with.
+  Async<Result<Bytes>> FindCursor(KeyPtr key, uint64_t cursor);
+  void KeepCursor(const Hash128& position, const Bytes& name);
+  Async<Status> ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
+
+  ShardContext* shard_;
+  std::map<Hash128, Spans> spans_;
+  size_t span_bytes_ = 0;
+  std::map<std::pair<Hash128, uint64_t>, Cursor> cursors_;
+  size_t cursor_bytes_ = 0;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,231 @@
+// Commands on a large set cost what they return.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/clients.h"
+#include "tests/sim/cluster/elements.h"
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+class RedisParts : public testing::Test {
+ protected:
+  static constexpr size_t kMembers = 6000, kNodes = 5;
+
+  RedisParts() : cluster_(Config()) {
+    Must(CreateType(&cluster_, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+    walk_ = cluster_.WalkOf(key_);
+    // Nearly all names share a long prefix, and more than half of them the next digit.
+    members_ = {"", "admin", "zebra"};
+    for (size_t i = 0; members_.size() < kMembers; ++i) members_.insert(fmt::format("eu-west:session:{}", 7000 + i));
+    Add(members_);
+    cluster_.RunFor(std::chrono::seconds(5));
+    for (const auto& [name, record] : RecordsAt(0)) whole_ += name.size() + record.size();
+    TakeScanned();
+  }
+
+  static SimClusterConfig Config() {
+    SimClusterConfig config;
+    config.nodes = kNodes;
+    config.partitions = 8;
+    config.service.anti_entropy_interval = Duration(0);
+    return config;
+  }
+
+  // `place`: in the order of the ring; the first three nodes are the owners.
+  SimNode& NodeAt(size_t place) { return cluster_.node(walk_[place]); }
+  const SimDisk::Family& RecordsAt(size_t place) { return NodeAt(place).disk().applied(ColumnFamily::kElements); }
+  Async<Result<CommandsReply>> Send(size_t place, redis::Command command) {
+    return NodeAt(place).service().redis_requests(0).Execute({key_, {std::move(command)}, 2, {}});
+  }
+  redis::Reply Do(size_t place, redis::Command command) {
+    return Must(cluster_.Await(Send(place, std::move(command)))).replies.at(0);
+  }
+  void Add(const std::set<Bytes>& members) {
+    redis::Command add{"sadd", ""};
+    add.insert(add.end(), members.begin(), members.end());
+    EXPECT_EQ(Do(0, add).number(), std::ssize(members));
+  }
+  static std::vector<Bytes> Texts(redis::ReplyView items) {
+    std::vector<Bytes> texts;
+    while (items.number > 0) texts.emplace_back(items.TakeItem().text);
+    return texts;
+  }
+  // Moves the cursor on.
+  std::vector<Bytes> Page(size_t place, Bytes* cursor) {
+    const redis::Reply reply = Do(place, {"sscan", "", *cursor, "count", "100"});
+    redis::ReplyView parts = reply.view();
+    *cursor = parts.TakeItem().text;
+    return Texts(parts.TakeItem());
+  }
+  // What all nodes have read of records since the last call, in whole sets.
+  double TakeScanned() {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < kNodes; ++i)
+      bytes += std::exchange(NodeAt(i).disk().scanned_bytes(ColumnFamily::kElements), 0);
+    return static_cast<double>(bytes) / static_cast<double>(whole_);
+  }
+  void Restart(size_t place) {
+    NodeAt(place).Crash();
+    NodeAt(place).Start();
+    cluster_.RunFor(std::chrono::seconds(20));
+    ASSERT_TRUE(cluster_.AwaitWhole());
+  }
+  void ExpectNothingLeft() {
+    const auto has_note = [&](size_t place) {
+      return std::ranges::any_of(NodeAt(place).disk().applied(ColumnFamily::kMeta),
+                                 [](const auto& entry) { return entry.first.starts_with("discarded/"); });
+    };
+    EXPECT_TRUE(cluster_.RunUntil([&] { return !has_note(0) && !has_note(1) && !has_note(2); }));
+    EXPECT_EQ(CheckElements(cluster_), std::vector<std::string>());
+  }
+
+  TestCluster cluster_;
+  const ObjectKey key_ = redis::ObjectOf(0, "set");
+  std::vector<size_t> walk_;
+  std::set<Bytes> members_;
+  uint64_t whole_ = 0;
+};
+
+TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
+  Do(0, {"srandmember", "", "100"});
+  redis::Command remove{"srem", ""};
+  std::set<Bytes> added;
+  for (int i = 0; i < 2000; ++i) {
+    remove.push_back(members_.extract(fmt::format("eu-west:session:{}", 10'000 + i)).value());
+    added.insert(fmt::format("eu-west:session:8000:{}", i));
+  }
+  Do(0, remove);
+  Add(added);
+  members_.merge(added);
+  constexpr size_t kDrawsOfEach = 20;
+  std::map<Bytes, double> drawn;
+  for (size_t i = 0; i < kMembers * kDrawsOfEach / 100; ++i) {
+    for (const Bytes& member : Texts(Do(0, {"srandmember", "", "-100"}).view())) ++drawn[member];
+  }
+  ASSERT_EQ(drawn.size(), kMembers);
+  double chi_squared = 0;
+  for (const Bytes& member : members_) {
+    const double off = drawn[member] - kDrawsOfEach;
+    chi_squared += off * off / kDrawsOfEach;
+  }
+  // Five standard deviations.
+  EXPECT_LT(chi_squared, kMembers + 550);
+}
+
+TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
+  for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
+  EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);
+  EXPECT_LT(TakeScanned(), 128);
+}
+
+TEST_F(RedisParts, AScanGoesOnAtAnyNodeAndReadsTheSetOnce) {
+  std::multiset<Bytes> seen;
+  Bytes cursor = "0";
+  for (size_t page = 0; page < kMembers / 100; ++page) {
+    for (const Bytes& member : Page((page + 1) % kNodes, &cursor)) seen.insert(member);
+  }
+  EXPECT_EQ(cursor, "0");
+  EXPECT_TRUE(std::ranges::equal(seen, members_));
+  EXPECT_LT(TakeScanned(), 1.2);
+}
+
+TEST_F(RedisParts, AScanOutlastsARestartAndTheRemovalOfItsNextMember) {
+  Bytes cursor = "0";
+  for (int page = 0; page < 10; ++page) Page(0, &cursor);
+  Restart(0);
+  EXPECT_EQ(Page(0, &cursor).at(0), *std::next(members_.begin(), 1000));
+  Do(0, {"srem", "", *std::next(members_.begin(), 1100)});
+  EXPECT_EQ(Page(3, &cursor).at(0), *std::next(members_.begin(), 1101));
+  Do(0, {"srem", "", *std::next(members_.begin(), 1201)});
+  Restart(0);
+  EXPECT_EQ(Page(0, &cursor).at(0), *members_.begin());
+}
+
+TEST_F(RedisParts, ANodeWithoutACopyReadsNoMembersBesideWriters) {
+  std::vector<Answer<Result<CommandsReply>>> answers;
+  for (size_t i = 0; i < 100; ++i) {
+    answers.push_back(cluster_.Begin(Send(0, {"sadd", "", std::to_string(i)})));
+    EXPECT_EQ(Do(3 + i % 2, {"sismember", "", "admin"}).number(), 1);
+    EXPECT_EQ(Do(3 + i % 2, {"ttl", ""}).number(), -1);
+  }
+  cluster_.RunFor(std::chrono::seconds(2));
+  EXPECT_EQ(Do(4, {"scard", ""}).number(), kMembers + 100);
+  EXPECT_EQ(TakeScanned(), 0);
+}
+
+TEST_F(RedisParts, ANodeWithoutACopyReadsWhileAnyOwnerHangs) {
+  for (size_t owner = 0; owner < 3; ++owner) {
+    Bytes cursor = "0";
+    Page(4, &cursor);
+    NodeAt(owner).Pause();
+    EXPECT_EQ(Do(4, {"scard", ""}).number(), kMembers);
+    EXPECT_FALSE(Page(4, &cursor).empty());
+    NodeAt(owner).Resume();
+    cluster_.RunFor(std::chrono::seconds(20));
+  }
+}
+
+TEST_F(RedisParts, DelIsAnsweredBeforeTheMembersAreRead) {
+  // This owner has nothing in memory.
+  Restart(1);
+  TakeScanned();
+  EXPECT_EQ(Do(0, {"del", ""}).number(), 1);
+  EXPECT_GT(RecordsAt(0).size(), kMembers / 2);
+  EXPECT_EQ(Do(2, {"scard", ""}).number(), 0);
+  ExpectNothingLeft();
+  EXPECT_LT(TakeScanned(), 3 * 1.25);
+}
+
+TEST_F(RedisParts, MembersOfAReplacedSetGoAfterACrash) {
+  Do(0, {"set", "", "small"});
+  ASSERT_TRUE(cluster_.RunUntil([&] { return RecordsAt(0).size() < kMembers; }));
+  NodeAt(0).Pause();
+  NodeAt(0).disk().Sync([] {});
+  cluster_.RunFor(std::chrono::seconds(1));
+  NodeAt(0).Crash();
+  ASSERT_FALSE(RecordsAt(0).empty());
+  NodeAt(0).Start();
+  cluster_.RunFor(std::chrono::seconds(20));
+  ExpectNothingLeft();
+  EXPECT_EQ(Do(0, {"get", ""}).text(), "small");
+}
+
+TEST_F(RedisParts, ANewSetHasNoMembersOfTheDeletedOneAndLosesNone) {
+  const std::set<Bytes> last(std::prev(members_.end(), 2000), members_.end());
+  Do(0, {"del", ""});
+  ASSERT_GT(RecordsAt(0).size(), last.size());
+  Add(last);
+  EXPECT_EQ(Do(0, {"sismember", "", "admin"}).number(), 0);
+  cluster_.RunFor(std::chrono::seconds(20));
+  ExpectNothingLeft();
+  EXPECT_EQ(RecordsAt(0).size(), 1 + last.size());
+}
+
+// As after a release that knows no notes has stored another set.
+TEST_F(RedisParts, ANoteDeletesNoMembersOfASetThatIsThere) {
+  const Bytes position = RecordsAt(0).begin()->first.substr(0, kHash128Bytes);
+  NodeAt(0).Crash();
+  NodeAt(0).disk().ChangeOffline({{WriteOp::Kind::kPut, ColumnFamily::kMeta, "discarded/" + position, {}}});
+  NodeAt(0).Start();
+  ExpectNothingLeft();
+}
+
+TEST_F(RedisParts, MembersOfAnExpiredSetGo) {
+  Do(0, {"expire", "", "10"});
+  EXPECT_TRUE(cluster_.RunUntil([&] { return RecordsAt(0).empty() && RecordsAt(1).empty() && RecordsAt(2).empty(); }));
+  ExpectNothingLeft();
+  EXPECT_LT(TakeScanned(), 3 * 1.25);
+}
+
+}  // namespace
+}  // namespace dynamo::sim
