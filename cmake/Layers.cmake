@@ -46,8 +46,8 @@ endfunction()
 # are combined into `asan` or `tsan`, except that of the simulator, `asan-sim`. Tests with the label `soak` run only with
 # `tests/run --long`.
 
-foreach(layer IN ITEMS unit contract smoke bench tidy checker sim cluster chaos compat console fresh package kubernetes
-                       asan asan-sim fuzz tsan soak)
+foreach(layer IN ITEMS unit contract smoke bench tidy checker sim sim-short cluster chaos compat console fresh package
+                       kubernetes asan asan-sim fuzz tsan soak)
   add_custom_target(test_${layer})
 endforeach()
 

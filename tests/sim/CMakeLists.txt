@@ -20,14 +20,29 @@ foreach(source IN LISTS service_sources)
   list(APPEND source_names "${name}")
   list(APPEND planted_sources "${service_bugs}/${name}")
 endforeach()
-add_custom_command(OUTPUT ${planted_sources}
+set(session_sources)
+set(planted_session_sources)
+foreach(part IN ITEMS batch keyspace_commands requests session)
+  list(APPEND source_names "node/api/redis_${part}.cc")
+  list(APPEND session_sources "${PROJECT_SOURCE_DIR}/node/api/redis_${part}.cc")
+  list(APPEND planted_session_sources "${service_bugs}/node/api/redis_${part}.cc")
+endforeach()
+add_custom_command(OUTPUT ${planted_sources} ${planted_session_sources}
   COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/plant_bugs.py" "${service_bugs}" ${source_names}
   WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-  DEPENDS plant_bugs.py planted_bugs.txt ${service_sources} COMMENT "Planting bugs in the service" VERBATIM)
+  DEPENDS plant_bugs.py planted_bugs.txt ${service_sources} ${session_sources}
+  COMMENT "Planting bugs in the service" VERBATIM)
 add_library(dynamo_service_bugs STATIC EXCLUDE_FROM_ALL ${planted_sources})
 target_include_directories(dynamo_service_bugs PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(dynamo_service_bugs PUBLIC DYNAMO_PLANTED_BUGS)
 target_link_libraries(dynamo_service_bugs PUBLIC dynamo_env dynamo_protocol dynamo_core dynamo_base)
+# The sessions of the Redis API likewise. Their originals share an object file with other parts of the API, so the linker
+# gets both, and takes the first.
+add_library(dynamo_api_bugs STATIC EXCLUDE_FROM_ALL ${planted_session_sources})
+add_dependencies(dynamo_api_bugs dynamo_service_bugs) # One target at a time may run the command above.
+target_link_libraries(dynamo_api_bugs PUBLIC dynamo_api)
+target_compile_definitions(dynamo_api_bugs PUBLIC DYNAMO_PLANTED_BUGS)
+target_link_options(dynamo_api_bugs INTERFACE LINKER:--allow-multiple-definition)
 dynamo_program_test(plant_bugs unit COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/plant_bugs_test.py")
 
 # Clusters of real nodes, once over the service of production and once over the
@@ -36,7 +51,8 @@ file(GLOB cluster_sources CONFIGURE_DEPENDS "cluster/*.cc")
 list(FILTER cluster_sources EXCLUDE REGEX "_test\\.cc$")
 foreach(suffix IN ITEMS "" "_bugs")
   add_library(dynamo_sim_cluster${suffix} STATIC ${cluster_sources})
-  target_link_libraries(dynamo_sim_cluster${suffix} PUBLIC dynamo_service${suffix} dynamo_sim dynamo_oracle Boost::json)
+  target_link_libraries(dynamo_sim_cluster${suffix}
+    PUBLIC dynamo_service${suffix} dynamo_api${suffix} dynamo_sim dynamo_oracle Boost::json)
   add_executable(simulate${suffix} simulate.cc)
   target_link_libraries(simulate${suffix} PRIVATE dynamo_sim_cluster${suffix} CLI11::CLI11)
 endforeach()
@@ -80,4 +96,7 @@ if(NOT DYNAMO_SANITIZE)
   foreach(bug IN ITEMS ack-before-w merge-drops-concurrent)
     dynamo_program_test(smoke_finds_${bug} smoke COMMAND simulate_bugs --seeds 1..500 --plant ${bug} --expect-violation)
   endforeach()
+  # The next seeds, as many as CI has time for.
+  dynamo_program_test(sim_short_seeds sim-short NEEDS simulate_bugs PROPERTIES PROCESSORS 2
+    COMMAND simulate_bugs --seeds 51..350 --jobs 2)
 endif()

@@ -46,6 +46,7 @@ bool PrintBugRow(const BugRow& row) {
   const auto says = [&row](std::string_view words) { return row.found_by.find(words) != std::string_view::npos; };
   options.reduction.ring_always = says("that change the ring");
   options.reduction.data_always = says("counters and sets");
+  options.reduction.redis_always = says("Redis commands");
   options.reduction.backups_always = says("backups");
   for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
     if (!Shows(seed, options)) continue;

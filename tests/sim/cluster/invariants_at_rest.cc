@@ -5,6 +5,8 @@
 
 #include "node/core/datatype/data_codec.h"
 #include "node/core/reap/prune.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/service/replica/hint_store.h"
 #include "tests/sim/clock.h"
@@ -47,6 +49,8 @@ std::string Invariants::LeftByReaping(bool counted) {
       if (!object) continue;
       // A tombstone with a timestamp in the future stays until then: the next write would have a lower timestamp.
       if (object->timestamp > now) continue;
+      if (redis::IsRedisKey(ParseStorageKey(storage_key).value()) && redis::KeyState(*object, now).latest() > now)
+        continue;
       const size_t entries = object->vclock.size();
       if (!IsWorthReaping(*object, of_any_age) && (!counted || entries <= actors)) continue;
       return fmt::format("node {} has {} of {} entries, of {} actors, for {}", i,

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/node.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "tests/sim/names.h"
@@ -69,6 +70,7 @@ void SimNode::Start() {
   run_->clock = std::make_unique<SimClock>(world_, run_->process, steady, config_.drift_ppm);
   run_->clock->SetSkew(skew_);
   run_->clock->SetWallDrift(wall_drift_ppm_);
+  clock_errors_ = clock_errors();
   run_->seeds = std::make_unique<Seeds>(config_.seeds);
   std::vector<ShardEnv> envs;
   for (ShardIndex index = 0; index < config_.shards; ++index) {
@@ -93,6 +95,7 @@ void SimNode::Start() {
 
 void SimNode::Crash() {
   DYNAMO_CHECK(run_);
+  clock_errors_ = clock_errors();
   for (auto& shard : run_->shards) shard->scope.Kill();
   world_->KillProcess(run_->process);
   for (auto& shard : run_->shards) shard->transport.Abandon();
@@ -125,12 +128,22 @@ void SimNode::Resume() {
 
 void SimNode::SetSkew(Duration skew) {
   skew_ = skew;
+  clock_errors_ = clock_errors();
   if (run_) run_->clock->SetSkew(skew);
+  clock_errors_ = clock_errors();
 }
 
 void SimNode::SetWallDrift(int64_t ppm) {
   wall_drift_ppm_ = ppm;
+  clock_errors_ = clock_errors();
   if (run_) run_->clock->SetWallDrift(ppm);
+}
+
+SimNode::ClockErrors SimNode::clock_errors() const {
+  if (!run_) return clock_errors_;
+  const Duration off =
+      Duration(static_cast<int64_t>(run_->clock->WallNow() - kWallEpoch)) - world_->now().time_since_epoch();
+  return {std::max(clock_errors_.ahead, off), std::max(clock_errors_.behind, -off)};
 }
 
 }  // namespace dynamo::sim

@@ -33,6 +33,8 @@ struct SimNodeConfig {
   Logger::Sink log_sink;
 };
 
+struct RedisPort;
+
 class SimNode {
  public:
   SimNode(SimWorld* world, SimNetwork* network, SimNodeConfig config);
@@ -58,6 +60,10 @@ class SimNode {
   AdminHandler& admin() { return run_->service->admin(); }
   Scope& scope(ShardIndex shard) { return run_->shards[shard]->scope; }
   Metrics& metrics() { return run_->metrics; }
+  Clock& clock() { return *run_->clock; }
+  Random& random(ShardIndex shard) { return run_->shards[shard]->random; }
+  // Empty until a RedisConnection needs it.
+  std::shared_ptr<RedisPort>& redis_port(ShardIndex shard) { return run_->shards[shard]->redis_port; }
 
   const SimNodeConfig& config() const { return config_; }
   // The name that the node advertises, and the address where it listens from its next start on.
@@ -72,6 +78,11 @@ class SimNode {
   Duration skew() const { return skew_; }
   // Drift of the wall clock alone, now and after later starts.
   void SetWallDrift(int64_t ppm);
+  // The most that the wall clock has been off, in any run so far.
+  struct ClockErrors {
+    Duration ahead{0}, behind{0};
+  };
+  ClockErrors clock_errors() const;
   // Delays each event of the current run.
   void SetLag(Duration lag) { world_->SetLag(run_->process, lag); }
   uint64_t starts() const { return starts_; }
@@ -86,6 +97,7 @@ class SimNode {
     SimTransport transport;
     SimShardLink link;
     SimBackupStorages backups;
+    std::shared_ptr<RedisPort> redis_port;
   };
   struct Run {
     ProcessId process = kNobody;
@@ -107,6 +119,7 @@ class SimNode {
   std::string listens_at_;
   Duration skew_{0};
   int64_t wall_drift_ppm_ = 0;
+  ClockErrors clock_errors_;  // Until the clock was last changed.
   bool paused_ = false;
   bool stopped_itself_ = false;
   uint64_t starts_ = 0;

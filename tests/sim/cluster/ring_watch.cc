@@ -9,6 +9,7 @@
 
 #include "node/core/datatype/data_codec.h"
 #include "node/core/reap/prune.h"
+#include "node/core/redis/key_value.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/ring/ns_in_use.h"
 #include "node/core/ring/preference_list.h"
@@ -55,7 +56,20 @@ std::optional<size_t> OwnerLacking(SimCluster& cluster, const Topology& topology
   return std::nullopt;
 }
 
-bool MayBeReaped(const SimCluster& cluster, const Bytes& dropped) {
+// A Redis key whose expiry some clock has reached.
+bool MayHaveExpired(SimCluster& cluster, const Bytes& dropped) {
+  const Result<Object> object = redis::DecodeStored(dropped);
+  const auto metadata = object && object->siblings.size() == 1 ? redis::MetadataOf(object->siblings[0]) : std::nullopt;
+  if (!metadata || metadata->expiry.at_ms == 0) return false;
+  Duration ahead{0};
+  for (size_t i = 0; i < cluster.size(); ++i) ahead = std::max(ahead, cluster.node(i).clock_errors().ahead);
+  const WallMicros latest =
+      kWallEpoch + static_cast<WallMicros>((cluster.world().now() + ahead).time_since_epoch().count());
+  return metadata->expiry.at_ms <= latest / 1000;
+}
+
+bool MayBeReaped(SimCluster& cluster, const Bytes& dropped) {
+  if (MayHaveExpired(cluster, dropped)) return true;
   if (cluster.config().service.reap_interval == Duration(0)) return false;
   const Result<DataHead> head = DecodeHead(dropped);
   const Result<Object> object = redis::DecodeStored(dropped);

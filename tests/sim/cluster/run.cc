@@ -85,7 +85,8 @@ class Run {
     }
     Workload workload(&cluster, plan_.workload, say_);
     DataWorkload data(&cluster, plan_, say_);
-    RedisWorkload commands(&cluster, plan_, say_);
+    RedisWorkload commands(&cluster, plan_, say_, [this](oracle::Violation found) { Report(std::move(found)); });
+    commands.Prepare();
     ListingWorkload listings(&cluster, plan_, say_, [this](oracle::Violation found) { Report(std::move(found)); });
     if (const Status stored = listings.Create(); !stored) {
       Report({"P15", "", "names to list are not stored: " + stored.error().message});
@@ -218,7 +219,7 @@ class Run {
     for (const std::string& answer : workload.wrong_answers()) Report({"P14", "", answer});
     JudgeSessions(workload, invariants);
     if (plan_.data.clients > 0) JudgeData(cluster, data);
-    for (oracle::Violation& found : world_.Await(cluster.clients(), commands.Check())) Report(std::move(found));
+    for (std::string& failure : world_.Await(cluster.clients(), commands.Check())) Report({"P15", "", failure});
     // The reads have repaired all owners.
     AwaitEqualReplicas(cluster, keys);
     if (broken()) return;
@@ -235,6 +236,7 @@ class Run {
     CheckDisks(cluster);
     if (broken()) return;
     for (std::string& failure : world_.Await(cluster.clients(), listings.ListAll())) Report({"P15", "", failure});
+    for (std::string& failure : world_.Await(cluster.clients(), commands.ScanAll())) Report({"P15", "", failure});
     const Duration ahead_max = service.membership.clock_ahead_max;
     for (const std::string& failure : StampWithTheTrueTime(cluster, ahead_max)) Report({"P17", "", failure});
     // A member with a lost disk waits for its replacement, and fallbacks serve for it.

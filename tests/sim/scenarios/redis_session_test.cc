@@ -1,0 +1,93 @@
+// Sessions of the Redis API that run at the same time, at several nodes.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/clients.h"
+#include "tests/sim/cluster/redis_connection.h"
+#include "tests/sim/cluster/redis_races.h"
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+class SessionCluster : public TestCluster {
+ public:
+  explicit SessionCluster(std::string_view bug = kNoBug, size_t nodes = 7) : TestCluster(ConfigWith(bug, nodes)) {
+    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+  }
+
+  size_t CoordinatorOf(std::string_view key) { return WalkOf(redis::ObjectOf(kDatabaseOfRaces, key)).front(); }
+
+ private:
+  static SimClusterConfig ConfigWith(std::string_view bug, size_t nodes) {
+    SimClusterConfig config;
+    config.nodes = nodes;
+    config.planted = bug;
+    return config;
+  }
+};
+
+std::string WrongAfter(Race race, std::string_view bug) {
+  SessionCluster cluster(bug);
+  return RunRace(&cluster, race);
+}
+
+// The data takes longer to write than the lock.
+std::string WrongWithSlowData(Race race, std::string_view bug) {
+  for (const size_t nodes : {9, 8, 6, 5}) {
+    SessionCluster cluster(bug, nodes);
+    if (cluster.CoordinatorOf(kRacedKey) == cluster.CoordinatorOf(kRacedLock)) continue;
+    cluster.node(cluster.CoordinatorOf(kRacedKey)).SetLag(std::chrono::milliseconds(50));
+    return RunRace(&cluster, race);
+  }
+  return "one node coordinates both keys in each ring";
+}
+
+TEST(RedisSessions, GetEachNumberOnce) {
+  EXPECT_EQ(WrongAfter(Race::kNumbers, kNoBug), "");
+  EXPECT_EQ(WrongAfter(Race::kNumbers, "redis-commands-anywhere"), "a number is given twice");
+}
+
+TEST(RedisSessions, WatchGuardsAScript) {
+  EXPECT_EQ(WrongAfter(Race::kWatchedScript, kNoBug), "");
+  EXPECT_EQ(WrongAfter(Race::kWatchedScript, "redis-watch-ends-at-script"), "updates are lost");
+}
+
+TEST(RedisSessions, WatchGuardsWhatFollowsACommandWithoutAKey) {
+  EXPECT_EQ(WrongAfter(Race::kWatchedAfterPing, kNoBug), "");
+  EXPECT_EQ(WrongAfter(Race::kWatchedAfterPing, "redis-watch-ends-at-keyless"), "updates are lost");
+}
+
+TEST(RedisSessions, APipelineWritesBeforeItUnlocks) {
+  EXPECT_EQ(WrongWithSlowData(Race::kLockedPipeline, kNoBug), "");
+  EXPECT_EQ(WrongWithSlowData(Race::kLockedPipeline, "redis-keys-run-at-once"), "updates are lost");
+}
+
+TEST(RedisSessions, ATransactionWritesBeforeItUnlocks) {
+  EXPECT_EQ(WrongWithSlowData(Race::kLockedTransaction, kNoBug), "");
+  EXPECT_EQ(WrongWithSlowData(Race::kLockedTransaction, "redis-keys-run-at-once"), "updates are lost");
+}
+
+TEST(RedisSessions, RenameLosesNoMemberThatIsAddedMeanwhile) {
+  EXPECT_EQ(WrongAfter(Race::kRename, kNoBug), "");
+  EXPECT_EQ(WrongAfter(Race::kRename, "redis-rename-deletes-unchecked"), "members are lost");
+}
+
+TEST(RedisSessions, ATransactionEndsWithItsNode) {
+  constexpr Duration kLimit = std::chrono::seconds(10);
+  SessionCluster cluster;
+  RedisConnection before(&cluster, 0, cluster.world().MakeRng("before"));
+  Must(cluster.Await(before.Send({{"multi"}, {"set", "key", "value"}}, kLimit)));
+  cluster.Crash({0});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  EXPECT_FALSE(cluster.Await(before.Send({{"exec"}}, kLimit)));
+  RedisConnection after(&cluster, 0, cluster.world().MakeRng("after"));
+  EXPECT_TRUE(Must(cluster.Await(after.Send({{"get", "key"}}, kLimit))).front() == redis::Reply::Null());
+}
+
+}  // namespace
+}  // namespace dynamo::sim
