@@ -46,19 +46,19 @@ bool IsBarrier(const RedisRequest& request) {
          !request.type->Is(SessionCommand::kEval);
 }
 
-bool Touches(const RedisRequest& request, const RedisKeyspace::Key& key) {
+bool MayChange(const RedisRequest& request, const RedisKeyspace::Key& key) {
   if (request.reply) return false;
   if (request.type->Is(SessionCommand::kFlushAll)) return true;
-  if (request.type->Is(SessionCommand::kCopy)) return request.words[1] == key.name || request.words[2] == key.name;
+  if (request.type->Is(SessionCommand::kCopy)) return request.words[2] == key.name;
   const auto is_key = [&](size_t at) { return request.words[at] == key.name; };
-  return request.database == key.database &&
+  return request.type->writes() && request.database == key.database &&
          (request.type->Is(SessionCommand::kFlushDb) || std::ranges::any_of(request.keys, is_key));
 }
 
 // From the first barrier on, commands are not in the step that checks the watched key.
 std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& requests, const RedisKeyspace::Key& key) {
   const auto barrier = std::ranges::find_if(requests, IsBarrier);
-  if (std::none_of(barrier, requests.end(), [&](const RedisRequest& later) { return Touches(later, key); })) {
+  if (std::none_of(barrier, requests.end(), [&](const RedisRequest& later) { return MayChange(later, key); })) {
     return std::nullopt;
   }
   return redis::Reply::Error(

@@ -134,10 +134,12 @@ def random_steps(chance: random.Random, connections: int) -> list[tuple[int, lis
     # One client watches a key, which another one may change before the transaction.
     watched = chance.choice(KEYS)
     between = [command for command in commands[:3] if command[0] not in (b"MULTI", b"EXEC")][: chance.randrange(4)]
+    # WATCH cannot guard its key beyond these commands, so such a transaction may be refused.
+    guarded = [command for command in commands[3:] if command[0] not in (b"COPY", b"RENAME", b"RENAMENX", b"FLUSHDB")]
     return [
         (first, [[b"WATCH", watched], *([[b"UNWATCH"]] if chance.random() < 0.1 else []), [b"TYPE", watched]]),
         (chance.randrange(connections), between),
-        (first, [[b"MULTI"], *commands[3 : 3 + chance.randrange(4)], [b"EXEC"], [b"DISCARD"], [b"UNWATCH"]]),
+        (first, [[b"MULTI"], *guarded[: chance.randrange(4)], [b"EXEC"], [b"DISCARD"], [b"UNWATCH"]]),
     ]
 
 
