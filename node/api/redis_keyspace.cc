@@ -90,6 +90,7 @@ redis::Reply RedisErrorOf(const Error& error) {
   switch (error.code) {
     case Errc::kOverloaded: return with("TRYAGAIN");
     case Errc::kUnavailable: return with("CLUSTERDOWN");
+    case Errc::kTimeout: return with(error.message.starts_with("timeout") ? "ERR" : "ERR timeout:");
     case Errc::kReadOnly: return with("OOM");
     case Errc::kNotFound:
       return with("ERR", ": create it with dynamoctl type create redis --policy siblings --durability interval");

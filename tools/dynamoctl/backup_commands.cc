@@ -239,7 +239,11 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
       restore
           ->add_option("--bucket", wanted.bucket, "Only objects of this bucket, or of this database of the type redis")
           ->needs(type);
-  restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
+  CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
+  // An empty name, as from a variable that is not set, would select everything.
+  for (CLI::Option* selection : {type, bucket, key}) {
+    selection->check([](const std::string& name) { return name.empty() ? "must not be empty" : ""; });
+  }
   restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
 
   const auto deleted = std::make_shared<BackupArguments>();

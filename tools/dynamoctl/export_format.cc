@@ -186,6 +186,7 @@ Value ValueIn(Members& members) {
   if (value.content_type.empty()) value.content_type = "application/octet-stream";
   value.charset = members.Text("charset", /*required=*/false);
   value.content_encoding = members.Text("contentEncoding", /*required=*/false);
+  value.last_modified = members.Text("lastModified", /*required=*/false);
   members.ForEach("metadata", [&](Members& one) { value.metadata.emplace_back(one.Text("name"), one.Text("value")); });
   members.ForEach("indexes", [&](Members& one) { value.indexes.emplace_back(one.Text("field"), one.Text("value")); });
   members.ForEach("links",

@@ -190,6 +190,12 @@ Status ImportFile(const Settings& settings, const ImportArguments& arguments, Im
   std::istream* in = settings.in;
   if (arguments.source != "-") {
     file.open(arguments.source, std::ios::binary);
+    // An address may have a password.
+    if (const size_t scheme = arguments.source.find("://"); !file && scheme != std::string::npos) {
+      return Fail(Errc::kInvalidArgument,
+                  fmt::format("cannot import from {}://; use http://, https://, redis:// or rediss://",
+                              arguments.source.substr(0, scheme)));
+    }
     if (!file) {
       return Fail(Errc::kNotFound, fmt::format("cannot read {}: {}", arguments.source, std::strerror(errno)));
     }
@@ -230,8 +236,9 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
 
 void PrintCounts(const Settings& settings, const ImportCounts& counts) {
   if (settings.json()) {
-    const json::object all{
+    json::object all{
         {"written", counts.written}, {"unchanged", counts.unchanged}, {"kept", counts.kept}, {"failed", counts.failed}};
+    if (counts.expired > 0) all["expired"] = counts.expired;
     *settings.out << json::serialize(all) << '\n';
     return;
   }
@@ -240,6 +247,7 @@ void PrintCounts(const Settings& settings, const ImportCounts& counts) {
   if (counts.kept > 0) {
     *settings.out << fmt::format("; {} have another value, and keep it (see --existing)", counts.kept);
   }
+  if (counts.expired > 0) *settings.out << fmt::format("; {} have expired since the export", counts.expired);
   if (counts.failed > 0) *settings.out << fmt::format("; {} failed", counts.failed);
   *settings.out << '\n';
 }
@@ -391,6 +399,9 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       ->add_option("--redis-port", arguments->redis_port,
                    "For keys of Redis: the port of the node in --http for clients of Redis")
       ->envname("DYNAMO_REDIS_PORT")
+      // Kubernetes sets the variable to tcp://ADDRESS:PORT for a Service called dynamo-redis.
+      ->transform(
+          [](const std::string& port) { return port.starts_with("tcp://") ? port.substr(port.rfind(':') + 1) : port; })
       ->capture_default_str();
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while a node does not respond")
       ->check(CLI::NonNegativeNumber)

@@ -139,6 +139,7 @@ void Importer::Take(const Done& done) {
       case Written::kWritten: ++counts_.written; break;
       case Written::kUnchanged: ++counts_.unchanged; break;
       case Written::kKept: ++counts_.kept; break;
+      case Written::kExpired: ++counts_.expired; break;
     }
     return;
   }

@@ -23,7 +23,7 @@ struct Value {
   std::string content_type, charset, content_encoding;
   std::vector<std::pair<std::string, std::string>> metadata, indexes;  // Sorted.
   std::vector<Link> links;                                             // Sorted.
-  std::string last_modified;                                           // As HTTP writes dates.
+  std::string last_modified;                                           // As HTTP or an export writes dates.
   bool deleted = false;                                                // This sibling is a tombstone.
 };
 // Whether both differ at most in the time of their last modification.

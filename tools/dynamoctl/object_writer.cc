@@ -6,10 +6,13 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
+
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -51,7 +54,7 @@ bool Has(const json::object& properties, const json::object& wanted) {
 }  // namespace
 
 Result<Written> ObjectWriter::Write(const StoredObject& object) {
-  if (object.datatype.empty()) return WriteSiblings(object);
+  if (object.datatype.empty()) return NamesRedisKey(object.name) ? WriteRedisKey(object) : WriteSiblings(object);
   return object.datatype == "counter" ? WriteCounter(object) : WriteSet(object);
 }
 
@@ -77,6 +80,33 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
     if (Status put = client_.Put(object.name, value, context); !put) return Fail(put.error());
     context.clear();
   }
+  return Written::kWritten;
+}
+
+// The node gives the value new stamps, so values are compared as clients of Redis see them, and siblings are merged
+// here.
+Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  const auto now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  redis::KeyState wanted = RedisKeyOf(object.siblings, now);
+  if (!wanted.exists()) return Written::kExpired;
+  Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
+  const Status created = client_.Create(object.name, value);
+  if (created) return Written::kWritten;
+  if (created.error().code != Errc::kConflict) return Fail(created.error());
+
+  auto found = client_.Get(object.name);
+  if (!found) return Fail(found.error());
+  const redis::KeyState there = RedisKeyOf(found->values, now);
+  if (there.exists() && existing_ == Existing::kAdd && !there.ShowsTheSameAs(wanted)) {
+    found->values.insert(found->values.end(), object.siblings.begin(), object.siblings.end());
+    wanted = RedisKeyOf(found->values, now);
+    if (!wanted.exists() || there.ShowsTheSameAs(wanted)) return Written::kKept;
+    value = ValueOfRedisKey(wanted);
+  }
+  if (there.ShowsTheSameAs(wanted)) return Written::kUnchanged;
+  if (there.exists() && existing_ == Existing::kKeep) return Written::kKept;
+  if (Status put = client_.Put(object.name, value, found->context); !put) return Fail(put.error());
   return Written::kWritten;
 }
 

@@ -18,6 +18,7 @@ enum class Written {
   kWritten,
   kUnchanged,  // It has this value already.
   kKept,       // It has another value.
+  kExpired,    // It is a key of Redis whose time to live has ended.
 };
 
 // Every call can be repeated after an error, also if its outcome is unknown: it reads first, and writes what is
@@ -33,6 +34,7 @@ class ObjectWriter {
 
  private:
   Result<Written> WriteSiblings(const StoredObject& object);
+  Result<Written> WriteRedisKey(const StoredObject& object);
   Result<Written> WriteCounter(const StoredObject& object);
   Result<Written> WriteSet(const StoredObject& object);
   Status CheckSiblings(const ObjectName& name);

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
+#include <ctime>
 #include <ostream>
 #include <string_view>
 #include <utility>
@@ -19,6 +21,17 @@ namespace {
 namespace json = boost::json;
 
 ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
+
+// Of the whole seconds that an export or HTTP names; 0: not known.
+WallMicros TimeOfValue(const Value& value) {
+  constexpr WallMicros kMicroseconds = 1'000'000;
+  for (const char* format : {"%Y-%m-%dT%H:%M:%SZ", "%a, %d %b %Y %H:%M:%S GMT"}) {
+    std::tm parts{};
+    if (::strptime(value.last_modified.c_str(), format, &parts) == nullptr) continue;
+    return static_cast<WallMicros>(std::max<time_t>(0, ::timegm(&parts))) * kMicroseconds;
+  }
+  return 0;
+}
 
 // Null if there is none.
 const json::value& MemberOrNull(const json::value& object, std::string_view name) {
@@ -104,18 +117,33 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
                                            hidden ? "; " + HiddenBucketText(given.type, given.bucket) : ""));
 }
 
-std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const std::vector<Value>& siblings) {
-  ObjectName given = GivenName(stored);
-  if (!redis::DatabaseNamed(given.type, given.bucket)) return std::nullopt;
+bool NamesRedisKey(const ObjectName& stored) { return redis::IsRedisKey({stored.type, stored.bucket, {}}); }
+
+redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now) {
   Object object;
   for (const Value& value : siblings) {
     Sibling& sibling = object.siblings.emplace_back();
     sibling.tombstone = value.deleted;
+    sibling.last_modified_us = TimeOfValue(value);
     sibling.content.value = value.data;
-    sibling.content.content_type = value.content_type;
     sibling.content.user_metadata = value.metadata;
   }
-  const redis::KeyState key(object, /*now=*/0);
+  return {object, now};
+}
+
+Value ValueOfRedisKey(const redis::KeyState& key) {
+  Content content = key.ToContent();
+  Value value;
+  value.data = std::move(content.value);
+  value.content_type = "application/octet-stream";
+  value.metadata = std::move(content.user_metadata);
+  return value;
+}
+
+std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const std::vector<Value>& siblings) {
+  ObjectName given = GivenName(stored);
+  if (!redis::DatabaseNamed(given.type, given.bucket)) return std::nullopt;
+  const redis::KeyState key = RedisKeyOf(siblings, /*now=*/0);
   const char* kind = "string";
   if (key.kind() == redis::Kind::kHash) kind = "hash";
   if (key.kind() == redis::Kind::kSet) kind = "set";

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "node/core/redis/key_state.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/settings.h"
 
@@ -22,6 +23,11 @@ std::string HiddenBucketText(const std::string& type, const std::string& bucket)
 
 // Reads a key by its given name, and prints its value, kind and time to live. kNotFound: there is no such key.
 Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query);
+
+bool NamesRedisKey(const ObjectName& stored);
+// What the siblings of a Redis key give together at that time, and the one value that holds it.
+redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now);
+Value ValueOfRedisKey(const redis::KeyState& key);
 
 struct RedisKeySummary {
   std::string database, name, kind;

@@ -166,7 +166,7 @@ function filterView(type, bucket, changed) {
       name: 'filter',
       type: 'search',
       value: seen.filter,
-      'aria-label': 'Part of a name, or a pattern',
+      'aria-label': 'Part of a name, or a pattern with *',
       placeholder: 'Part, or user:*',
       autocomplete: 'off',
       spellcheck: 'false',

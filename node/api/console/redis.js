@@ -19,9 +19,9 @@ export function givenBucket(type, stored) {
   return database === '16' ? 'scripts' : database || stored;
 }
 
-/** Adds the next page of names to `before`, in order. `filter`: a part of the name, or a pattern as of SCAN. */
+/** Adds the next page of names to `before`, in order. `filter`: a part of the name, or with a * a pattern. */
 export async function nextKeys(database, filter, before) {
-  const pattern = /[*?[\\]/.test(filter) ? filter : `*${filter}*`;
+  const pattern = filter.includes('*') ? filter : `*${filter.replace(/[?[\\]/g, '\\$&')}*`;
   const after = before?.next ? `&after=${before.next}` : '';
   const page = await get(`client/redis/${database}/keys?match=${encode(pattern)}${after}`);
   const { compare } = new Intl.Collator('en', { numeric: true });
@@ -55,6 +55,7 @@ function lifeText({ ttlMs, expiresAtMs }, readAt) {
   if (ttlMs === undefined) return 'Does not expire.';
   const left = (ttlMs - (Date.now() - readAt)) / 1000;
   const at = new Date(expiresAtMs).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+  if (at === 'Invalid Date') return `Time to live: ${whole(left / 86_400)} days.`;
   if (left <= 0) return `Its time to live ended at ${at}.`;
   return `Time to live: ${left < 100 * 3600 ? seconds(left) : `${whole(left / 86_400)} days`}, until ${at}.`;
 }

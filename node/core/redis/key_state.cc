@@ -70,6 +70,14 @@ void KeyState::CountFieldBytes() {
   for (const auto& [name, field] : fields()) field_bytes_ += name.size() + field.value.size();
 }
 
+bool KeyState::ShowsTheSameAs(const KeyState& other) const {
+  const auto same_field = [](const auto& a, const auto& b) {
+    return a.first == b.first && a.second.value == b.second.value;
+  };
+  return exists() == other.exists() && kind() == other.kind() && value() == other.value() &&
+         expires_at() == other.expires_at() && std::ranges::equal(fields(), other.fields(), same_field);
+}
+
 // ---- Changes
 
 void KeyState::BeginWrite(const Stamp& write, MetadataFormat format) {

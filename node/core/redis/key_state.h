@@ -43,6 +43,9 @@ class KeyState {
   // Whether the object has to be written. Any write removes a hidden value.
   bool changed() const { return changed_ || hides_value_; }
 
+  // In kind, value and expiry. Both have all their fields.
+  bool ShowsTheSameAs(const KeyState& other) const;
+
   // ---- Changes
 
   // Precedes them. They get this stamp, or a later one if the key has a later one.

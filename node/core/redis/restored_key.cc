@@ -7,16 +7,8 @@
 namespace dynamo::redis {
 namespace {
 
-bool ShowTheSame(const KeyState& a, const KeyState& b) {
-  const auto same_field = [](const auto& one, const auto& other) {
-    return one.first == other.first && one.second.value == other.second.value;
-  };
-  return a.exists() == b.exists() && a.kind() == b.kind() && a.value() == b.value() &&
-         a.expires_at() == b.expires_at() && std::ranges::equal(a.fields(), b.fields(), same_field);
-}
-
-Content WrittenOver(KeyState key, const KeyState& wanted, const RestoreTerms& terms, MetadataFormat format) {
-  key.BeginWrite({terms.timestamp, terms.actor}, format);
+Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write, MetadataFormat format) {
+  key.BeginWrite(write, format);
   wanted.kind() == Kind::kString ? key.Set(wanted.value()) : key.Remove();
   for (const auto& [name, field] : wanted.fields()) key.SetField(wanted.kind(), name, field.value);
   if (wanted.expires_at() != 0) key.SetExpiry(wanted.expires_at());
@@ -29,7 +21,7 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   const KeyState wanted(backed_up, terms.wall_us);
   if (!wanted.exists()) return {RestoreOutcome::kNoValue, {}};
   KeyState existing(there, terms.wall_us);
-  const bool same = ShowTheSame(existing, wanted);
+  const bool same = existing.ShowsTheSameAs(wanted);
   for (Sibling& sibling : there.siblings) sibling.tombstone |= !existing.exists();
 
   // What another API has written keeps its content type and metadata.
@@ -37,10 +29,22 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   backed_up.siblings.resize(1);
   Sibling& value = backed_up.siblings.front();
   value.tombstone = false;
-  if (!plain) value.content = WrittenOver(std::move(existing), wanted, terms, format);
+  if (!plain) value.content = WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}, format);
 
   RestoredObject restored = RestoreObject(there, backed_up, ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
+}
+
+bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
+  const auto is_ours = [](const auto& entry) { return entry.first == kMetadataName; };
+  const auto entry = std::ranges::find_if(copy->user_metadata, is_ours);
+  if (entry == copy->user_metadata.end()) return false;
+  Object alone;
+  alone.siblings.emplace_back().content = *copy;
+  Content stamped = WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format);
+  copy->value = std::move(stamped.value);
+  *entry = std::move(stamped.user_metadata.front());
+  return true;
 }
 
 }  // namespace dynamo::redis

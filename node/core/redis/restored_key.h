@@ -1,4 +1,5 @@
-// What a restore writes under a Redis key: as core/version/restored_object.h, by the values that commands see.
+// What a restore or an import writes under a Redis key: as core/version/restored_object.h, by the values that commands
+// see.
 #pragma once
 
 #include "node/core/redis/key_metadata.h"
@@ -9,5 +10,9 @@ namespace dynamo::redis {
 // The value is written as if a client had set it when the restore began. With the stamps of the backup, any removal
 // since then would apply to it. A value that had expired when the restore began counts as deleted.
 RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format);
+
+// The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`. False:
+// no Redis command has made the content, which stays as it is.
+bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
 
 }  // namespace dynamo::redis

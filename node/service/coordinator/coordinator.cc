@@ -71,6 +71,11 @@ uint32_t ReadQuorumOfCommands(ShardContext& shard, const WritePlan& plan, const 
   return std::max(Resolve({}, properties.r, plan.quorum.n), std::min(overlapping, static_cast<uint32_t>(up)));
 }
 
+Object ForClient(const ShardContext& shard, const PlacedKey& key, const BucketProperties& properties, Object object) {
+  return redis::IsRedisKey(key.key) ? redis::WithMergedSiblings(std::move(object), shard.TrueTime())
+                                    : AsRead(std::move(object), properties.allow_mult);
+}
+
 std::optional<DataValue> ShownValue(const DataState& state) {
   return state.head.absent() ? std::nullopt : std::optional(ValueOf(state));
 }
@@ -121,10 +126,7 @@ Async<Result<GetReply>> Coordinator::Read(KeyPtr key, ReadOptions options, Origi
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   Result<GetReply> reply = co_await ReadObject(key, *properties, options, origin.deadline);
-  if (!reply || origin.forwarded) co_return reply;
-  reply->object = redis::IsRedisKey(key->key)
-                      ? redis::WithMergedSiblings(std::move(reply->object), parts_.shard->TrueTime())
-                      : AsRead(std::move(reply->object), properties->allow_mult);
+  if (reply && !origin.forwarded) reply->object = ForClient(*parts_.shard, *key, *properties, std::move(reply->object));
   co_return reply;
 }
 
@@ -178,7 +180,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   for (;;) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
-    const bool by_clock = std::is_same_v<Request, CommandsRequest> || properties->conflicts().by_clock();
+    const bool by_clock = redis::IsRedisKey(key->key) || properties->conflicts().by_clock();
     if (!unavailable) unavailable = UnavailableForWrites(by_clock, origin);
     Result<WritePlan> plan = Plan(key, *properties, &request, origin.deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
@@ -236,7 +238,7 @@ Async<Result<PutReply>> Coordinator::Put(KeyPtr key, PutRequest request, Origin 
   auto reply = co_await Serve(Operation::kPut, key, origin, Write<Result<PutReply>>(key, std::move(request), origin));
   if (!reply || !reply->object || origin.forwarded) co_return reply;
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
-  if (properties) reply->object = AsRead(*std::move(reply->object), properties->allow_mult);
+  if (properties) reply->object = ForClient(*parts_.shard, *key, *properties, *std::move(reply->object));
   co_return reply;
 }
 
@@ -287,7 +289,7 @@ Async<Status> Coordinator::CheckCondition(KeyPtr key, BucketProperties propertie
   if (condition.kind == PutCondition::Kind::kNone) co_return Status{};
   Result<GetReply> now = co_await ReadObject(key, properties, {}, deadline);
   if (!now) co_return Fail(std::move(now.error()));
-  const Object shown = AsRead(std::move(now->object), properties.allow_mult);
+  const Object shown = ForClient(*parts_.shard, *key, properties, std::move(now->object));
   co_return CheckPutCondition(condition, shown, parts_.shard->signer(), key->storage_key);
 }
 

@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "node/core/datatype/data_codec.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/redis/restored_key.h"
 #include "node/core/replication/local_state.h"
 #include "node/protocol/spoken_versions.h"
 
@@ -214,6 +216,11 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
+  if (!tombstone && redis::IsRedisKey(key.key)) {
+    const Result<uint64_t> time = replica.Timestamp(shard.env.clock->WallNow(), /*at_least=*/0);
+    if (!time) return Fail(time.error());
+    if (redis::StampCopy(before, {*time, actor}, RedisFormatOf(shard), &content)) context.vclock.Join(before.vclock);
+  }
   Write write{actor, tombstone, std::move(content), shard.env.clock->WallNow(), 0};
   if (conflicts.by_clock()) {
     Result<uint64_t> timestamp = replica.Timestamp(write.now_us, LatestTimestamp(before, context));

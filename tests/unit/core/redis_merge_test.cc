@@ -133,6 +133,16 @@ TEST_F(RedisMerge, ACopyOverTheOtherApisHasTheMergedValue) {
   EXPECT_EQ(imported.Do({{"hkeys", "k"}}), "*1\r\n$1\r\nb\r\n");
 }
 
+TEST_F(RedisMerge, AnImportedCopyOutlivesAnEarlierExpiry) {
+  a_.Do({{"hset", "k", "a", "1"}});
+  Content copy = a_.object.siblings[0].content;
+  a_.Do({{"pexpire", "k", "5"}});
+  b_.now = a_.now + kOneSecond;
+  ASSERT_TRUE(StampCopy({}, {b_.now, b_.actor}, MetadataFormat::kLives, &copy));
+  b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
+  EXPECT_EQ(MergedNames(), "a");
+}
+
 TEST_F(RedisMerge, ARestoreKeepsWhatClientsWriteMeanwhileAndOutlivesEarlierDeletions) {
   a_.Do({{"sadd", "k", "x"}, {"del", "k"}, {"sadd", "k", "a"}});
   const Object backed_up = a_.object;

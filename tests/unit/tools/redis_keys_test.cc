@@ -1,4 +1,6 @@
 // Keys of Redis in the commands that take objects.
+#include "tools/dynamoctl/redis_keys.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -6,8 +8,10 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
+#include "tests/unit/core/redis_testing.h"
 #include "tests/unit/tools/fake_store.h"
 #include "tests/unit/tools/scripted_node.h"
+#include "tools/dynamoctl/export_format.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -40,6 +44,35 @@ TEST_F(RedisKeysTest, ListsCountsWritesAndDeletesByName) {
   EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "hi");
   EXPECT_EQ(Run({"delete", "redis/0/greeting"}).code, 0);
   EXPECT_TRUE(store_.objects.empty());
+}
+
+TEST_F(RedisKeysTest, ImportsTheLaterOfTwoSiblingsAndNoKeyThatHasExpired) {
+  const auto line_of = [](std::vector<Value> siblings) {
+    const ObjectKey key = redis::ObjectOf(0, "greeting");
+    return ToJson(StoredObject{{key.type, key.bucket, key.key}, std::move(siblings), "", {}}) + "\n";
+  };
+  redis::KeyCopy expired{{1}};
+  expired.Do({{"set", "k", "dead", "px", "1"}});
+  const Outcome skipped =
+      Run({"import", "-", "--existing", "replace"}, line_of({ValueOfRedisKey({expired.object, 0})}));
+  EXPECT_THAT(skipped.out, HasSubstr("1 have expired"));
+  EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "hello");
+
+  std::vector<Value> both(2);
+  both[0].data = "new";
+  both[0].last_modified = "2026-01-01T00:00:09Z";
+  both[1].data = "old";
+  both[1].last_modified = "2026-01-01T00:00:01Z";
+  EXPECT_EQ(Run({"import", "-", "--existing", "replace"}, line_of(both)).code, 0);
+  ASSERT_EQ(store_.objects[Stored(0, "greeting")].size(), 1u);
+  EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "new");
+}
+
+TEST_F(RedisKeysTest, RefusesToRestoreAnEmptyNameAndShowsNoPassword) {
+  const Outcome restore =
+      Run({"backup", "restore", "file:///b", "id", "--type", "redis", "--bucket", "0", "--key", ""});
+  EXPECT_THAT(restore.err, HasSubstr("must not be empty"));
+  EXPECT_THAT(Run({"import", "redis+tls://u:secret@host"}).err, testing::Not(HasSubstr("secret")));
 }
 
 TEST_F(RedisKeysTest, ReachesAnOrdinaryBucketWithTheNameOfADatabase) {
