@@ -39,10 +39,7 @@ Async<> ReadOnce(RedisLink* link) {
 
 // Its last read ends after the write.
 Async<> ReadAhead(std::shared_ptr<RedisLink> link) {
-  while (link->writing && !link->closed) {
-    co_await ReadOnce(link.get());
-    if (link->writing) link->connection->SetDeadline(link->env.limits.transfer_timeout);
-  }
+  while (link->writing && !link->closed) co_await ReadOnce(link.get());
   link->reading_ahead = false;
   link->read_ended.Set();
 }
@@ -110,7 +107,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
       if (connection->ending()) co_return;
       if (!session.idle()) co_await link->env.scope->Yield();
     }
-    if (session.idle()) {
+    if (session.idle() && !session.holds_memory()) {
       connection->SetIdle(kIdleWithoutEnd);
     } else {
       const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());

@@ -99,6 +99,7 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
     if (work.size() > 1) done = co_await AwaitAll(client_->env->scope, std::move(work));
     for (size_t i = 0; i < sent.size(); ++i) largest = std::max(largest, Take(sent[i], std::move(done[i])));
     width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(kKeysAtOnce, 8 * width));
+    if (next < groups.size()) co_await client_->env->scope->Yield();
   }
 }
 
@@ -121,7 +122,11 @@ Async<> RedisBatch::Run() {
   std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
   for (auto begin = left.begin(); begin != left.end();) {
     const auto end = std::ranges::upper_bound(begin, left.end(), (*begin)->last, {}, &Group::last);
+    const Group& first = **begin;
+    const TimePoint began = first.has_script ? client_->env->clock->Now() : TimePoint();
     co_await RunAtOnce({begin, end});
+    if (first.has_script && std::ranges::any_of(first.replies, &redis::Reply::is_error))
+      co_await client_->RestAfterScript(began);
     begin = end;
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();

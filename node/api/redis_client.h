@@ -59,6 +59,8 @@ struct RedisClient {
   // The error reply, which is counted as a denial; nullopt: the user has these rights.
   std::optional<redis::Reply> Refuse(redis::Rights needed, int in_database) const;
   redis::Rights DeniedIn(int in_database) const;
+  // After a script that has failed, perhaps at its limit: leaves the shard to others for as long as the script took.
+  Async<> RestAfterScript(TimePoint began) const;
   // As for a new connection.
   void Reset();
 

@@ -21,15 +21,16 @@ struct Snapshot {
 };
 
 Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key) {
-  std::vector<redis::Command> reads{{"dump", ""},
-                                    {"pexpiretime", ""},
+  // The dump comes last, since it may take all the work of a step.
+  std::vector<redis::Command> reads{{"pexpiretime", ""},
                                     {std::string(redis::kVersionCommand), ""},
-                                    {std::string(redis::kMarkCommand), ""}};
+                                    {std::string(redis::kMarkCommand), ""},
+                                    {"dump", ""}};
   auto read = co_await client->keys.Run(std::move(key), std::move(reads));
   if (!read) co_return Fail(read.error());
   std::vector<Reply>& replies = read->replies;
-  Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[1].number()), replies[2].text(), replies[3].text()};
-  if (replies[0].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[0]).TakeText();
+  Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[0].number()), replies[1].text(), replies[2].text()};
+  if (replies[3].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[3]).TakeText();
   co_return snapshot;
 }
 

@@ -157,7 +157,9 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
 
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   constexpr size_t kLongReplyBytes = 256;
+  const TimePoint began = client->env->clock->Now();
   redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
+  if (request->type->Is(SessionCommand::kEval) && reply.is_error()) co_await client->RestAfterScript(began);
   const bool long_reply = reply.bytes() > kLongReplyBytes;
   std::optional<redis::Reply> refusal = long_reply ? client->replies.Take(reply.bytes()) : std::nullopt;
   request->reply = refusal ? *std::move(refusal) : std::move(reply);

@@ -165,6 +165,10 @@ Reply Config(const redis::Command& command) {
     return Reply::Error("ERR CONFIG SET is not supported: the settings are those of the node, see docs/redis.md");
   }
   if (!SameWord(command[1], "get") || command.size() == 2) return UnknownSubcommand(command);
+  constexpr size_t kPatternBytesMax = 4096;
+  size_t bytes = 0;
+  for (const Bytes& word : command) bytes += word.size();
+  if (bytes > kPatternBytesMax) return Reply::Error(fmt::format("ERR the patterns exceed {} bytes", kPatternBytesMax));
   Reply found = Reply::Map();
   for (const auto& [name, value] : kRedisSettings) {
     const auto matches = [&](const Bytes& pattern) { return redis::MatchesGlob(redis::LowerCase(pattern), name); };

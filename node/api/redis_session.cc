@@ -18,6 +18,8 @@ constexpr size_t kCommandsAtATime = 1024;
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Before a client is authenticated, as in Redis.
 constexpr RespReader::Limits kUnauthenticated{.words_max = 10, .word_bytes_max = 16u << 10};
+// What may wait behind AUTH while the password is checked.
+constexpr size_t kUnauthenticatedBytesMax = 256u << 10;
 
 bool HasOneKey(const RedisRequest& request) { return RunsOnKeys(request) && request.keys.size() == 1; }
 
@@ -60,6 +62,10 @@ redis::Reply RedisSession::NoRoom(std::string_view what) const {
 
 void RedisSession::Receive(std::string_view bytes) {
   if (overflow_ || ended()) return;
+  if (reader_.bytes() > kUnauthenticatedBytesMax && !client_.authenticated()) {
+    overflow_ = redis::Reply::Error("NOAUTH Authentication required.");
+    return;
+  }
   reader_.Append(bytes);
   if (Reserve()) return;
   // The transaction gives way, so that its client can read why.

@@ -41,6 +41,9 @@ struct Call {
   // False: the key has a value of another kind.
   bool Is(Kind kind) const { return !key.exists() || key.kind() == kind; }
   std::optional<int64_t> Integer(size_t at) const { return ParseInteger(words[at]); }
+  // As ParseFloat and FloatText, whose time grows with the square of the digits. They count it as work.
+  std::optional<long double> Float(std::string_view text) const;
+  std::string TextOf(long double number) const;
   Reply InvalidExpiry() const;
 };
 

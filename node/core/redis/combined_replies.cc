@@ -15,18 +15,19 @@ Members MembersOf(const Reply& set) {
   return members;
 }
 
-// `operation`: one of the standard's for sorted ranges.
-template <class Operation>
-Reply CombineSets(const std::vector<Reply>& sets, Operation operation) {
-  Members members = MembersOf(sets.front());
-  for (size_t i = 1; i < sets.size(); ++i) {
-    Members result;
-    operation(members, MembersOf(sets[i]), std::back_inserter(result));
-    members = std::move(result);
-  }
+Reply SetOf(const Members& members) {
   Reply reply = Reply::Set();
   for (const std::string_view member : members) reply.AddBulk(member);
   return reply;
+}
+
+// Of the sets from `first` on, sorted.
+Members MembersOfAny(const std::vector<Reply>& sets, size_t first) {
+  Members all;
+  for (size_t i = first; i < sets.size(); ++i) std::ranges::copy(MembersOf(sets[i]), std::back_inserter(all));
+  std::ranges::sort(all);
+  all.erase(std::unique(all.begin(), all.end()), all.end());
+  return all;
 }
 
 }  // namespace
@@ -45,8 +46,21 @@ Reply AllInOrder(std::vector<Reply> replies) {
   return all;
 }
 
-Reply Difference(std::vector<Reply> replies) { return CombineSets(replies, std::ranges::set_difference); }
-Reply Intersection(std::vector<Reply> replies) { return CombineSets(replies, std::ranges::set_intersection); }
-Reply Union(std::vector<Reply> replies) { return CombineSets(replies, std::ranges::set_union); }
+Reply Difference(std::vector<Reply> replies) {
+  Members left;
+  std::ranges::set_difference(MembersOf(replies.front()), MembersOfAny(replies, 1), std::back_inserter(left));
+  return SetOf(left);
+}
+
+Reply Intersection(std::vector<Reply> replies) {
+  Members common = MembersOf(replies.front());
+  for (size_t i = 1; i < replies.size(); ++i) {
+    const Members before = std::exchange(common, {});
+    std::ranges::set_intersection(before, MembersOf(replies[i]), std::back_inserter(common));
+  }
+  return SetOf(common);
+}
+
+Reply Union(std::vector<Reply> replies) { return SetOf(MembersOfAny(replies, 0)); }
 
 }  // namespace dynamo::redis::command

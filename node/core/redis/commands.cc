@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <numeric>
 
 #include "common/base/text.h"
@@ -15,6 +16,15 @@ namespace {
 // A step holds its shard. Its first command always runs, and scripts have a limit of their own.
 constexpr uint64_t kStepWorkMax = 2 * kScriptWorkMax;
 constexpr uint64_t kWorkOfAField = 8, kReplyBytesOfAWorkUnit = 32;
+
+uint64_t WorkOfDigits(uint64_t digits) {
+  constexpr uint64_t kParsedMax = 5 * 1024, kSquareOfAWorkUnit = 400;
+  return digits >= kParsedMax ? 0 : digits * digits / kSquareOfAWorkUnit;
+}
+
+uint64_t WorkOfMagnitude(long double number) {
+  return std::isnormal(number) ? WorkOfDigits(static_cast<uint64_t>(std::abs(std::ilogb(number))) * 3 / 10) : 0;
+}
 
 const CommandType* FindType(std::string_view name) {
   const std::string lower = LowerCase(name);
@@ -100,6 +110,17 @@ Reply ReplyTooLarge(size_t value_bytes_max) {
   return Reply::Error(
       fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
                   ReplyBytesMax(value_bytes_max)));
+}
+
+std::optional<long double> Call::Float(std::string_view text) const {
+  const std::optional<long double> number = ParseFloat(text);
+  step.work += WorkOfDigits(text.size()) + (number ? WorkOfMagnitude(*number) : 0);
+  return number;
+}
+
+std::string Call::TextOf(long double number) const {
+  step.work += WorkOfMagnitude(number);
+  return FloatText(number);
 }
 
 Reply Call::InvalidExpiry() const {

@@ -247,15 +247,15 @@ Reply HIncrBy(Call& call) {
 }
 
 Reply HIncrByFloat(Call& call) {
-  const auto by = ParseFloat(call.words[3]);
+  const auto by = call.Float(call.words[3]);
   if (!by) return NotAFloat();
   if (std::isinf(*by)) return Reply::Error("ERR value is NaN or Infinity");
   if (!call.Is(Kind::kHash)) return WrongType();
   const Bytes* value = FieldOf(call, call.words[2]);
-  const auto before = value == nullptr ? std::optional<long double>(0) : ParseFloat(*value);
+  const auto before = value == nullptr ? std::optional<long double>(0) : call.Float(*value);
   if (!before) return Reply::Error("ERR hash value is not a float");
   if (!std::isfinite(*before + *by)) return NotFinite();
-  const std::string sum = FloatText(*before + *by);
+  const std::string sum = call.TextOf(*before + *by);
   return WriteField(call, sum, Reply::Bulk(sum));
 }
 

@@ -198,11 +198,11 @@ Reply DecrBy(Call& call) {
 
 Reply IncrByFloat(Call& call) {
   if (!call.Is(Kind::kString)) return WrongType();
-  const auto before = call.key.exists() ? ParseFloat(call.key.value()) : 0;
-  const auto by = ParseFloat(call.words[2]);
+  const auto before = call.key.exists() ? call.Float(call.key.value()) : 0;
+  const auto by = call.Float(call.words[2]);
   if (!before || !by) return NotAFloat();
   if (!std::isfinite(*before + *by)) return NotFinite();
-  call.key.Set(FloatText(*before + *by), /*keep_expiry=*/true);
+  call.key.Set(call.TextOf(*before + *by), /*keep_expiry=*/true);
   return Reply::Bulk(call.key.value());
 }
 

@@ -19,6 +19,8 @@
 namespace dynamo {
 namespace {
 
+constexpr size_t kValueRoomMin = 8u << 20;
+
 // Counts a request as in flight while it exists.
 class InFlight {
  public:
@@ -92,6 +94,11 @@ Error NoCoordinator(const WritePlan& plan) {
 }
 
 }  // namespace
+
+Coordinator::Coordinator(DataPath parts)
+    : parts_(parts),
+      room_(parts.shard->env.scope, parts.shard->env.clock,
+            std::max(parts.shard->config->object_cache_bytes, kValueRoomMin)) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -406,6 +413,8 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
     if (head) co_return ReplyOfRead(request, *shard.config, *head, &some->fields, now);
   }
+  const Result<ValueRoom::Share> room = co_await AwaitRoom(*key, request.commands, deadline);
+  if (!room) co_return Fail(room.error());
   Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline, /*unless_large=*/may_pass);
   if (found && found->large_at) {
     if (auto reply = co_await PassRead(found->large_at, &request, deadline)) co_return *std::move(reply);
@@ -432,6 +441,16 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
   co_return std::nullopt;
 }
 
+Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(const PlacedKey& key,
+                                                       const std::vector<redis::Command>& commands,
+                                                       TimePoint deadline) {
+  // Fields take more memory than their names and values.
+  constexpr size_t kDecodedFieldsFactor = 4;
+  const std::optional<CachedState> own = parts_.replica->Known(key);
+  const size_t factor = !own ? 0 : !own->has_records ? 1 : redis::FieldsNeededBy(commands) ? 0 : kDecodedFieldsFactor;
+  return room_.Await(own ? factor * own->bytes : 0, deadline);
+}
+
 bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwnerOf(key) == parts_.shard->self; }
 
 NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
@@ -451,6 +470,9 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
 Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
+  Result<ValueRoom::Share> room = co_await AwaitRoom(*plan.key, run->commands, plan.deadline);
+  if (!room) co_return Fail(std::move(room.error()));
+  run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.
   if (!redis::ReplacesAll(run->commands)) {
     const uint32_t r = ReadQuorumOfCommands(*parts_.shard, plan, properties);
@@ -462,7 +484,14 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     if (*merged == CaughtUp::kWasCurrent && own && !own->has_records && r >= plan.quorum.w)
       run->on_w_nodes = own->digest;
   }
-  const PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(plan));
+  PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);
+  while (run->room_needed != 0) {
+    run->room = {};
+    room = co_await room_.Await(std::exchange(run->room_needed, 0), plan.deadline);
+    if (!room) co_return Fail(std::move(room.error()));
+    run->room = std::move(*room);
+    done = co_await PutOperation::CarryOut(parts_, plan);
+  }
   if (done.unbegun) co_return std::nullopt;
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());
   co_return CommandsReply{std::move(run->results.replies), static_cast<uint32_t>(done.participants.replicas.size()),

@@ -24,7 +24,7 @@ struct Origin {
 
 class Coordinator {
  public:
-  explicit Coordinator(DataPath parts) : parts_(parts) {}
+  explicit Coordinator(DataPath parts);
 
   // As RequestHandler, DataHandler and RedisHandler, for keys of this shard. kUnavailable: this node must not
   // coordinate the forwarded request; nothing was changed.
@@ -88,7 +88,12 @@ class Coordinator {
   enum class CaughtUp : uint8_t { kWasCurrent, kMerged };
   Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline);
 
+  // Waits until there is room for what the commands read of the key, as far as this node knows its size.
+  Async<Result<ValueRoom::Share>> AwaitRoom(const PlacedKey& key, const std::vector<redis::Command>& commands,
+                                            TimePoint deadline);
+
   DataPath parts_;
+  ValueRoom room_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;
 };

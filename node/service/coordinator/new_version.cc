@@ -153,6 +153,10 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   if (!value.changed() && !merges) return VersionOfUnchanged(parts, key, run, state);
 
   Write change{actor, !value.exists(), value.ToContent(now), now};
+  if (!run->room.Grow(change.content.value.size())) {
+    run->room_needed = change.content.value.size();
+    return Fail(Errc::kOverloaded, "overload: no room for the new value");
+  }
   change.floor = replica.actors().FloorOf(key.partition);
   change.tombstone_has_content = true;
   Object after = replica.WithoutCut(key, ApplyWrite(before, ContextOf(before), std::move(change)));

@@ -13,6 +13,7 @@
 #include "node/core/version/allow_mult.h"
 #include "node/env/request_handler.h"
 #include "node/service/base/shard_context.h"
+#include "node/service/coordinator/value_room.h"
 
 namespace dynamo {
 
@@ -42,7 +43,9 @@ struct CommandsRun {
   std::vector<redis::Command> commands;
   int protocol = 2;
   redis::Rights denied = 0;
-  Hash128 on_w_nodes = {};  // The digest of a state that W nodes are known to have.
+  Hash128 on_w_nodes = {};     // The digest of a state that W nodes are known to have.
+  ValueRoom::Share room = {};  // For the key's value, until all replicas have answered.
+  size_t room_needed = 0;      // Not 0: the new value needs more room; nothing was written.
   redis::Results results = {};
   bool unchanged = false;  // They have run, and there is nothing to write.
 };

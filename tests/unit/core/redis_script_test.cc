@@ -58,6 +58,13 @@ TEST(RedisScript, GetsTheRepliesOfCommandsOfSeveralKeysAsAClientDoes) {
             "*2\r\n:1\r\n*1\r\n$1\r\nv\r\n");
 }
 
+TEST(RedisScript, EnormousFloatsCountAsWork) {
+  KeyCopy copy{{1}};
+  copy.value_bytes_max = 10'000;
+  copy.Do({{"set", "k", "1e4900"}});
+  EXPECT_EQ(copy.Run(std::vector<Command>(100, {"incrbyfloat", "k", "1"})).error().code, Errc::kTooLarge);
+}
+
 TEST(RedisScript, ManyScriptsOfOneStepShareALimit) {
   KeyCopy copy{{1}};
   const Command endless{std::string(kScriptCommand), "k", "redis.call('incr', 'k') while true do end"};

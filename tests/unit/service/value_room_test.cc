@@ -1,0 +1,34 @@
+#include "node/service/coordinator/value_room.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+TEST(ValueRoom, AdmitsInOrderAsSharesEnd) {
+  constexpr size_t kMiB = 1u << 20;
+  TestCluster cluster{SimClusterConfig()};
+  ValueRoom room(&cluster.clients(), &cluster.client_clock(), 10 * kMiB);
+  const auto ask = [&](size_t bytes, int seconds = 60) {
+    auto answer = cluster.Begin(room.Await(bytes, cluster.client_clock().Now() + std::chrono::seconds(seconds)));
+    cluster.RunFor(std::chrono::seconds(2));
+    return std::const_pointer_cast<std::optional<Result<ValueRoom::Share>>>(answer);
+  };
+  const auto first = ask(6 * kMiB), huge = ask(50 * kMiB), later = ask(kMiB), small = ask(100), hurried = ask(kMiB, 1);
+  ASSERT_TRUE(first->has_value() && small->has_value() && hurried->has_value());
+  EXPECT_FALSE(huge->has_value() || later->has_value());
+  EXPECT_EQ((*hurried)->error().code, Errc::kOverloaded);
+  EXPECT_FALSE((**small)->Grow(kMiB));
+
+  first->reset();
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_TRUE(huge->has_value() && !later->has_value());
+  huge->reset();
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_TRUE(later->has_value());
+}
+
+}  // namespace
+}  // namespace dynamo::sim
