@@ -18,19 +18,25 @@ struct Snapshot {
   std::optional<Bytes> dump;  // nullopt: it has no value.
   int64_t expires_at = 0;
   Bytes version, mark;
+  bool is_set = false;
 };
 
-Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key) {
+enum class Source : uint8_t { kStays, kGoes };
+
+Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, Source source = Source::kStays) {
   // The dump comes last, since it may take all the work of a step.
   std::vector<redis::Command> reads{{"pexpiretime", ""},
                                     {std::string(redis::kVersionCommand), ""},
                                     {std::string(redis::kMarkCommand), ""},
+                                    {"type", ""},
                                     {"dump", ""}};
+  if (source == Source::kGoes) reads.push_back({"del", ""});
   auto read = co_await client->keys.Run(std::move(key), std::move(reads));
   if (!read) co_return Fail(read.error());
   std::vector<Reply>& replies = read->replies;
   Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[0].number()), replies[1].text(), replies[2].text()};
-  if (replies[3].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[3]).TakeText();
+  snapshot.is_set = replies[3].text() == "set";
+  if (replies[4].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[4]).TakeText();
   co_return snapshot;
 }
 
@@ -44,13 +50,25 @@ Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* sou
   co_return Reply::Flag(!done.is_error());
 }
 
-// Replies OK, or null if the key has changed since. `whatever_changed`: then only what the snapshot has is removed.
-Async<Reply> RemoveSource(RedisClient* client, RedisKeyspace::Key key, const Snapshot* source, bool whatever_changed) {
-  const auto done =
-      co_await client->keys.Run(key, {{std::string(redis::kUnchangedCommand), "", source->version}, {"del", ""}});
-  if (!done) co_return RedisErrorOf(done.error());
-  if (done->replies.front() == Reply::Ok() || !whatever_changed) co_return done->replies.front();
-  co_return co_await client->keys.RunOne(key, {std::string(redis::kRemoveMarkedCommand), "", source->mark});
+// Replies OK, or null if the key has changed since.
+Async<Reply> RemoveSource(RedisClient* client, RedisKeyspace::Key key, Bytes version) {
+  const auto done = co_await client->keys.Run(key, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}});
+  co_return done ? done->replies.front() : RedisErrorOf(done.error());
+}
+
+// Deletes the source whatever it has by now, and writes that to the target. In between only this node has the changes
+// since the last copy.
+Async<Reply> MoveBusySource(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to) {
+  constexpr std::string_view kLost = "the value was copied, but the source's last changes may be lost";
+  const Result<Snapshot> taken = co_await SnapshotOf(client, std::move(from), Source::kGoes);
+  if (!taken) co_return AfterPartialEffect(RedisErrorOf(taken.error()), kLost);
+  for (int tries = 1; taken->dump; ++tries) {
+    Snapshot copy = *taken;
+    const Reply written = co_await WriteCopy(client, to, &copy, /*replace=*/true);
+    if (!written.is_error()) break;
+    if (tries == kExactRenameTries) co_return AfterPartialEffect(written, kLost);
+  }
+  co_return Reply::Ok();
 }
 
 struct ScanOptions {
@@ -126,8 +144,11 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   co_return co_await WriteCopy(client, to, &*source, replace);
 }
 
-// The source goes only as far as the target has it. If it has changed meanwhile, it is copied again. If it changes all
-// the time, those changes stay under its name, as if they had followed the command.
+// The source is deleted if it is still what the target has. Otherwise it is copied again, a few times.
+//
+// Of a set that changes all the time, the members that were copied are removed, and later ones stay, as if they had
+// followed the command. A field or string that was changed since contains what was copied, so it has to move as a
+// whole. RENAMENX must not write its target twice, since others may have written it in between.
 Async<Reply> Rename(RedisClient* client, redis::Command command) {
   constexpr std::string_view kBothThere = "the value was copied, but both keys are there";
   const bool replace = SameWord(command[0], "rename");
@@ -139,12 +160,16 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
     if (!source) co_return failure(RedisErrorOf(source.error()));
     if (!source->dump) co_return tries == 1 ? Reply::Error("ERR no such key") : done;
     if (from == to) co_return replace ? done : Reply::Flag(false);
-    const Reply copied = co_await WriteCopy(client, to, &*source, replace || tries > 1);
+    const Reply copied = co_await WriteCopy(client, to, &*source, replace);
     if (copied.is_error()) co_return failure(copied);
     if (copied.number() == 0) co_return copied;
-    const Reply removed = co_await RemoveSource(client, from, &*source, tries == kExactRenameTries);
+    const Reply removed = co_await RemoveSource(client, from, source->version);
     if (removed.is_error()) co_return AfterPartialEffect(removed, kBothThere);
     if (removed == Reply::Ok()) co_return done;
+    if (replace && tries < kExactRenameTries) continue;
+    if (replace && !source->is_set) co_return co_await MoveBusySource(client, from, to);
+    const Reply rest = co_await client->keys.RunOne(from, {std::string(redis::kRemoveMarkedCommand), "", source->mark});
+    co_return rest.is_error() ? AfterPartialEffect(rest, kBothThere) : done;
   }
 }
 

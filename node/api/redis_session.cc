@@ -19,7 +19,7 @@ constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Before a client is authenticated, as in Redis.
 constexpr RespReader::Limits kUnauthenticated{.words_max = 10, .word_bytes_max = 16u << 10};
 // What may wait behind AUTH while the password is checked.
-constexpr size_t kUnauthenticatedBytesMax = 256u << 10;
+constexpr size_t kBytesBehindAuthMax = 256u << 10;
 
 bool HasOneKey(const RedisRequest& request) { return RunsOnKeys(request) && request.keys.size() == 1; }
 
@@ -62,7 +62,7 @@ redis::Reply RedisSession::NoRoom(std::string_view what) const {
 
 void RedisSession::Receive(std::string_view bytes) {
   if (overflow_ || ended()) return;
-  if (reader_.bytes() > kUnauthenticatedBytesMax && !client_.authenticated()) {
+  if (reader_.bytes() > kBytesBehindAuthMax && !client_.authenticated()) {
     overflow_ = redis::Reply::Error("NOAUTH Authentication required.");
     return;
   }

@@ -148,6 +148,8 @@ struct Terms {
   Rights denied = 0;                 // To the commands of scripts. The API has checked the others.
   const Object* object = nullptr;    // What the key's state was made of. Needed by WATCH.
   const SomeFields* some = nullptr;  // Likewise, if it has only the fields that the commands need.
+  // Of the key's partition. It tells WATCH that a key which seems never written may have come and gone.
+  uint64_t reap_generation = 0;
 };
 
 struct Results {

@@ -50,6 +50,7 @@ Bytes VersionOfKey(const Call& call) {
     out.U64(sibling.dot.actor.value);
     out.U64(sibling.dot.counter);
   }
+  if (call.terms.object->siblings.empty() && call.terms.reap_generation != 0) out.U64(call.terms.reap_generation);
   return version;
 }
 

@@ -27,7 +27,11 @@ SiblingValue ValueOf(const Sibling& sibling, std::optional<KeyMetadata> metadata
     if (!value.exists) return value;
     value.metadata.freed = false;
     if (value.metadata.kind == Kind::kString) {
-      value.text = value.has_sums() ? std::to_string(value.Total()) : sibling.content.value;
+      value.text = sibling.content.value;
+      if (!value.has_sums() || ParseInteger(value.text) == value.Total()) return value;
+      // A client of another API has changed the number, and kept the metadata.
+      for (Sum& sum : value.metadata.sums) sum.removed = sum.added;
+      value.metadata.was_set = true;
       return value;
     }
     if (VisitFields(sibling.content.value, value.metadata.seen, add)) return value;

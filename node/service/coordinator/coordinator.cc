@@ -56,10 +56,11 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
   return CheckMembersSpeak(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
 }
 
-Result<CommandsReply> ReplyOfRead(const CommandsRequest& request, const ServiceConfig& config, const Object& object,
-                                  const redis::SomeFields* some, WallMicros now) {
+Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, const CommandsRequest& request,
+                                  const Object& object, const redis::SomeFields* some, WallMicros now) {
   redis::KeyState key = some == nullptr ? redis::KeyState(object, now) : redis::KeyState(object, some->fields, now);
-  const redis::Terms terms{now, request.protocol, config.object_bytes_max, request.denied, &object, some};
+  redis::Terms terms{now, request.protocol, parts.shard->config->object_bytes_max, request.denied, &object, some};
+  terms.reap_generation = parts.replica->WatchedGeneration(partition);
   Result<redis::Results> results = redis::Run(request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
@@ -184,6 +185,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   ShardContext& shard = *parts_.shard;
   std::optional<std::set<NodeId>> unavailable;
   SharedBytes body;
+  bool failed_here = false;
   for (;;) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
@@ -195,7 +197,14 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     if (next == shard.self) {
       plan->unavailable = *unavailable;
       std::optional<Reply> reply = co_await Run(std::move(*plan), *properties, &request);
-      if (reply) co_return std::move(*reply);
+      if (!reply) continue;
+      // Commands read before they write. If this node's copy is damaged, another owner runs them.
+      const bool unavailable_here = !*reply && reply->error().code == Errc::kUnavailable;
+      if (!std::is_same_v<Request, CommandsRequest> || !unavailable_here || origin.forwarded ||
+          std::exchange(failed_here, true)) {
+        co_return std::move(*reply);
+      }
+      unavailable->insert(shard.self);
       continue;
     }
     // No other node is left: this node's own disk decides.
@@ -411,7 +420,7 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (needed) {
     auto some = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
-    if (head) co_return ReplyOfRead(request, *shard.config, *head, &some->fields, now);
+    if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);
   }
   const Result<ValueRoom::Share> room = co_await AwaitRoom(*key, request.commands, deadline);
   if (!room) co_return Fail(room.error());
@@ -423,13 +432,14 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (!found) co_return Fail(found.error());
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
-  co_return ReplyOfRead(request, *shard.config, *object, /*some=*/nullptr, now);
+  co_return ReplyOfRead(parts_, key->partition, request, *object, /*some=*/nullptr, now);
 }
 
 Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, const CommandsRequest* request,
                                                                   TimePoint deadline) {
   ShardContext& shard = *parts_.shard;
-  if (!owner || owner == shard.self || !AllMembersSpeak(*shard.view(), kRedisLivesVersion)) co_return std::nullopt;
+  if (!owner || owner == shard.self) co_return std::nullopt;
+  if (parts_.replica->redis_format().Current() == redis::MetadataFormat::kFirst) co_return std::nullopt;
   shard.metrics->forwards.Add();
   const TimePoint half = shard.Now() + (deadline - shard.Now()) / 2;
   // Without a number, since a read may run twice.

@@ -13,7 +13,6 @@
 #include "node/core/redis/large_key.h"
 #include "node/core/redis/restored_key.h"
 #include "node/core/replication/local_state.h"
-#include "node/protocol/spoken_versions.h"
 
 namespace dynamo {
 namespace {
@@ -141,10 +140,11 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = replica.Timestamp(now, value.latest());
   if (!time) return Fail(time.error());
-  value.BeginWrite({*time, actor}, RedisFormatOf(*parts.shard));
+  value.BeginWrite({*time, actor}, replica.redis_format().Current());
 
   redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
   if (state.fields) terms.some = &*state.fields;
+  terms.reap_generation = replica.WatchedGeneration(key.partition);
   Result<redis::Results> results = redis::Run(run->commands, terms, &value);
   if (!results) return Fail(std::move(results.error()));
   run->results = std::move(*results);
@@ -166,11 +166,6 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
 }
 
 }  // namespace
-
-redis::MetadataFormat RedisFormatOf(const ShardContext& shard) {
-  return AllMembersSpeak(*shard.view(), kRedisLivesVersion) ? redis::MetadataFormat::kLives
-                                                            : redis::MetadataFormat::kFirst;
-}
 
 Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   if (plan->of_datatype()) co_return co_await ReadDatatypeBefore(parts, plan);
@@ -223,7 +218,8 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   if (!tombstone && redis::IsRedisKey(key.key)) {
     const Result<uint64_t> time = replica.Timestamp(shard.env.clock->WallNow(), /*at_least=*/0);
     if (!time) return Fail(time.error());
-    if (redis::StampCopy(before, {*time, actor}, RedisFormatOf(shard), &content)) context.vclock.Join(before.vclock);
+    if (redis::StampCopy(before, {*time, actor}, replica.redis_format().Current(), &content))
+      context.vclock.Join(before.vclock);
   }
   Write write{actor, tombstone, std::move(content), shard.env.clock->WallNow(), 0};
   if (conflicts.by_clock()) {

@@ -48,9 +48,6 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan);
 // last writer wins or the key is one of Redis. For counters and sets, the errors of CreateOperation.
 Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* plan, const StateBefore& state);
 
-// The newest format of Redis keys that all members read.
-redis::MetadataFormat RedisFormatOf(const ShardContext& shard);
-
 // Whether the message is the patch of a hash or set that is large no more.
 bool IsPatchOfSmall(const NewVersion& version);
 // Replaces the patch by the whole object, before the new version is stored. kUnavailable: this node cannot read its own

@@ -41,14 +41,6 @@ Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uin
                           feature, version, older));
 }
 
-bool AllMembersSpeak(const ClusterView& view, uint32_t version) {
-  return std::ranges::all_of(view.topology->members, [&](const Member& member) {
-    const auto known = view.nodes.find(member.id);
-    return (known != view.nodes.end() && known->second.protocol_version >= version) ||
-           view.topology->StatusOf(member.id) == MembershipStatus::kRemoved;
-  });
-}
-
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::vector<Member> newcomers = next.members;
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });

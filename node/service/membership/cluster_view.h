@@ -37,8 +37,6 @@ enum class UnknownRelease { kOlder, kIgnored };
 // members speak it. The message names the others; a member that is down counts by the release that it ran last.
 Status CheckMembersSpeak(const ClusterView& view, uint32_t version, std::string_view feature,
                          UnknownRelease unknown = UnknownRelease::kOlder);
-// As CheckMembersSpeak, if an unknown release is an older one.
-bool AllMembersSpeak(const ClusterView& view, uint32_t version);
 // As CheckMembersSpeak, for nodes that are to become members while the feature is in use.
 Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version, std::string_view feature,
                   UnknownRelease unknown = UnknownRelease::kOlder);

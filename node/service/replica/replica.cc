@@ -49,6 +49,8 @@ Async<Status> Replica::Load() {
   if (!loaded) co_return loaded;
   loaded = co_await names_.Load();
   if (!loaded) co_return loaded;
+  loaded = co_await redis_format_.Load();
+  if (!loaded) co_return loaded;
   co_return co_await generations_.Load();
 }
 

@@ -30,6 +30,7 @@
 #include "node/service/replica/names.h"
 #include "node/service/replica/reap_cuts.h"
 #include "node/service/replica/reap_generations.h"
+#include "node/service/replica/redis_format.h"
 
 namespace dynamo {
 
@@ -220,6 +221,11 @@ class Replica {
   ReapGenerations& generations() { return generations_; }
   HybridClock& hybrid_clock() { return hybrid_clock_; }
   Names& names() { return names_; }
+  RedisFormat& redis_format() { return redis_format_; }
+  // For redis::Terms. Older releases compute the version of a watched key without it.
+  ReapGeneration WatchedGeneration(PartitionId partition) const {
+    return redis_format_.Current() == redis::MetadataFormat::kFirst ? 0 : generations_.Of(partition);
+  }
   HintStore& hints() { return hints_; }
   // The last write found the disk full, or the storage has failed.
   bool read_only() const { return read_only_ || shard_->env.storage->refuses_writes(); }
@@ -316,6 +322,7 @@ class Replica {
   Names names_;
   FieldPlaces places_;
   DiscardedRecords discarded_;
+  RedisFormat redis_format_{shard_};
   HybridClock hybrid_clock_{0};
   // Covers everything that is visible now.
   WriteSequence last_sequence_ = 0;

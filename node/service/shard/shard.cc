@@ -96,6 +96,7 @@ void Shard::OnView(ClusterViewPtr view) {
   const auto topology_before = before == nullptr ? nullptr : before->topology;
   const bool other_topology = context_.Adopt(view);
   UseAddresses(*view);
+  if (view->topology != nullptr) replica_.redis_format().OnView();
   if (other_topology) OnTopology(context_.topology(), topology_before.get());
   const bool node_came_up = std::any_of(view->up.begin(), view->up.end(), [&](NodeId node) {
     return view->TakesWrites(node) && (before == nullptr || !before->TakesWrites(node));

@@ -17,6 +17,7 @@
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
+#include "tests/sim/scenarios/reaping.h"
 #include "tests/unit/core/redis_testing.h"
 
 namespace dynamo::sim {
@@ -133,6 +134,34 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   cluster.Begin(generations.Raise(partition, generations.Of(partition) + 1));
   EXPECT_EQ(cluster.Do(owner, kKeyName, {{"incr", ""}}), ":2\r\n");
   EXPECT_EQ(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
+}
+
+TEST(Redis, ADeletionLeavesItsStampAlsoAfterAStartWithoutOneMember) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
+  cluster.Do(walk[0], kKeyName, {{"set", "", "v"}});
+  cluster.RunFor(std::chrono::seconds(5));
+  cluster.Crash(walk);
+  for (size_t i = 0; i + 1 < walk.size(); ++i) cluster.node(walk[i]).Start();
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Do(walk[0], kKeyName, {{"del", ""}});
+  const Object stored = Must(DecodeObject(*cluster.StoredAt(walk[0], key)));
+  ASSERT_EQ(stored.siblings.size(), 1u);
+  EXPECT_FALSE(stored.siblings.front().content.user_metadata.empty());
+}
+
+TEST(Redis, WatchNoticesAKeyThatHasComeAndGone) {
+  RedisCluster cluster(ReapingOften());
+  const Command version{std::string(redis::kVersionCommand), ""};
+  const std::string watched = cluster.Do(0, kKeyName, {version});
+  cluster.Do(0, kKeyName, {{"set", "", "v"}});
+  cluster.Do(0, kKeyName, {{"del", ""}});
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  ASSERT_TRUE(cluster.RunUntil([&] {
+    return std::ranges::none_of(cluster.WalkOf(key), [&](size_t node) { return cluster.StoredAt(node, key); });
+  }));
+  EXPECT_NE(cluster.Do(0, kKeyName, {version}), watched);
 }
 
 // All pages of the keys of database 0, or of the buckets.

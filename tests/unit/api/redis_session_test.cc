@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -113,6 +114,29 @@ TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
   redis_.before_step = nullptr;
   EXPECT_THAT(Ask("SUNION queue taken\r\n"), StartsWith(fmt::format("*{}\r\n", added)));
   EXPECT_EQ(Ask("SINTER queue taken\r\n"), "*0\r\n");
+}
+
+TEST_F(RedisSessionTest, RenameCountsNoIncrementOfABusyFieldTwice) {
+  int added = 0;
+  redis_.before_step = [&](const std::string& key) {
+    if (key != "counts") return Status();
+    redis_.CopyOf(redis::ObjectOf(0, key)).Do({{"hincrby", key, "hits", "1"}});
+    ++added;
+    return Status();
+  };
+  EXPECT_EQ(Ask("RENAME counts taken\r\n"), "+OK\r\n");
+  redis_.before_step = nullptr;
+  EXPECT_EQ(Ask("EXISTS counts\r\nHINCRBY taken hits 0\r\n"), fmt::format(":0\r\n:{}\r\n", added));
+}
+
+TEST_F(RedisSessionTest, RenameNxWritesItsTargetOnce) {
+  int added = 0;
+  redis_.before_step = [&](const std::string& key) {
+    if (key == "queue") redis_.CopyOf(redis::ObjectOf(0, key)).Do({{"sadd", key, std::to_string(++added)}});
+    return Status();
+  };
+  EXPECT_EQ(Ask("RENAMENX queue taken\r\n"), ":1\r\n");
+  EXPECT_EQ(std::ranges::count_if(redis_.steps, [](const std::string& step) { return step.starts_with("taken"); }), 1);
 }
 
 TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {

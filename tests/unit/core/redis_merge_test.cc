@@ -63,6 +63,12 @@ TEST_F(RedisMerge, ADeletedNumberKeepsOnlyLaterIncrements) {
   EXPECT_EQ(Merged({"get", "k"}), "$1\r\n6\r\n");
 }
 
+TEST_F(RedisMerge, ANumberThatAnotherApiHasChangedCountsOnFromThere) {
+  Both({{"incrby", "k", "100"}});
+  a_.object.siblings.front().content.value = "7";
+  EXPECT_EQ(Later(a_, {{"incr", "k"}}), ":8\r\n");
+}
+
 TEST_F(RedisMerge, RemovingTheLastMemberIsNoDeletion) {
   Both({{"sadd", "k", "a"}});
   Later(b_, {{"sadd", "k", "b"}});

@@ -1,0 +1,48 @@
+#include "node/service/replica/redis_format.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "node/core/redis/key_name.h"
+#include "node/protocol/spoken_versions.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::string_view kRedisAgreementKey = "redis_lives";
+
+}  // namespace
+
+Async<Status> RedisFormat::Load() {
+  const auto stored = co_await shard_->env.storage->Get(ColumnFamily::kMeta, Bytes(kRedisAgreementKey));
+  if (!stored) co_return Fail(stored.error());
+  if (stored->has_value()) agreed_ = stored_ = true;
+  OnView();
+  co_return Status{};
+}
+
+void RedisFormat::OnView() {
+  const ClusterView& view = *shard_->view();
+  const UnknownRelease unknown = agreed_ ? UnknownRelease::kIgnored : UnknownRelease::kOlder;
+  const bool all_read = CheckMembersSpeak(view, kRedisLivesVersion, "", unknown).has_value();
+  current_ = all_read ? redis::MetadataFormat::kLives : redis::MetadataFormat::kFirst;
+  // Older releases may still join a cluster that lacks the bucket type.
+  if (!all_read || !view.topology->types.contains(std::string(redis::kBucketType))) return;
+  agreed_ = true;
+  if (!std::exchange(stored_, true)) shard_->env.scope->Spawn(StoreAgreement());
+}
+
+Async<> RedisFormat::StoreAgreement() {
+  WriteOps ops;
+  ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, Bytes(kRedisAgreementKey), {}});
+  const auto written = co_await shard_->env.storage->Write(std::move(ops));
+  if (!written) {
+    stored_ = false;
+    co_return;
+  }
+  const Status synced = co_await shard_->env.storage->Sync(*written);
+  stored_ = synced.has_value();
+}
+
+}  // namespace dynamo
