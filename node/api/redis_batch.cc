@@ -80,24 +80,27 @@ Async<std::optional<redis::Reply>> RedisBatch::RunUnlessChanged(WatchedKey watch
   co_return std::nullopt;
 }
 
+Async<size_t> RedisBatch::RunGroup(Group* group) {
+  Result<CommandsReply> reply = co_await Send(group);
+  co_return Take(group, std::move(reply));
+}
+
 Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   size_t width = groups.front()->returns_values ? kKeysAtFirst : kKeysAtOnce, largest = 1;
   for (size_t next = 0; next < groups.size();) {
-    std::vector<Group*> sent;
-    std::vector<Async<Result<CommandsReply>>> work;
-    for (; next < groups.size() && sent.size() < width; ++next) {
+    std::vector<Async<size_t>> work;
+    for (; next < groups.size() && work.size() < width; ++next) {
       Group* group = groups[next];
       if (const auto& refusal = client_->replies.refusal(); refusal && group->returns_values) {
         group->replies.assign(group->count, *refusal);
         continue;
       }
-      sent.push_back(group);
-      work.push_back(Send(group));
+      work.push_back(RunGroup(group));
     }
-    std::vector<Result<CommandsReply>> done;
+    std::vector<size_t> done;
     if (work.size() == 1) done.push_back(co_await std::move(work.front()));
     if (work.size() > 1) done = co_await AwaitAll(client_->env->scope, std::move(work));
-    for (size_t i = 0; i < sent.size(); ++i) largest = std::max(largest, Take(sent[i], std::move(done[i])));
+    for (const size_t bytes : done) largest = std::max(largest, bytes);
     width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(kKeysAtOnce, 8 * width));
     if (next < groups.size()) co_await client_->env->scope->Yield();
   }

@@ -49,6 +49,8 @@ class RedisBatch {
   Async<Result<CommandsReply>> Send(Group* group);
   // Returns the bytes of the replies.
   size_t Take(Group* group, Result<CommandsReply> reply);
+  // Send and Take: a reply for which there is no memory is dropped before those of other keys have come.
+  Async<size_t> RunGroup(Group* group);
   Async<> RunAtOnce(std::vector<Group*> groups);
   redis::Reply ReplyTo(const Added& added);
 

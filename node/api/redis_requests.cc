@@ -97,6 +97,7 @@ Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vect
     if (request.reply) continue;
     if (request.type->Is(SessionCommand::kScript) && SameWord(request.words[1], "load")) {
       request.reply = co_await redis_command::Script(client, request.words);
+      co_await client->env->scope->Yield();
     }
     if (!request.type->Is(SessionCommand::kEval)) continue;
     request.reply = co_await ResolveScript(client, &request);
@@ -164,7 +165,7 @@ Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   std::optional<redis::Reply> refusal = long_reply ? client->replies.Take(reply.bytes()) : std::nullopt;
   request->reply = refusal ? *std::move(refusal) : std::move(reply);
   // A transaction can have many of them.
-  if (long_reply) co_await client->env->scope->Yield();
+  co_await client->env->scope->Yield();
 }
 
 }  // namespace

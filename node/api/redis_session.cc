@@ -23,11 +23,14 @@ constexpr size_t kBytesBehindAuthMax = 256u << 10;
 
 bool HasOneKey(const RedisRequest& request) { return RunsOnKeys(request) && request.keys.size() == 1; }
 
-// Whether the request of a pipeline takes effect together with these. A script has the whole work of a step.
+// Whether the request of a pipeline takes effect together with these. A script, or a command that reads all fields,
+// may take the whole work of a step.
 bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& request) {
   const RedisRequest& last = step.back();
   if (!HasOneKey(request) || request.words[request.keys[0]] != last.words[last.keys[0]]) return false;
   if (last.type->of_session() || request.type->of_session()) return false;
+  if (last.type->needs == redis::CommandType::Needs::kAll && last.type->Has(redis::CommandType::kLargeReply))
+    return false;
   const auto returns_value = [](const RedisRequest& one) { return one.type->Has(redis::CommandType::kLargeReply); };
   return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
 }

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
+
 namespace dynamo {
 namespace {
 
@@ -113,6 +115,9 @@ Status ValidateBucket(const ObjectKey& key, const ApiLimits& limits) {
 
 Status ValidateKey(const ObjectKey& key, const ApiLimits& limits) {
   if (auto bucket = ValidateBucket(key, limits); !bucket) return bucket;
+  // The limit is that of the name that clients of Redis know.
+  if (key.key.size() > limits.key_bytes_max && redis::IsRedisKey(key))
+    return ValidatePart("Key", std::string(redis::KeyIn(key.key)), limits);
   return ValidatePart("Key", key.key, limits);
 }
 

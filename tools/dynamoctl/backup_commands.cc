@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/admin/client.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
@@ -93,7 +94,9 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
   }
   if (job.type == "verify-backup") return fmt::format("backup {}: {} read", job.backup, objects);
   if (RestoredNothing(job)) {
-    return fmt::format("backup {} has no objects{}", job.backup, NamesText(operation));
+    const bool may_expire = operation.bucket_type.empty() || operation.bucket_type == redis::kBucketType;
+    return fmt::format("backup {} has no objects{}{}", job.backup, NamesText(operation),
+                       may_expire ? ", or only keys of Redis that have expired since" : "");
   }
   if (job.type == "restore") {
     return fmt::format("backup {}: {} {}; {} were there already, {} were written or deleted since the restore began",

@@ -54,6 +54,8 @@ void Importer::MoveTo(ObjectName* name) const {
   const auto database = redis::DatabaseNamed(name->type, options_.bucket);
   if (database && !redis::DatabaseIn(redis::kBucketType, before.bucket))
     name->key = redis::ObjectOf(*database, before.key).key;
+  if (redis::DatabaseIn(before.type, before.bucket) && !redis::DatabaseIn(redis::kBucketType, name->bucket))
+    name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
 }
 
 Status Importer::Check(const std::vector<StoredType>& types) {

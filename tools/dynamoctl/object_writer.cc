@@ -99,8 +99,9 @@ Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
   if (!found) return Fail(found.error());
   const redis::KeyState there = RedisKeyOf(found->values, now);
   if (there.exists() && existing_ == Existing::kAdd && !there.ShowsTheSameAs(wanted)) {
+    const size_t present = found->values.size();
     found->values.insert(found->values.end(), object.siblings.begin(), object.siblings.end());
-    wanted = RedisKeyOf(found->values, now);
+    wanted = RedisKeyOf(found->values, now, present);
     if (!wanted.exists() || there.ShowsTheSameAs(wanted)) return Written::kKept;
     value = ValueOfRedisKey(wanted);
   }

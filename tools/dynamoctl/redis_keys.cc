@@ -20,11 +20,12 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr WallMicros kMicroseconds = 1'000'000;
+
 ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
 
 // Of the whole seconds that an export or HTTP names; 0: not known.
 WallMicros TimeOfValue(const Value& value) {
-  constexpr WallMicros kMicroseconds = 1'000'000;
   for (const char* format : {"%Y-%m-%dT%H:%M:%SZ", "%a, %d %b %Y %H:%M:%S GMT"}) {
     std::tm parts{};
     if (::strptime(value.last_modified.c_str(), format, &parts) == nullptr) continue;
@@ -119,12 +120,12 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
 
 bool NamesRedisKey(const ObjectName& stored) { return redis::IsRedisKey({stored.type, stored.bucket, {}}); }
 
-redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now) {
+redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, size_t preferred) {
   Object object;
   for (const Value& value : siblings) {
     Sibling& sibling = object.siblings.emplace_back();
     sibling.tombstone = value.deleted;
-    sibling.last_modified_us = TimeOfValue(value);
+    sibling.last_modified_us = TimeOfValue(value) + (object.siblings.size() <= preferred ? kMicroseconds - 1 : 0);
     sibling.content.value = value.data;
     sibling.content.user_metadata = value.metadata;
   }

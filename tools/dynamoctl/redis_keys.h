@@ -26,7 +26,8 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
 
 bool NamesRedisKey(const ObjectName& stored);
 // What the siblings of a Redis key give together at that time, and the one value that holds it.
-redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now);
+// Plain strings have times in whole seconds. Within one second, the first `preferred` siblings count as the later ones.
+redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, size_t preferred = 0);
 Value ValueOfRedisKey(const redis::KeyState& key);
 
 struct RedisKeySummary {

@@ -10,6 +10,8 @@
 namespace dynamo::redis {
 
 std::optional<int64_t> ParseInteger(std::string_view text) {
+  constexpr size_t kBytesMax = 20;
+  if (text.size() > kBytesMax) return std::nullopt;
   int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;

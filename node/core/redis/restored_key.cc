@@ -35,6 +35,14 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
 }
 
+std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& seen, WallMicros now,
+                                     WallMicros in_flight) {
+  if (KeyState(there, now).exists()) return seen.Dominates(there.vclock) ? std::optional(now) : std::nullopt;
+  const KeyState ended(there, /*now=*/0);
+  const WallMicros expired = std::min<WallMicros>(ended.expires_at(), now / 1000) * 1000;
+  return std::max({ended.latest(), expired, now - std::min(now, in_flight)}) + 1;
+}
+
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
   const auto is_ours = [](const auto& entry) { return entry.first == kMetadataName; };
   const auto entry = std::ranges::find_if(copy->user_metadata, is_ours);

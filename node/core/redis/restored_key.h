@@ -2,6 +2,8 @@
 // see.
 #pragma once
 
+#include <optional>
+
 #include "node/core/redis/key_metadata.h"
 #include "node/core/version/restored_object.h"
 
@@ -14,5 +16,10 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
 // The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`. False:
 // no Redis command has made the content, which stays as it is.
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
+
+// The time for that stamp. A copy of a key that seemed absent counts as written `in_flight` earlier, so that it removes
+// nothing that clients write meanwhile. nullopt: they have written already; the copy is to stay beside their value.
+std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& seen, WallMicros now,
+                                     WallMicros in_flight);
 
 }  // namespace dynamo::redis

@@ -1,5 +1,8 @@
 #include "node/core/version/object_key.h"
 
+#include <algorithm>
+
+#include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 
 namespace dynamo {
@@ -16,8 +19,14 @@ void AppendParts(const ObjectKey& key, Bytes* out) {
 }
 
 void AppendEscaped(std::string_view part, bool escape_slash, std::string* out) {
+  // In UTF-8 the control characters beyond ASCII are 0xC2 and a byte below 0xA0.
+  const auto is_control = [](char first, char second) {
+    return first == '\xc2' && static_cast<uint8_t>(second) < 0xa0;
+  };
+  const bool is_text =
+      FindInvalidUtf8(part) == std::string_view::npos && std::ranges::adjacent_find(part, is_control) == part.end();
   for (const char c : part) {
-    const bool printable = c >= ' ' && c <= '~';
+    const bool printable = (c >= ' ' && c <= '~') || (is_text && static_cast<uint8_t>(c) >= 0x80);
     if (printable && c != '\\' && !(escape_slash && c == '/')) {
       *out += c;
     } else {

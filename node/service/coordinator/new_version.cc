@@ -216,9 +216,11 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
   if (!tombstone && redis::IsRedisKey(key.key)) {
-    const Result<uint64_t> time = replica.Timestamp(shard.env.clock->WallNow(), /*at_least=*/0);
-    if (!time) return Fail(time.error());
-    if (redis::StampCopy(before, {*time, actor}, replica.redis_format().Current(), &content))
+    const Result<uint64_t> now = replica.Timestamp(shard.env.clock->WallNow(), /*at_least=*/0);
+    if (!now) return Fail(now.error());
+    const auto in_flight = static_cast<WallMicros>(shard.config->request_timeout.count());
+    const std::optional<WallMicros> time = redis::TimeOfCopy(before, context.vclock, *now, in_flight);
+    if (time && redis::StampCopy(before, {*time, actor}, replica.redis_format().Current(), &content))
       context.vclock.Join(before.vclock);
   }
   Write write{actor, tombstone, std::move(content), shard.env.clock->WallNow(), 0};

@@ -303,9 +303,12 @@ Async<> Administrators::RunRivals(Administrators* self, What one, What other, ui
   while (!(*outcomes)[0] || !(*outcomes)[1]) co_await self->Sleep(kLook);
   const auto won = std::ranges::count_if(*outcomes, [](const auto& outcome) { return outcome->has_value(); });
   if (won > 0) ++self->cluster_->faults()[FaultKind::kRivals];
-  // Both succeed if they asked for the present state.
+  // Both succeed if they asked for the present state, whose epoch the nodes may have raised by moving a partition.
   const bool same = won == 2 && **(*outcomes)[0] == **(*outcomes)[1] && **(*outcomes)[0] > epoch;
-  if (same && self->report_) self->report_({"P9", "", fmt::format("two changes of epoch {} won", epoch)});
+  const auto newest = self->Newest();
+  if (!same || newest == nullptr || !self->report_) co_return;
+  if (std::ranges::count(newest->operations, **(*outcomes)[0], &TopologyOperation::epoch) > 0)
+    self->report_({"P9", "", fmt::format("two changes of epoch {} won", epoch)});
 }
 
 Async<> Administrators::RunFinish(Administrators* self, Rng rng) {

@@ -224,11 +224,12 @@ class Run {
     AwaitEqualReplicas(cluster, keys);
     if (broken()) return;
     // A read during a reap round may have restored the object at some owners. They are equal after the next
-    // comparison.
+    // comparison. The removal of a Redis key that has just expired may be on its way.
     const ServiceConfig& service = plan_.cluster.service;
     const bool reaps = service.reap_interval > Duration(0);
+    const bool changes = reaps || plan_.redis.clients > 0;
     std::vector<std::string> wrong;
-    PollTo(world_.now() + (reaps ? std::chrono::seconds(10) + 2 * service.anti_entropy_interval : Duration(0)), [&] {
+    PollTo(world_.now() + (changes ? std::chrono::seconds(10) + 2 * service.anti_entropy_interval : Duration(0)), [&] {
       wrong = CompareTrees(cluster);
       return wrong.empty();
     });

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "node/api/riak_values.h"
 #include "node/core/redis/key_name.h"
 #include "tests/unit/api/http_api_fixture.h"
 
@@ -19,6 +20,12 @@ TEST_F(HttpRedisTest, ReadsAKeyByItsName) {
   EXPECT_EQ(Ask(verb::get, "/redis/2/keys/k").body(), R"({"kind":"string","value":"text"})");
   HandlerHas({MakeSibling(1, "\xff")});
   EXPECT_EQ(Ask(verb::get, "/redis/2/keys/k").body(), R"({"kind":"string","value":{"base64":"/w=="}})");
+}
+
+TEST(RedisKeyAsAnObject, MayHaveANameOfTheFullLength) {
+  const ApiLimits limits;
+  EXPECT_TRUE(ValidateKey(redis::ObjectOf(0, std::string(limits.key_bytes_max, 'k')), limits));
+  EXPECT_FALSE(ValidateKey(redis::ObjectOf(0, std::string(limits.key_bytes_max + 1, 'k')), limits));
 }
 
 TEST_F(HttpRedisTest, RefusesWhatItDoesNotOffer) {

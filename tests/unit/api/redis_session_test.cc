@@ -73,6 +73,11 @@ TEST_F(RedisSessionTest, APipelineRunsInItsOrder) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:1", "a:1"));
 }
 
+TEST_F(RedisSessionTest, AReadOfAllFieldsEndsTheStepOfAPipeline) {
+  Ask("SADD a 1\r\nSMEMBERS a\r\nTTL a\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:1"));
+}
+
 TEST_F(RedisSessionTest, ATransactionHasOneStepForEachKeyInTheOrderOfTheirLastCommands) {
   const std::string replies =
       Ask("MULTI\r\nGET lock\r\nINCR data\r\nPING\r\nEVAL \"return redis.call('incr', KEYS[1])\" 1 data\r\nDEL lock\r\n"
@@ -127,6 +132,12 @@ TEST_F(RedisSessionTest, RenameCountsNoIncrementOfABusyFieldTwice) {
   EXPECT_EQ(Ask("RENAME counts taken\r\n"), "+OK\r\n");
   redis_.before_step = nullptr;
   EXPECT_EQ(Ask("EXISTS counts\r\nHINCRBY taken hits 0\r\n"), fmt::format(":0\r\n:{}\r\n", added));
+}
+
+TEST_F(RedisSessionTest, ClientInfoHasTheNumbersThatLibrariesRequire) {
+  const std::string info = Ask("CLIENT INFO\r\n");
+  for (const char* name : {" age=", " idle=", " multi=", " qbuf-free=", " tot-mem="})
+    EXPECT_THAT(info, HasSubstr(name));
 }
 
 TEST_F(RedisSessionTest, RenameNxWritesItsTargetOnce) {

@@ -137,6 +137,7 @@ TEST_F(RedisLua, CountsTheWorkWithinAnInstruction) {
                            "local x = s + 0",
                            "for j = z, 0 do end",
                            "tonumber(s)",
+                           "ipairs(t)(t, z)",
                            "s:upper()",
                            "s:sub(2)",
                            "s:rep(1)",

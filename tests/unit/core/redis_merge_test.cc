@@ -149,6 +149,19 @@ TEST_F(RedisMerge, AnImportedCopyOutlivesAnEarlierExpiry) {
   EXPECT_EQ(MergedNames(), "a");
 }
 
+TEST_F(RedisMerge, AnImportOfAnAbsentKeyKeepsWhatClientsWriteMeanwhile) {
+  KeyCopy exported{{3}};
+  exported.Do({{"sadd", "k", "a"}});
+  Content copy = exported.object.siblings[0].content;
+  a_.Do({{"sadd", "k", "b"}});
+  b_.now = a_.now + kOneSecond;
+  EXPECT_EQ(TimeOfCopy(a_.object, {}, b_.now, 5 * kOneSecond), std::nullopt);
+  const WallMicros time = TimeOfCopy({}, {}, b_.now, 5 * kOneSecond).value_or(b_.now);
+  ASSERT_TRUE(StampCopy({}, {time, b_.actor}, MetadataFormat::kLives, &copy));
+  b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
+  EXPECT_EQ(MergedNames(), "ab");
+}
+
 TEST_F(RedisMerge, ARestoreKeepsWhatClientsWriteMeanwhileAndOutlivesEarlierDeletions) {
   a_.Do({{"sadd", "k", "x"}, {"del", "k"}, {"sadd", "k", "a"}});
   const Object backed_up = a_.object;

@@ -68,6 +68,22 @@ TEST_F(RedisKeysTest, ImportsTheLaterOfTwoSiblingsAndNoKeyThatHasExpired) {
   EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "new");
 }
 
+TEST(RedisKeyOfSiblings, PrefersTheStringThatIsThereWithinOneSecond) {
+  std::vector<Value> both(2);
+  both[0].last_modified = both[1].last_modified = "2026-01-01T00:00:09Z";
+  for (const char* there : {"a", "z"}) {
+    both[0].data = there;
+    both[1].data = "m";
+    EXPECT_EQ(RedisKeyOf(both, /*now=*/0, /*preferred=*/1).value(), there);
+  }
+}
+
+TEST_F(RedisKeysTest, ImportsKeysIntoAnOrdinaryBucketByTheirNames) {
+  const Outcome exported = Run({"export", "-", "--type", "redis"});
+  EXPECT_EQ(Run({"import", "-", "--into", "default/copy"}, exported.out).code, 0);
+  EXPECT_TRUE(store_.objects.contains({"default", "copy", "greeting"}));
+}
+
 TEST_F(RedisKeysTest, RefusesToRestoreAnEmptyNameAndShowsNoPassword) {
   const Outcome restore =
       Run({"backup", "restore", "file:///b", "id", "--type", "redis", "--bucket", "0", "--key", ""});

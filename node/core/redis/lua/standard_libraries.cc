@@ -90,6 +90,26 @@ int Pairs(lua_State* lua) {
   return 3;
 }
 
+// Lua's own iterator converts a string to the index, however long the string is.
+int NextElement(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  Charge(lua, CoercionCost(lua, 2));
+  lua_pushnumber(lua, std::trunc(luaL_checknumber(lua, 2)) + 1);
+  const int index = lua_gettop(lua);
+  Charge(lua, LookupCost(lua, 1, index));
+  lua_pushvalue(lua, index);
+  lua_rawget(lua, 1);
+  return lua_isnil(lua, -1) ? 0 : 2;
+}
+
+int IndexedPairs(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_pushvalue(lua, 1);
+  lua_pushinteger(lua, 0);
+  return 3;
+}
+
 int64_t CheckLength(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   Charge(lua, 2 + 2 * LengthCost(lua, 1));
@@ -265,7 +285,6 @@ void PushBaseLibrary(lua_State* lua) {
              {"error", Scanning},
              {"gcinfo", nullptr},
              {"getmetatable", nullptr},
-             {"ipairs", nullptr},
              {"pcall", CatchingAsText},
              {"rawequal", nullptr},
              {"rawget", RawAccess},
@@ -280,6 +299,9 @@ void PushBaseLibrary(lua_State* lua) {
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, Pairs, 1);
   lua_setfield(lua, -2, "pairs");
+  lua_pushcfunction(lua, NextElement);
+  lua_pushcclosure(lua, IndexedPairs, 1);
+  lua_setfield(lua, -2, "ipairs");
   lua_pushvalue(lua, -1);
   lua_setfield(lua, -2, "_G");
 }
