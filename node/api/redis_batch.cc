@@ -89,12 +89,14 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   size_t width = groups.front()->returns_values ? kKeysAtFirst : kKeysAtOnce, largest = 1;
   for (size_t next = 0; next < groups.size();) {
     std::vector<Async<size_t>> work;
-    for (; next < groups.size() && work.size() < width; ++next) {
+    // A key that is named twice returns its value twice.
+    for (size_t commands = 0; next < groups.size() && commands < width; ++next) {
       Group* group = groups[next];
       if (const auto& refusal = client_->replies.refusal(); refusal && group->returns_values) {
         group->replies.assign(group->count, *refusal);
         continue;
       }
+      commands += group->count;
       work.push_back(RunGroup(group));
     }
     std::vector<size_t> done;
