@@ -86,7 +86,11 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
 }
 
 Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
-  size_t width = groups.front()->returns_values ? kKeysAtFirst : kKeysAtOnce, largest = 1;
+  // Large values may follow small ones.
+  constexpr size_t kValuesAtOnce = 32;
+  const bool values = groups.front()->returns_values;
+  const size_t widest = values ? kValuesAtOnce : kKeysAtOnce;
+  size_t width = values ? kKeysAtFirst : widest, largest = 1;
   for (size_t next = 0; next < groups.size();) {
     std::vector<Async<size_t>> work;
     // A key that is named twice returns its value twice.
@@ -103,7 +107,7 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
     if (work.size() == 1) done.push_back(co_await std::move(work.front()));
     if (work.size() > 1) done = co_await AwaitAll(client_->env->scope, std::move(work));
     for (const size_t bytes : done) largest = std::max(largest, bytes);
-    width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(kKeysAtOnce, 8 * width));
+    width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(widest, 8 * width));
     if (next < groups.size()) co_await client_->env->scope->Yield();
   }
 }
