@@ -31,6 +31,20 @@ std::string Shown(const redis::Reply& reply) {
   return Quoted(written.substr(0, 200));
 }
 
+// Stored scripts, and what the race has left.
+std::vector<ObjectKey> KeysOfOtherDatabases(SimCluster* cluster) {
+  std::set<Bytes> stored;
+  for (size_t node = 0; node < cluster->size(); ++node) {
+    for (const auto& entry : cluster->node(node).disk().applied(ColumnFamily::kObjects)) stored.insert(entry.first);
+  }
+  std::vector<ObjectKey> keys;
+  for (const Bytes& storage_key : stored) {
+    Result<ObjectKey> key = ParseStorageKey(storage_key);
+    if (key && redis::DatabaseIn(key->type, key->bucket).value_or(0) != 0) keys.push_back(*std::move(key));
+  }
+  return keys;
+}
+
 }  // namespace
 
 RedisWorkload::RedisWorkload(SimCluster* cluster, const Plan& plan, std::function<void(const std::string&)> say,
@@ -57,7 +71,7 @@ std::vector<std::string> RedisWorkload::Names() const {
 }
 
 std::vector<ObjectKey> RedisWorkload::keys() const {
-  std::vector<ObjectKey> keys;
+  std::vector<ObjectKey> keys = KeysOfOtherDatabases(cluster_);
   for (const std::string& name : Names()) keys.push_back(redis::ObjectOf(0, name));
   return keys;
 }
@@ -240,6 +254,10 @@ Async<std::vector<std::string>> RedisWorkload::Check() {
     if (!cluster_->IsOut(node)) members.push_back(node);
   }
   Rng rng = cluster_->world().MakeRng("final commands");
+  for (const ObjectKey& key : KeysOfOtherDatabases(cluster_)) {
+    const auto read = co_await ReadOwners(cluster_, members.front(), key);
+    if (!read) failures.push_back(fmt::format("{} cannot be read: {}", ToString(key), read.error().message));
+  }
   std::map<std::string, redis::KeyState> states;
   for (const std::string& name : Names()) {
     const TimePoint begun = cluster_->world().now();
