@@ -88,6 +88,8 @@ class Storage {
   // True after damage that the engine cannot repair: it rejects all writes from then on, while reads still work.
   // A full disk does not count, because it can recover.
   virtual bool refuses_writes() const = 0;
+  // True while there is no space for new values. Deletes may still be accepted.
+  virtual bool disk_full() const = 0;
 };
 
 }  // namespace dynamo

@@ -84,6 +84,7 @@ class SimDisk {
   // With little space left the disk accepts only writes that free space, and tombstones of so many bytes in
   // total. nullopt: there is enough space.
   void SetLittleSpace(std::optional<uint64_t> tombstone_bytes) { tombstone_bytes_left_ = tombstone_bytes; }
+  bool has_little_space() const { return tombstone_bytes_left_.has_value(); }
   // False: there is no space for this write.
   bool TakeSpaceFor(const WriteOps& ops);
   // Share of the reads from disk that fail. Reads from memory still succeed.

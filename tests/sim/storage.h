@@ -30,6 +30,7 @@ class SimStorage : public Storage {
     disk_->released()[{family, begin}] = live_bytes;
   }
   bool refuses_writes() const override { return disk_->refuses_writes(); }
+  bool disk_full() const override { return disk_->full() || disk_->has_little_space(); }
 
  private:
   class Bulk;

@@ -67,6 +67,10 @@ class ShardContext {
   bool TakesWrites(NodeId node) const {
     return node == self ? !env.storage->refuses_writes() : view_->TakesWrites(node);
   }
+  // Of another node, as its last probe has said.
+  bool HasFullDisk(NodeId node) const {
+    return node == self ? env.storage->disk_full() : view_->full_disks.contains(node);
+  }
   // Whether the node's release speaks this version of the protocol between nodes.
   bool Speaks(NodeId node, uint32_t version) const;
   // nullptr: the type does not exist.

@@ -99,6 +99,18 @@ NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key) {
   return {};
 }
 
+// The owner that runs the commands of a key; none: no owner is among the targets. A node with a full disk could run
+// only the commands that delete, so it comes last: otherwise two nodes would run the commands of one key.
+NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan) {
+  NodeId first_full;
+  for (const ReplicaTarget& target : plan.targets) {
+    if (target.fallback_for) continue;
+    if (!shard.HasFullDisk(target.node)) return target.node;
+    if (!first_full) first_full = target.node;
+  }
+  return first_full;
+}
+
 // No node can coordinate the write.
 Error NoCoordinator(const WritePlan& plan) {
   using Which = QuorumShortfall::Which;
@@ -204,7 +216,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
     const bool by_clock = redis::IsRedisKey(key->key) || properties->conflicts().by_clock();
-    if (!unavailable) unavailable = UnavailableForWrites(by_clock, origin);
+    if (!unavailable) unavailable = UnavailableForWrites(by_clock, std::is_same_v<Request, CommandsRequest>, origin);
     Result<WritePlan> plan = Plan(key, *properties, &request, origin.deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
     const NodeId next = CoordinatorOf(*plan, *unavailable, origin);
@@ -240,11 +252,12 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 }
 
 // Nodes whose storage has failed. A node that cannot write lets others coordinate. So does one whose clock is wrong, if
-// the write needs it.
-std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, const Origin& origin) const {
+// the write needs it. For commands, RunnerOfCommands judges full disks, so that all nodes choose the same owner.
+std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool cannot = parts_.replica->read_only() || (by_clock && !shard.CheckClock());
+  const bool read_only = of_commands ? !shard.TakesWrites(shard.self) : parts_.replica->read_only();
+  const bool cannot = read_only || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }
@@ -255,12 +268,12 @@ NodeId Coordinator::CoordinatorOf(const WritePlan& plan, const std::set<NodeId>&
   const Roles roles = PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable);
   // Two nodes may disagree on who is up: then the one that was asked goes on.
   const bool first_owner = plan.of_commands() && !origin.forwarded;
-  if (!first_owner && MayCoordinate(roles, plan.needs_owner())) return shard.self;
+  if (first_owner) return RunnerOfCommands(shard, roles.plan);
+  if (MayCoordinate(roles, plan.needs_owner())) return shard.self;
   std::vector<NodeId> owners, fallbacks;
   for (const ReplicaTarget& target : roles.plan.targets) {
     (target.fallback_for ? fallbacks : owners).push_back(target.node);
   }
-  if (first_owner) return owners.empty() ? NodeId{} : owners.front();
   const bool by_fallback = owners.empty() && !plan.needs_owner();
   return parts_.peers->latency().Fastest(by_fallback ? fallbacks : owners, shard.Now());
 }
@@ -489,7 +502,7 @@ bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwner
 NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;
   const Roles roles = PlanRoles(shard, shard.ListOf(key), /*sloppy=*/false, shard.view()->refuse_writes);
-  return roles.plan.targets.empty() ? NodeId{} : roles.plan.targets.front().node;
+  return RunnerOfCommands(shard, roles.plan);
 }
 
 Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,

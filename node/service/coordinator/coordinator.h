@@ -63,7 +63,7 @@ class Coordinator {
   // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.
   template <class Reply, class Request>
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
-  std::set<NodeId> UnavailableForWrites(bool by_clock, const Origin& origin) const;
+  std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
   NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
 

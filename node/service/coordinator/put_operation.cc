@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 #include <variant>
 
 #include "node/core/redis/large_key.h"
+#include "node/env/space_need.h"
 #include "node/service/coordinator/quorum_errors.h"
 
 namespace dynamo {
@@ -20,6 +22,14 @@ ReplicaReply ReplyOf(const Result<peer::Response>& response) {
     return {Kind::kStaleGeneration, response->stale_generation().reap_generation()};
   }
   return {Kind::kFailed};
+}
+
+// Whether the write needs space, and too few nodes have any for its quorum.
+bool LacksSpace(ShardContext& shard, const WritePlan& plan, const WriteOps& ops) {
+  std::set<NodeId> without = shard.view()->full_disks;
+  if (without.empty() || SpaceNeedOf(ops) != SpaceNeed::kMore) return false;
+  without.insert(plan.unavailable.begin(), plan.unavailable.end());
+  return OutOfReach(PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, without).plan, plan.quorum).has_value();
 }
 
 }  // namespace
@@ -111,6 +121,9 @@ Status PutOperation::Begin(const StateBefore& before) {
   }
   Result<std::shared_ptr<NewVersion>> created = CreateVersion(parts_, &plan_, before);
   if (!created) return Fail(std::move(created.error()));
+  if (plan_.of_commands() && LacksSpace(shard, plan_, (*created)->replica_ops)) {
+    return Fail(Errc::kReadOnly, "cannot write: the disk is full at too many of the key's nodes; nothing was written");
+  }
   new_version_ = std::move(*created);
   message_ = new_version_->message;
   return {};

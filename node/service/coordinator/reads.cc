@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/core/replication/local_state.h"
 #include "node/service/coordinator/quorum_errors.h"
 
@@ -34,6 +35,9 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   if (properties.datatype) read->quorum.pr = std::max(read->quorum.pr, 1U);
   GetPlan plan{
       key, read->quorum, read->notfound_ok, read->basic_quorum, deadline, PlanRoles(shard, list, read->sloppy, {})};
+  // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
+  const bool owner_is_up = std::ranges::count(plan.roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
+  if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
   if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
   return plan;
 }

@@ -53,7 +53,10 @@ CoveragePlan ListingCoordinator::NextNodes(const std::string& type, CoverageRoun
   const auto owners_up = [&](PartitionId partition) {
     std::vector<NodeId> owners = shard.OwnersOf(partition, n);
     std::erase_if(owners, [&](NodeId node) { return !shard.IsUp(node); });
-    return owners;
+    // A full disk keeps the names of keys that were deleted since. A majority has each name that a majority has stored.
+    std::vector<NodeId> with_space = owners;
+    std::erase_if(with_space, [&](NodeId node) { return shard.HasFullDisk(node); });
+    return 2 * with_space.size() > n ? with_space : owners;
   };
   return round->Next(owners_up);
 }

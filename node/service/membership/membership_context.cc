@@ -22,7 +22,8 @@ MembershipContext::MembershipContext(ShardEnv shard_env, const MembershipConfig&
 void MembershipContext::Refresh() {
   // This runs after every message, and the view rarely changes. So compare hashes and counters first.
   const bool same = view_ && view_->topology == topology && view_->nodes_hash == table.hash() &&
-                    view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes && view_->clocks == clocks;
+                    view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes &&
+                    view_->full_disks == full_disks && view_->clocks == clocks;
   if (same && view_verdicts_ == detector.verdicts()) return;
   view_verdicts_ = detector.verdicts();
   std::set<NodeId> up;
@@ -42,6 +43,7 @@ void MembershipContext::Refresh() {
   fresh->nodes_hash = table.hash();
   fresh->up = std::move(up);
   fresh->refuse_writes = refuse_writes;
+  fresh->full_disks = full_disks;
   fresh->clocks = clocks;
   view_ = std::move(fresh);
   if (!same_peers) {

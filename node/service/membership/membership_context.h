@@ -36,6 +36,7 @@ class MembershipContext {
   TopologyPtr topology;            // nullptr: this node has not joined a cluster.
   TopologyVersion removed_by;      // The newest topology that, according to other nodes, removed this one.
   std::set<NodeId> refuse_writes;  // Members whose storage accepts no writes.
+  std::set<NodeId> full_disks;     // Members that have no space for new values.
   ClockRange clocks;
 
   // Publishes a new view if anything in it has changed. Cheap otherwise.

@@ -65,6 +65,7 @@ TimePoint Probes::ReplyDeadline() const {
 peer::Request Probes::PingTo(NodeId to) {
   peer::Request request;
   request.mutable_ping()->set_refuses_writes(context_->env.storage->refuses_writes());
+  request.mutable_ping()->set_disk_full(context_->env.storage->disk_full());
   updates_->Piggyback(to, request.mutable_ping()->mutable_updates());
   return request;
 }
@@ -78,7 +79,7 @@ void Probes::SendProbe(const SendPing& ping) {
                                   const TimePoint now = context_->env.clock->Now();
                                   if (answer && answer->has_ack()) {
                                     OnUpdates(ping.to, answer->ack().updates());
-                                    OnStorageState(ping.to, answer->ack().refuses_writes());
+                                    OnStorageState(ping.to, answer->ack().refuses_writes(), answer->ack().disk_full());
                                     clocks_->OnResponse(ping.to, answer->ack().wall_us(), sent);
                                     context_->detector.OnAck(ping.sequence, ping.to, now);
                                   } else if (reply || refused) {
@@ -109,10 +110,11 @@ void Probes::SendIndirectProbe(const SendPingRequest& indirect) {
 
 void Probes::HandlePing(NodeId from, const peer::Ping& ping, const Responder& respond) {
   OnUpdates(from, ping.updates());
-  OnStorageState(from, ping.refuses_writes());
+  OnStorageState(from, ping.refuses_writes(), ping.disk_full());
   OnHeardFrom(from);
   peer::Response response;
   response.mutable_ack()->set_refuses_writes(context_->env.storage->refuses_writes());
+  response.mutable_ack()->set_disk_full(context_->env.storage->disk_full());
   updates_->Piggyback(from, response.mutable_ack()->mutable_updates());
   response.mutable_ack()->set_wall_us(context_->env.clock->WallNow());
   respond(EncodeResponse(response));
@@ -147,12 +149,17 @@ void Probes::HandlePingRequest(NodeId from, const peer::PingRequest& request, Re
       });
 }
 
-void Probes::OnStorageState(NodeId from, bool refuses_writes) {
+void Probes::OnStorageState(NodeId from, bool refuses_writes, bool disk_full) {
   if (!context_->IsMember(from) || context_->table.Find(from) == nullptr) return;
   if (refuses_writes && context_->refuse_writes.insert(from).second) {
     context_->env.log.Warn("node_refuses_writes node={}", ToString(from));
   } else if (!refuses_writes && context_->refuse_writes.erase(from) > 0) {
     context_->env.log.Info("node_accepts_writes node={}", ToString(from));
+  }
+  if (disk_full && context_->full_disks.insert(from).second) {
+    context_->env.log.Warn("node_disk_full node={}", ToString(from));
+  } else if (!disk_full && context_->full_disks.erase(from) > 0) {
+    context_->env.log.Info("node_disk_has_space node={}", ToString(from));
   }
 }
 

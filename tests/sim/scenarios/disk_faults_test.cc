@@ -2,6 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -236,28 +239,88 @@ TEST(DiskFaults, TwoFullDisksDoNotConfirmEachOthersOldCopy) {
   for (size_t read = 0; read < 40; ++read) EXPECT_THAT(cluster.Read(walk[read % 2], kKey), ElementsAre("new"));
 }
 
-TEST(DiskFaults, FullDisksAreNamedInErrorsAndTakeDeletes) {
-  TestCluster cluster;
-  Must(CreateType(&cluster, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
-  const auto run = [&cluster](size_t at, redis::Command command) {
-    CommandsRequest request;
-    request.key = redis::ObjectOf(0, "key");
-    request.commands.push_back(std::move(command));
-    Result<CommandsReply> reply = cluster.Await(cluster.Execute(at, std::move(request), std::chrono::seconds(30)));
-    cluster.RunFor(std::chrono::seconds(1));
-    return reply;
-  };
-  Must(run(0, {"set", "", "old"}));
-  for (size_t i = 0; i < 3; ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
-  // It is sent before any node knows of its disk.
-  const Error first = run(0, {"set", "", "new"}).error();
-  EXPECT_EQ(first.code, Errc::kQuorumUnmet);
-  EXPECT_THAT(first.message, ::testing::HasSubstr("disk is full"));
-  for (size_t i = 0; i < 3; ++i) {
-    EXPECT_EQ(run(i, {"set", "", "new"}).error().code, Errc::kReadOnly);
-    EXPECT_EQ(Must(run(i, {"get", ""})).replies.at(0), redis::Reply::Bulk("old"));
+// Three nodes with one Redis key.
+class RedisKeyOnDisks : public TestCluster {
+ public:
+  explicit RedisKeyOnDisks(const SimClusterConfig& config = {}) : TestCluster(config) {
+    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
   }
-  EXPECT_EQ(Must(run(0, {"del", ""})).replies.at(0), redis::Reply::Integer(1));
+
+  Async<Result<CommandsReply>> Send(size_t at, redis::Command command) {
+    CommandsRequest request;
+    request.key = key_;
+    request.commands.push_back(std::move(command));
+    return Execute(at, std::move(request), std::chrono::seconds(30));
+  }
+  Result<CommandsReply> Run(size_t at, redis::Command command) {
+    Result<CommandsReply> reply = Await(Send(at, std::move(command)));
+    RunFor(std::chrono::seconds(1));
+    return reply;
+  }
+  // Fills the disks of the first `owners`, and lets all nodes hear of it.
+  void FillFirst(size_t owners) {
+    for (size_t i = 0; i < owners; ++i) node(WalkOf(key_)[i]).disk().SetLittleSpace(1u << 20);
+    RunFor(std::chrono::seconds(10));
+  }
+  const ObjectKey& key() const { return key_; }
+
+ private:
+  ObjectKey key_ = redis::ObjectOf(0, "key");
+};
+
+TEST(DiskFaults, FullDisksAreNamedInErrorsAndTakeDeletes) {
+  RedisKeyOnDisks cluster;
+  Must(cluster.Run(0, {"set", "", "old"}));
+  for (size_t i = 0; i < 3; ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
+  // It is sent before any node has heard of the disks of the others.
+  EXPECT_THAT(cluster.Run(0, {"set", "", "new"}).error().message, ::testing::HasSubstr("disk is full"));
+  for (size_t i = 0; i < 3; ++i) {
+    EXPECT_EQ(cluster.Run(i, {"set", "", "new"}).error().code, Errc::kReadOnly);
+    EXPECT_EQ(Must(cluster.Run(i, {"get", ""})).replies.at(0), redis::Reply::Bulk("old"));
+  }
+  EXPECT_EQ(Must(cluster.Run(0, {"del", ""})).replies.at(0), redis::Reply::Integer(1));
+}
+
+// How often a one-time token is given when a client of each node asks for it.
+ptrdiff_t TokensGiven(size_t full_disks, std::string_view bug) {
+  SimClusterConfig config;
+  config.planted = bug;
+  RedisKeyOnDisks cluster(config);
+  Must(cluster.Run(0, {"set", "", "token"}));
+  cluster.FillFirst(full_disks);
+  const std::array answers{cluster.Begin(cluster.Send(0, {"getdel", ""})),
+                           cluster.Begin(cluster.Send(1, {"getdel", ""})),
+                           cluster.Begin(cluster.Send(2, {"getdel", ""}))};
+  cluster.RunFor(std::chrono::seconds(5));
+  return std::ranges::count_if(
+      answers, [](const auto& answer) { return Must(answer->value()).replies.at(0) == redis::Reply::Bulk("token"); });
+}
+
+TEST(DiskFaults, OneOwnerRunsCommandsHoweverManyDisksAreFull) {
+  for (size_t full = 1; full <= 3; ++full) EXPECT_EQ(TokensGiven(full, kNoBug), 1) << full << " full";
+  EXPECT_EQ(TokensGiven(1, "redis-full-disk-runs-commands"), 2);
+}
+
+TEST(DiskFaults, CommandChangesNothingIfTooFewDisksHaveSpace) {
+  RedisKeyOnDisks cluster;
+  Must(cluster.Run(0, {"set", "", "old"}));
+  cluster.FillFirst(2);
+  for (size_t at = 0; at < 3; ++at) {
+    EXPECT_EQ(cluster.Run(at, {"set", "", "new"}).error().code, Errc::kReadOnly);
+    EXPECT_EQ(Must(cluster.Run(at, {"get", ""})).replies.at(0), redis::Reply::Bulk("old"));
+  }
+}
+
+TEST(DiskFaults, ListingLeavesOutWhatAFullDiskCouldNotDelete) {
+  RedisKeyOnDisks cluster;
+  Must(cluster.Run(0, {"set", "", "old"}));
+  cluster.node(1).disk().SetLittleSpace(0);
+  cluster.RunFor(std::chrono::seconds(10));
+  Must(cluster.Run(0, {"del", ""}));
+  for (size_t at = 0; at < 3; ++at) {
+    const ListRequest request{cluster.key().type, cluster.key().bucket, {}, std::nullopt};
+    EXPECT_THAT(Must(cluster.Await(cluster.List(at, request, std::chrono::seconds(30)))).names, ElementsAre());
+  }
 }
 
 TEST(DiskFaults, SlowDiskDoesNotDelayQuorumWrite) {

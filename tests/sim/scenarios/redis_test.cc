@@ -231,6 +231,29 @@ TEST(Redis, ACommandThatWritesFindsTheLastWriteAlsoWithROfOne) {
   EXPECT_EQ(CountAfterAnAbsence("redis-writes-read-one-copy", set, add, add, QuorumValue::One()), ":13\r\n");
 }
 
+// While an owner is away, a small hash becomes large, and its field is changed. Returns the values that nodes read.
+std::set<std::string> ValuesOfAHashThatOutgrewItsFallback(std::string_view bug) {
+  RedisCluster cluster(bug);
+  cluster.SetQuorums(QuorumValue::One(), {});
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.Crash({walk[2]});
+  cluster.RunFor(std::chrono::seconds(30));
+  Command grow{"hset", ""};
+  for (int i = 0; i < 400; ++i) grow.push_back(std::to_string(i));
+  for (const Command& command : {Command{"hset", "", "f", "old"}, grow, Command{"hset", "", "f", "new"}}) {
+    cluster.Do(walk[0], kKeyName, {command});
+    cluster.RunFor(std::chrono::seconds(1));
+  }
+  std::set<std::string> values;
+  for (const size_t at : {0, 1, 3, 4}) values.insert(cluster.Do(walk[at], kKeyName, {{"hget", "", "f"}}));
+  return values;
+}
+
+TEST(Redis, AFallbackAloneDoesNotAnswerARead) {
+  EXPECT_EQ(ValuesOfAHashThatOutgrewItsFallback(kNoBug), std::set<std::string>{"$3\r\nnew\r\n"});
+  EXPECT_TRUE(ValuesOfAHashThatOutgrewItsFallback("redis-read-without-owner").contains("$3\r\nold\r\n"));
+}
+
 // W is 3, and one of three nodes is cut off. The first SADD fails, but leaves its member on two nodes.
 bool RepeatedAdditionSucceeds(std::string_view bug) {
   SimClusterConfig config = FiveNodes(bug);
