@@ -134,7 +134,7 @@ Async<HttpAnswer> HttpApi::Answer(HttpRequest request) {
     case Kind::kDataTypes: co_return co_await AnswerDataType(&env_, std::move(route), std::move(request));
     case Kind::kCounter: co_return co_await AnswerCounter(&env_, std::move(route), std::move(request));
     case Kind::kRedisKey:
-      if (!read) co_return NoRead(method);
+      if (!read) co_return co_await ChangeRedisKey(&env_, std::move(route), std::move(request));
       co_return co_await AnswerRedisKey(&env_, std::move(route));
     case Kind::kRedisKeys:
       if (!read) co_return NoRead(method);

@@ -70,11 +70,11 @@ std::optional<Permission> PermissionOf(HttpRoute::Kind kind, verb method) {
     case HttpRoute::Kind::kDataType:
     case HttpRoute::Kind::kDataTypes:
     case HttpRoute::Kind::kCounter:
+    case HttpRoute::Kind::kRedisKey:
       if (read) return Permission::kGet;
       if (write) return Permission::kPut;
       return method == verb::delete_ ? std::optional(Permission::kDelete) : std::nullopt;
     case HttpRoute::Kind::kKeys: return method == verb::post ? Permission::kPut : Permission::kListKeys;
-    case HttpRoute::Kind::kRedisKey: return Permission::kGet;
     case HttpRoute::Kind::kRedisKeys: return Permission::kListKeys;
     case HttpRoute::Kind::kBuckets: return Permission::kListBuckets;
     case HttpRoute::Kind::kBucket:

@@ -14,11 +14,14 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/base/text.h"
 #include "node/api/http_api.h"
+#include "node/api/http_content.h"
 #include "node/api/http_objects.h"
 #include "node/api/riak_values.h"
+#include "node/core/redis/commands.h"
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
@@ -27,6 +30,7 @@ namespace dynamo {
 namespace {
 
 namespace json = boost::json;
+using boost::beast::http::verb;
 
 // A search ends its page once it has so many names, or has read so many pages of the listing.
 constexpr size_t kMatchesWanted = 100;
@@ -87,16 +91,97 @@ json::object RedisKeyToJson(const redis::KeyState& key, WallMicros now, size_t l
   return out;
 }
 
+Status CheckRedisName(const ObjectKey& stored, const ApiLimits& limits) {
+  const ObjectKey given = redis::GivenName(stored);
+  return given.key.empty() ? Status{} : ValidateKey(given, limits);
+}
+
+// Whether the request has If-None-Match: *. Ignoring another condition could overwrite what the client wants to keep.
+Result<bool> OnlyCreates(const HttpRequest& request) {
+  auto conditions = ConditionsFrom(request);
+  if (!conditions) return Fail(conditions.error());
+  const bool creates = request.method() == verb::put && conditions->none_match == "*";
+  if (creates) conditions->none_match.clear();
+  if (!conditions->any() && request["X-Riak-Vclock"].empty() && request["X-Riak-If-Not-Modified"].empty())
+    return creates;
+  return Fail(Errc::kInvalidArgument, "a key of Redis takes no context, and no condition but If-None-Match: * of PUT");
+}
+
+// With its expiry, also if that has passed: the node that runs the command decides.
+Result<redis::KeyState> RedisKeyFromHttp(HttpRequest request) {
+  auto content = ContentFromHttp(std::move(request));
+  if (!content) return Fail(content.error());
+  Object object;
+  object.siblings.emplace_back().content = *std::move(content);
+  redis::KeyState key(object, /*now=*/0);
+  if (!key.exists()) return Fail(Errc::kInvalidArgument, "the body holds no value of a Redis key");
+  return key;
+}
+
+Result<redis::Command> CommandThatWrites(redis::KeyState* key, bool replace) {
+  redis::Command command;
+  if (key->kind() == redis::Kind::kString && key->expires_at() == 0) {
+    command = {"set", ""};
+    command.push_back(key->TakeValue());
+    if (!replace) command.emplace_back("nx");
+    return command;
+  }
+  Result<redis::Results> dumped = redis::Run({{"dump", ""}}, {}, key);
+  if (!dumped) return Fail(dumped.error());
+  command = {"restore", "", std::to_string(key->expires_at())};
+  command.push_back(std::move(dumped->replies.front()).TakeText());
+  command.emplace_back("absttl");
+  if (replace) command.emplace_back("replace");
+  return command;
+}
+
+redis::Command CommandThatAdds(const redis::KeyState& key) {
+  const bool hash = key.kind() == redis::Kind::kHash;
+  redis::Command command{hash ? "hset" : "sadd", ""};
+  for (const auto& [name, field] : key.fields()) {
+    command.push_back(name);
+    if (hash) command.push_back(field.value);
+  }
+  return command;
+}
+
+Result<std::vector<redis::Command>> RedisCommandsFromHttp(HttpRequest request) {
+  const verb method = request.method();
+  const auto creates = OnlyCreates(request);
+  if (!creates) return Fail(creates.error());
+  if (method == verb::delete_) return std::vector<redis::Command>{redis::Command{"del", ""}};
+  auto key = RedisKeyFromHttp(std::move(request));
+  if (!key) return Fail(key.error());
+  const bool adds = method == verb::post;
+  if (adds && key->kind() == redis::Kind::kString)
+    return Fail(Errc::kInvalidArgument, "POST adds to a hash or set; write a string with PUT");
+  auto write = CommandThatWrites(&*key, /*replace=*/!adds && !*creates);
+  if (!write) return Fail(write.error());
+  std::vector<redis::Command> commands;
+  commands.push_back(*std::move(write));
+  if (adds) commands.push_back(CommandThatAdds(*key));
+  return commands;
+}
+
+HttpResponse ResponseToRedisReplies(const std::vector<redis::Reply>& replies) {
+  const redis::Reply& last = replies.back();
+  if (last.kind() == redis::ReplyKind::kNull || last.text().starts_with("BUSYKEY"))
+    return TextResponse(HttpStatus::precondition_failed, "the key exists");
+  if (last.is_error()) {
+    const bool other_kind = last.text().starts_with("WRONGTYPE");
+    return ErrorResponse({other_kind ? Errc::kConflict : Errc::kInvalidArgument, last.text()});
+  }
+  const bool created = replies.size() > 1 && !replies.front().is_error();
+  return {created ? HttpStatus::created : HttpStatus::no_content, kHttp11};
+}
+
 }  // namespace
 
 Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
   if (auto known = CheckParameters(route, {"limit", "r", "pr", "timeout"}); !known) {
     co_return ErrorResponse(known.error());
   }
-  const ObjectKey given = redis::GivenName(route.key);
-  if (auto valid = given.key.empty() ? Status{} : ValidateKey(given, env->limits); !valid) {
-    co_return ErrorResponse(valid.error());
-  }
+  if (auto valid = CheckRedisName(route.key, env->limits); !valid) co_return ErrorResponse(valid.error());
   const auto limit = FieldLimitFrom(route);
   if (!limit) co_return ErrorResponse(limit.error());
   const auto options = ReadOptionsFrom(route);
@@ -111,6 +196,27 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
   SetParticipants(reply->participants, &response);
   co_return response;
+}
+
+Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request) {
+  const verb method = request.method();
+  if (method != verb::put && method != verb::post && method != verb::delete_)
+    co_return NotAllowed("GET, HEAD, PUT, POST, DELETE");
+  if (auto known = CheckParameters(route, {"w", "dw", "pw", "timeout"}); !known) co_return ErrorResponse(known.error());
+  if (auto valid = CheckRedisName(route.key, env->limits); !valid) co_return ErrorResponse(valid.error());
+  const auto options = WriteOptionsFrom(route);
+  if (!options) co_return ErrorResponse(options.error());
+  auto commands = RedisCommandsFromHttp(std::move(request));
+  if (!commands) co_return ErrorResponse(commands.error());
+  CommandsRequest run;
+  run.key = std::move(route.key);
+  run.commands = *std::move(commands);
+  run.options = *options;
+  const auto reply = co_await env->redis->Execute(std::move(run));
+  if (reply) co_return ResponseToRedisReplies(reply->replies);
+  // The conflict is with the release of a member, not with the key.
+  co_return ErrorResponse(reply.error().code == Errc::kConflict ? Error{Errc::kUnsupported, reply.error().message}
+                                                                : reply.error());
 }
 
 Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {

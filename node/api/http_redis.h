@@ -1,4 +1,4 @@
-// Shows the keys of Redis over HTTP, by the names that clients of Redis know: for the console and dynamoctl.
+// The keys of Redis over HTTP, by the names that clients of Redis know: for the console and dynamoctl.
 #pragma once
 
 #include "node/api/api_env.h"
@@ -15,6 +15,15 @@ namespace dynamo {
 // With limit=N there are N fields or members at most. 404: there is no such key, or it has expired. `env` outlives the
 // answer, here and below.
 Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route);
+
+// Answers the other methods by commands of Redis, so that they take their turn among those of the key's clients. The
+// body is a string, or with the metadata of a Redis key what the object of that key holds.
+//   PUT     replaces the key. With If-None-Match: * it only creates one; 412: it exists.
+//   POST    sets the fields or members of the body, and keeps the others and the expiry. 201: there was no such key, so
+//           it has the expiry of the body. 409: the key is of another kind.
+//   DELETE  removes the key, if there is one.
+// 501: a member runs a release without commands of Redis.
+Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request);
 
 // Answers GET of a route of kind kRedisKeys with a page of percent-encoded names, in the order of the ring:
 //   {"keys":["a","b%3A1"],"next":"..."}

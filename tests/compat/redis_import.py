@@ -193,6 +193,13 @@ def the_latest_expiry(trial: Trial) -> None:
     trial.expect("the latest expiry", 0, "Imported 1 objects")
 
 
+def no_grant_on_database_0(trial: Trial) -> None:
+    trial.redis.run([[b"SELECT", b"5"], [b"SET", b"two", b"2"]])
+    # The import first asks for the key "0" in database 0.
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], lambda command: b"-NOPERM no grant" if command == [b"EXISTS", b"0"] else None):
+        trial.expect("no grant on database 0", 0, "Imported 1 objects", options=TO_STAND_IN)
+
+
 def addresses(trial: Trial) -> None:
     trial.redis.run([*TWO_DATABASES, [b"ACL", b"SETUSER", b"mover", b"on", b">" + PASSWORD.encode(), b"~*", b"+@all"]])
     trial.expect("a database as an option", 0, "Imported 1 objects", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
@@ -207,7 +214,7 @@ def addresses(trial: Trial) -> None:
 
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
-CASES += [many_large_values, the_latest_expiry, addresses]
+CASES += [many_large_values, the_latest_expiry, no_grant_on_database_0, addresses]
 
 
 def main() -> int:

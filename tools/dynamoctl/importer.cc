@@ -7,6 +7,7 @@
 
 #include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/output_text.h"
+#include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/store_reader.h"
 
 namespace dynamo::ctl {
@@ -47,7 +48,8 @@ void Importer::MoveTo(std::string* type, std::string* bucket) const {
   if (!options_.bucket.empty()) *bucket = redis::StoredBucketName(*type, options_.bucket);
 }
 
-void Importer::MoveTo(ObjectName* name) const {
+Status Importer::MoveTo(StoredObject* object) const {
+  ObjectName* name = &object->name;
   const ObjectName before = *name;
   MoveTo(&name->type, &name->bucket);
   // A key has the same stored name in all databases.
@@ -57,8 +59,12 @@ void Importer::MoveTo(ObjectName* name) const {
     name->bucket = before.bucket;
   if (database && !redis::DatabaseIn(redis::kBucketType, before.bucket))
     name->key = redis::ObjectOf(*database, before.key).key;
-  if (redis::DatabaseIn(before.type, before.bucket) && !redis::DatabaseIn(redis::kBucketType, name->bucket))
-    name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
+  if (!redis::DatabaseIn(before.type, before.bucket) || redis::DatabaseIn(redis::kBucketType, name->bucket)) return {};
+  name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
+  const redis::Kind kind = RedisKeyOf(object->siblings, /*now=*/0).kind();
+  if (kind == redis::Kind::kString) return {};
+  return Fail(Errc::kUnsupported, fmt::format("not imported: {} is a {}, which only a database of Redis can hold",
+                                              LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
 
 Status Importer::Check(const std::vector<StoredType>& types) {
@@ -84,7 +90,10 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
-  MoveTo(&object.name);
+  if (Status moved = MoveTo(&object); !moved) {
+    writes_.Add("", 0, [where = std::move(where), moved](Connections&) { return Done{where, Fail(moved.error()), 0}; });
+    return state_;
+  }
   const std::string key = object.name.key;
   writes_.Add(key, bytes, [this, where = std::move(where), object = std::move(object)](Connections& connections) {
     return Done{fmt::format("{}: {}", where, LineText(object.name)),
@@ -100,7 +109,7 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
     if (!object) {
       done.result = Fail(object.error());
     } else if (*object) {
-      MoveTo(&(*object)->name);
+      if (Status moved = MoveTo(&**object); !moved) return Done{"", Fail(moved.error()), 0};
       done.result = retries_.Run([&] { return connections.target.Write(**object); });
     }
     return done;

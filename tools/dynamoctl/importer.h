@@ -71,7 +71,8 @@ class Importer {
   void Take(const Done& done);
   Status CheckOnce(const std::string& type, const std::string& datatype);
   void MoveTo(std::string* type, std::string* bucket) const;
-  void MoveTo(ObjectName* name) const;
+  // kUnsupported: the object cannot be stored under its new name.
+  Status MoveTo(StoredObject* object) const;
 
   const Settings& settings_;
   ImportOptions options_;

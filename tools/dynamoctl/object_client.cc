@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/listing_parser.h"
 
 namespace dynamo::ctl {
@@ -135,6 +136,11 @@ Status ObjectClient::Create(const ObjectName& name, const Value& value) {
 }
 
 Status ObjectClient::Delete(const ObjectName& name, const std::string& context, const Query& query) {
+  if (context.empty()) {
+    const auto deleted = ChangeRedisKey(RedisChange::kDelete, name, {}, query);
+    if (deleted) return {};
+    if (deleted.error().code != Errc::kUnsupported) return Fail(deleted.error());
+  }
   return WithoutReply(Check(http_.Send({"DELETE", PathOf(name, "keys", query), WithContext(context), ""}), {204}));
 }
 
@@ -155,6 +161,30 @@ Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Q
   if (!key) return Fail(Errc::kCorrupt, "malformed response from the node: no key of Redis");
   found.key = std::move(*key);
   return found;
+}
+
+Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value,
+                                          const Query& query) {
+  const ObjectKey given = redis::GivenName({name.type, name.bucket, name.key});
+  if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is no key of Redis");
+  if (changes_redis_keys_) {
+    Query named = query;
+    named["name"] = given.key;
+    const std::string target = WithQuery(fmt::format("/redis/{}/keys", given.bucket), named);
+    const char* method = change == RedisChange::kDelete ? "DELETE" : change == RedisChange::kAdd ? "POST" : "PUT";
+    http::Headers headers = change == RedisChange::kDelete ? http::Headers() : HeadersOf(value);
+    if (change == RedisChange::kCreate) headers.emplace_back("If-None-Match", "*");
+    auto reply = http_.Send({method, target, std::move(headers), value.data});
+    if (!reply) return Fail(reply.error());
+    changes_redis_keys_ =
+        reply->status != 405 && !(reply->status == 404 && reply->body.starts_with("no such resource"));
+    if (changes_redis_keys_) {
+      const auto done = Check(std::move(reply), {201, 204});
+      if (!done) return Fail(done.error());
+      return done->status == 201;
+    }
+  }
+  return Fail(Errc::kUnsupported, "the node runs a release that cannot write a key of Redis by its name");
 }
 
 Result<FoundData> ObjectClient::GetData(const ObjectName& name) {

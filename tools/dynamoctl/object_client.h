@@ -52,10 +52,16 @@ class ObjectClient {
   Status Put(const ObjectName& name, const Value& value, const std::string& context, const Query& query = {});
   // Writes only a new object. kConflict: it exists.
   Status Create(const ObjectName& name, const Value& value);
+  // Without a context, a key of Redis is removed as by DEL if the node can do that.
   Status Delete(const ObjectName& name, const std::string& context, const Query& query);
 
   // `given`: the database and the name that clients of Redis know. All other calls take stored names.
   Result<FoundRedisKey> GetRedisKey(const ObjectName& given, const Query& query);
+  // Changes a key of Redis by a command, which no write of its clients is concurrent to: see node/api/http_redis.h.
+  // True: kAdd has found no key. kConflict: kCreate has found one, or kAdd one of another kind. kUnsupported: the
+  // object is no key of Redis, or the node's release cannot do this; nothing has changed.
+  enum class RedisChange { kReplace, kCreate, kAdd, kDelete };
+  Result<bool> ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value, const Query& query = {});
 
   // For bucket types with a datatype. `change`: as Riak's HTTP API takes it.
   Result<FoundData> GetData(const ObjectName& name);
@@ -73,6 +79,7 @@ class ObjectClient {
   Status ListFrom(const std::string& target, const OnName& on_name);
 
   admin::HttpClient http_;
+  bool changes_redis_keys_ = true;  // Until the node shows that it lacks the resource.
 };
 
 }  // namespace dynamo::ctl

@@ -80,14 +80,9 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
   value.content_type = arguments.content_type;
   if (value.data == "-") value.data.assign(std::istreambuf_iterator<char>(*settings.in), {});
   ObjectClient client(settings.http);
-  std::string context = arguments.context;
-  if (context.empty() && redis::DatabaseNamed(name->type, name->bucket)) {
-    // As SET does, the write replaces the key.
-    const auto found = client.Get(StoredName(*name));
-    if (!found) return Fail(found.error());
-    context = found->context;
-  }
-  Status done = client.Put(StoredName(*name), value, context, arguments.query);
+  const bool sets = arguments.context.empty() && redis::DatabaseNamed(name->type, name->bucket);
+  Status done = sets ? SetRedisKey(client, StoredName(*name), value, arguments.query)
+                     : client.Put(StoredName(*name), value, arguments.context, arguments.query);
   if (!done) return done;
   *settings.out << (settings.json() ? R"({"stored":true})" : fmt::format("stored {} bytes", value.data.size())) << '\n';
   return {};

@@ -18,6 +18,7 @@ namespace dynamo::ctl {
 namespace {
 
 namespace json = boost::json;
+using RedisChange = ObjectClient::RedisChange;
 
 // A request can change as many elements of a set.
 constexpr size_t kChangesMax = 10'000;
@@ -88,24 +89,56 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
 Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   const auto now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
-  redis::KeyState wanted = RedisKeyOf(object.siblings, now);
+  const redis::KeyState wanted = RedisKeyOf(object.siblings, now);
   if (!wanted.exists()) return Written::kExpired;
-  Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
-  const Status created = client_.Create(object.name, value);
+  const Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
+  const Status created = CreateRedisKey(object.name, value);
   if (created) return Written::kWritten;
   if (created.error().code != Errc::kConflict) return Fail(created.error());
 
-  auto found = client_.Get(object.name);
+  const auto found = client_.Get(object.name);
   if (!found) return Fail(found.error());
   const redis::KeyState there = RedisKeyOf(found->values, now);
-  if (there.exists() && existing_ == Existing::kAdd && !there.ShowsTheSameAs(wanted)) {
-    wanted = AddedTo(found->values, object.siblings, now);
-    if (there.ShowsTheSameAs(wanted)) return Written::kKept;
-    value = ValueOfRedisKey(wanted);
-  }
   if (there.ShowsTheSameAs(wanted)) return Written::kUnchanged;
   if (there.exists() && existing_ == Existing::kKeep) return Written::kKept;
-  if (Status put = client_.Put(object.name, value, found->context); !put) return Fail(put.error());
+  if (there.exists() && existing_ == Existing::kAdd) return AddToRedisKey(object, *found, now);
+  const RedisChange change = existing_ == Existing::kReplace ? RedisChange::kReplace : RedisChange::kCreate;
+  const auto changed = client_.ChangeRedisKey(change, object.name, value);
+  if (changed) return Written::kWritten;
+  return AfterRefusal(changed.error(), object.name, value, found->context);
+}
+
+Status ObjectWriter::CreateRedisKey(const ObjectName& name, const Value& value) {
+  if (HasAttributes(value)) return client_.Create(name, value);
+  const auto created = client_.ChangeRedisKey(RedisChange::kCreate, name, value);
+  if (created) return {};
+  if (created.error().code == Errc::kUnsupported) return client_.Create(name, value);
+  return Fail(created.error());
+}
+
+Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, const Found& found, WallMicros now) {
+  const redis::KeyState there = RedisKeyOf(found.values, now), sum = AddedTo(found.values, object.siblings, now);
+  if (there.ShowsTheSameAs(sum)) return Written::kKept;
+  if (sum.kind() == redis::Kind::kString) {
+    // No command: a string that a client sets meanwhile is the later one, and has to stay.
+    if (Status put = client_.Put(object.name, ValueOfRedisKey(sum), found.context); !put) return Fail(put.error());
+    return Written::kWritten;
+  }
+  const redis::KeyState imported = RedisKeyOf(object.siblings, now);
+  const Value missing = ValueOfRedisKey(FieldsNotIn(there, sum, imported.expires_at()));
+  auto was_gone = client_.ChangeRedisKey(RedisChange::kAdd, object.name, missing);
+  if (was_gone && *was_gone)
+    was_gone = client_.ChangeRedisKey(RedisChange::kAdd, object.name, ValueOfRedisKey(imported));
+  if (was_gone) return Written::kWritten;
+  return AfterRefusal(was_gone.error(), object.name, ValueOfRedisKey(sum), found.context);
+}
+
+Result<Written> ObjectWriter::AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
+                                           const std::string& context) {
+  // The caller repeats the write, which reads the key again.
+  if (refusal.code == Errc::kConflict) return Fail(Errc::kUnavailable, "clients keep removing and creating the key");
+  if (refusal.code != Errc::kUnsupported) return Fail(refusal);
+  if (Status put = client_.Put(name, value, context); !put) return Fail(put.error());
   return Written::kWritten;
 }
 

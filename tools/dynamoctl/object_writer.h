@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/base/result.h"
+#include "common/base/time.h"
 #include "tools/dynamoctl/export_format.h"
 #include "tools/dynamoctl/object_client.h"
 
@@ -35,6 +36,11 @@ class ObjectWriter {
  private:
   Result<Written> WriteSiblings(const StoredObject& object);
   Result<Written> WriteRedisKey(const StoredObject& object);
+  Status CreateRedisKey(const ObjectName& name, const Value& value);
+  Result<Written> AddToRedisKey(const StoredObject& object, const Found& found, WallMicros now);
+  // `refusal`: of ChangeRedisKey. If it is kUnsupported, the value is written as an object.
+  Result<Written> AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
+                               const std::string& context);
   Result<Written> WriteCounter(const StoredObject& object);
   Result<Written> WriteSet(const StoredObject& object);
   Status CheckSiblings(const ObjectName& name);

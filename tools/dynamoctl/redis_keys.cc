@@ -23,6 +23,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr WallMicros kMicroseconds = 1'000'000;
+// What HTTP shows for a value that a command has written.
+constexpr std::string_view kBytesType = "application/octet-stream";
 
 ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
 
@@ -120,6 +122,16 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
                                            hidden ? "; " + HiddenBucketText(given.type, given.bucket) : ""));
 }
 
+Status SetRedisKey(ObjectClient& client, const ObjectName& stored, const Value& value,
+                   const ObjectClient::Query& query) {
+  const auto set = client.ChangeRedisKey(ObjectClient::RedisChange::kReplace, stored, value, query);
+  if (set) return {};
+  if (set.error().code != Errc::kUnsupported) return Fail(set.error());
+  const auto found = client.Get(stored);
+  if (!found) return Fail(found.error());
+  return client.Put(stored, value, found->context, query);
+}
+
 bool NamesRedisKey(const ObjectName& stored) { return redis::IsRedisKey({stored.type, stored.bucket, {}}); }
 
 redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, size_t preferred) {
@@ -154,11 +166,29 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
   return key;
 }
 
+redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState& key, uint64_t expires_at_ms) {
+  redis::KeyState part(Object(), /*now=*/0);
+  part.BeginWrite({1, ActorId{1}}, redis::MetadataFormat::kLives);
+  for (const auto& [name, field] : key.fields()) {
+    const auto there = other.fields().find(name);
+    if (there == other.fields().end() || there->second.value != field.value)
+      part.SetField(key.kind(), name, field.value);
+  }
+  if (expires_at_ms != 0) part.SetExpiry(expires_at_ms);
+  return part;
+}
+
+bool HasAttributes(const Value& value) {
+  const auto is_foreign = [](const auto& entry) { return entry.first != redis::kMetadataName; };
+  return FullContentType(value) != kBytesType || !value.content_encoding.empty() || !value.indexes.empty() ||
+         !value.links.empty() || std::ranges::any_of(value.metadata, is_foreign);
+}
+
 Value ValueOfRedisKey(const redis::KeyState& key) {
   Content content = key.ToContent();
   Value value;
   value.data = std::move(content.value);
-  value.content_type = "application/octet-stream";
+  value.content_type = kBytesType;
   value.metadata = std::move(content.user_metadata);
   return value;
 }

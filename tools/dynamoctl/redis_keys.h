@@ -24,6 +24,10 @@ std::string HiddenBucketText(const std::string& type, const std::string& bucket)
 // Reads a key by its given name, and prints its value, kind and time to live. kNotFound: there is no such key.
 Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query);
 
+// Replaces the key as SET does. At a node that cannot do so, it replaces what a read has found.
+Status SetRedisKey(ObjectClient& client, const ObjectName& stored, const Value& value,
+                   const ObjectClient::Query& query);
+
 bool NamesRedisKey(const ObjectName& stored);
 // What the siblings of a Redis key give together at that time, and the one value that holds it.
 // Plain strings have times in whole seconds. Within one second, the first `preferred` siblings count as the later ones.
@@ -31,7 +35,11 @@ redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, s
 // The key with these values, after an import has added others. Adding them again changes nothing. The stamps of two
 // keys do not say what one has seen of the other, so the values do not merge as siblings do.
 redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imported, WallMicros now);
+// The fields of a hash or set that `other` lacks or has with another value, as a key with this expiry.
+redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState& key, uint64_t expires_at_ms);
 Value ValueOfRedisKey(const redis::KeyState& key);
+// Whether the value has a content type, metadata or the like, which no command of Redis writes.
+bool HasAttributes(const Value& value);
 
 struct RedisKeySummary {
   std::string database, name, kind;

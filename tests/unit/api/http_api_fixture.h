@@ -11,6 +11,7 @@
 #include "tests/unit/api/fake_data_handler.h"
 #include "tests/unit/api/fake_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
+#include "tests/unit/api/fake_redis_handler.h"
 
 namespace dynamo {
 
@@ -37,12 +38,14 @@ class HttpApiTest : public testing::Test {
     ApiEnv env{&handler_, &random_, &metrics_, {}, "node-1"};
     env.data = &data_;
     env.listings = &listings_;
+    env.redis = &redis_;
     return env;
   }
 
   FakeHandler handler_;
   FakeDataHandler data_;
   FakeListingHandler listings_;
+  FakeRedisHandler redis_;
   FixedRandom random_;
   Metrics metrics_;
   HttpApi api_{Env()};

@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "common/base/text.h"
 #include "node/api/riak_values.h"
 #include "node/core/redis/key_name.h"
 #include "tests/unit/api/http_api_fixture.h"
@@ -35,8 +37,59 @@ TEST_F(HttpRedisTest, RefusesWhatItDoesNotOffer) {
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?limit=-1").result_int(), 400u);
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys?keys=true").result_int(), 400u);
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys?match=" + std::string(257, 'a')).result_int(), 400u);
-  EXPECT_EQ(Put("/redis/0/keys/k").result_int(), 405u);
+  EXPECT_EQ(Put("/redis/0/keys").result_int(), 405u);
+  EXPECT_EQ(Ask(verb::patch, "/redis/0/keys/k").result_int(), 405u);
+  EXPECT_EQ(Put("/redis/0/keys/k?returnbody=true").result_int(), 400u);
+  EXPECT_EQ(Put("/redis/0/keys/k", {{"If-Match", "*"}}).result_int(), 400u);
+  EXPECT_EQ(Put("/redis/0/keys/k", {{"X-Riak-Vclock", "YQ=="}}).result_int(), 400u);
+  EXPECT_EQ(Ask(verb::delete_, "/redis/0/keys/k", {{"If-None-Match", "*"}}).result_int(), 400u);
+  EXPECT_EQ(Ask(verb::post, "/redis/0/keys/k", {{"Content-Type", "text/plain"}}, "v").result_int(), 400u);
+  EXPECT_TRUE(redis_.steps.empty());
   EXPECT_TRUE(handler_.gets.empty());
+}
+
+class HttpRedisChangeTest : public HttpApiTest {
+ protected:
+  std::string Do(const std::vector<redis::Command>& commands) {
+    return redis_.CopyOf(redis::ObjectOf(0, "k")).Do(commands);
+  }
+  // Sends the key that these commands make, as an export has it.
+  unsigned Send(verb method, const std::vector<redis::Command>& commands, Headers headers = {}) {
+    redis::KeyCopy copy{{2}};
+    copy.Do(commands);
+    const Content content = redis::KeyState(copy.object, 0).ToContent();
+    headers.emplace_back("Content-Type", "application/octet-stream");
+    for (const auto& [name, value] : content.user_metadata)
+      headers.emplace_back("X-Riak-Meta-*" + name, PercentEncode(value));
+    return Ask(method, "/redis/0/keys/k", headers, content.value).result_int();
+  }
+};
+
+TEST_F(HttpRedisChangeTest, ReplacesAndDeletesInOneStepWithoutARead) {
+  Do({{"hset", "", "old", "1"}, {"expire", "", "100"}});
+  EXPECT_EQ(Put("/redis/0/keys?name=k").result_int(), 204u);
+  EXPECT_EQ(Do({{"get", ""}, {"ttl", ""}}), "$1\r\nv\r\n:-1\r\n");
+  EXPECT_EQ(Send(verb::put, {{"sadd", "", "a"}, {"expireat", "", "1800000000"}}), 204u);
+  EXPECT_EQ(Do({{"smembers", ""}, {"expiretime", ""}}), "*1\r\n$1\r\na\r\n:1800000000\r\n");
+  EXPECT_EQ(Ask(verb::delete_, "/redis/0/keys/k").result_int(), 204u);
+  EXPECT_EQ(Do({{"exists", ""}}), ":0\r\n");
+  EXPECT_EQ(redis_.steps.size(), 3u);
+  EXPECT_TRUE(handler_.gets.empty());
+}
+
+TEST_F(HttpRedisChangeTest, CreatesOnlyAKeyThatIsNotThere) {
+  const Headers absent{{"If-None-Match", "*"}};
+  EXPECT_EQ(Send(verb::put, {{"incrby", "", "7"}}, absent), 204u);
+  EXPECT_EQ(Put("/redis/0/keys/k", absent).result_int(), 412u);
+  EXPECT_EQ(Send(verb::put, {{"sadd", "", "a"}}, absent), 412u);
+  EXPECT_EQ(Do({{"get", ""}}), "$1\r\n7\r\n");
+}
+
+TEST_F(HttpRedisChangeTest, AddsFieldsAndKeepsTheExpiry) {
+  EXPECT_EQ(Send(verb::post, {{"hset", "", "a", "1"}, {"expireat", "", "1800000000"}}), 201u);
+  EXPECT_EQ(Send(verb::post, {{"hset", "", "b", "2"}, {"expireat", "", "1900000000"}}), 204u);
+  EXPECT_EQ(Send(verb::post, {{"sadd", "", "c"}}), 409u);
+  EXPECT_EQ(Do({{"hlen", ""}, {"expiretime", ""}}), ":2\r\n:1800000000\r\n");
 }
 
 TEST_F(HttpRedisTest, SearchesSeveralPagesButNotAll) {

@@ -173,6 +173,9 @@ TEST_F(UsersApiTest, GrantOnADatabaseOpensItOverHttp) {
   EXPECT_EQ(Status("GET /redis/0/keys/k", "app:sesame"), "404");
   EXPECT_EQ(Status("GET /types/redis/buckets/%000/keys/k", "app:sesame"), "404");
   EXPECT_EQ(Status("GET /types/redis/buckets/0/keys/k", "app:sesame"), "404");
+  EXPECT_THAT(Ask("DELETE /redis/0/keys/k", "app:sesame"), HasSubstr("'riak_kv.delete' on redis/0"));
+  EXPECT_THAT(Ask("PUT /redis/1/keys?name=k", "app:sesame"), HasSubstr("'riak_kv.put' on redis/1"));
+  EXPECT_THAT(Ask("POST /redis/1/keys/k", "app:sesame"), HasSubstr("'riak_kv.put' on redis/1"));
   EXPECT_EQ(Status("GET /redis/0/keys", "app:sesame"), "403");
   EXPECT_EQ(Status("GET /redis/1/keys/k", "app:sesame"), "403");
   EXPECT_THAT(Ask("GET /types/redis/buckets/%001/keys/k", "app:sesame"), HasSubstr("'riak_kv.get' on redis/1"));

@@ -67,6 +67,11 @@ class FakeStore {
       unavailable = std::max(unavailable - 1, 0);
       return response.set_content("out of order\n", "text/plain");
     }
+    // As a release that has keys of Redis only under their stored names.
+    if (request.path.starts_with("/redis/")) {
+      response.status = 404;
+      return response.set_content("no such resource; GET / lists all resources\n", "text/plain");
+    }
     if (request.path == "/topology") {
       std::string topology = R"({"epoch":1,"types":[{"name":"counters"},{"name":"default"},{"name":"siblings"}],)";
       topology += R"("members":[{"id":")" + node_id + R"("}]})";

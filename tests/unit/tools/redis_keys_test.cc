@@ -18,6 +18,14 @@ namespace {
 
 using ::testing::HasSubstr;
 
+// Of the key of database 0 that the command makes.
+std::string ExportLineOf(const std::string& name, const redis::Command& command) {
+  redis::KeyCopy copy{{1}};
+  copy.Do({command});
+  const ObjectKey key = redis::ObjectOf(0, name);
+  return ToJson(StoredObject{{key.type, key.bucket, key.key}, {ValueOfRedisKey({copy.object, 0})}, "", {}}) + "\n";
+}
+
 class RedisKeysTest : public testing::Test {
  protected:
   RedisKeysTest() { store_.objects[Stored(0, "greeting")] = {{"text/plain", "hello", {}}}; }
@@ -99,6 +107,32 @@ TEST_F(RedisKeysTest, ImportsKeysIntoAnOrdinaryBucketByTheirNames) {
   const Outcome exported = Run({"export", "-", "--type", "redis"});
   EXPECT_EQ(Run({"import", "-", "--into", "default/copy"}, exported.out).code, 0);
   EXPECT_TRUE(store_.objects.contains({"default", "copy", "greeting"}));
+}
+
+TEST_F(RedisKeysTest, ImportsNoHashOrSetIntoAnOrdinaryBucket) {
+  std::string lines = Run({"export", "-", "--type", "redis"}).out;
+  lines += ExportLineOf("ann", {"hset", "", "f", "v"}) + ExportLineOf("tags", {"sadd", "", "a"});
+  const Outcome imported = Run({"import", "-", "--into", "default/copy"}, lines);
+  EXPECT_EQ(imported.code, 1);
+  EXPECT_EQ(imported.out, "Imported 1 objects; 2 failed\n");
+  EXPECT_THAT(imported.err, HasSubstr("redis/0/ann is a hash"));
+  EXPECT_THAT(imported.err, HasSubstr("redis/0/tags is a set"));
+  EXPECT_EQ(store_.objects.size(), 2u);
+}
+
+TEST(RedisKeyAtAnEarlierRelease, IsNotWrittenIfItCannotBeRead) {
+  ScriptedNode node;
+  const auto answer = [](int status, const char* text) {
+    return [status, text](const httplib::Request&, httplib::Response& response) {
+      response.status = status;
+      response.set_content(text, "text/plain");
+    };
+  };
+  node.server.Put("/redis/0/keys", answer(404, "no such resource"));
+  node.server.Get("/types/[\\s\\S]*", answer(403, "Permission denied")).Put("/types/[\\s\\S]*", answer(204, ""));
+  const Outcome put = Ctl({"--http", node.endpoint(), "put", "redis/0/k", "v"});
+  EXPECT_NE(put.code, 0);
+  EXPECT_THAT(put.err, HasSubstr("Permission denied"));
 }
 
 TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Writes keys of Redis with dynamoctl while a client keeps changing them at another node.
+
+usage: tests/compat/redis_beside_clients.py BINARIES
+
+Ends with 1 if a key is left with a value that no order of the two gives.
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import pathlib
+import sys
+import tempfile
+import threading
+
+from nodes import HTTP_PORT, Cluster
+from redis_import import check
+from redis_server import Client, Command
+
+ADDRESSES = [f"127.0.17.{number}" for number in range(21, 24)]
+# They have different first owners.
+KEYS = [b"key %d" % number for number in range(20)]
+
+
+class Trial:
+    def __init__(self, cluster: Cluster, file: str) -> None:
+        self._cluster, self.file = cluster, file
+        self.client, self._rival = Client(ADDRESSES[0]), Client(ADDRESSES[1])
+
+    def ctl(self, *arguments: str) -> None:
+        done = self._cluster.ctl(*arguments, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
+        if done.returncode != 0:
+            raise SystemExit(f"{' '.join(arguments)}: {done.stderr}")
+
+    def ctl_beside(self, command: Command, *arguments: str) -> None:
+        ended = threading.Event()
+
+        def repeat() -> None:
+            while not ended.is_set():
+                self._rival.call(*command)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            rival = pool.submit(repeat)
+            try:
+                self.ctl(*arguments)
+            finally:
+                ended.set()
+            rival.result()
+
+
+def put(trial: Trial, key: bytes) -> bool:
+    trial.client.run([[b"INCRBY", key, b"1000000"], [b"EXPIRE", key, b"5000"]])
+    trial.ctl_beside([b"INCR", key], "put", f"redis/0/{key.decode()}", "0")
+    return int(trial.client.call(b"GET", key)) < 1_000_000 and trial.client.call(b"TTL", key) == -1
+
+
+def delete(trial: Trial, key: bytes, *what: str) -> bool:
+    trial.client.run([[b"HSET", key, b"old", b"1"], [b"EXPIRE", key, b"5000"]])
+    trial.ctl_beside([b"HINCRBY", key, b"n", b"1"], "delete", *(what or [f"redis/0/{key.decode()}"]))
+    return trial.client.call(b"HGET", key, b"old") is None and trial.client.call(b"TTL", key) < 0
+
+
+def delete_database(trial: Trial, key: bytes) -> bool:
+    return delete(trial, key, "--type", "redis", "--bucket", "0", "--yes")
+
+
+def fields_after_import(trial: Trial, key: bytes, existing: str) -> list[bytes | None]:
+    trial.client.call(b"HSET", key, b"file", b"1")
+    trial.ctl("export", trial.file, "--type", "redis", "--bucket", "0")
+    trial.client.run([[b"DEL", key], [b"HSET", key, b"mine", b"1"]])
+    trial.ctl_beside([b"HINCRBY", key, b"n", b"1"], "import", trial.file, "--existing", existing)
+    return list(trial.client.call(b"HMGET", key, b"file", b"mine"))
+
+
+def import_replacing(trial: Trial, key: bytes) -> bool:
+    return fields_after_import(trial, key, "replace") == [b"1", None]
+
+
+def import_adding(trial: Trial, key: bytes) -> bool:
+    return fields_after_import(trial, key, "add") == [b"1", b"1"]
+
+
+def main() -> int:
+    if len(sys.argv) != 2:
+        print(__doc__, file=sys.stderr)
+        return 2
+    with tempfile.TemporaryDirectory() as folder, Cluster(pathlib.Path(sys.argv[1]).resolve(), ADDRESSES, 8) as cluster:
+        trial = Trial(cluster, f"{folder}/keys.jsonl")
+        for case in (put, delete, delete_database, import_replacing, import_adding):
+            wrong = []
+            for key in KEYS:
+                if not case(trial, key):
+                    wrong.append(key)
+                trial.client.call(b"DEL", key)
+            check(case.__name__, wrong, [])
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
