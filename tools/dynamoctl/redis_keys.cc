@@ -38,6 +38,17 @@ WallMicros TimeOfValue(const Value& value) {
   return 0;
 }
 
+// A release that writes the first format takes a hash or set in the second one for a string.
+redis::MetadataFormat FormatOfFields(const std::vector<Value>& siblings) {
+  for (const Value& value : siblings) {
+    for (const auto& [name, text] : value.metadata) {
+      const auto metadata = name == redis::kMetadataName ? redis::DecodeMetadata(text) : std::nullopt;
+      if (metadata && metadata->format != redis::MetadataFormat::kFirst) return metadata->format;
+    }
+  }
+  return redis::MetadataFormat::kFirst;
+}
+
 // Null if there is none.
 const json::value& MemberOrNull(const json::value& object, std::string_view name) {
   static const json::value kNull;
@@ -143,7 +154,9 @@ redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, s
     sibling.content.value = value.data;
     sibling.content.user_metadata = value.metadata;
   }
-  return {object, now};
+  redis::KeyState key(object, now);
+  if (key.kind() != redis::Kind::kString) key.BeginWrite({}, FormatOfFields(siblings));
+  return key;
 }
 
 redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imported, WallMicros now) {
@@ -157,7 +170,7 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
     return key;
   }
   std::random_device device;
-  key.BeginWrite({now, ActorId{uint64_t{device()} << 32 | device()}}, redis::MetadataFormat::kLives);
+  key.BeginWrite({now, ActorId{uint64_t{device()} << 32 | device()}}, FormatOfFields(values));
   for (const auto& [name, field] : other.fields()) {
     const auto there = key.fields().find(name);
     if (there == key.fields().end() || there->second.written < field.written)

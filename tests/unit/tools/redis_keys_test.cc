@@ -93,6 +93,23 @@ TEST(RedisKeyAddedTo, KeepsFieldsAndNumbersAndCanBeRepeated) {
   EXPECT_EQ(added({"hset", "", "f", "here"}, {"hset", "", "f", "in file"}).fields().at("f").value, "in file");
 }
 
+TEST(RedisKeyAddedTo, KeepsTheFormatOfAnEarlierRelease) {
+  const auto hash_with = [](uint64_t actor, const std::string& field) {
+    redis::KeyCopy copy{.actor = {actor}, .format = redis::MetadataFormat::kFirst};
+    copy.Do({{"hset", "", field, "v"}});
+    Value value;
+    value.data = copy.object.siblings.front().content.value;
+    value.metadata = copy.object.siblings.front().content.user_metadata;
+    return value;
+  };
+  const auto format_of = [](const redis::KeyState& key) {
+    return redis::MetadataFormat(ValueOfRedisKey(key).metadata.at(0).second.at(0));
+  };
+  const WallMicros now = 2 * redis::KeyCopy::kStart;
+  EXPECT_EQ(format_of(AddedTo({hash_with(1, "a")}, {hash_with(2, "b")}, now)), redis::MetadataFormat::kFirst);
+  EXPECT_EQ(format_of(RedisKeyOf({hash_with(1, "a"), hash_with(2, "b")}, now)), redis::MetadataFormat::kFirst);
+}
+
 TEST(RedisKeyOfSiblings, PrefersTheStringThatIsThereWithinOneSecond) {
   std::vector<Value> both(2);
   both[0].last_modified = both[1].last_modified = "2026-01-01T00:00:09Z";
