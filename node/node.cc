@@ -141,7 +141,8 @@ Node::Node(NodeConfig config, Logger log)
     : config_(std::move(config)),
       log_(std::move(log)),
       bodies_(MemoryForBodies(config_), &metrics_),
-      answers_(MemoryForBodies(config_), &metrics_) {
+      answers_(MemoryForBodies(config_), &metrics_),
+      redis_keys_(MemoryForRedisSteps(config_), &metrics_) {
   const uint32_t count = ShardCount(config_);
   for (uint32_t i = 0; i < count; ++i) shards_.push_back(std::make_unique<ShardThread>());
 }
@@ -228,6 +229,7 @@ void Node::MakeService() {
   service.self = Self();
   service.vclock_cache_entries = VclockCacheEntries(config_, shards_.size());
   service.object_cache_bytes = ObjectCacheBytes(config_, shards_.size());
+  service.step_memory_bytes_max = MemoryForRedisSteps(config_);
   service_ = std::make_unique<NodeService>(std::move(service), std::move(envs), seeds_.get());
   api_servers_.reserve(shards_.size());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
@@ -237,6 +239,7 @@ void Node::MakeService() {
     env.redis = &service_->redis_requests(i);
     env.limits.bodies = &bodies_;
     env.limits.answers = &answers_;
+    env.limits.redis_keys = &redis_keys_;
     env.tls = security_->client();
     env.auth = security_->users();
     env.scope = &shards_[i]->scope();

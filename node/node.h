@@ -75,7 +75,7 @@ class Node {
   Metrics metrics_;
   RequestStats request_stats_{&metrics_};
   FigureHistory figure_history_{&metrics_};
-  BodyBudget bodies_, answers_;
+  BodyBudget bodies_, answers_, redis_keys_;
   std::unique_ptr<ApiShares> shares_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;

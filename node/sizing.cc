@@ -32,6 +32,13 @@ size_t MemoryForBodies(const NodeConfig& config) {
   return std::max<size_t>(MemoryBudget(config) / 8, config.service.object_bytes_max + kOverhead);
 }
 
+// All that an idle node leaves: such steps are rare, and a lower limit would refuse what the node can do.
+size_t MemoryForRedisSteps(const NodeConfig& config) {
+  constexpr uint64_t kOfAnIdleNode = 32u << 20;
+  const uint64_t budget = MemoryBudget(config);
+  return budget - std::min(kOfAnIdleNode, budget / 2);
+}
+
 // Writes skip the read of the object if the key's version vector is cached.
 size_t VclockCacheEntries(const NodeConfig& config, size_t shards) {
   constexpr size_t kMost = 1u << 20;

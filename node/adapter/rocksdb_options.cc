@@ -2,12 +2,14 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
 #include <algorithm>
 #include <cstdarg>
 #include <cstdio>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -36,12 +38,43 @@ class LogBridge final : public rocksdb::Logger {
   dynamo::Logger log_;
 };
 
+// Begins a new block for a large entry. A scan or compaction holds one block of each table of level 0, mostly that with
+// the head of a key's records, which would otherwise have the first record in it, however large that is.
+class LargeEntriesApart final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "LargeEntriesApart"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
+                                                 const rocksdb::BlockBuilder& block) const override {
+    return new Policy(by_size_.NewFlushBlockPolicy(options, block));
+  }
+
+ private:
+  class Policy final : public rocksdb::FlushBlockPolicy {
+   public:
+    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+
+    // Precedes each entry. Only for the first one of a table is the block empty, and must not end.
+    bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+      constexpr size_t kLargeBytes = 64u << 10;
+      const bool has_entries = std::exchange(begun_, true);
+      return by_size_->Update(key, value) || (has_entries && key.size() + value.size() >= kLargeBytes);
+    }
+
+   private:
+    std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    bool begun_ = false;
+  };
+
+  rocksdb::FlushBlockBySizePolicyFactory by_size_;
+};
+
 rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
   // One absent key in a thousand passes the filter of a table. Each costs a change of threads, and a read of the disk.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
   table.format_version = 5;
+  table.flush_block_policy_factory = std::make_shared<LargeEntriesApart>();
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   // Indexes and filters take up to 1 % of the data. They are partitioned and share the cache: on the heap they
   // would grow without limit, and a small container could not open a large disk. This costs about 1.5 us of
@@ -114,7 +147,9 @@ rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb
   // With a limit, RocksDB 7 reports keys of closed tables as missing when reading from memory only (ReadTier
   // kBlockCacheTier, as in RocksdbStorage::TryGet).
   options.max_open_files = -1;
-  options.compaction_readahead_size = 2 * kMiB;
+  // A compaction has such a buffer for each table of level 0, which grows by the largest block. With little memory only
+  // the kernel reads ahead.
+  options.compaction_readahead_size = memory.write_buffer_bytes < StoreMemory().write_buffer_bytes ? 0 : 2 * kMiB;
   options.wal_bytes_per_sync = 512 << 10;
   options.bytes_per_sync = 512 << 10;
   // A power loss may damage the unsynced end of the log anywhere: recover the intact part before it.

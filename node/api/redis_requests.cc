@@ -130,6 +130,31 @@ Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vect
   co_return std::nullopt;
 }
 
+// Each key of a command is a step of its own, and takes far more memory than its name. Requests of one key are counted
+// while they wait.
+size_t MemoryOfKeys(const std::vector<RedisRequest>& requests) {
+  constexpr size_t kOfAKey = 350, kOfAKeyWithValue = 800;
+  size_t bytes = 0;
+  for (const RedisRequest& request : requests) {
+    if (!RunsOnKeys(request) || request.keys.size() == 1) continue;
+    bytes +=
+        request.keys.size() * (request.type->keys == redis::CommandType::Keys::kPairs ? kOfAKeyWithValue : kOfAKey);
+  }
+  return bytes;
+}
+
+// Gives the reply to all requests.
+redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest>* requests) {
+  redis::Reply refusal = RedisErrorOf(
+      bytes <= bytes_max
+          ? Error{Errc::kOverloaded, kTooManyBodies}
+          : Error{Errc::kTooLarge, fmt::format("the keys need more memory than the limit of {} bytes, which follows "
+                                               "from memory-budget-bytes, and none has changed: name fewer at a time",
+                                               bytes_max)});
+  for (RedisRequest& request : *requests) request.reply = refusal;
+  return refusal;
+}
+
 redis::Reply RunWithoutKey(const RedisClient& client, redis::Command words) {
   redis::Terms terms{client.env->clock->WallNow(), client.protocol, client.env->limits.object_bytes_max};
   terms.thread_time = client.env->clock->thread_time();
@@ -226,6 +251,12 @@ bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
                                                     std::optional<WatchedKey> watched) {
   if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
+  BodyBudget* const budget = client->env->limits.redis_keys;
+  BodyReservation room(budget);
+  if (const size_t bytes = MemoryOfKeys(*requests); budget != nullptr && bytes > BodyReservation::kFree) {
+    const bool fits = co_await room.Await(client->env->scope->executor(), bytes);
+    if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
+  }
   if (auto refusal = co_await ResolveScripts(client, requests)) co_return refusal;
   auto next = requests->begin();
   do {

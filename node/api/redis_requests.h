@@ -21,7 +21,7 @@ bool RunsOnKeys(const RedisRequest& request);
 // unless a command such as RENAME or FLUSHDB stands between them. The step of the watched key is the first.
 //
 // Returns the reply to the whole transaction if the watched key has changed, or something else has kept it from
-// beginning. `requests` outlives the call.
+// beginning, as when there is no memory for its keys. `requests` outlives the call.
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
                                                     std::optional<WatchedKey> watched);
 

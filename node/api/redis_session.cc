@@ -148,7 +148,7 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
     joined.reserve(requests.size());
     for (const RedisRequest& request : requests) joined.push_back(request.words);
   }
-  // Only a script that is alone in its step can be refused here.
+  // What is refused here is alone in its step, and has its reply.
   co_await RunRedisRequests(&client_, &requests, std::nullopt);
   client_.replies.ForgetRefusal();
   if (!joined.empty() && requests.front().step_too_large) {

@@ -21,6 +21,8 @@ inline Reply WouldOverflow() { return Reply::Error("ERR increment or decrement w
 inline Reply NotFinite() { return Reply::Error("ERR increment would produce NaN or Infinity"); }
 inline Reply WrongType() { return Reply::Error("WRONGTYPE Operation against a key holding the wrong kind of value"); }
 
+inline Reply NoMemoryForFields() { return Reply::Error("ERR too many fields for memory-budget-bytes"); }
+
 inline constexpr uint64_t kReplyBytesOfAWorkUnit = 32;
 
 // What the commands of one step share.
@@ -29,7 +31,13 @@ struct Step {
   KeyState& key;
   uint64_t work = 0;  // In the units of kScriptWorkMax, beyond what the size of the request explains.
   std::vector<std::string> unknown = {};
-  size_t draws_used = 0;  // Of SomeFields::drawn.
+  size_t draws_used = 0;      // Of SomeFields::drawn.
+  bool has_read_all = false;  // So that all fields are written again.
+  uint64_t added_fields = 0, added_bytes = 0;
+  uint64_t memory_bytes = 0;  // The most that it was found to need.
+
+  // Precedes new fields. False: there is no memory for them. The step then fails whatever the command replies.
+  bool MayAdd(uint64_t fields, uint64_t bytes);
 };
 
 // One command on its way through the function for it.

@@ -22,6 +22,26 @@ bool HasGetOption(const CommandType& type, const Command& command) {
 constexpr uint64_t kStepWorkMax = 2 * kScriptWorkMax;
 constexpr uint64_t kWorkOfAField = 8;
 
+// The peak memory of a node for one step, as measured: for each field, and for each byte of a name or value.
+constexpr uint64_t kMemoryOfAFieldRead = 250, kMemoryOfAFieldWritten = BytesForFields(1);
+constexpr uint64_t kMemoryOfAFieldRewritten = 500, kMemoryOfAByte = 6;
+
+Status CheckMemory(uint64_t bytes, size_t bytes_max) {
+  if (bytes <= bytes_max) return {};
+  return Fail(Errc::kTooLarge,
+              fmt::format("the commands of one key need more memory than the limit of {} bytes, which follows from "
+                          "memory-budget-bytes, and have changed nothing: write less at a time, and read a large key "
+                          "with HSCAN or SSCAN",
+                          bytes_max));
+}
+
+uint64_t FieldsNamedBy(const CommandType& type, const Command& command) {
+  using Needs = CommandType::Needs;
+  if (type.needs == Needs::kNamed) return command.size() - 2;
+  if (type.needs == Needs::kPairs) return (command.size() - 2) / 2;
+  return type.needs == Needs::kOne ? 1 : 0;
+}
+
 uint64_t WorkOfDigits(uint64_t digits) {
   constexpr uint64_t kParsedMax = 5 * 1024, kSquareOfAWorkUnit = 400;
   return digits >= kParsedMax ? 0 : digits * digits / kSquareOfAWorkUnit;
@@ -134,8 +154,19 @@ Reply Call::InvalidExpiry() const {
   return Reply::Error(fmt::format("ERR invalid expire time in '{}' command", LowerCase(words[0])));
 }
 
+bool Step::MayAdd(uint64_t fields, uint64_t bytes) {
+  added_fields += fields;
+  added_bytes += bytes;
+  const uint64_t needed = has_read_all ? kMemoryOfAFieldRewritten * (key.field_count() + fields) +
+                                             kMemoryOfAByte * (key.field_bytes() + bytes)
+                                       : kMemoryOfAFieldWritten * added_fields + kMemoryOfAByte * added_bytes;
+  memory_bytes = std::max(memory_bytes, needed);
+  return memory_bytes <= terms.memory_bytes_max;
+}
+
 Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step) {
   using Needs = CommandType::Needs;
+  step->has_read_all |= type.needs == Needs::kAll;
   const bool searches = (type.needs == Needs::kRandom && !step->key.is_part()) || type.needs == Needs::kPage;
   const bool walks = searches || (type.needs == Needs::kAll && !type.Has(CommandType::kInternal));
   if (walks) step->work += kWorkOfAField * step->key.fields().size();
@@ -150,6 +181,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   std::vector<Reply> replies;
   replies.reserve(commands.size());
   size_t bytes = 0;
+  const size_t string_bytes = key->value().size();
   for (const Command& command : commands) {
     if (step.work > kStepWorkMax) {
       return Fail(Errc::kTooLarge,
@@ -161,6 +193,10 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));
+    // A string that is too long already can still be renewed, shortened and deleted.
+    const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
+    Status fits = CheckMemory(std::max(step.memory_bytes, grown), terms.memory_bytes_max);
+    if (!fits) return Fail(std::move(fits.error()));
     bytes += replies.back().bytes();
     if (replies.size() > 1 && bytes > ReplyBytesMax(terms.value_bytes_max)) {
       return Fail(Errc::kTooLarge,
@@ -201,6 +237,20 @@ size_t BytesForManyFields(const std::vector<Command>& commands) {
   size_t words = 0;
   for (const Command& command : commands) words += command.size() > kFewWords ? command.size() : 0;
   return BytesForFields(words);
+}
+
+Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max) {
+  uint64_t bytes = kMemoryOfAByte * whole.bytes;
+  bool writes = false;
+  for (const Command& command : commands) {
+    const CommandType* type = KeyCommandOf(command);
+    if (type == nullptr || !type->Takes(command.size())) continue;
+    bytes += FieldsNamedBy(*type, command) * (type->writes() ? kMemoryOfAFieldWritten : kMemoryOfAFieldRead);
+    if (!type->writes()) continue;
+    writes = true;
+    for (const Bytes& word : command) bytes += kMemoryOfAByte * word.size();
+  }
+  return CheckMemory(bytes + whole.count * (writes ? kMemoryOfAFieldRewritten : kMemoryOfAFieldRead), bytes_max);
 }
 
 bool IsRead(const Command& command) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -153,7 +154,8 @@ struct Terms {
   const SomeFields* some = nullptr;  // Likewise, if it has only the fields that the commands need.
   // Of the key's partition. It tells WATCH that a key which seems never written may have come and gone.
   uint64_t reap_generation = 0;
-  Duration (*thread_time)() = nullptr;  // See ScriptCall.
+  Duration (*thread_time)() = nullptr;                           // See ScriptCall.
+  size_t memory_bytes_max = std::numeric_limits<size_t>::max();  // For what the commands add; see CheckMemoryOfStep.
 };
 
 struct Results {
@@ -172,6 +174,9 @@ std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands)
 size_t BytesForManyFields(const std::vector<Command>& commands);
 // The memory that so many fields take while they are written, beside their names and values.
 constexpr size_t BytesForFields(size_t count) { return 400 * count; }
+// kTooLarge: a node would take more memory for the step, as far as that is known before it runs. Run checks what
+// scripts and RESTORE add, and how strings grow. `whole`: of the key, if the commands read all its fields.
+Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max);
 // False also for what is no command.
 bool IsRead(const Command& command);
 // Whether the replies do not depend on what is there: the only command replaces it.

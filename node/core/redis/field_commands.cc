@@ -40,6 +40,8 @@ Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
     return Reply::Error(fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max)",
                                     bytes, call.terms.value_bytes_max));
   }
+  const uint64_t more_bytes = bytes - std::min(bytes, call.key.field_bytes());
+  if (!call.step.MayAdd(created, more_bytes)) return NoMemoryForFields();
   for (const auto& [name, value] : fields) call.key.SetField(kind, Bytes(name), Bytes(value));
   return Reply::Count(created);
 }

@@ -79,7 +79,11 @@ Reply Restore(Call& call) {
   if (*time < 0 || (expiry != 0 && !absolute && __builtin_add_overflow(*time, call.now_ms(), &expiry))) {
     return Reply::Error("ERR Invalid TTL value, must be >= 0");
   }
-  if (!VisitDump(call.words[3], [](auto...) {})) return Reply::Error("ERR DUMP payload version or checksum are wrong");
+  uint64_t fields = 0;
+  if (!VisitDump(call.words[3], [&](auto...) { ++fields; })) {
+    return Reply::Error("ERR DUMP payload version or checksum are wrong");
+  }
+  if (!call.step.MayAdd(fields, call.words[3].size())) return NoMemoryForFields();
   call.key.Remove();
   VisitDump(call.words[3], [&](Kind kind, std::string_view name, std::string_view value) {
     kind == Kind::kString ? call.key.Set(Bytes(value)) : call.key.SetField(kind, Bytes(name), Bytes(value));

@@ -30,6 +30,7 @@ struct ServiceConfig {
   uint32_t siblings_max = 100;
   size_t vclock_cache_entries = 1u << 16;       // Per shard.
   size_t object_cache_bytes = 8u << 20;         // Per shard; 0: every read of an object goes to the storage.
+  size_t step_memory_bytes_max = 480u << 20;    // For the Redis commands of one key that run together.
   uint64_t hint_bytes_max = uint64_t{1} << 30;  // Per node; further hints are refused.
   Duration hint_retry{1'000'000};               // While deliveries fail, doubles up to 16 times this value.
   size_t hint_batch = 512;                      // Hints that are delivered together.

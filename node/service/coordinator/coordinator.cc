@@ -19,8 +19,6 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kValueRoomMin = 8u << 20;
-
 // Counts a request as in flight while it exists.
 class InFlight {
  public:
@@ -65,6 +63,23 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   Result<redis::Results> results = redis::Run(request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
+}
+
+// Before anything is read or copied for them.
+Status CheckWordsOf(const ShardContext& shard, const CommandsRequest& request) {
+  return redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard.config->step_memory_bytes_max);
+}
+
+// Of this node's copy of a large hash or set. nullopt: it is none, or the commands read only some fields.
+Async<std::optional<redis::FieldsSummary>> FieldsReadWhole(Replica* replica, KeyPtr key,
+                                                           std::optional<redis::FieldsNeeded> needed) {
+  if (needed && needed->random == 0) co_return std::nullopt;
+  const std::optional<Replica::SomeFields> none = co_await replica->ReadSomeFields(std::move(key), {});
+  if (!none) co_return std::nullopt;
+  const Result<Object> head = redis::DecodeHead(none->head);
+  const std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
+  if (all && needed && FieldPlaces::DrawsFew(*needed, all->count)) co_return std::nullopt;
+  co_return all;
 }
 
 // A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
@@ -124,7 +139,7 @@ Error NoCoordinator(const WritePlan& plan) {
 Coordinator::Coordinator(DataPath parts)
     : parts_(parts),
       room_(parts.shard->env.scope, parts.shard->env.clock,
-            std::max(parts.shard->config->object_cache_bytes, kValueRoomMin)) {}
+            std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -440,11 +455,13 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(shard, key->key, *properties); !may) co_return Fail(std::move(may.error()));
+  if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
-  const bool may_pass = needed && !origin.forwarded;
+  // Also a read of all fields, since only an owner knows beforehand how many there are.
+  const bool may_pass = !origin.forwarded;
   // One node serves the pages of a scan, since another one would have to search for the cursor.
-  if (may_pass && needed->page && needed->page->cursor != 0) {
+  if (may_pass && needed && needed->page && needed->page->cursor != 0) {
     if (auto reply = co_await PassRead(FirstOwnerOf(*key), &request, deadline)) co_return *std::move(reply);
   }
   if (needed) {
@@ -458,7 +475,7 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     const NodeId other = own && own->has_records ? AnotherOwnerOf(*parts_.shard, *key) : NodeId{};
     if (auto reply = co_await PassRead(other, &request, deadline)) co_return *std::move(reply);
   }
-  const Result<ValueRoom::Share> room = co_await AwaitRoom(*key, request.commands, deadline);
+  const Result<ValueRoom::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
   if (!room) co_return Fail(room.error());
   Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline, /*unless_large=*/may_pass);
   if (found && found->large_at) {
@@ -477,9 +494,11 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
   if (!owner || owner == shard.self) co_return std::nullopt;
   if (parts_.replica->redis_format().Current() == redis::MetadataFormat::kFirst) co_return std::nullopt;
   shard.metrics->forwards.Add();
-  const TimePoint half = shard.Now() + (deadline - shard.Now()) / 2;
+  // To read all fields here would take no less time.
+  const TimePoint until =
+      redis::FieldsNeededBy(request->commands) ? shard.Now() + (deadline - shard.Now()) / 2 : deadline;
   // Without a number, since a read may run twice.
-  Result<peer::Response> response = co_await parts_.peers->Ask(owner, EncodeForward(*request, /*request_id=*/0), half);
+  Result<peer::Response> response = co_await parts_.peers->Ask(owner, EncodeForward(*request, /*request_id=*/0), until);
   if (response) co_return DecodeForwardReply(*request, std::move(*response));
   // Reading all fields would add to the load, or meet the same limit.
   const Errc code = response.error().code;
@@ -487,14 +506,20 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
   co_return std::nullopt;
 }
 
-Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(const PlacedKey& key,
-                                                       const std::vector<redis::Command>& commands,
+Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                                        TimePoint deadline) {
   // Fields take more memory than their names and values.
-  constexpr size_t kDecodedFieldsFactor = 4;
-  const std::optional<CachedState> own = parts_.replica->Known(key);
-  const size_t factor = !own ? 0 : !own->has_records ? 1 : redis::FieldsNeededBy(commands) ? 0 : kDecodedFieldsFactor;
-  return room_.Await((own ? factor * own->bytes : 0) + redis::BytesForManyFields(commands), deadline);
+  constexpr size_t kDecodedFieldsFactor = 4, kRoomOfAFieldRead = 64;
+  const std::optional<CachedState> own = parts_.replica->Known(*key);
+  size_t bytes = redis::BytesForManyFields(*commands);
+  if (own && !own->has_records) {
+    bytes += own->bytes;
+  } else if (const auto whole = co_await FieldsReadWhole(parts_.replica, key, redis::FieldsNeededBy(*commands))) {
+    Status fits = redis::CheckMemoryOfStep(*commands, *whole, parts_.shard->config->step_memory_bytes_max);
+    if (!fits) co_return Fail(std::move(fits.error()));
+    bytes += kDecodedFieldsFactor * whole->bytes + kRoomOfAFieldRead * whole->count;
+  }
+  co_return co_await room_.Await(bytes, deadline);
 }
 
 bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwnerOf(key) == parts_.shard->self; }
@@ -508,6 +533,7 @@ NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
 Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
                                     TimePoint deadline) const {
   if (Status may = CheckRunsCommands(*parts_.shard, key->key, properties); !may) return Fail(std::move(may.error()));
+  if (Status fits = CheckWordsOf(*parts_.shard, *request); !fits) return Fail(std::move(fits.error()));
   Result<WritePlan> plan = PlanWrite(*parts_.shard, key, properties, request->options, deadline);
   if (!plan) return plan;
   plan->value =
@@ -518,7 +544,7 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
 Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
-  Result<ValueRoom::Share> room = co_await AwaitRoom(*plan.key, run->commands, plan.deadline);
+  Result<ValueRoom::Share> room = co_await AwaitRoom(plan.key, &run->commands, plan.deadline);
   if (!room) co_return Fail(std::move(room.error()));
   run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.

@@ -52,8 +52,8 @@ class Coordinator {
   Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
   Async<Result<FetchReply>> ReadValue(KeyPtr key, ReadOptions options, TimePoint deadline);
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
-  // Lets an owner run commands that only read. nullopt: it has not, and half of the time is left at least. `request`
-  // outlives the call.
+  // Lets an owner run commands that only read. nullopt: it has not. Half of the time is then left, unless they
+  // read all fields. `request` outlives the call.
   Async<std::optional<Result<CommandsReply>>> PassRead(NodeId owner, const CommandsRequest* request,
                                                        TimePoint deadline);
   // Of those that are up and can write; none: there is none.
@@ -88,8 +88,9 @@ class Coordinator {
   enum class CaughtUp : uint8_t { kWasCurrent, kMerged };
   Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline);
 
-  // Waits until there is room for what the commands read of the key, as far as this node knows its size.
-  Async<Result<ValueRoom::Share>> AwaitRoom(const PlacedKey& key, const std::vector<redis::Command>& commands,
+  // Waits until there is room for what the commands read of the key, as far as this node knows its size. kTooLarge:
+  // they read all fields of a key that is too large for that. `commands` outlives the call.
+  Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                             TimePoint deadline);
 
   DataPath parts_;

@@ -131,9 +131,24 @@ Result<std::shared_ptr<NewVersion>> VersionOfUnchanged(DataPath parts, const Pla
                       : VersionOf(parts, key, writer, state.has_records, before);
 }
 
+Status GrowRoom(CommandsRun* run, size_t bytes) {
+  if (run->room.Grow(bytes)) return {};
+  run->room_needed = bytes;
+  return Fail(Errc::kOverloaded, "overload: no room for the value");
+}
+
+size_t BytesOfFieldsRead(const StateBefore& state) {
+  if (!state.fields) return 0;
+  size_t bytes = 0;
+  for (const auto& [name, field] : state.fields->fields) bytes += name.size() + field.value.size();
+  return bytes;
+}
+
 Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const PlacedKey& key, ActorId actor,
                                                       CommandsRun* run, const StateBefore& state) {
   const Object& before = std::get<Object>(state.state);
+  // They stay in memory until the write has ended.
+  if (Status room = GrowRoom(run, BytesOfFieldsRead(state)); !room) return Fail(std::move(room.error()));
   Replica& replica = *parts.replica;
   const WallMicros now = parts.shard->env.clock->WallNow();
   redis::KeyState value =
@@ -146,6 +161,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   if (state.fields) terms.some = &*state.fields;
   terms.reap_generation = replica.WatchedGeneration(key.partition);
   terms.thread_time = parts.shard->env.clock->thread_time();
+  terms.memory_bytes_max = parts.shard->config->step_memory_bytes_max;
   Result<redis::Results> results = redis::Run(run->commands, terms, &value);
   if (!results) return Fail(std::move(results.error()));
   if (run->reply_bytes_max != 0 && results->bytes > run->reply_bytes_max) {
@@ -159,11 +175,8 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
 
   Write change{actor, !value.exists(), value.ToContent(now), now};
   // A script, a transaction or RESTORE can make many fields of few words.
-  const size_t room = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
-  if (!run->room.Grow(room)) {
-    run->room_needed = room;
-    return Fail(Errc::kOverloaded, "overload: no room for the new value");
-  }
+  const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
+  if (Status room = GrowRoom(run, bytes); !room) return Fail(std::move(room.error()));
   change.floor = replica.actors().FloorOf(key.partition);
   change.tombstone_has_content = true;
   Object after = replica.WithoutCut(key, ApplyWrite(before, ContextOf(before), std::move(change)));

@@ -13,7 +13,7 @@
 #include "node/core/version/allow_mult.h"
 #include "node/env/request_handler.h"
 #include "node/service/base/shard_context.h"
-#include "node/service/coordinator/value_room.h"
+#include "node/service/base/value_room.h"
 
 namespace dynamo {
 

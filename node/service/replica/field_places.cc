@@ -40,8 +40,7 @@ Status AddField(const KeyValue& record, redis::Fields* fields) {
 Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
                                       redis::SomeFields* some) {
   if (needed->random > 0) {
-    const bool few = needed->random <= std::max(kDrawsOfAnyKey, count / kFieldsOfADraw);
-    if (!few || 2 * (needed->random + needed->names.size()) > count) co_return false;
+    if (!DrawsFew(*needed, count)) co_return false;
     Spans spans = TakeSpans(key->position, count);
     Result<bool> drawn = co_await Draw(key, &spans, needed, some);
     if (!drawn || !*drawn) co_return drawn;
@@ -54,6 +53,11 @@ Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::F
 }
 
 // ---- Random fields
+
+bool FieldPlaces::DrawsFew(const redis::FieldsNeeded& needed, uint64_t count) {
+  return needed.random <= std::max(kDrawsOfAnyKey, count / kFieldsOfADraw) &&
+         2 * (needed.random + needed.names.size()) <= count;
+}
 
 void FieldPlaces::Spans::Divide(size_t at, uint64_t count, Bytes from) {
   bytes += sizeof(Span) + from.size();

@@ -28,6 +28,9 @@ class FieldPlaces {
   // `needed` and `some` outlive the call.
   Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
 
+  // Whether random fields of a key with `count` fields are drawn one by one. If not, all fields are read.
+  static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);
+
   // Precedes each write of the key's records.
   void OnWrite(const PlacedKey& key, const WriteOps& ops);
 

@@ -26,6 +26,16 @@ Bytes Encoded(const VersionVector& vector) {
   return encoded;
 }
 
+// The size of a field is known only once it is read, and any one may have nearly all bytes of its key. So a read takes
+// a fixed part of the room, or more if that is what its fields have on average.
+size_t RoomToRead(const redis::FieldsNeeded& needed, const redis::FieldsSummary& all, size_t room_bytes) {
+  constexpr size_t kReadsAtOnce = 4;
+  const uint64_t fields = needed.names.size() + needed.random + (needed.page ? 1 : 0);
+  if (fields == 0 || all.count == 0) return 0;
+  const uint64_t usual = std::min(fields, all.count) * (all.bytes / all.count);
+  return std::min<uint64_t>(all.bytes, std::max<uint64_t>(usual, room_bytes / kReadsAtOnce));
+}
+
 }  // namespace
 
 Replica::Replica(ShardContext* shard)
@@ -40,6 +50,8 @@ Replica::Replica(ShardContext* shard)
       cuts_(shard->config->reap_interval),
       names_(shard),
       places_(shard),
+      field_reads_(shard->env.scope, shard->env.clock,
+                   std::max(shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
       discarded_(shard, &locks_) {}
 
 Async<Status> Replica::Load() {
@@ -125,15 +137,18 @@ Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, re
 
 Async<Result<std::optional<redis::SomeFields>>> Replica::ReadNeeded(KeyPtr key, Bytes head,
                                                                     const redis::FieldsNeeded* needed) {
+  const Result<Object> object = redis::DecodeHead(head);
+  if (!object) co_return Fail(object.error());
+  const redis::FieldsSummary all = redis::SummaryOf(*object).value_or(redis::FieldsSummary());
+  const Result<ValueRoom::Share> room = co_await field_reads_.Await(
+      RoomToRead(*needed, all, field_reads_.bytes_max()), shard_->Now() + shard_->config->request_timeout_max);
+  if (!room) co_return Fail(room.error());
   auto named = co_await ReadFields(shard_->env.storage, key, head, needed->names);
   if (!named) co_return Fail(std::move(named.error()));
   if (!*named) co_return std::nullopt;
   redis::SomeFields some{std::move(**named)};
   if (needed->only_named()) co_return some;
-  const Result<Object> object = redis::DecodeHead(head);
-  if (!object) co_return Fail(object.error());
-  const uint64_t count = redis::SummaryOf(*object).value_or(redis::FieldsSummary()).count;
-  const Result<bool> read = co_await places_.Read(key, count, needed, &some);
+  const Result<bool> read = co_await places_.Read(key, all.count, needed, &some);
   if (!read) co_return Fail(read.error());
   co_return *read ? std::optional(std::move(some)) : std::nullopt;
 }

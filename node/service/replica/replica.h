@@ -20,6 +20,7 @@
 #include "node/core/version/object_cache.h"
 #include "node/env/transport.h"
 #include "node/service/base/shard_context.h"
+#include "node/service/base/value_room.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/data_records.h"
 #include "node/service/replica/discarded_records.h"
@@ -323,6 +324,7 @@ class Replica {
   ReapCuts cuts_;
   Names names_;
   FieldPlaces places_;
+  ValueRoom field_reads_;  // For fields of large hashes and sets, while they come from the disk.
   DiscardedRecords discarded_;
   RedisFormat redis_format_{shard_};
   HybridClock hybrid_clock_{0};

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/table_properties.h>
 
 #include <filesystem>
 #include <string>
@@ -13,6 +14,23 @@ namespace {
 
 namespace fs = std::filesystem;
 using ::testing::HasSubstr;
+
+TEST(StoreTables, ALargeEntryHasABlockOfItsOwn) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  const std::string large(100'000, 'v');
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "a", large));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "b", "small"));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "c" + large, ""));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "d", "small"));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "e", large));
+  fixture.Flush();
+  RocksdbStore& store = fixture.store();
+  rocksdb::TablePropertiesCollection tables;
+  ASSERT_TRUE(store.db().GetPropertiesOfAllTables(store.family(ColumnFamily::kObjects), &tables).ok());
+  ASSERT_EQ(tables.size(), 1U);
+  EXPECT_EQ(tables.begin()->second->num_data_blocks, 5U);
+}
 
 // A closed store with data in tables and in the log.
 class DamagedStore : public ::testing::Test {

@@ -73,6 +73,21 @@ TEST_F(RedisSessionTest, APipelineRunsInItsOrder) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:1", "a:1"));
 }
 
+TEST_F(RedisSessionTest, TheKeysOfCommandsShareALimit) {
+  BodyBudget keys(350'000, &metrics_, /*wait_max=*/{});
+  env_.limits.redis_keys = &keys;
+  constexpr char kLimit[] = "350000 bytes, which follows from memory-budget-bytes";
+  const std::string half = "EXISTS" + Repeated(" k", 501) + "\r\n";
+  EXPECT_THAT(Ask("MGET" + Repeated(" k", 1001) + "\r\n"), HasSubstr(kLimit));
+  EXPECT_THAT(Ask("MSET" + Repeated(" k v", 500) + "\r\n"), HasSubstr(kLimit));
+  EXPECT_THAT(Ask("MULTI\r\nSET k v\r\n" + half + half + "EXEC\r\n"), HasSubstr(kLimit));
+  EXPECT_THAT(redis_.steps, ElementsAre());
+  EXPECT_EQ(Ask(half + half), ":0\r\n:0\r\n");
+  BodyReservation of_another_client(&keys);
+  ASSERT_TRUE(of_another_client.Add(200'000));
+  EXPECT_THAT(Ask(half), StartsWith("-TRYAGAIN"));
+}
+
 TEST_F(RedisSessionTest, AReadOfAllFieldsEndsTheStepOfAPipeline) {
   Ask("SADD a 1\r\nSMEMBERS a\r\nTTL a\r\n");
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:1"));

@@ -22,6 +22,11 @@ TEST(Sizing, ThreeNodesFitOnOneHostByDefault) {
   EXPECT_EQ(MemoryBudget(WithMemory(1u << 30)), 1u << 30);
 }
 
+TEST(Sizing, RedisStepsGetWhatAnIdleNodeLeaves) {
+  EXPECT_EQ(MemoryForRedisSteps(WithMemory(512u << 20)), 480u << 20);
+  EXPECT_EQ(MemoryForRedisSteps(WithMemory(32u << 20)), 16u << 20);
+}
+
 TEST(Sizing, TheVclockCacheGrowsWithTheMemoryWithinBounds) {
   const size_t standard = ServiceConfig().vclock_cache_entries;
   EXPECT_EQ(VclockCacheEntries(WithMemory(128u << 20), 1), standard);

@@ -1,4 +1,4 @@
-#include "node/service/coordinator/value_room.h"
+#include "node/service/base/value_room.h"
 
 namespace dynamo {
 

@@ -20,6 +20,8 @@ class ValueRoom {
  public:
   // Smaller values are not counted.
   static constexpr size_t kUncountedBytes = 128u << 10;
+  // Of a shard, however little memory it has.
+  static constexpr size_t kBytesMin = 8u << 20;
 
   // Holds its bytes until it is destroyed. It may outlive the room.
   class Share {
@@ -40,6 +42,8 @@ class ValueRoom {
 
   // `scope` and `clock` outlive it.
   ValueRoom(Scope* scope, Clock* clock, size_t bytes_max);
+
+  size_t bytes_max() const { return state_->bytes_max; }
 
   // kOverloaded: there was no room until the deadline.
   Async<Result<Share>> Await(size_t bytes, TimePoint deadline);
