@@ -176,6 +176,8 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
     if (change == RedisChange::kCreate) headers.emplace_back("If-None-Match", "*");
     auto reply = http_.Send({method, target, std::move(headers), value.data});
     if (!reply) return Fail(reply.error());
+    // A hash or set can grow beyond what one command may write. As an object it has no such limit.
+    if (reply->status == 413) return Fail(Errc::kUnsupported, "the value is too large for a command of Redis");
     changes_redis_keys_ =
         reply->status != 405 && !(reply->status == 404 && reply->body.starts_with("no such resource"));
     if (changes_redis_keys_) {

@@ -59,7 +59,8 @@ class ObjectClient {
   Result<FoundRedisKey> GetRedisKey(const ObjectName& given, const Query& query);
   // Changes a key of Redis by a command, which no write of its clients is concurrent to: see node/api/http_redis.h.
   // True: kAdd has found no key. kConflict: kCreate has found one, or kAdd one of another kind. kUnsupported: the
-  // object is no key of Redis, or the node's release cannot do this; nothing has changed.
+  // object is no key of Redis, the value is too large for a command, or the node's release cannot do this; nothing has
+  // changed.
   enum class RedisChange { kReplace, kCreate, kAdd, kDelete };
   Result<bool> ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value, const Query& query = {});
 

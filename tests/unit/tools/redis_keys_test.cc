@@ -152,6 +152,17 @@ TEST(RedisKeyAtAnEarlierRelease, IsNotWrittenIfItCannotBeRead) {
   EXPECT_THAT(put.err, HasSubstr("Permission denied"));
 }
 
+TEST(RedisKeyBeyondTheLimitOfACommand, IsImportedAsAnObject) {
+  ScriptedNode node;
+  node.server.Get("/ping|/types/redis/props", [](const httplib::Request&, httplib::Response& answer) {
+    answer.set_content(R"({"props":{"allow_mult":true}})", "application/json");
+  });
+  node.server.Put("/redis/0/keys", [](const httplib::Request&, httplib::Response& answer) { answer.status = 413; });
+  node.server.Put("/types/[\\s\\S]*", [](const httplib::Request&, httplib::Response& answer) { answer.status = 204; });
+  const Outcome imported = Ctl({"--http", node.endpoint(), "import", "-"}, ExportLineOf("tags", {"sadd", "", "a"}));
+  EXPECT_EQ(imported.code, 0) << imported.err;
+}
+
 TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {
   store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};
   const Outcome exported = Run({"export", "-", "--type", "redis"});
