@@ -35,9 +35,13 @@ def on_one_node(kube: Kubernetes) -> str:
             raise Failed(f"the value was not read: {said}")
     if len(pods) != 3 or clusters.pod_uids(kube) != pods:
         raise Failed(f"the second run changed the pods {pods} to {clusters.pod_uids(kube)}")
+    kube.kubectl("create", "configmap", "mine")
     follow(kube, f"{command} down")
     if left := kube.kubectl("get", "dyn,pvc", "--output=name"):
         raise Failed(f"down has left {left}")
+    kube.kubectl("get", "configmap", "mine")
+    notes = kube.shell("helm", "get", "notes", "dynamo-operator", "--namespace", "dynamo-system")
+    follow(kube, notes[notes.index("kubectl apply"):notes.index("kubectl wait")].replace("apply", "apply --dry-run=server"))
     return f"three nodes on one machine after {took:.1f} s; a second run changes nothing"
 
 

@@ -24,6 +24,10 @@ elif "pods" in arguments:
     print(os.environ["PODS"])
 elif "dyn" in arguments and "name" in arguments:
     print("dynamocluster.dynamo.internal/demo\\ndynamocluster.dynamo.internal/shop")
+elif "deployments" in arguments:
+    print("dynamo-system")
+elif "dmeo" in arguments:
+    sys.exit("dynamoclusters dmeo not found")
 elif "--previous" in arguments:
     sys.exit("previous terminated container not found")
 else:
@@ -99,6 +103,7 @@ class Plugin(unittest.TestCase):
         with tarfile.open(archive) as files:
             texts = {name.partition("/")[2]: files.extractfile(name).read().decode() for name in files.getnames() if "/" in name}
         self.assertIn("get dyn demo --output yaml", texts["cluster.yaml"])
+        self.assertIn("logs --namespace dynamo-system", texts["operator.log"])
         self.assertIn("logs pod/demo-default-0", texts["demo-default-0.log"])
         self.assertIn("dynamoctl status", texts["demo-default-1.status.txt"])
         self.assertIn("container not found\nfailed: 1", texts["demo-default-1.previous.log"])
@@ -106,6 +111,7 @@ class Plugin(unittest.TestCase):
     def test_refuses_what_is_incomplete_or_unknown(self):
         self.assert_refused("unknown command 'rings'; there are: status ring", "rings", "demo")
         self.assert_refused("which cluster? There are: demo shop", "ring")
+        self.assert_refused("dmeo not found", "report", "dmeo")
         self.assert_refused("where to?", "backup", "demo")
         self.assert_refused("restart takes no 'now'", "restart", "demo", "now")
         self.assert_refused("--context needs a value", "status", "--context")
