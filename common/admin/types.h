@@ -411,10 +411,11 @@ struct BackupOperation {
   std::vector<std::string> except;       // and these.
   std::string bucket_type, bucket, key;  // Restore only these; empty: all.
   bool percent_encoded = false;          // Bucket and key are, since JSON holds only UTF-8.
+  bool resume_only = false;              // The restore fails unless a member remembers when it began.
 
   void Visit(auto& v) {
     v("url", url), v("backup", backup), v("full", full), v("share", share), v("replace", replace);
-    v("dryRun", dry_run), v("keep", keep), v("except", except);
+    v("resumeOnly", resume_only), v("dryRun", dry_run), v("keep", keep), v("except", except);
     v("bucketType", bucket_type), v("bucket", bucket), v("key", key), v("percentEncoded", percent_encoded);
   }
 };

@@ -43,6 +43,7 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
   job.except = operation.except;
   job.replace = operation.replace;
   job.dry_run = operation.dry_run;
+  job.resume_only = operation.resume_only;
   job.type = operation.bucket_type;
   const auto decoded = [&operation](const std::string& name) {
     return operation.percent_encoded ? PercentDecode(name, /*plus_is_space=*/false) : name;

@@ -26,6 +26,7 @@ struct BackupJob {
   bool replace = false;  // Existing objects give way, unless they were written since the restore began.
   bool dry_run = false;
   std::string type, bucket, key;  // Only these; empty: all.
+  bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
 
   bool operator==(const BackupJob&) const = default;
 };

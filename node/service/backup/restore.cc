@@ -86,6 +86,14 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
   if (!manifest) co_return Fail(manifest.error());
   Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
   if (!missing) co_return Fail(std::move(missing.error()));
+  peer::RestoreRun run;
+  const std::string& id = progress->operation_id;
+  run.set_id(std::max<uint64_t>(id.empty() ? shard.env.random->Secret() : HashOf(id).low, 1));
+  if (job.resume_only && !co_await HasBegun(run.id())) {
+    co_return Fail(Errc::kConflict,
+                   "the restore was interrupted, and no member remembers when it began. It may have restored all, a "
+                   "part or nothing. It is not repeated, since that would take back what clients have changed since");
+  }
   for (const std::string& gap : manifest->gaps()) AddGap(progress.get(), "when the backup was made: " + gap);
   if (!job.dry_run) {
     const Status created = co_await CreateTypes(std::move(*missing), progress->operation_id);
@@ -93,9 +101,6 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
     co_await RestoreProperties(job, manifest->bucket_properties(), progress);
   }
 
-  peer::RestoreRun run;
-  const std::string& id = progress->operation_id;
-  run.set_id(std::max<uint64_t>(id.empty() ? shard.env.random->Secret() : HashOf(id).low, 1));
   run.set_replace(job.replace);
   run.set_same_cluster(manifest->cluster() == ToBytes(shard.topology().cluster.value));
   run.set_dry_run(job.dry_run);
@@ -239,6 +244,16 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
     held.renewed = std::max(held.renewed, answer->renewed());
   }
   co_return held;
+}
+
+Async<bool> Restore::HasBegun(uint64_t run) {
+  peer::RestoreHold hold;
+  hold.set_run(run);
+  const Held held = co_await HoldAll(hold);
+  // A member that has not answered keeps its memory for a later attempt.
+  hold.set_end(true);
+  if (!held.begun && held.all) static_cast<void>(co_await HoldAll(hold));
+  co_return held.begun;
 }
 
 Async<> Restore::Begin(peer::RestoreRun* run) {

@@ -28,7 +28,8 @@ class Restore {
   //  kInvalidArgument  the URL is malformed
   //  kNotFound         there is no such backup, or it has no such bucket type
   //  kCorrupt, kUnsupported  the backup's manifest cannot be read, or it is of a later release
-  //  kConflict         a bucket type exists with another conflict policy or data type
+  //  kConflict         a bucket type exists with another conflict policy or data type, or the job may only resume
+  //                    and cannot
   //  kUnavailable      this node is not serving, or the storage cannot be reached
   // If the job is cancelled, what was written stays.
   Async<Status> Run(BackupProgressPtr progress);
@@ -52,6 +53,8 @@ class Restore {
     bool begun = false;  // The run goes on, and `stamp` is that of its beginning.
   };
   Async<Held> HoldAll(peer::RestoreHold hold);
+  // Whether a member knows the times of the run.
+  Async<bool> HasBegun(uint64_t run);
   // Sets the times of the run.
   Async<> Begin(peer::RestoreRun* run);
   static Async<> KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over);

@@ -132,6 +132,33 @@ TEST_F(RestoreTest, ReplacesWhatHasChanged) {
   EXPECT_EQ(Found(), (Counted{{"old", 39}, {"newest", 1}}));
 }
 
+TEST_F(RestoreTest, ThatMayOnlyResumeDoesNotBeginAgain) {
+  PutAll("old");
+  BackUp(keys_);
+  BackupJob job = RestoreJob();
+  job.replace = true;
+  RestoreAll(job, 0, "once");
+  PutAll("later");
+  job.resume_only = true;
+  EXPECT_THAT(End(Begin(job, 1, "once"), 1).error, ::testing::HasSubstr("no member remembers when it began"));
+  EXPECT_EQ(Found(), (Counted{{"later", 40}}));
+}
+
+TEST_F(RestoreTest, ResumesWhileAMemberRemembersItsBeginning) {
+  PutAll("old");
+  BackUp(keys_);
+  DeleteAll();
+  BackupJob job = RestoreJob();
+  Begin(job, 3, "interrupted");
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).trees > 0; }));
+  cluster_.node(3).Crash();
+  cluster_.node(3).Start();
+  ASSERT_TRUE(cluster_.AwaitWhole());
+  job.resume_only = true;
+  RestoreAll(job, 1, "interrupted");
+  EXPECT_EQ(Found(), (Counted{{"old", 40}}));
+}
+
 TEST_F(RestoreTest, RestoresOneBucketOrKey) {
   keys_.push_back({"lww", "other", "key"});
   PutAll("old");
