@@ -11,6 +11,25 @@
 namespace dynamo::kube {
 namespace {
 
+constexpr size_t kDepthMax = 64;
+
+// The API server stores fields without a schema at any depth, and one such object must not make a whole list or watch
+// unreadable. No valid field lies so deep.
+std::string WithoutDeepValues(std::string_view text) {
+  std::string out;
+  size_t depth = 0;
+  bool in_string = false, escaped = false;
+  for (const char c : text) {
+    const bool opens = !in_string && (c == '[' || c == '{'), closes = !in_string && (c == ']' || c == '}');
+    if (opens && ++depth == kDepthMax + 1) out += R"("nested too deeply")";
+    if (depth <= kDepthMax) out += c;
+    if (closes && depth > 0) --depth;
+    if (c == '"' && !escaped) in_string = !in_string;
+    escaped = in_string && c == '\\' && !escaped;
+  }
+  return out;
+}
+
 Resource Core(std::string kind, std::string plural) { return {"", "v1", std::move(kind), std::move(plural)}; }
 
 std::tm UtcOf(uint64_t wall_micros) {
@@ -63,7 +82,10 @@ DYNAMO_RESOURCE(EndpointSlices, "discovery.k8s.io", "v1", "EndpointSlice", "endp
 
 Result<Object> ParseObject(std::string_view text) {
   boost::system::error_code error;
-  json::value parsed = json::parse(text, error);
+  json::parse_options options;
+  options.max_depth = kDepthMax;
+  json::value parsed = json::parse(text, error, {}, options);
+  if (error == json::error::too_deep) parsed = json::parse(WithoutDeepValues(text), error, {}, options);
   if (error) return Fail(Errc::kInvalidArgument, "malformed JSON: " + error.message());
   if (!parsed.is_object()) return Fail(Errc::kInvalidArgument, "not a JSON object");
   return std::move(parsed.get_object());

@@ -42,13 +42,20 @@ void WorkQueue::Forget(const std::string& key) {
   failures_.erase(key);
 }
 
+bool WorkQueue::MayBegin(const std::string& key) const {
+  if (in_work_.contains(key)) return false;
+  const std::string_view namespace_ = std::string_view(key).substr(0, key.find('/') + 1);
+  const auto is_neighbour = [namespace_](const std::string& other) { return other.starts_with(namespace_); };
+  return options_.per_namespace_max == 0 || std::ranges::count_if(in_work_, is_neighbour) < options_.per_namespace_max;
+}
+
 std::optional<std::string> WorkQueue::Get() {
   std::unique_lock lock(mutex_);
   while (!stopped_) {
     TimePoint earliest = clock_->Now() + std::chrono::hours(1);
     auto first = due_.end();
     for (auto entry = due_.begin(); entry != due_.end(); ++entry) {
-      if (in_work_.contains(entry->first) || entry->second >= earliest) continue;
+      if (entry->second >= earliest || !MayBegin(entry->first)) continue;
       first = entry;
       earliest = entry->second;
     }

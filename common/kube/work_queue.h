@@ -19,6 +19,8 @@ class WorkQueue {
   struct Options {
     std::string name = "work";
     Duration backoff_min = std::chrono::milliseconds(5), backoff_max = std::chrono::seconds(1000);
+    // How many keys of one namespace are processed at a time, so that slow ones leave workers to others. 0: any number.
+    int per_namespace_max = 0;
   };
 
   // `metrics` may be null.
@@ -42,6 +44,7 @@ class WorkQueue {
 
  private:
   void Schedule(const std::string& key, TimePoint at);
+  bool MayBegin(const std::string& key) const;
   void Report();
 
   Clock* const clock_;

@@ -26,6 +26,13 @@ const std::string kKubeConfigText =
     "}}]\n"
     "users: [{name: u, user: {token: secret}}]\n";
 
+TEST(ParseObject, ReadsWhatLiesBesideValuesThatAreNestedTooDeeply) {
+  const std::string deep = std::string(5000, '[') + R"("]\"]", "\\")" + std::string(5000, ']');
+  const Result<Object> parsed = ParseObject(R"({"before": "[{", "deep": )" + deep + R"(, "after": "x"})");
+  ASSERT_TRUE(parsed) << parsed.error().message;
+  EXPECT_EQ(StringAt(*parsed, "before") + StringAt(*parsed, "after"), "[{x");
+}
+
 TEST(KubeConfig, ReadsTheCurrentContext) {
   const auto config = ParseKubeConfig(kKubeConfigText);
   ASSERT_TRUE(config) << config.error().message;

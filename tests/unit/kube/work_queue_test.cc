@@ -34,6 +34,16 @@ TEST(WorkQueue, HoldsBackKeyThatIsBeingProcessed) {
   EXPECT_EQ(queue.Get(), "a");
 }
 
+TEST(WorkQueue, LeavesWorkersToOtherNamespaces) {
+  ManualClock clock;
+  WorkQueue queue(&clock, nullptr, {.per_namespace_max = 2});
+  for (const char* key : {"slow/a", "slow/b", "slow/c"}) queue.Add(key);
+  queue.AddAfter("slower/a", std::chrono::seconds(1));
+  for (const char* key : {"slow/a", "slow/b", "slower/a"}) EXPECT_EQ(queue.Get(), key);
+  queue.Done("slow/a");
+  EXPECT_EQ(queue.Get(), "slow/c");
+}
+
 TEST(WorkQueue, KeepsEarlierOfTwoDelays) {
   ManualClock clock;
   WorkQueue queue(&clock, nullptr, {});
