@@ -41,6 +41,7 @@ prometheus::MetricType TypeOf(const Metrics::Sample& sample) {
 std::string MetricsText(const Metrics& metrics) {
   std::vector<prometheus::MetricFamily> families;
   for (const Metrics::Sample& sample : metrics.Collect()) {
+    if (sample.gauge != nullptr && sample.gauge->value() == kAbsentGauge) continue;
     if (families.empty() || families.back().name != sample.name) {
       families.push_back({sample.name, sample.help, TypeOf(sample), {}});
     }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/base/hash.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 
@@ -14,11 +15,15 @@ constexpr char kReloadsHelp[] =
 
 }  // namespace
 
+// 48 bits, which a double holds exactly.
+int64_t UsersFileHash(std::string_view text) { return static_cast<int64_t>(HashOf(text).low >> 16); }
+
 UserReloader::UserReloader(std::string file, Metrics* metrics, Logger log)
     : file_(std::move(file)),
       log_(std::move(log)),
       reloads_ok_total_(metrics->counter(kReloads, kReloadsHelp, {{"outcome", "ok"}})),
-      reloads_failed_total_(metrics->counter(kReloads, kReloadsHelp, {{"outcome", "failed"}})) {}
+      reloads_failed_total_(metrics->counter(kReloads, kReloadsHelp, {{"outcome", "failed"}})),
+      file_hash_(metrics->gauge(kUsersFileHashGauge, "Hash of the users file that is in use.")) {}
 
 Result<std::unique_ptr<UserReloader>> UserReloader::Open(std::string file, Metrics* metrics, Logger log) {
   auto text = ReadSmallFile(file);
@@ -41,6 +46,7 @@ void UserReloader::Take(Users users) {
   auto taken = std::make_shared<const Users>(std::move(users));
   const std::lock_guard lock(mutex_);
   users_ = std::move(taken);
+  file_hash_.Set(UsersFileHash(seen_));
 }
 
 void UserReloader::Reload() {

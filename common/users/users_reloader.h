@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
@@ -11,6 +12,10 @@
 #include "common/users/users.h"
 
 namespace dynamo {
+
+// The gauge that tells which content of the file is in use, and its value for a content.
+inline constexpr char kUsersFileHashGauge[] = "dynamo_auth_users_file_hash";
+int64_t UsersFileHash(std::string_view text);
 
 // Thread-safe, except for Reload.
 class UserReloader {
@@ -38,6 +43,7 @@ class UserReloader {
 
   Counter& reloads_ok_total_;
   Counter& reloads_failed_total_;
+  Gauge& file_hash_;
 };
 
 }  // namespace dynamo

@@ -78,7 +78,7 @@ Job ParseJob(const kube::Object& object) {
   job.parts_done = kube::IntAt(object, "status.partsDone");
   job.conditions = kube::Conditions::FromStatus(object);
   job.schedule = kube::LabelOf(object, kScheduleLabel);
-  job.of_operator = kube::LabelOf(object, kManagedByLabel) == kOperatorName;
+  job.of_operator = kube::LabelOf(object, kManagedByLabel) == kOperatorName && job.name == job.cluster + "-initial";
   job.being_deleted = kube::IsBeingDeleted(object);
   const kube::Object run = kube::ParseObject(kube::AnnotationOf(object, kRunAnnotation)).value_or(kube::Object{});
   if (StringAt(run, "of") == job.Fingerprint()) {
@@ -131,7 +131,7 @@ Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool
                                                   url, kube::NameOf(cluster)));
 }
 
-JobState StateOf(const admin::Backup& progress) {
+JobState StateOf(const Job& job, const admin::Backup& progress) {
   if (progress.state == "running")
     return {"Running", "Running", fmt::format("{} of {} parts", progress.parts_done, progress.parts)};
   if (progress.state != "done") {
@@ -141,6 +141,12 @@ JobState StateOf(const admin::Backup& progress) {
     if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
     return {"Failed", "JobFailed", std::move(error)};
   }
+  const bool found_none = progress.objects + progress.kept + progress.younger + progress.expired == 0;
+  if (job.restores && !job.asks.bucket_type.empty() && found_none && progress.gaps.empty()) {
+    std::string names = job.asks.bucket_type;
+    for (const std::string& name : {job.asks.bucket, job.asks.key}) names += name.empty() ? "" : "/" + name;
+    return {"Failed", "NothingRestored", fmt::format("backup {} has no objects under {}", progress.backup, names)};
+  }
   if (progress.gaps.empty()) return {"Complete", "Complete", fmt::format("{} objects", progress.objects)};
   return {"Partial", "Incomplete", fmt::format("objects may be missing: {}", progress.gaps.front())};
 }
@@ -148,7 +154,8 @@ JobState StateOf(const admin::Backup& progress) {
 kube::Object ReportJob(const Job& job, const JobState& state, const std::optional<admin::Backup>& progress,
                        const std::string& now) {
   kube::Conditions conditions = job.conditions;
-  const bool complete = state.state == "Complete" && state.reason != kBackupDeleted;
+  const bool complete =
+      state.state == "Complete" && state.reason != kBackupDeleted && state.reason != kBackupsUnreadable;
   const bool ended = state.state == "Complete" || state.state == "Partial" || state.state == "Failed";
   conditions.Set("Ready", complete ? "True" : "False", state.reason, state.message, job.generation, now);
   // Waiting does not help: tools stop to wait.

@@ -19,8 +19,8 @@ inline constexpr char kScheduleLabel[] = "dynamo.internal/schedule";  // Of a Dy
 inline constexpr char kRunAnnotation[] = "dynamo.internal/run";
 inline constexpr char kCancelFinalizer[] = "dynamo.internal/cancel";
 inline constexpr char kManagedByLabel[] = "app.kubernetes.io/managed-by", kOperatorName[] = "dynamo-operator";
-// The reason of a backup that was complete, and is no longer in its folder.
-inline constexpr char kBackupDeleted[] = "BackupDeleted";
+// The reasons of a backup that was complete: it is no longer in its folder, or the folder cannot be read.
+inline constexpr char kBackupDeleted[] = "BackupDeleted", kBackupsUnreadable[] = "BackupsUnreadable";
 
 // The owner references of an object that is deleted together with `owner`.
 kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resource);
@@ -77,7 +77,7 @@ struct JobState {
   std::string state, reason, message;
 };
 // The node's answer about the job.
-JobState StateOf(const admin::Backup& progress);
+JobState StateOf(const Job& job, const admin::Backup& progress);
 
 // The new status. `progress`: what the node reports; nullopt: nothing new.
 kube::Object ReportJob(const Job& job, const JobState& state, const std::optional<admin::Backup>& progress,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <filesystem>
 #include <initializer_list>
 #include <map>
@@ -138,6 +139,37 @@ Status CheckAffinity(const Object& pod, const std::string& where) {
       checked = CheckShapes(term.get_object(), fmt::format("{}.{}", where, kTerms), {}, {"matchExpressions"});
   }
   return checked;
+}
+
+// Merging compares each item of a list with each other one.
+Status CheckListSizes(const json::value& value, const std::string& where) {
+  constexpr size_t kItemsMax = 2000;
+  if (const json::array* items = value.if_array()) {
+    if (items->size() > kItemsMax)
+      return Fail(Errc::kInvalidArgument, fmt::format("{}: may have at most {} items", where, kItemsMax));
+    for (const json::value& item : *items) {
+      if (auto fits = CheckListSizes(item, where); !fits) return fits;
+    }
+  } else if (const Object* fields = value.if_object()) {
+    for (const auto& [name, field] : *fields) {
+      if (!field.is_structured()) continue;
+      if (auto fits = CheckListSizes(field, fmt::format("{}.{:.100}", where, std::string_view(name))); !fits)
+        return fits;
+    }
+  }
+  return {};
+}
+
+// TermsOfBoth copies each term once for each term of the other affinity. A term is an object, so braces bound them.
+Status CheckCombinedAffinity(const Object& of_pod, const json::value* of_template) {
+  constexpr size_t kCombinedBytesMax = size_t{1} << 20;
+  if (of_template == nullptr || of_pod.empty()) return {};
+  const std::string one = json::serialize(of_pod), other = json::serialize(*of_template);
+  const auto objects_in = [](const std::string& text) { return static_cast<size_t>(std::ranges::count(text, '{')); };
+  if (one.size() * objects_in(other) + other.size() * objects_in(one) <= kCombinedBytesMax) return {};
+  return Fail(
+      Errc::kInvalidArgument,
+      "spec.podTemplate.spec.affinity: is too large to be combined with spec.pod.affinity; use only one of them");
 }
 
 struct Decided {
@@ -311,6 +343,8 @@ Status CheckPodTemplate(const Object& pods, const ClusterSpec& spec) {
       !shapes)
     return shapes;
   if (auto affinity = CheckAffinity(pod, field); !affinity) return affinity;
+  if (auto both = CheckCombinedAffinity(spec.affinity, pod.if_contains("affinity")); !both) return both;
+  if (auto sizes = CheckListSizes(*body, field); !sizes) return sizes;
   if (auto volumes = CheckVolumes(pod, field, spec); !volumes) return volumes;
   return CheckContainers(pod, field, spec);
 }

@@ -92,6 +92,8 @@ struct Observed {
   std::optional<CertificatesView> certificates;  // nullopt: the spec requests none.
   // State and message of the DynamoRestore that a new cluster begins with. Empty: there is none, or it is new.
   std::string restore_state, restore_message;
+  // What that DynamoRestore restores, or will restore when it is created. An empty url: none is pending.
+  std::string restore_url, restore_backup;
   std::string admin_token;           // Of the cluster; empty: none was made yet, or nobody needs it.
   bool backup_authority = false;     // See RenderInput.
   bool pod_monitors = false;         // The API server supports PodMonitors.

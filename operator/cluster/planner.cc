@@ -175,18 +175,12 @@ std::optional<Wait> WaitForRestore(const ClusterSpec& spec, const ClusterStatus&
   if (!status.restore.IsPending()) return std::nullopt;
   const std::string& state = observed.restore_state;
   if (EndsFirstRestore(spec, state)) return std::nullopt;
-  if (state == "Partial") {
-    return Wait{"RestoreIncomplete",
-                fmt::format("{}; to try again: kubectl delete dynamorestore {} --namespace {}; to go on with what was "
-                            "restored, remove spec.restoreFrom",
-                            observed.restore_message, spec.FirstRestoreName(), spec.namespace_),
-                true};
-  }
-  if (state != "Failed")
-    return Wait{"Restoring", fmt::format("from {}: {}", status.restore.url, observed.restore_message)};
-  return Wait{"RestoreFailed",
-              fmt::format("{}; to try again: kubectl delete dynamorestore {} --namespace {}", observed.restore_message,
-                          spec.FirstRestoreName(), spec.namespace_),
+  if (state != "Partial" && state != "Failed")
+    return Wait{"Restoring", fmt::format("from {}: {}", observed.restore_url, observed.restore_message)};
+  return Wait{state == "Partial" ? "RestoreIncomplete" : "RestoreFailed",
+              fmt::format("{}; to try again with what spec.restoreFrom says now: kubectl delete dynamorestore {} "
+                          "--namespace {}; to go on with what was restored, remove spec.restoreFrom",
+                          observed.restore_message, spec.FirstRestoreName(), spec.namespace_),
               true};
 }
 
@@ -281,7 +275,7 @@ Action DegradeIfStuck(const ClusterSpec& spec, const Operation& operation, const
 }  // namespace
 
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state) {
-  return state == "Complete" || (state == "Partial" && spec.restore_url.empty());
+  return state == "Complete" || ((state == "Partial" || state == "Failed") && spec.restore_url.empty());
 }
 
 std::optional<Wait> WaitForExternalCertificate(const Observed& observed) {

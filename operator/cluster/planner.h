@@ -161,8 +161,8 @@ std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus
 // A Wait if the running nodes would not trust the certificates that the spec requests.
 std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const ClusterStatus& status,
                                             const Observed& observed);
-// The cluster waits no longer for its first restore, which has this state. The user accepts a partial one by removing
-// spec.restoreFrom.
+// The cluster waits no longer for its first restore, which has this state. The user accepts a partial or failed one by
+// removing spec.restoreFrom.
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state);
 // nullopt: no certificate that others provide has expired.
 std::optional<Wait> WaitForExternalCertificate(const Observed& observed);

@@ -204,8 +204,11 @@ void SetClusterId(const Observed& observed, const ClusterStatus& status, const S
   set("ClusterIDMatched", "True", "Matched", "");
 }
 
-std::string IgnoredFieldsOf(const ClusterSpec& spec) {
-  return spec.ignored.empty() ? "" : fmt::format("ignored: {}", fmt::join(spec.ignored, "; "));
+std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status) {
+  std::vector<std::string> ignored = spec.ignored;
+  if (!spec.restore_url.empty() && status.restore.state.empty())
+    ignored.emplace_back("spec.restoreFrom: only a cluster with new volumes is filled; create a DynamoRestore instead");
+  return ignored.empty() ? "" : fmt::format("ignored: {}", fmt::join(ignored, "; "));
 }
 
 void SetProgress(const ClusterSpec& spec, const ClusterStatus& status, const Action& action, const Setter& set) {
@@ -403,7 +406,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
       : settled && spec.hibernated ? "Hibernated"
       : settled                    ? "NodesNotReady"
                                    : "Progressing",
-      all_ready                    ? IgnoredFieldsOf(spec)
+      all_ready                    ? IgnoredFieldsOf(spec, status)
       : settled && spec.hibernated ? "the cluster is hibernated"
       : settled                    ? "not all nodes are ready and agree on one ring"
                                    : MessageOf(action));
@@ -426,7 +429,8 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
       {"binding", {{"name", spec.BindingName()}}},
       {"conditions", conditions.ToJson()}};
   if (status.restore.IsPending() && EndsFirstRestore(spec, observed.restore_state))
-    out["restore"] = Object{{"state", observed.restore_state}};
+    out["restore"] =
+        Object{{"state", observed.restore_state}, {"url", observed.restore_url}, {"backup", observed.restore_backup}};
   out["progress"] = nullptr;
   if (const Wait* wait = std::get_if<Wait>(&action); wait != nullptr && !status.operation && !spec.paused) {
     const std::string progress = ProgressOf(wait->reason, observed);

@@ -34,6 +34,9 @@ const Job* NewestThat(const std::vector<Job>& backups, bool (*is)(const Job&)) {
 
 BackupSchedule::BackupSchedule(kube::Object object, const CronSchedule& cron, std::vector<Job> backups, WallMicros now)
     : object_(std::move(object)), cron_(cron), backups_(std::move(backups)), now_(now) {
+  // Anyone may put the schedule's label on a backup.
+  std::erase_if(backups_,
+                [this](const Job& job) { return job.name != BackupNameAt(DueTimeOf(job)) || DueTimeOf(job) > now_; });
   std::ranges::sort(backups_, {}, [](const Job& job) { return std::pair(DueTimeOf(job), job.name); });
 }
 
@@ -100,9 +103,11 @@ std::set<std::string> BackupSchedule::Expired(const std::vector<admin::Backups::
                                               const std::string& cluster_id) const {
   // The ids of backups that earlier releases have made do not name the schedule. Only a node's word counts, since
   // anyone who may create a DynamoBackup can write its annotations.
+  const std::string of_any_cluster = ScheduledBackupSuffix(kube::NameOf(object_), "");
   std::set<std::string> made;
   for (const Job& backup : backups_) {
-    if (!backup.node.empty() && backup.cluster == newest.cluster) made.insert(backup.backup);
+    const bool names_schedule = backup.backup.find(of_any_cluster) != std::string::npos;
+    if (!names_schedule && !backup.node.empty() && backup.cluster == newest.cluster) made.insert(backup.backup);
   }
   const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), cluster_id);
   const int64_t keep = kube::IntAt(object_, "spec.keep");

@@ -58,17 +58,6 @@ std::string TextAt(const Object& object, std::string_view path) {
   return whole ? std::to_string(IntAt(object, path)) : StringAt(object, path);
 }
 
-// nullopt: there is no such list.
-std::optional<std::vector<std::string>> StringsAt(const Object& object, std::string_view path) {
-  const json::value* list = Find(object, path);
-  if (list == nullptr || !list->is_array()) return std::nullopt;
-  std::vector<std::string> strings;
-  for (const json::value& item : list->get_array()) {
-    if (item.is_string()) strings.emplace_back(item.get_string());
-  }
-  return strings;
-}
-
 std::vector<RackSpec> ReadRacks(const Object& object, int64_t capacity) {
   std::vector<RackSpec> racks;
   for (const json::value& item : ArrayAt(object, "spec.racks")) {
@@ -420,7 +409,6 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   if (const std::string type = StringAt(object, "spec.service.type"); !type.empty()) spec.service_type = type;
   spec.backup_credentials_secret = StringAt(object, "spec.backup.credentialsSecret");
   spec.backup_volume_claim = StringAt(object, "spec.backup.volumeClaim");
-  spec.backup_allowed_urls = StringsAt(object, "spec.backup.allowedUrls");
   spec.restore_url = StringAt(object, "spec.restoreFrom.url");
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.ignored = IgnoredFields(object, spec.read_quorum);

@@ -89,8 +89,6 @@ struct ClusterSpec {
   std::string backup_volume_claim;                   // Shared by all nodes; empty: there is none.
   std::string restore_url, restore_backup;           // What a new cluster begins with; an empty backup: the latest.
   std::string cluster_domain = "cluster.local";      // DNS domain of the Kubernetes cluster, not from the resource.
-  // Prefixes of the urls that jobs may use; nullopt: every url is allowed.
-  std::optional<std::vector<std::string>> backup_allowed_urls;
   // From the status. Running nodes change between plaintext and TLS by way of "optional".
   std::string tls_peer_mode = "off";
   bool pod_monitor = false;

@@ -12,6 +12,7 @@
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
+#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 namespace {
@@ -324,6 +325,11 @@ struct Actor::Pass {
   }
 
   Done operator()(const OwnVolumes& action) const {
+    // First, since the action is repeated only while a volume needs it.
+    kube::json::array log_owners;
+    if (action.owned) log_owners.push_back(OwnerReference(spec));
+    const auto logged = SetOwnersOfRestoreLog(actor.client_, spec.namespace_, spec.name, std::move(log_owners));
+    if (!logged) return Fails(logged.error());
     for (const NodeView& node : observed.nodes) {
       if (node.volume_uid.empty() || node.volume_deleting || node.volume_owned == action.owned) continue;
       const auto claim = ReadClaim(node.name, node.volume_uid);

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/report.h"
+#include "operator/controller/resource_metrics.h"
 
 namespace dynamo::op {
 namespace {
@@ -46,11 +47,6 @@ bool ContainsFields(const Object& there, const Object& fields) {
     }
   }
   return true;
-}
-
-Labels LabelsOf(const std::string& key) {
-  const auto [namespace_, name] = kube::SplitKey(key);
-  return {{"name", name}, {"namespace", namespace_}};
 }
 
 }  // namespace
@@ -234,13 +230,13 @@ void ClusterReconciler::UpdateMetrics(const std::string& key, const Action& acti
 }
 
 void ClusterReconciler::SetSize(const std::string& key, int ready, int wanted) {
-  const Labels labels = LabelsOf(key);
+  const Labels labels = MetricLabelsOf(key);
   metrics_->gauge("dynamo_operator_cluster_nodes_ready", "Number of ready nodes.", labels).Set(ready);
   metrics_->gauge("dynamo_operator_cluster_nodes_wanted", "Desired number of nodes.", labels).Set(wanted);
 }
 
 void ClusterReconciler::SetHealth(const std::string& key, bool settled, bool degraded) {
-  const Labels labels = LabelsOf(key);
+  const Labels labels = MetricLabelsOf(key);
   metrics_->gauge("dynamo_operator_cluster_settled", "1 if the cluster matches its spec.", labels).Set(settled);
   metrics_->gauge("dynamo_operator_cluster_degraded", "1 if the cluster needs manual intervention.", labels)
       .Set(degraded);
@@ -251,8 +247,7 @@ void ClusterReconciler::ResetMetrics(const std::string& key) {
     const std::lock_guard lock(mutex_);
     calm_.erase(key);
   }
-  SetSize(key, 0, 0);
-  SetHealth(key, /*settled=*/true, /*degraded=*/false);
+  WithdrawGaugesOf(key, "dynamo_operator_cluster_", metrics_);
 }
 
 }  // namespace dynamo::op

@@ -16,6 +16,7 @@ using kube::Object;
 constexpr int kJobAttemptsMax = 3;
 constexpr Duration kPollJob = std::chrono::seconds(5), kPollPending = std::chrono::seconds(10);
 constexpr Duration kPollCancelled = std::chrono::seconds(1), kPollFiles = std::chrono::hours(1);
+constexpr Duration kPollFilesAgain = std::chrono::minutes(10);  // After the folder could not be listed.
 constexpr WallMicros kSilenceMax = 5 * WallMicros{60'000'000};
 // The backups of one folder share a listing for so long. A node may see a new backup in a shared folder that late.
 constexpr WallMicros kListingAgeMax = 10 * WallMicros{60'000'000}, kBackupSeenAfter = 2 * WallMicros{60'000'000};
@@ -24,6 +25,8 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
   const auto found = std::ranges::find(nodes.ready, name, &NodeView::name);
   return found == nodes.ready.end() ? nullptr : &*found;
 }
+
+bool MayPass(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kTimeout; }
 
 // The finalizers of others stay.
 Object WithFinalizer(const Object& object, bool present) {
@@ -96,7 +99,7 @@ NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
     // An earlier release has begun the job, or a tool has replaced the metadata.
     const JobRun run = job.run.value_or(JobRun{job.id, progress->backup, kube::Time(Now())});
     if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
-    return Report(subject, StateOf(*progress), *progress);
+    return Report(subject, StateOf(job, *progress), *progress);
   }
   const WallMicros now = Now(), since = kube::ParseTime(job.silent_since).value_or(now);
   if (progress.error().code != Errc::kNotFound && now - since < kSilenceMax)
@@ -137,9 +140,8 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
     if (latest != stored->backups.end()) return latest->id;
     return tl::unexpected(JobState{"Failed", "JobFailed", "there is no backup in " + job.asks.url});
   }
-  const bool may_pass = error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
-  if (!may_pass) return tl::unexpected(JobState{"Failed", "JobFailed", error.message});
-  return tl::unexpected(JobState{"Pending", "BackupsUnreadable", error.message});
+  if (!MayPass(error)) return tl::unexpected(JobState{"Failed", "JobFailed", error.message});
+  return tl::unexpected(JobState{"Pending", kBackupsUnreadable, error.message});
 }
 
 NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
@@ -147,6 +149,16 @@ NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   if (!nodes.unavailable.empty()) return Report(subject, {"Pending", "ClusterUnavailable", nodes.unavailable});
   if (const Status allowed = CheckUrlAllowed(nodes.cluster, job.asks.url, job.restores); !allowed)
     return Report(subject, {"Failed", "UrlNotAllowed", allowed.error().message});
+  const bool awaits_restore = kube::StringAt(nodes.cluster, "status.restore.state") == "Pending";
+  if (job.restores && job.of_operator && !awaits_restore) {
+    return Report(subject, {"Failed", "RanBefore",
+                            "only a new cluster runs its first restore; to restore now, choose another name"});
+  }
+  // Such a backup would lack data, count as the latest, and let a schedule delete the backup that is being restored.
+  if (!job.restores && awaits_restore) {
+    return Report(subject, {"Pending", "ClusterRestoring",
+                            fmt::format("the cluster {} has not restored spec.restoreFrom yet", job.cluster)});
+  }
   JobRun run{job.id, "", job.run ? job.run->at : kube::Time(Now())};
   if (job.restores) {
     auto backup = ChooseBackup(job, nodes);
@@ -167,6 +179,8 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
   admin::BackupOperation asks = job.asks;
   if (job.run && job.restores) asks.backup = job.run->backup;
+  // No client changes the data of a cluster that waits for its first restore.
+  asks.resume_only = job.restores && !job.of_operator && job.attempts > 0;
   if (!job.schedule.empty() && !job.restores)
     asks.backup = NewScheduledBackupId(job, kube::StringAt(nodes.cluster, "status.clusterID"), Now());
   std::string busy;
@@ -261,9 +275,11 @@ std::optional<JobReconciler::Listing> JobReconciler::ListingOf(const Job& job, c
     if (const auto known = listings_.find(key); known != listings_.end()) return known->second;
   }
   const auto stored = nodes_.connect(nodes.ready.front(), nodes_.operation_timeout).GetBackups(job.asks.url);
-  if (!stored) return std::nullopt;
-  Listing listing{now, {}};
-  for (const admin::Backups::Summary& backup : stored->backups) listing.ids.insert(backup.id);
+  if (!stored && MayPass(stored.error())) return std::nullopt;
+  Listing listing{now, {}, stored ? "" : stored.error().message};
+  if (stored) {
+    for (const admin::Backups::Summary& backup : stored->backups) listing.ids.insert(backup.id);
+  }
   const std::lock_guard lock(mutex_);
   return listings_[key] = std::move(listing);
 }
@@ -276,13 +292,17 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty() || !CheckUrlAllowed(nodes->cluster, job.asks.url, job.restores)) return kPollFiles;
   const std::optional<Listing> listing = ListingOf(job, *nodes);
-  if (!listing || listing->at < seen) return kPollFiles;
-  const bool there = listing->ids.contains(job.backup);
-  if (there == job.conditions.IsTrue("Ready")) return kPollFiles;
-  const JobState state =
-      there ? JobState{"Complete", "Complete", job.run ? job.run->message : ""}
-            : JobState{"Complete", kBackupDeleted, fmt::format("{} is no longer in {}", job.backup, job.asks.url)};
-  return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), kPollFiles);
+  if (!listing || listing->at < seen) return kPollFilesAgain;
+  JobState state{"Complete", "Complete", job.run ? job.run->message : ""};
+  if (!listing->error.empty()) {
+    state = {"Complete", kBackupsUnreadable, listing->error};
+  } else if (!listing->ids.contains(job.backup)) {
+    state = {"Complete", kBackupDeleted, fmt::format("{} is no longer in {}", job.backup, job.asks.url)};
+  }
+  const Duration wait = listing->error.empty() ? kPollFiles : kPollFilesAgain;
+  const kube::Condition* ready = job.conditions.Get("Ready");
+  if (ready != nullptr && ready->reason == state.reason) return wait;
+  return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), wait);
 }
 
 }  // namespace dynamo::op

@@ -29,6 +29,7 @@ class JobReconciler final : public ResourceReconciler {
   struct Listing {
     WallMicros at = 0;
     std::set<std::string> ids;
+    std::string error;  // Why the node could not list the folder.
   };
 
   NextPass Pass(Subject* subject) override;

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "operator/cluster/drift.h"
@@ -260,7 +261,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   }
   input.ring_formed = status.ring_epoch > 0;
   input.replicas = std::move(replicas);
-  input.restore = status.restore;
+  input.restore = {status.restore.state, observed.restore_url, observed.restore_backup};
   input.backup_authority = observed.backup_authority;
   input.pod_monitors = observed.pod_monitors;
   input.cert_manager = observed.cert_manager;
@@ -345,6 +346,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     const kube::Condition* ready = job.conditions.Get("Ready");
     observed.restore_state = job.state;
     observed.restore_message = ready == nullptr ? "not begun yet" : ready->message;
+    // The spec of a DynamoRestore cannot change. The next one takes a corrected spec.restoreFrom.
+    std::tie(observed.restore_url, observed.restore_backup) =
+        restore->has_value()       ? std::pair(job.asks.url, job.asks.backup)
+        : spec.restore_url.empty() ? std::pair(status.restore.url, status.restore.backup)
+                                   : std::pair(spec.restore_url, spec.restore_backup);
   }
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);

@@ -15,7 +15,7 @@ namespace {
 // About 400 KiB with the longest names. Beyond it the oldest entry goes.
 constexpr size_t kRestoresLoggedMax = 1000;
 
-std::string RestoreLogName(const kube::Object& cluster) { return kube::NameOf(cluster) + "-restores"; }
+std::string RestoreLogName(const std::string& cluster) { return cluster + "-restores"; }
 
 kube::Object EntryIn(const kube::json::value* text) {
   if (text == nullptr || !text->is_string()) return {};
@@ -29,7 +29,7 @@ kube::Object EntryOf(const kube::Object& log, const Job& job) {
 // It lives as long as the volumes.
 kube::Object NewRestoreLog(const kube::Object& cluster, kube::Object data) {
   kube::Object metadata{
-      {"name", RestoreLogName(cluster)},
+      {"name", RestoreLogName(kube::NameOf(cluster))},
       {"namespace", kube::NamespaceOf(cluster)},
       {"labels", {{kManagedByLabel, kOperatorName}, {"app.kubernetes.io/instance", kube::NameOf(cluster)}}}};
   if (kube::StringAt(cluster, "spec.storage.retention.whenDeleted") == "Delete")
@@ -40,7 +40,7 @@ kube::Object NewRestoreLog(const kube::Object& cluster, kube::Object data) {
 }  // namespace
 
 kube::Answer<kube::Object> RestoreLog::Read() {
-  const std::string name = RestoreLogName(cluster_);
+  const std::string name = RestoreLogName(kube::NameOf(cluster_));
   auto found = kube::LiveReader(client_).Get(kube::ConfigMaps(), kube::NamespaceOf(cluster_), name);
   if (!found) return tl::unexpected(found.error());
   kube::Object log = std::move(*found).value_or(kube::Object{});
@@ -66,9 +66,10 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   const kube::Object entry{
       {"name", job.name}, {"uid", job.id}, {"clusterID", data_id}, {"at", kube::Time(client_->clock()->Wall())}};
   data[job.Fingerprint()] = kube::json::serialize(entry);
-  const auto written = log->empty() ? client_->Create(kube::ConfigMaps(), NewRestoreLog(cluster_, std::move(data)))
-                                    : client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_),
-                                                          RestoreLogName(cluster_), {{"data", std::move(data)}});
+  const auto written = log->empty()
+                           ? client_->Create(kube::ConfigMaps(), NewRestoreLog(cluster_, std::move(data)))
+                           : client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_),
+                                                 RestoreLogName(kube::NameOf(cluster_)), {{"data", std::move(data)}});
   if (!written) return tl::unexpected(written.error());
   return std::nullopt;
 }
@@ -79,8 +80,21 @@ kube::Answer<void> RestoreLog::Release(const Job& job) {
   if (kube::StringAt(EntryOf(*log, job), "uid") != job.id) return {};
   kube::Object data;
   data[job.Fingerprint()] = nullptr;
-  const auto written = client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_), RestoreLogName(cluster_),
-                                           {{"data", std::move(data)}});
+  const auto written = client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_),
+                                           RestoreLogName(kube::NameOf(cluster_)), {{"data", std::move(data)}});
+  if (!written) return tl::unexpected(written.error());
+  return {};
+}
+
+kube::Answer<void> SetOwnersOfRestoreLog(kube::RestClient* client, const std::string& namespace_,
+                                         const std::string& cluster, kube::json::array owners) {
+  const auto found = kube::LiveReader(client).Get(kube::ConfigMaps(), namespace_, RestoreLogName(cluster));
+  if (!found) return tl::unexpected(found.error());
+  const kube::Object log = found->value_or(kube::Object{});
+  if (kube::LabelOf(log, kManagedByLabel) != kOperatorName || kube::ArrayAt(log, "metadata.ownerReferences") == owners)
+    return {};
+  const auto written = client->MergePatch(kube::ConfigMaps(), namespace_, RestoreLogName(cluster),
+                                          {{"metadata", {{"ownerReferences", std::move(owners)}}}});
   if (!written) return tl::unexpected(written.error());
   return {};
 }

@@ -29,4 +29,8 @@ class RestoreLog {
   const kube::Object cluster_;
 };
 
+// Gives the log of the cluster these owners, if there is a log. It must live as long as the cluster's volumes.
+kube::Answer<void> SetOwnersOfRestoreLog(kube::RestClient* client, const std::string& namespace_,
+                                         const std::string& cluster, kube::json::array owners);
+
 }  // namespace dynamo::op

@@ -27,7 +27,7 @@ namespace {
 constexpr char kLeaseName[] = "dynamo-operator";
 constexpr Duration kBackoffMax = std::chrono::minutes(1);
 // A node that does not answer holds up one of them.
-constexpr int kWorkersOfAKind = 4;
+constexpr int kWorkersOfAKind = 8, kWorkersForANamespace = 3;
 // Timeouts for requests to the Lease. They must end within the 5 s between the end of this
 // leadership and the beginning of the next one.
 constexpr http::Timeouts kLeaseTimeouts{.connect = std::chrono::milliseconds(1000),
@@ -52,8 +52,9 @@ class Jobs {
        std::string (*key_of)(const kube::Object&) = kube::KeyOf)
       : key_of_(key_of),
         reconciler_(std::move(reconciler)),
-        queue_(std::make_unique<kube::WorkQueue>(
-            clock, metrics, kube::WorkQueue::Options{resource.plural, std::chrono::milliseconds(5), kBackoffMax})),
+        queue_(std::make_unique<kube::WorkQueue>(clock, metrics,
+                                                 kube::WorkQueue::Options{resource.plural, std::chrono::milliseconds(5),
+                                                                          kBackoffMax, kWorkersForANamespace})),
         controller_(std::make_unique<kube::Controller>(reconciler_.get(), queue_.get(), log, metrics,
                                                        kube::Controller::Options{resource.plural, kWorkersOfAKind})),
         informer_(std::make_unique<kube::Informer>(
@@ -157,7 +158,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
                    std::make_unique<BucketTypeReconciler>(client->get(), log, cluster.nodes));
   // All users of a cluster are written together.
   const Jobs users(DynamoUsers(), options.watch_namespace, client->get(), log, &metrics, &clock,
-                   std::make_unique<UserReconciler>(client->get(), log, RandomUuid), NamedClusterKeyOf);
+                   std::make_unique<UserReconciler>(client->get(), log, cluster.nodes, RandomUuid), NamedClusterKeyOf);
 
   // Informers only trigger reconciliations. Decisions read from the API server.
   const kube::ListOptions ours{"app.kubernetes.io/managed-by=dynamo-operator", ""};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
+#include "operator/controller/resource_metrics.h"
 
 namespace dynamo::op {
 namespace {
@@ -14,11 +15,6 @@ using kube::Object;
 using kube::StringAt;
 
 constexpr Duration kPollBackup = std::chrono::seconds(15), kPollNextMax = std::chrono::minutes(10);
-
-Labels LabelsOfSchedule(const std::string& key) {
-  const auto [namespace_, name] = kube::SplitKey(key);
-  return {{"name", name}, {"namespace", namespace_}};
-}
 
 kube::json::value TimeOrNull(std::optional<WallMicros> time) {
   return time ? kube::json::value(kube::Time(*time)) : kube::json::value(nullptr);
@@ -50,14 +46,14 @@ ScheduleReconciler::ScheduleReconciler(kube::RestClient* client, Logger log, Met
 // ---- Metrics
 
 void ScheduleReconciler::SetReadyGauge(const std::string& key, bool ready) {
-  metrics_->gauge("dynamo_operator_schedule_ready", "1 if the backup schedule is Ready.", LabelsOfSchedule(key))
+  metrics_->gauge("dynamo_operator_schedule_ready", "1 if the backup schedule is Ready.", MetricLabelsOf(key))
       .Set(ready ? 1 : 0);
 }
 
 void ScheduleReconciler::SetTimeGauges(const std::string& key, std::optional<WallMicros> complete,
                                        std::optional<WallMicros> due) {
   const auto set = [&](const char* name, const char* help, std::optional<WallMicros> time) {
-    metrics_->gauge(name, help, LabelsOfSchedule(key)).Set(static_cast<int64_t>(time.value_or(0) / 1'000'000));
+    metrics_->gauge(name, help, MetricLabelsOf(key)).Set(static_cast<int64_t>(time.value_or(0) / 1'000'000));
   };
   set("dynamo_operator_schedule_last_complete_timestamp_seconds",
       "When the schedule's last complete backup ended; 0: it has none.", complete);
@@ -66,8 +62,7 @@ void ScheduleReconciler::SetTimeGauges(const std::string& key, std::optional<Wal
 }
 
 void ScheduleReconciler::OnGone(const std::string& key) {
-  SetReadyGauge(key, true);
-  SetTimeGauges(key, std::nullopt, std::nullopt);
+  WithdrawGaugesOf(key, "dynamo_operator_schedule_", metrics_);
 }
 
 // ---- Backups

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <ranges>
 #include <utility>
 #include <vector>
 
 #include "common/base/text.h"
 #include "common/kube/live_reader.h"
+#include "common/users/users_reloader.h"
 #include "operator/cluster/job.h"
 #include "operator/cluster/spec.h"
 #include "operator/controller/certificate_secrets.h"
@@ -20,7 +23,9 @@ using kube::Answer;
 using kube::Object;
 using kube::StringAt;
 
-constexpr Duration kPollUsers = std::chrono::minutes(10), kPollMissing = std::chrono::seconds(15);
+// The operator may not watch Secrets.
+constexpr Duration kPollUsers = std::chrono::minutes(1), kPollMissing = std::chrono::seconds(15);
+constexpr Duration kPollNodesForUsers = std::chrono::seconds(3);
 constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
 
 Object SecretOf(const Object& owner, const kube::Resource& resource, const std::string& name, const char* type,
@@ -50,12 +55,18 @@ std::string WhyUsersAreElsewhere(const Object& cluster) {
   return "the cluster reads its users from the Secret that spec.auth.usersSecret names";
 }
 
+bool IsReadyAsItIs(const Object& user) {
+  return kube::Conditions::FromStatus(user).IsTrue("Ready") &&
+         kube::IntAt(user, "status.observedGeneration") == kube::IntAt(user, "metadata.generation");
+}
+
 }  // namespace
 
-UserReconciler::UserReconciler(kube::RestClient* client, Logger log, GeneratePassword generate_password,
-                               uint32_t hash_iterations)
+UserReconciler::UserReconciler(kube::RestClient* client, Logger log, NodeAdminOptions nodes,
+                               GeneratePassword generate_password, uint32_t hash_iterations)
     : client_(client),
       log_(std::move(log)),
+      nodes_(std::move(nodes)),
       generate_password_(std::move(generate_password)),
       hash_iterations_(hash_iterations) {}
 
@@ -89,6 +100,8 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
   std::string key = StringAt(user, "spec.passwordSecret.key");
   if (key.empty()) key = "password";
   std::string wanted = Held(secret, key.c_str());
+  // `echo` and editors end a file with a line end. A password that is in use keeps it.
+  if (wanted != current) wanted.erase(wanted.find_last_not_of("\r\n") + 1);
   if (kube::LabelOf(secret, kPasswordLabel) != "true") {
     const std::string advice =
         fmt::format("the Secret {0} needs a label: kubectl label secret {0} {1}=true --namespace {2}", name,
@@ -125,12 +138,12 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
 
   const UserEntry* known = table->Find(name);
   UserEntry entry{name, "", {}, kube::UidOf(user), kube::UidOf(*login) + "/" + kube::ResourceVersionOf(*login)};
-  entry.password_hash = known != nullptr && known->login_version == entry.login_version
-                            ? known->password_hash
-                            : ToText(HashPassword(password->text, NewSalt(), hash_iterations_));
+  const bool same_login = known != nullptr && known->login_version == entry.login_version;
+  entry.password_hash =
+      same_login ? known->password_hash : ToText(HashPassword(password->text, NewSalt(), hash_iterations_));
   entry.grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
   const Status taken = table->Set(entry);
-  if (taken) return password->verdict;
+  if (taken) return Verdict{password->verdict.reason, password->verdict.message, !same_login};
   Verdict refused{taken.error().code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", taken.error().message};
   if (known == nullptr) return refused;
   entry.grants = known->grants;
@@ -145,6 +158,21 @@ Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& bef
       kube::Secrets(), SecretOf(cluster, DynamoClusters(), UsersSecretName(kube::NameOf(cluster)), "Opaque",
                                 {{kUsersField, Base64Encode(file)}, {kHashesField, Base64Encode(notes)}}));
   return written ? Answer<void>() : tl::unexpected(written.error());
+}
+
+// The kubelet takes up to a minute or two to bring a changed Secret into a pod. Earlier releases lack the gauge.
+Answer<std::string> UserReconciler::NodeWithout(const Object& cluster, const std::string& file) {
+  const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), kube::NameOf(cluster));
+  if (!nodes) return tl::unexpected(nodes.error());
+  const std::string sample = fmt::format("\n{} ", kUsersFileHashGauge);
+  const auto wanted = static_cast<double>(UsersFileHash(file));
+  for (const NodeView& node : nodes->ready) {
+    const std::string metrics = nodes_.connect(node, nodes_.timeout).GetMetrics().value_or("");
+    const size_t at = metrics.find(sample);
+    if (at != std::string::npos && std::strtod(metrics.c_str() + at + sample.size(), nullptr) != wanted)
+      return node.name;
+  }
+  return "";
 }
 
 NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& name) {
@@ -182,6 +210,13 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   for (const Object& user : users) verdicts.push_back(Admit(user, binding->value_or(Object{}), &table));
   if (const auto written = WriteUsers(*cluster, *before, table); !written) return fail_all(written.error());
 
+  const auto is_new = [&](size_t i) {
+    return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));
+  };
+  const bool any_new = std::ranges::any_of(std::views::iota(size_t{0}, users.size()), is_new);
+  const auto behind = any_new ? NodeWithout(*cluster, table.File()) : Answer<std::string>("");
+  if (!behind) return tl::unexpected(behind.error());
+
   Answer<void> result;
   bool all_ready = true;
   for (size_t i = 0; i < users.size(); ++i) {
@@ -189,11 +224,12 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       result = tl::unexpected(verdicts[i].error());
       continue;
     }
-    const Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
+    Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
+    if (!behind->empty() && is_new(i)) verdict = {"NodesPending", *behind + " has not read the changed users yet"};
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }
-  return After(result, all_ready ? kPollUsers : kPollMissing);
+  return After(result, all_ready ? kPollUsers : behind->empty() ? kPollMissing : kPollNodesForUsers);
 }
 
 kube::ReconcileResult UserReconciler::Reconcile(const std::string& key) {

@@ -1,7 +1,7 @@
 // Writes the users of a cluster from its DynamoUsers, and for each user a Secret to log in with.
 //
 // A user leaves the nodes' file only when its resource is deleted. After any fault it keeps what it had, and no fault
-// of one user holds up another.
+// of one user holds up another. A new or changed user is Ready once the nodes have read the file.
 #pragma once
 
 #include <functional>
@@ -9,6 +9,7 @@
 
 #include "common/users/password.h"
 #include "operator/cluster/user_spec.h"
+#include "operator/controller/node_requests.h"
 #include "operator/controller/resource_reconciler.h"
 
 namespace dynamo::op {
@@ -18,7 +19,7 @@ class UserReconciler final : public kube::Reconciler {
  public:
   using GeneratePassword = std::function<std::string()>;
 
-  UserReconciler(kube::RestClient* client, Logger log, GeneratePassword generate_password,
+  UserReconciler(kube::RestClient* client, Logger log, NodeAdminOptions nodes, GeneratePassword generate_password,
                  uint32_t hash_iterations = kPasswordIterations);
 
   kube::ReconcileResult Reconcile(const std::string& key) override;
@@ -27,6 +28,7 @@ class UserReconciler final : public kube::Reconciler {
   // What the condition Ready of a user says.
   struct Verdict {
     std::string reason = "Ready", message = {};
+    bool login_changed = false;
   };
   struct Password {
     std::string text;  // Empty: the user has none yet.
@@ -44,10 +46,13 @@ class UserReconciler final : public kube::Reconciler {
   kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table);
   // The Secret, or an empty object. kInvalid: it is not the owner's.
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);
+  // A ready node that says that it uses another file; empty: none does.
+  kube::Answer<std::string> NodeWithout(const kube::Object& cluster, const std::string& file);
   kube::Answer<void> Report(const kube::Object& user, const Verdict& verdict);
 
   kube::RestClient* const client_;
   const Logger log_;
+  const NodeAdminOptions nodes_;
   const GeneratePassword generate_password_;
   const uint32_t hash_iterations_;
 };

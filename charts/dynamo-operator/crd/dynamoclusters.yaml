@@ -212,7 +212,7 @@ spec:
                     allowedUrls: {type: array, maxItems: 32, items: {type: string, minLength: 1, maxLength: 1000}, description: "Prefixes that the url of a DynamoBackup, DynamoBackupSchedule or DynamoRestore of this cluster must have. Without the field every url is allowed."}
                 restoreFrom:
                   type: object
-                  description: "The backup that a new cluster begins with. It is read once, when the cluster is created; the DynamoRestore CLUSTER-initial shows its progress. If that ends as Partial, the cluster becomes Ready only when this field is removed."
+                  description: "The backup that a new cluster begins with. It has an effect only if the cluster is created with it; the DynamoRestore CLUSTER-initial shows its progress. If that ends as Partial or Failed, delete it to try again, or remove this field to go on."
                   required: [url]
                   properties:
                     url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Where the backup is, as in s3://BUCKET/PREFIX."}
@@ -430,7 +430,7 @@ spec:
                   type: object
                   description: The backup that the cluster began with.
                   properties:
-                    state: {type: string, description: "Pending, Complete or Partial."}
+                    state: {type: string, description: "Pending, Complete, Partial or Failed."}
                     url: {type: string, description: Where the backup is.}
                     backup: {type: string, description: ID of the backup. Empty if it was the latest.}
                 suspicion:

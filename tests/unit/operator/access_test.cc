@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/text.h"
 #include "operator/cluster/user_spec.h"
 #include "tests/unit/operator/resource_world.h"
 
@@ -63,6 +64,36 @@ TEST_F(AccessTest, UserGetsASecretToLogInWith) {
   Delete("users", "shop");
   PassUsers();
   EXPECT_EQ(WrittenUsers().Find("shop"), nullptr);
+}
+
+TEST_F(AccessTest, UserIsReadyOnceTheNodesHaveIt) {
+  AddPasswordSecret("mine", "first");
+  AddUser("old", {{"passwordSecret", {{"name", "mine"}}}});
+  PassUsers();
+  users_in_pods = SecretField("demo-users", "users.yaml");
+  AddUser("new");
+  PassUsers(), PassUsers();
+  EXPECT_THAT(Said("users", "new"), StartsWith("False NodesPending: demo-a-0"));
+  EXPECT_EQ(Said("users", "old"), "True Ready: ");
+  AddPasswordSecret("mine", "second");
+  PassUsers(), PassUsers();
+  EXPECT_THAT(Said("users", "old"), StartsWith("False NodesPending"));
+  users_in_pods.reset();
+  PassUsers();
+  for (const char* name : {"old", "new"}) EXPECT_EQ(Said("users", name), "True Ready: ");
+}
+
+TEST_F(AccessTest, LineEndIsNoPartOfANewPassword) {
+  AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
+  for (const char* end : {"\n", "\r\n"}) {
+    AddPasswordSecret("mine", std::string(" two words ") + end);
+    PassUsers();
+    EXPECT_TRUE(LogsIn("shop", " two words "));
+  }
+  AddPasswordSecret("mine", "copied\n");
+  Patch("secrets", "shop-dynamo", {{"data", {{"password", Base64Encode("copied\n")}}}});
+  PassUsers();
+  EXPECT_TRUE(LogsIn("shop", "copied\n")) << "an earlier release has given it to the application";
 }
 
 TEST_F(AccessTest, PasswordComesOnlyFromASecretThatAllowsIt) {

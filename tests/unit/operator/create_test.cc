@@ -3,6 +3,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "common/admin/metrics_text.h"
 #include "common/base/text.h"
 #include "operator/cluster/objects.h"
 #include "tests/unit/operator/world.h"
@@ -165,7 +166,7 @@ TEST(Create, SetsDegradedMetricUntilDeletion) {
   EXPECT_EQ(degraded.value(), 1);
   world.api.Do("DELETE", "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo");
   world.Pass();
-  EXPECT_EQ(degraded.value(), 0);
+  EXPECT_THAT(admin::MetricsText(world.metrics), ::testing::Not(HasSubstr("dynamo_operator_cluster_degraded")));
 }
 
 TEST(Create, ReportsMissingPermission) {
@@ -227,13 +228,19 @@ TEST(Delete, DeletesOwnedObjectsAndKeepsVolumes) {
 
 TEST(Delete, DeletesVolumesOnlyWithTheClusterIfRequested) {
   constexpr char kClaims[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
+  constexpr char kRestoreLog[] = "/api/v1/namespaces/shop/configmaps/demo-restores";
   World world;
+  world.api.Do(
+      "POST", "/api/v1/namespaces/shop/configmaps",
+      {{"metadata", {{"name", "demo-restores"}, {"labels", {{"app.kubernetes.io/managed-by", "dynamo-operator"}}}}}});
   for (const char* policy : {"Delete", "Retain", "Delete"}) {
     world.Apply({{"storage", {{"retention", {{"whenDeleted", policy}}}}}});
     ASSERT_TRUE(world.RunUntilReady());
     const size_t owners = std::string(policy) == "Delete" ? 1 : 0;
     for (const Object& claim : world.api.List(kClaims))
       EXPECT_EQ(kube::ArrayAt(claim, "metadata.ownerReferences").size(), owners) << policy;
+    const Object log = world.api.Get(kRestoreLog);
+    EXPECT_EQ(kube::ArrayAt(log, "metadata.ownerReferences").size(), owners) << policy;
   }
   // Deleted by a client that did not intend to delete the data.
   world.api.Do("DELETE", "/apis/apps/v1/namespaces/shop/statefulsets/demo-a");

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <vector>
 
+#include "common/admin/metrics_text.h"
 #include "operator/cluster/cron.h"
 #include "tests/unit/operator/resource_world.h"
 #include "tests/unit/operator/world.h"
@@ -115,6 +116,12 @@ TEST_F(JobTest, RunsOnOneNodeAndIsReadyWhileItsFolderHasIt) {
   RestartNodes();
   RunFor(std::chrono::hours(1));
   EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+  folder_is_gone = true;
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "False BackupsUnreadable: no folder");
+  folder_is_gone = false;
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
   DeleteStored("b1");
   Backup();
   EXPECT_EQ(Said("backups", "monday"), "False BackupDeleted: b1 is no longer in s3://b/demo");
@@ -131,6 +138,13 @@ TEST_F(JobTest, ReportsGapsAndFailures) {
     EXPECT_EQ(Said("backups", state, "Stalled"), expected);
     EXPECT_THAT(Said("backups", state), StartsWith("False"));
   }
+}
+
+TEST_F(JobTest, RestoreOfNamesThatTheBackupLacksFails) {
+  StoreBackup("b1");
+  Add("restores", "back", {{"type", "default"}, {"bucket", "none"}});
+  Restore(), EndJobs(), Restore();
+  EXPECT_EQ(Said("restores", "back"), "False NothingRestored: backup b1 has no objects under default/none");
 }
 
 TEST_F(JobTest, AsksAnotherNodeIfOneIsBusyRestartsOrFallsSilent) {
@@ -198,6 +212,29 @@ TEST_F(JobTest, AllAttemptsOfARestoreUseOneBackup) {
   Restore();
   ASSERT_EQ(begun.size(), 2u);
   EXPECT_EQ(begun[1].progress.backup, "good");
+  EXPECT_FALSE(begun[0].asks.resume_only);
+  EXPECT_TRUE(begun[1].asks.resume_only) << "a new beginning would take back what clients have written since";
+}
+
+TEST_F(JobTest, BackupWaitsForTheFirstRestoreOfItsCluster) {
+  const auto set_state = [this](const char* state) {
+    api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"restore", {{"state", state}}}}}});
+  };
+  set_state("Pending");
+  Add("backups", "monday");
+  Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("False ClusterRestoring"));
+  set_state("Complete");
+  Backup();
+  EXPECT_EQ(State(), "Running demo-a-0");
+}
+
+TEST_F(JobTest, ScheduleKeepsTheBackupsOfAnEarlierClusterWithTheSameName) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"clusterID", "99999999-0000"}}}});
+  for (int hour = 0; hour < 2; ++hour) RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre(EndsWith("_hourly_0123abcd"), EndsWith("_hourly_99999999")));
 }
 
 TEST_F(JobTest, ARestoreThatIsCreatedAgainDoesNotRunAgain) {
@@ -309,6 +346,30 @@ TEST_F(JobTest, ScheduleThatMakesNoBackupsIsNotReady) {
   EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
   EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), now);
   EXPECT_GT(ScheduleGauge("due_timestamp_seconds"), now);
+  Delete("backupschedules", "hourly");
+  Pass("backupschedules", "hourly");
+  EXPECT_EQ(admin::MetricsText(metrics), "");
+}
+
+TEST_F(JobTest, BackupsThatOnlyCarryTheLabelOfAScheduleDoNotHideItsFailures) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  for (const char* name : {"before-upgrade-202612262036", "hourly-202612262036"}) {
+    Add("backups", name, {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
+  }
+  RunFor({});
+  clock.Advance(std::chrono::hours(1));
+  PassAll(), EndJobs("failed"), PassAll(), PassAll();
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
+}
+
+TEST_F(JobTest, TheOperatorsLabelDoesNotLetARestoreRunAgain) {
+  StoreBackup("good");
+  for (const char* name : {"back", "back", "demo-initial"}) {
+    Delete("restores", name);
+    Add("restores", name, {}, {{"labels", {{kManagedByLabel, kOperatorName}}}});
+    RunFor({});
+  }
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-0 restore"));
 }
 
 TEST_F(JobTest, ScheduleReplacesABackupThatWaitsForAMistypedCluster) {
@@ -333,9 +394,13 @@ TEST(FirstRestore, FillsANewClusterOnce) {
   world.api.Do("PATCH", path + "/status", {{"status", {{"state", "Failed"}}}});
   world.Pass();
   EXPECT_EQ(world.GetCondition("Degraded").reason, "RestoreFailed");
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/corrected"}}}});
+  world.Pass();
+  EXPECT_EQ(StringAt(world.api.Get(path), "spec.url"), "s3://backups/old") << "its spec cannot be changed";
   world.api.Do("DELETE", path);
   world.Pass();
   EXPECT_EQ(StringAt(world.api.Get(path), "status.state"), "") << "another try";
+  EXPECT_EQ(StringAt(world.api.Get(path), "spec.url"), "s3://backups/corrected");
   world.api.Do("PATCH", path + "/status", {{"status", {{"state", "Complete"}}}});
   ASSERT_TRUE(world.RunUntilReady());
   world.api.Do("DELETE", path);
@@ -346,6 +411,18 @@ TEST(FirstRestore, FillsANewClusterOnce) {
   other.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
   EXPECT_TRUE(other.RunUntilReady());
   EXPECT_TRUE(other.api.Get(path).empty()) << "the cluster has data of its own";
+  EXPECT_THAT(other.GetCondition("Ready").message, HasSubstr("ignored: spec.restoreFrom"));
+}
+
+TEST(FirstRestore, ThatHasFailedEndsWhenItsFieldIsRemoved) {
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  world.api.Do("PATCH", ResourceWorld::PathOf("restores", "demo-initial") + "/status",
+               {{"status", {{"state", "Failed"}}}});
+  EXPECT_FALSE(world.RunUntilReady(3));
+  world.Apply({{"restoreFrom", nullptr}});
+  EXPECT_TRUE(world.RunUntilReady());
 }
 
 }  // namespace

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "common/admin/json.h"
+#include "common/admin/metrics_text.h"
 #include "common/base/text.h"
+#include "common/users/users_reloader.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/job_reconciler.h"
@@ -141,7 +143,7 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name) {
   std::unique_ptr<kube::Reconciler> reconciler;
   if (plural == "users") {
     const auto password = [this] { return fmt::format("secret-{}", ++passwords_); };
-    reconciler = std::make_unique<UserReconciler>(client_.get(), Logger(), password, /*hash_iterations=*/1);
+    reconciler = std::make_unique<UserReconciler>(client_.get(), Logger(), nodes_, password, /*hash_iterations=*/1);
   } else if (plural == "buckettypes") {
     reconciler = std::make_unique<BucketTypeReconciler>(client_.get(), Logger(), nodes_);
   } else if (plural == "backupschedules") {
@@ -165,7 +167,14 @@ void ResourceWorld::PassAll() {
 Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod, const std::string& method,
                                                          const std::string& path, const std::string& body) {
   if (dead_ || silent.contains(pod)) return Fail(Errc::kTimeout, "no answer");
+  if (path.starts_with("/backups") && folder_is_gone) return admin::Client::Reply{500, R"({"error": "no folder"})"};
   if (path.starts_with("/backups")) return ReplyWith(folder_);
+  if (path == "/metrics") {
+    Metrics of_node;
+    of_node.gauge(kUsersFileHashGauge, "")
+        .Set(UsersFileHash(users_in_pods.value_or(SecretField("demo-users", "users.yaml"))));
+    return admin::Client::Reply{200, admin::MetricsText(of_node)};
+  }
   if (path == "/topology") return ReplyWith(ring);
   const std::string id = path.substr(path.rfind('/') + 1);
   for (const NodeJob& job : jobs) {
@@ -214,7 +223,7 @@ void ResourceWorld::EndJobs(const std::string& state, const std::vector<std::str
     if (!Runs(job)) continue;
     job.progress.state = state;
     job.progress.gaps = gaps;
-    job.progress.objects = 7;
+    job.progress.objects = job.asks.bucket == "none" ? 0 : 7;
     job.progress.error = "disk full";
     if (state == "done" && job.type == "backup") StoreBackup(job.progress.backup, gaps.empty());
     if (state == "done" && job.type == "delete-backup") DeleteStored(job.asks.backup);

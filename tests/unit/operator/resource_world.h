@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -59,6 +60,7 @@ class ResourceWorld {
 
   // ---- The nodes
 
+  // A job has 7 objects, and one for the bucket "none" has none.
   void EndJobs(const std::string& state = "done", const std::vector<std::string>& gaps = {});
   void RestartNodes() { jobs.clear(); }
   void StoreBackup(const std::string& id, bool complete = true);
@@ -75,6 +77,8 @@ class ResourceWorld {
   std::string token = "none";          // Of the last node that was asked.
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
+  bool folder_is_gone = false;
+  std::optional<std::string> users_in_pods;  // nullopt: the file of the Secret.
 
  private:
   http::Answer AnswerAsApiServer(const http::Request& request);

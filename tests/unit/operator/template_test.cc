@@ -126,6 +126,9 @@ TEST(PodTemplate, CannotReplaceHandlersVolumesOrTheNode) {
   };
   const std::string token = pods(R"("volumes": [{"name": "admin-token", "emptyDir": {}}])");
   const std::string redis = R"("serviceTemplate": {"spec": {"ports": [{"name": "redis", "nodePort": 30379}]}})";
+  const std::string wide_affinity =
+      R"("affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": )" +
+      json::serialize(json::array(400, Object{{"matchExpressions", json::array{}}})) + "}}}";
   const std::vector<std::pair<std::string, const char*>> table = {
       {WithNodeContainer(R"("lifecycle": {"preStop": {"httpGet": {"port": 1}}})"), "lifecycle.preStop.httpGet: cannot"},
       {WithNodeContainer(R"("lifecycle": {"preStop": {"sleep": {"seconds": 9}}})"), "accepted"},
@@ -143,6 +146,9 @@ TEST(PodTemplate, CannotReplaceHandlersVolumesOrTheNode) {
       {pods(R"("initContainers": [{"name": "node", "image": "x"}])"), "initContainers[node]: cannot be set"},
       {pods(R"("containers": {"name": "node"})"), "spec.containers: must be a list of objects"},
       {pods(R"("affinity": {"nodeAffinity": []})"), "spec.affinity.nodeAffinity: must be an object"},
+      {pods(wide_affinity) + R"(, "pod": {)" + wide_affinity + "}", "too large to be combined with spec.pod.affinity"},
+      {pods(wide_affinity), "accepted"},
+      {pods(R"("tolerations": )" + json::serialize(json::array(2001, Object{}))), "may have at most 2000 items"},
       {pods(R"("nodeName": "n1")"), "spec.nodeName: cannot be set"},
       {redis, "ports[redis]: cannot be set"},
       {redis + R"(, "config": {"redis-port": 6379})", "accepted"},
@@ -359,10 +365,8 @@ TEST(TemplateHash, OfReleasedSpecsStays) {
   }
 }
 
-TEST(AllowedUrls, AreReadAndChangeNoPod) {
+TEST(AllowedUrls, ChangeNoPod) {
   const ClusterSpec spec = SpecOfText(R"({"backup": {"allowedUrls": ["s3://backups/"]}})"), plain = SpecOf({});
-  EXPECT_EQ(spec.backup_allowed_urls, std::vector<std::string>{"s3://backups/"});
-  EXPECT_EQ(plain.backup_allowed_urls, std::nullopt);
   EXPECT_EQ(Rendered(spec, "StatefulSet", "demo-default"), Rendered(plain, "StatefulSet", "demo-default"));
 }
 
