@@ -2,6 +2,7 @@
 //
 // Arguments: the directory of dynamo-node and dynamoctl, one for screenshots, and the one with node_modules.
 import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -311,6 +312,164 @@ test('shows a long text as text, wherever it is cut', async () => {
   await write(1, 'long', `x${'\u00e4'.repeat(40_000)}`);
   await page.goto(`${kPrefixed}#keys/siblings/carts/long`);
   await see(page, 'x\u00e4\u00e4');
+});
+
+test('shows all digits of a counter', async () => {
+  for (const [body, shown] of [
+    ['9007199254740993', '9,007,199,254,740,993'],
+    ['-1234567890123456789', '-1,234,567,890,123,456,789'],
+  ]) {
+    const path = `/types/counters/buckets/large/datatypes/${body}?w=3`;
+    const response = await fetch(cluster.store(1, path), { method: 'POST', body });
+    assert(response.ok, await response.text());
+    await page.goto(`${kPrefixed}#keys/counters/large/${body}`);
+    await page.getByRole('heading', { name: body, exact: true }).waitFor();
+    assert.equal(await page.locator('.counter').innerText(), shown);
+  }
+});
+
+test('reads keys and listings each time they are opened', async () => {
+  const put = (name, value) => cluster.ctl('put', `lww/${name}`, value, '--w', '3');
+  const follow = (name) => page.getByRole('link', { name, exact: true }).click();
+  const listed = (name) => page.getByRole('link', { name, exact: true }).waitFor();
+  const shows = (text) => page.locator('.value pre').getByText(text, { exact: true }).waitFor();
+  const find = () => page.getByRole('button', { name: 'Find' }).click();
+  const leaveAndReturn = async () => {
+    await follow('Jobs');
+    await page.getByRole('heading', { name: 'Jobs' }).waitFor();
+    await page.goBack();
+  };
+  await page.goto(`${kPrefixed}#keys/lww/again/k`);
+  await see(page, 'There is no such key.');
+  for (const [i, reopen] of [find, leaveAndReturn].entries()) {
+    await Promise.all([put('again/k', `value ${i}`), put(`again/key${i}`, 'v'), put(`bucket${i}/k`, 'v')]);
+    await reopen();
+    await Promise.all([shows(`value ${i}`), listed(`key${i}`), listed(`bucket${i}`)]);
+  }
+  await put('again/k', 'by its link');
+  await follow('k');
+  await shows('by its link');
+  for (const key of ['from-a-key', 'from-the-bucket']) {
+    await put(`again/${key}`, 'v');
+    await follow('again');
+    await listed(key);
+  }
+
+  await page.goto(`${kPrefixed}#keys/lww/again/%FF`);
+  await see(page, 'There is no such key.');
+  const options = { method: 'PUT', body: 'no text', headers: { 'Content-Type': 'text/plain' } };
+  assert((await fetch(cluster.store(1, '/types/lww/buckets/again/keys/%FF?w=3'), options)).ok);
+  await find();
+  await shows('no text');
+});
+
+test('shows metadata as UTF-8, and writes the same bytes again', async () => {
+  const author = Buffer.from('Zo\u00eb \u674e').toString('latin1');
+  const headers = { 'X-Riak-Meta-Author': author, 'X-Riak-Meta-*a%20b': '%20%C3%BC' };
+  const showsAll = async () => {
+    await see(page, 'x-riak-meta-author: Zo\u00eb \u674e');
+    await see(page, 'x-riak-meta-a b: \\x20\u00fc');
+  };
+  for (const value of ['one', 'two']) await write(1, 'authors', value, null, headers);
+  await page.goto(`${kPrefixed}#keys/siblings/carts/authors`);
+  await showsAll();
+  await page.getByRole('button', { name: 'Keep this value' }).first().click();
+  await answer('Keep this value');
+  await page.getByRole('heading', { name: 'Value', exact: true }).waitFor();
+  await showsAll();
+  assert.equal((await fetch(cluster.store(1, `${bucket}authors`))).headers.get('X-Riak-Meta-Author'), author);
+});
+
+test('tells names apart that differ only in spaces', async () => {
+  const names = [' a', 'a ', 'a  b', 'a b', 'a\u00a0b'];
+  const shown = ['\\x20a', 'a\\x20', 'a\\x20\\x20b', 'a b', 'a\\u00a0b'].sort();
+  for (const name of names) await cluster.ctl('put', `lww/spaces/${name}`, 'v', '--w', '3');
+  await cluster.ctl('set', 'add', 'spaces/all', ...names);
+  for (const [address, items] of [
+    ['lww/spaces', '.names[data-key=Keys] a'],
+    ['sets/spaces/all', '.elements li'],
+  ]) {
+    await page.goto(`${kPrefixed}#keys/${address}`);
+    await page.locator(items, { hasText: 'a b' }).first().waitFor();
+    assert.deepEqual((await page.locator(items).allInnerTexts()).sort(), shown);
+  }
+});
+
+test('offers no merge of large siblings, and does not decode them for each frame', async () => {
+  for (const letter of 'ab') await write(1, 'heavy', `${letter.repeat(79)}\n`.repeat(2000));
+  const tab = await open(`${kPrefixed}#keys/siblings/carts/heavy`);
+  await see(tab, 'The values have 313 KiB, and the console merges up to 256 KiB.');
+  assert.equal(await tab.locator('textarea').count(), 0);
+  assert.equal(await tab.getByRole('button', { name: 'Keep this value' }).count(), 2);
+  const decoded = await tab.evaluate(async () => {
+    let count = 0;
+    const { decode } = TextDecoder.prototype;
+    TextDecoder.prototype.decode = function (data, options) {
+      count += data.length;
+      return decode.call(this, data, options);
+    };
+    globalThis.dispatchEvent(new globalThis.Event('resize'));
+    await new Promise(requestAnimationFrame);
+    return count;
+  });
+  assert(decoded > 0 && decoded < 10_000, `a frame decodes ${decoded} bytes`);
+  await tab.context().close();
+});
+
+test('claims a majority only by an answer about the members that are silent now', async () => {
+  const answers = simulatedCluster(4, 64);
+  const { members } = answers['/members'](); // node2 is down.
+  const safe = answers['/safety']();
+  const tab = await open(await startServer(answers));
+  const says = (text) => tab.locator('.verdict', { hasText: text }).waitFor();
+  await says('Every key has a majority');
+
+  let release;
+  const held = new Promise((resolve) => (release = resolve));
+  answers['/safety'] = () => held;
+  members[1].liveness = members[2].liveness = 'suspect';
+  await says('node2 and node3 do not answer');
+  assert.match(await tab.locator('.verdict').innerText(), /not known yet/);
+  release({ ...safe, partitions: [3, 5].map((nVal) => ({ partition: 7, nVal, owners: 3, ready: 1 })) });
+  await says('1 partition has no majority');
+  assert.equal(await tab.locator('.verdict.bad').count(), 1);
+
+  // node3 is gone too, but is not suspected yet.
+  answers['/safety'] = () => ({ ...safe, unanswered: ['node2', 'node3'] });
+  members[2].liveness = 'alive';
+  await until('the answer has arrived', () =>
+    tab.evaluate(async () => (await import('./console/data.js')).known.safety?.unanswered.length === 2),
+  );
+  await tab.evaluate(() => new Promise(requestAnimationFrame));
+  assert.match(await tab.locator('.verdict').innerText(), /not known yet/);
+  await tab.context().close();
+});
+
+test('says whose jobs are not known, and that a restore found nothing', async () => {
+  const answers = simulatedCluster(4, 64); // node2 is down.
+  const topology = { ...answers['/topology'](), change: '', changeID: '' };
+  const all = answers['/nodes/*/operations']();
+  const restore = { type: 'restore', state: 'done', objects: 0, bytes: 0, gaps: [] };
+  all.members[0].answer.operations = [
+    { ...restore, id: 'empty' },
+    { ...restore, id: 'needless', kept: 12 },
+  ];
+  Object.assign(all.members[2], { status: 503, answer: { error: 'it is starting' } });
+  Object.assign(answers, { '/topology': () => topology, '/nodes/*/operations': () => all });
+  const tab = await open(`${await startServer(answers)}#jobs`);
+  await see(tab, 'The jobs of node2 are not known: no connection');
+  await see(tab, 'The jobs of node3 are not known: it is starting');
+  assert.equal(await tab.getByText('Nothing runs').count(), 0);
+  const job = (id) => tab.locator(`[data-key="node1/${id}"]`);
+  assert.match(await job('empty').innerText(), /done, but found no objects to restore/);
+  assert.equal(await job('empty').getByRole('img', { name: 'warning' }).count(), 1);
+  assert.match(await job('needless').innerText(), /done\s+0 objects, 0 B · 12 there already/);
+
+  delete answers['/nodes/*/operations'];
+  await see(tab, 'The jobs cannot be read');
+  answers['/nodes/*/operations'] = () => ({ members: all.members.slice(0, 1) });
+  await see(tab, 'Nothing runs.');
+  await tab.context().close();
 });
 
 testEachWay('has a page for each member', async (url) => {

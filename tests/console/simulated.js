@@ -180,9 +180,8 @@ export function serve(answers) {
         incoming.pipe(passed);
       } else {
         const answer = answers[pathname];
-        response
-          .writeHead(answer ? 200 : 404, { 'Content-Type': 'application/json' })
-          .end(JSON.stringify(answer ? answer(searchParams) : { error: 'not simulated', code: 'not_found' }));
+        const body = answer ? await answer(searchParams) : { error: 'not simulated', code: 'not_found' };
+        response.writeHead(answer ? 200 : 404, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
       }
     } catch (error) {
       response.writeHead(404).end(String(error));

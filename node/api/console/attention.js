@@ -96,8 +96,27 @@ export function attention(known) {
   return found.sort((a, b) => order.indexOf(a.level) - order.indexOf(b.level));
 }
 
-// Partitions whose owners cannot form a majority.
-const withoutMajority = (safety) => (safety?.partitions ?? []).filter((p) => 2 * p.ready <= p.owners).length;
+/** How many partitions have no majority of owners that answer; null: unknown. */
+function withoutMajority(members, safety) {
+  const alive = members.filter((m) => m.liveness === 'alive');
+  if (alive.length === members.length) return 0;
+  if (!safety) return null;
+  // A partition is listed once for each N.
+  const lacking = new Set(safety.partitions.filter((p) => 2 * p.ready <= p.owners).map((p) => p.partition)).size;
+  // The node counts a member as ready until it suspects it.
+  return lacking === 0 && alive.some((m) => safety.unanswered.includes(m.name)) ? null : lacking;
+}
+
+function majorityText(lacking) {
+  if (lacking === null) return 'It is not known yet whether every key has a majority of its owners.';
+  if (lacking === 0) return 'Every key has a majority of its owners: reads and writes go on.';
+  return `${plural(lacking, 'partition has', 'partitions have')} no majority of owners: some requests fail.`;
+}
+
+function sentence(members, one, many) {
+  const names = members.map((m) => m.name);
+  return `${list(names.length > 3 ? [...names.slice(0, 3), 'others'] : names)} ${names.length > 1 ? many : one}`;
+}
 
 /** {level, title, text}: the answer to "is it well?". */
 export function verdict(known, found) {
@@ -110,28 +129,16 @@ export function verdict(known, found) {
   }
   const members = known.members.filter(isMember);
   const down = members.filter(isDown);
-  const lacking = down.length > 0 ? withoutMajority(known.safety) : 0;
-  const keys =
-    lacking > 0
-      ? `${plural(lacking, 'partition has', 'partitions have')} no majority of owners: some requests fail.`
-      : 'Every key has a majority of its owners: reads and writes go on.';
-  if (down.length > 0) {
-    return {
-      level: 'bad',
-      title: `${list(down.slice(0, 3).map((m) => m.name))}${down.length > 3 ? ' and others are' : down.length > 1 ? ' are' : ' is'} down`,
-      text: keys,
-    };
-  }
+  const lacking = withoutMajority(members, known.safety);
+  const keys = majorityText(lacking);
+  if (down.length > 0) return { level: 'bad', title: sentence(down, 'is down', 'are down'), text: keys };
   const worst = found[0]?.level;
-  if (worst === 'bad') return { level: 'bad', title: 'The cluster needs help', text: 'See below what to do.' };
-  const silent = members.filter((m) => m.liveness === 'suspect');
+  const silent = members.filter((m) => m.liveness !== 'alive');
   if (silent.length > 0) {
-    return {
-      level: 'warn',
-      title: `${list(silent.slice(0, 3).map((m) => m.name))} ${silent.length > 1 ? 'do' : 'does'} not answer`,
-      text: keys,
-    };
+    const level = lacking > 0 || worst === 'bad' ? 'bad' : 'warn';
+    return { level, title: sentence(silent, 'does not answer', 'do not answer'), text: keys };
   }
+  if (worst === 'bad') return { level: 'bad', title: 'The cluster needs help', text: 'See below what to do.' };
   if (worst === 'warn') return { level: 'warn', title: 'The cluster works, with a warning', text: keys };
   const change = known.topology?.change ? 'Partitions are moving; requests do not notice it.' : 'Nothing is moving.';
   const joining = members.filter((m) => m.state === 'joining').length;

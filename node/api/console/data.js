@@ -11,9 +11,9 @@ export const known = {
   hasNoCluster: false,
   figures: new Map(), // By node id: the last answer to /figures, with `slots`: what happened in each interval.
   figuresRead: 0, // Counts the answers.
-  safety: null,
+  safety: null, // As /safety; null: not read since a member came, went, or began or ceased to answer.
   change: null, // The running change of the members, as /operations/ID.
-  operations: [], // Of all members: {node, nodeID, operation}.
+  jobs: null, // {operations: [{node, nodeID, operation}], untold: [{node, error}]} or {problem}; null: not read yet.
   inPod: null, // Whether this node runs on Kubernetes; null: not read yet.
   metrics: new Map(), // By node id, of this node and the member that is shown: see parseMetrics.
   problem: null, // Why the last request failed; null: it did not.
@@ -26,11 +26,17 @@ let changed = () => {};
 /** Calls `listener` after each change. */
 export const onChange = (listener) => (changed = listener);
 
+let whoAnswers = '';
 async function readMembers() {
   const { nodeID, members } = await get('members');
   const order = (m) => (m.state === '' ? 1 : 0);
   known.members = members.sort((a, b) => order(a) - order(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
   known.self = members.find((m) => m.id === nodeID) ?? null;
+  const now = members.map((m) => `${m.id} ${m.state} ${m.liveness === 'alive'}`).join();
+  if (now === whoAnswers) return;
+  whoAnswers = now;
+  known.safety = null;
+  outdate(readSafety);
 }
 
 let topologyTag = null;
@@ -51,6 +57,7 @@ async function readChange() {
 
 /** The members' answers to `path`; those that do not answer have an `error`. */
 export const askAll = async (path) => (await get(`nodes/*/${path}`)).members;
+const errorOf = ({ error, answer }) => error ?? answer?.error ?? 'no answer';
 
 function addSlots(into, figures) {
   figures.atMs.forEach((at, i) => {
@@ -86,7 +93,7 @@ async function readFigures() {
         ...before,
         slots,
         last: before?.last ?? 0,
-        error: error ?? answer?.error ?? 'no answer',
+        error: errorOf({ error, answer }),
       });
     }
   }
@@ -95,16 +102,31 @@ async function readFigures() {
   known.figuresRead += 1;
 }
 
-async function readSafety() {
-  if (!known.hasNoCluster) known.safety = await get('safety');
+async function readSafety(task) {
+  if (known.hasNoCluster) return;
+  try {
+    const safety = await get('safety');
+    if (!task.isOutdated) known.safety = safety;
+  } catch (problem) {
+    known.safety = null;
+    throw problem;
+  }
 }
 
 async function readOperations() {
   if (known.hasNoCluster) return;
-  const answers = await askAll('operations');
-  known.operations = answers.flatMap(({ name, nodeID, answer }) =>
-    (answer?.operations ?? []).map((operation) => ({ node: name, nodeID, operation })),
-  );
+  try {
+    const answers = await askAll('operations');
+    known.jobs = {
+      operations: answers.flatMap(({ name, nodeID, answer }) =>
+        (answer?.operations ?? []).map((operation) => ({ node: name, nodeID, operation })),
+      ),
+      untold: answers.filter(({ status }) => status !== 200).map((one) => ({ node: one.name, error: errorOf(one) })),
+    };
+  } catch (problem) {
+    known.jobs = { problem };
+    throw problem;
+  }
 }
 
 let view = 'overview';
@@ -153,11 +175,19 @@ const kReads = [
   { read: readOperations, everyMs: 2000, views: ['jobs'] },
 ];
 
+/** Has `read` run at once, or again as soon as it has ended. */
+function outdate(read) {
+  Object.assign(
+    kReads.find((task) => task.read === read),
+    { dueAt: 0, isOutdated: true },
+  );
+}
+
 async function run(task) {
-  const member = shownMember;
+  task.isOutdated = false;
   task.running = true;
   try {
-    await task.read();
+    await task.read(task);
     if (task.read === readCluster) {
       known.problem = null;
       known.heardAt = Date.now();
@@ -166,7 +196,7 @@ async function run(task) {
     if (task.read === readCluster || problem.who === 'administrator') known.problem = problem;
   }
   task.running = false;
-  task.dueAt = task.read === readMetrics && member !== shownMember ? 0 : Date.now() + task.everyMs;
+  task.dueAt = task.isOutdated ? 0 : Date.now() + task.everyMs;
   changed();
   schedule();
 }
@@ -186,7 +216,11 @@ function schedule() {
 export function show(name, [id = null]) {
   view = name;
   shownMember = name === 'member' ? id : null;
-  kReads.find((task) => task.read === readMetrics).dueAt = 0;
+  outdate(readMetrics);
+  if (name === 'jobs') {
+    known.jobs = null;
+    outdate(readOperations);
+  }
   schedule();
 }
 

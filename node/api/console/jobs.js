@@ -5,7 +5,7 @@ import { start } from './api.js';
 import { confirmed } from './dialog.js';
 import { mark } from './overview.js';
 import { nameOfChange, progressOf } from './ring.js';
-import { bytes, plural, whole } from './text.js';
+import { bytes, list, plural, whole } from './text.js';
 
 const kTitles = {
   repair: 'Repair',
@@ -50,22 +50,29 @@ function detailsOf(operation) {
     };
   }
   const { parts, partsDone, objects, bytes: size, url, backup, error, gaps } = operation;
+  const { kept = 0, younger = 0, expired = 0, inUse = [] } = operation;
+  const foundNothing = operation.type === 'restore' && objects + kept + younger === 0 && gaps.length === 0;
   return {
     part: parts > 0 ? partsDone / parts : 0,
     text: [
       parts > 0 && `${whole(partsDone)} of ${plural(parts, 'part')}`,
       `${plural(objects, 'object')}, ${bytes(size)}`,
+      kept > 0 && `${whole(kept)} there already`,
+      younger > 0 && `${whole(younger)} written or deleted since it began`,
+      expired > 0 && `${whole(expired)} expired`,
       [backup, url].filter(Boolean).join(' in '),
     ],
-    problem: error || gaps[0],
+    but: foundNothing ? 'found no objects to restore' : inUse.length > 0 && `left what is in use: ${list(inUse)}`,
+    problem: error || (gaps.length > 1 ? `${gaps[0]} (and ${whole(gaps.length - 1)} more)` : gaps[0]),
     trouble: Boolean(error) || gaps.length > 0,
   };
 }
 
 function jobRow({ node, nodeID, operation }, changed) {
-  const { part, text, problem, trouble } = detailsOf(operation);
+  const { part, text, but, problem, trouble } = detailsOf(operation);
   const running = operation.state === 'running';
-  const level = operation.state === 'failed' || (trouble && !running) ? 'bad' : running ? 'note' : 'good';
+  const fallsShort = operation.state === 'done' && but;
+  const level = running ? 'note' : operation.state === 'failed' || trouble ? 'bad' : fallsShort ? 'warn' : 'good';
   return h(
     'li',
     { 'data-key': `${node}/${operation.id}` },
@@ -76,6 +83,7 @@ function jobRow({ node, nodeID, operation }, changed) {
       h('strong', null, kTitles[operation.type] ?? operation.type),
       ` on ${node}, `,
       operation.state,
+      fallsShort && `, but ${but}`,
       running &&
         operation.type !== 'repair' &&
         h('button', { class: 'quiet', onclick: () => cancel(node, nodeID, changed) }, 'Cancel'),
@@ -86,9 +94,24 @@ function jobRow({ node, nodeID, operation }, changed) {
   );
 }
 
+/** Says what is not known, and that nothing runs only as far as it is known. */
+function gapsView(isIdle) {
+  if (!known.jobs) return h('p', { class: 'soft' }, 'Asking the members.');
+  const { problem, untold } = known.jobs;
+  if (problem) return h('p', { class: 'problem', role: 'alert' }, `The jobs cannot be read: ${problem.message}`);
+  const nodesWith = (error) => untold.filter((one) => one.error === error).map(({ node }) => node);
+  return [
+    [...new Set(untold.map(({ error }) => error))].map((error) =>
+      h('p', null, mark('warn'), `The jobs of ${list(nodesWith(error))} are not known: ${error}`),
+    ),
+    isIdle && h('p', null, untold.length > 0 ? 'The other members run no job.' : 'Nothing runs.'),
+  ];
+}
+
 export function jobsView(_, changed) {
-  const running = known.operations.filter(({ operation }) => operation.state === 'running');
-  const ended = known.operations.filter(({ operation }) => operation.state !== 'running').toReversed();
+  const operations = known.jobs?.operations ?? [];
+  const running = operations.filter(({ operation }) => operation.state === 'running');
+  const ended = operations.filter(({ operation }) => operation.state !== 'running').toReversed();
   const change = known.topology?.change;
   const jobs = (title, all) =>
     all.length > 0 &&
@@ -115,7 +138,7 @@ export function jobsView(_, changed) {
         `Moving: ${nameOfChange(known.topology)}. ${progressOf(known.topology)}. `,
         link('ring', 'Watch'),
       ),
-    running.length === 0 && !change && h('p', null, 'Nothing runs.'),
+    h('div', null, gapsView(running.length === 0 && !change)),
     jobs('Running', running),
     jobs('Ended', ended),
     h(

@@ -1,6 +1,6 @@
 // Buckets and their keys, page by page; and one key: its place on the ring, its copies, and its value or siblings.
 // Names are percent-encoded everywhere but on the screen, so that any bytes pass.
-import { h, s, link } from './dom.js';
+import { h, s, lazily, link } from './dom.js';
 import { known } from './data.js';
 import { byName, forgetUser, get, request, requestKey, setUser, userName } from './api.js';
 import { confirmed } from './dialog.js';
@@ -24,7 +24,14 @@ import {
 // What was read for the names in the address; `problem` in place of what could not be read.
 const seen = { path: null, buckets: null, keys: null, object: null, where: null, filter: '' };
 
+/** Has all that the view shows read again when it is drawn next. */
+export function forgetKeys() {
+  seen.buckets = seen.keys = seen.object = seen.where = null;
+}
+
 const typeCalled = (type) => known.topology?.types.find(({ name }) => encode(name) === type);
+
+let answersRead = 0;
 
 async function read(into, work, changed) {
   const { path } = seen;
@@ -36,7 +43,7 @@ async function read(into, work, changed) {
     result = { problem };
   }
   if (seen.path !== path || seen[into] !== pending) return; // The user has gone on.
-  seen[into] = result;
+  seen[into] = { ...result, version: ++answersRead };
   changed();
 }
 
@@ -58,12 +65,18 @@ const readKeys = (type, bucket, changed) =>
     changed,
   );
 
+/** A counter has 64 bits, of which JSON.parse keeps 53. */
+function parseData(text) {
+  const data = JSON.parse(text);
+  return data.type === 'counter' ? { ...data, value: BigInt(text.match(/"value":\s*(-?\d+)/)[1]) } : data;
+}
+
 async function readObject(type, bucket, key) {
   if (isDatabase(type, bucket)) return readRedisKey(bucket, key);
   const kind = typeCalled(type)?.datatype;
   if (kind) {
     const response = await requestKey(byName('datatypes', { type, bucket, key }));
-    return response.ok ? { data: await response.json() } : { missing: true };
+    return response.ok ? { data: parseData(await response.text()) } : { missing: true };
   }
   const response = await requestKey(byName('keys', { type, bucket, key }), {
     accept: [300],
@@ -85,21 +98,26 @@ function readKey(type, bucket, key, changed) {
   read('where', () => get(`locate?type=${type}&bucket=${given}&key=${key}`), changed);
 }
 
+/** Whether a listing can stay, with the pages that were added to it, while `name` of it is opened. */
+const stays = (listing, name, names = listing?.names) =>
+  name !== undefined && names && !listing.reading && (listing.next || names.includes(name));
+
+const bucketsOf = (type) => seen.buckets?.names?.map((name) => givenBucket(type, name));
+
 function open([type, bucket, key], changed) {
   const path = [type, bucket, key ?? []].flat().join('/');
-  if (seen.path === path || !known.topology) return;
-  const [oldType, oldBucket] = (seen.path ?? '').split('/');
-  seen.path = path;
-  if (type !== oldType || seen.buckets?.reading) seen.buckets = null;
-  const { keys } = seen;
-  // Written since the keys were listed.
-  const isNew = key !== undefined && keys?.names && !keys.next && !keys.names.includes(key);
-  if (type !== oldType || bucket !== oldBucket || keys?.reading || isNew) seen.keys = null;
-  if (type !== oldType || bucket !== oldBucket) seen.filter = '';
-  seen.object = seen.where = null;
+  if (seen.path !== path) {
+    const [oldType, oldBucket] = (seen.path ?? '').split('/');
+    const isSameBucket = type === oldType && bucket === oldBucket;
+    seen.path = path;
+    if (type !== oldType || !stays(seen.buckets, bucket, bucketsOf(type))) seen.buckets = null;
+    if (!isSameBucket || !stays(seen.keys, key)) seen.keys = null;
+    if (!isSameBucket) seen.filter = '';
+    seen.object = seen.where = null;
+  }
   if (type && !seen.buckets) readBuckets(type, changed);
   if (bucket && !seen.keys) readKeys(type, bucket, changed);
-  if (key !== undefined) readKey(type, bucket, key, changed);
+  if (key !== undefined && !seen.object) readKey(type, bucket, key, changed);
 }
 
 // ---- Changes
@@ -107,6 +125,16 @@ function open([type, bucket, key], changed) {
 const isDeleted = ({ headers }) => headers.has('X-Riak-Deleted');
 const isMetadata = ([name]) => /^x-riak-(meta|index)-/i.test(name);
 const isPassedOn = ([name]) => /^(link|content-encoding)$/i.test(name);
+
+/** A header's value as text. */
+const headerText = (value) => visible(encodeBytes(value));
+
+/** [name, value] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'. */
+function metadataText([name, value]) {
+  const [, prefix, encoded] = name.match(/^(x-riak-(?:meta|index)-)\*(.*)$/i) ?? [];
+  if (!prefix) return [name, headerText(value)];
+  return [prefix + visible(encoded), value.split(', ').map(visible).join(', ')];
+}
 
 /** Asks `question`, then replaces the values that are on the screen now. `fields`: headers of siblings. */
 async function write([type, bucket, key], question, { body, contentType, fields }, changed) {
@@ -169,12 +197,12 @@ function replaceAll(names, siblings, typed, changed) {
   const body = before.includes('\r\n') && !/(?<!\r)\n/.test(before) ? typed.replaceAll('\n', '\r\n') : typed;
   const all = siblings.flatMap(({ fields }) => fields).filter((field) => isMetadata(field) || isPassedOn(field));
   const isShared = ([name]) => siblings.every(({ headers }) => headers.get(name) === siblings[0].headers.get(name));
-  const lost = [...new Set(all.filter((field) => !isShared(field)).map(([name]) => name))];
+  const lost = [...new Set(all.filter((field) => !isShared(field)).map((field) => metadataText(field)[0]))];
   const question = {
     title: 'Replace all values?',
     action: 'Replace all values',
     text: [
-      `Your text replaces the ${plural(seen.object.siblings.length, 'value')} that you see, as ${contentType}.`,
+      `Your text replaces the ${plural(seen.object.siblings.length, 'value')} that you see, as ${headerText(contentType)}.`,
       lost.length > 0 && `They differ in ${list(lost)}, which it will not have.`,
       kMeanwhile,
     ]
@@ -189,9 +217,8 @@ function replaceAll(names, siblings, typed, changed) {
 const nameLabel = (encoded) =>
   encoded === '' ? h('i', null, 'the empty name') : h('bdi', { class: 'name' }, visible(encoded));
 
-// What was read belongs to the user before.
 function readAgain(changed) {
-  seen.path = null;
+  forgetKeys();
   changed();
 }
 
@@ -261,7 +288,7 @@ function bucketLabel(type, bucket) {
   return isLiteral(type, bucket) ? h('bdi', { class: 'name' }, bucket) : nameLabel(bucket);
 }
 
-function namesView({ title, of, linkTo, label = nameLabel, filter, current, more }) {
+function namesView({ title, of, linkTo, label = nameLabel, filter, current, again, more }) {
   const body = of?.problem
     ? problemView(of.problem)
     : !of?.names
@@ -277,7 +304,10 @@ function namesView({ title, of, linkTo, label = nameLabel, filter, current, more
                 null,
                 h(
                   'a',
-                  { href: `#keys/${linkTo(name)}`, 'aria-current': name === current ? 'true' : null },
+                  {
+                    href: `#keys/${linkTo(name)}`,
+                    ...(name === current && { 'aria-current': 'true', onclick: again }),
+                  },
                   label(name),
                 ),
               ),
@@ -371,11 +401,11 @@ function siblingView(sibling, names, several, changed) {
   const { headers, body } = sibling;
   const modified = headers.get('Last-Modified');
   const facts = [
-    headers.get('Content-Type'),
+    headerText(headers.get('Content-Type') ?? ''),
     bytes(body.length),
     modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
   ];
-  const metadata = [...headers].filter(isMetadata);
+  const metadata = (sibling.fields ?? [...headers]).filter(isMetadata).map(metadataText);
   return h(
     'article',
     { class: 'value', 'data-key': headers.get('ETag') },
@@ -386,8 +416,18 @@ function siblingView(sibling, names, several, changed) {
   );
 }
 
+const kMergeBytesMost = 256 << 10; // Browsers take seconds to lay out a text area with more.
+
 function merge(names, all, changed) {
   const siblings = all.filter((sibling) => !isDeleted(sibling));
+  const size = siblings.reduce((sum, { body }) => sum + body.length, 0);
+  if (size > kMergeBytesMost) {
+    return h(
+      'p',
+      { class: 'soft' },
+      `The values have ${bytes(size)}, and the console merges up to ${bytes(kMergeBytesMost)}. Keep one, or merge them with a client.`,
+    );
+  }
   const texts = siblings.map(({ body }) => textOf(body));
   const isOtherCharset = ({ headers }) => /charset=(?!"?(utf-?8|us-ascii))/i.test(headers.get('Content-Type') ?? '');
   if (siblings.length === 0 || texts.includes(null) || siblings.some(isOtherCharset)) return null;
@@ -431,28 +471,37 @@ function valuesView(names, object, changed) {
   if (object.missing) return h('p', null, object.context ? 'Deleted.' : 'There is no such key.');
   if (object.redis) return redisKeyView(object);
   if (object.data) return dataView(object.data);
-  const { siblings, refused } = object;
+  const { siblings, refused, version } = object;
   const several = siblings.length > 1;
   return h(
     'section',
     null,
     h('h2', null, several ? `${siblings.length} values, written concurrently` : 'Value'),
-    h(
-      'div',
-      { class: 'values' },
-      siblings.map((sibling) => siblingView(sibling, names, several, changed)),
+    lazily(String(version), h('div'), () =>
+      [
+        h(
+          'div',
+          { class: 'values' },
+          siblings.map((sibling) => siblingView(sibling, names, several, changed)),
+        ),
+        several && merge(names, siblings, changed),
+      ].filter(Boolean),
     ),
-    several && merge(names, siblings, changed),
     refused && h('p', { class: 'problem', role: 'alert' }, refused),
   );
 }
 
-function finder([type = 'default', bucket = '', key = '']) {
-  const text = (encoded) => textOf(bytesOf(encoded)) ?? '';
+function finder(names, changed) {
+  const [type = 'default', bucket = '', key = ''] = names;
+  const text = (encoded) => textOf(bytesOf(encoded))?.replace(/[\r\n]/g, '') ?? '';
+  const shown = [text(type), isLiteral(type, bucket) ? bucket : text(bucket), text(key)];
   const onsubmit = (event) => {
     event.preventDefault();
     const { elements } = event.target;
     const typed = ['type', 'bucket', 'key'].map((name) => elements[name].value);
+    readAgain(changed);
+    // The address stays, since the fields cannot hold every name.
+    if (names[0] && typed.every((name, i) => name === shown[i])) return;
     const parts = typed.map(encode);
     if (isLiteral(typed[0], typed[1])) parts[1] = typed[1];
     location.hash = `keys/${parts.join('/').replace(/\/+$/, '')}`;
@@ -478,12 +527,12 @@ function finder([type = 'default', bucket = '', key = '']) {
       'Bucket',
       h('input', {
         name: 'bucket',
-        value: isLiteral(type, bucket) ? bucket : text(bucket),
+        value: shown[1],
         autocomplete: 'off',
         spellcheck: 'false',
       }),
     ),
-    h('label', null, 'Key', h('input', { name: 'key', value: text(key), autocomplete: 'off', spellcheck: 'false' })),
+    h('label', null, 'Key', h('input', { name: 'key', value: shown[2], autocomplete: 'off', spellcheck: 'false' })),
     h('button', { class: 'main' }, 'Find'),
   );
 }
@@ -500,6 +549,10 @@ export function keysView(address, changed) {
   const parts = namesIn(address);
   const [type, bucket, key] = parts;
   open(parts, changed);
+  const again = (what) => () => {
+    seen[what] = null;
+    changed();
+  };
   if ([seen.buckets, seen.keys, seen.object].some((answer) => answer?.problem?.who === 'user')) {
     return h('div', { class: 'keys', 'data-key': 'sign-in' }, h('h1', null, 'Keys'), signIn(changed));
   }
@@ -508,7 +561,7 @@ export function keysView(address, changed) {
     { class: 'keys', 'data-key': 'keys' },
     h('h1', null, 'Keys'),
     userView(changed),
-    finder(parts),
+    finder(parts, changed),
     !type &&
       h(
         'p',
@@ -523,10 +576,11 @@ export function keysView(address, changed) {
       type &&
         namesView({
           title: 'Buckets',
-          of: seen.buckets && { ...seen.buckets, names: seen.buckets.names?.map((name) => givenBucket(type, name)) },
+          of: seen.buckets && { ...seen.buckets, names: bucketsOf(type) },
           label: (name) => bucketLabel(type, name),
           linkTo: (name) => `${type}/${name}`,
           current: bucket,
+          again: again('keys'),
           more: () => readBuckets(type, changed),
         }),
       bucket &&
@@ -536,6 +590,7 @@ export function keysView(address, changed) {
           filter: isDatabase(type, bucket) && filterView(type, bucket, changed),
           linkTo: (name) => `${type}/${bucket}/${name}`,
           current: key,
+          again: again('object'),
           more: () => readKeys(type, bucket, changed),
         }),
       key !== undefined &&

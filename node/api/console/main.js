@@ -5,7 +5,7 @@ import { hasToken, setToken, signOut, userName } from './api.js';
 import { mark, overviewView } from './overview.js';
 import { memberView } from './member.js';
 import { ringView } from './ring.js';
-import { keysView } from './keys.js';
+import { forgetKeys, keysView } from './keys.js';
 import { jobsView } from './jobs.js';
 import { manualView } from './manual.js';
 import { attention, isMember, verdict } from './attention.js';
@@ -155,6 +155,7 @@ function changed() {
 
 onChange(changed);
 addEventListener('hashchange', () => {
+  if (place()[0] !== 'keys') forgetKeys();
   show(...place());
   scrollTo(0, 0);
   changed();

@@ -2,7 +2,7 @@
 // with '%' is a stored name: see node/core/redis/key_name.h.
 import { h, lazily } from './dom.js';
 import { byName, get, requestKey } from './api.js';
-import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, whole } from './text.js';
+import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, visibleText, whole } from './text.js';
 
 const kItemsMost = 1000; // Fields or members, on the screen.
 const kItemBytesMost = 1000;
@@ -28,23 +28,25 @@ export async function nextKeys(database, filter, before) {
   return { names: names.sort((a, b) => compare(a[0], b[0])).map(([, name]) => name), next: page.next };
 }
 
-export async function readRedisKey(database, name) {
-  const response = await requestKey(byName('redis', { bucket: database, key: name, limit: kItemsMost }));
-  return response.ok ? { redis: await response.json(), readAt: Date.now() } : { missing: true };
-}
-
 const dataOf = (text) =>
   typeof text === 'string'
     ? new TextEncoder().encode(text)
     : Uint8Array.from(atob(text.base64), (c) => c.charCodeAt(0));
 
-function itemLabel(text) {
+export async function readRedisKey(database, name) {
+  const response = await requestKey(byName('redis', { bucket: database, key: name, limit: kItemsMost }));
+  if (!response.ok) return { missing: true };
+  const { value, ...redis } = await response.json();
+  return { redis, string: value === undefined ? null : dataOf(value), readAt: Date.now() };
+}
+
+function itemLabel(text, print = visible) {
   const data = dataOf(text);
   let end = Math.min(data.length, kItemBytesMost);
   if (typeof text === 'string') while ((data[end] & 0xc0) === 0x80) ++end; // Not within a character.
   const shown = [...data.slice(0, end)].map((byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
   const rest = end < data.length && h('span', { class: 'soft' }, ` … ${bytes(data.length - end)} more`);
-  return [h('bdi', null, visible(shown)), rest];
+  return [h('bdi', null, print(shown)), rest];
 }
 
 function lifeText({ ttlMs, expiresAtMs }, readAt) {
@@ -64,7 +66,9 @@ const fieldsView = (fields) =>
     h(
       'tbody',
       null,
-      fields.map(({ name, value }) => h('tr', null, h('td', null, itemLabel(name)), h('td', null, itemLabel(value)))),
+      fields.map(({ name, value }) =>
+        h('tr', null, h('td', null, itemLabel(name)), h('td', null, itemLabel(value, visibleText))),
+      ),
     ),
   );
 
@@ -75,9 +79,8 @@ const membersView = (members) =>
     members.map((member) => h('li', null, itemLabel(member))),
   );
 
-export function redisKeyView({ redis: key, readAt }) {
-  const { value, fields, members, count } = key;
-  const data = value === undefined ? null : dataOf(value);
+export function redisKeyView({ redis: key, string: data, readAt }) {
+  const { fields, members, count } = key;
   const title = data
     ? `String of ${bytes(data.length)}`
     : fields
@@ -89,7 +92,7 @@ export function redisKeyView({ redis: key, readAt }) {
     h('h2', null, title),
     h('p', { class: 'soft' }, lifeText(key, readAt)),
     data && h('article', { class: 'value' }, h('pre', { tabindex: 0, dir: 'auto' }, valueText(data))),
-    !data && lazily(readAt, h('div'), () => [fields ? fieldsView(fields) : membersView(members)]),
+    !data && lazily(String(readAt), h('div'), () => [fields ? fieldsView(fields) : membersView(members)]),
     count > kItemsMost && h('p', { class: 'soft' }, `and ${whole(count - kItemsMost)} more`),
   );
 }

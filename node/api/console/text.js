@@ -68,17 +68,25 @@ export function textOf(data, stream = false) {
 
 const hex = (code, digits) => code.toString(16).padStart(digits, '0');
 
-/** Names as dynamoctl prints them, and marks that change the direction of text as their code: what one sees is the name. */
-export function visible(encoded) {
+function codeOf(c) {
+  const code = c.codePointAt(0);
+  return c === '\\' ? '\\\\' : c === '\n' ? '\\n' : code < 0xa0 ? `\\x${hex(code, 2)}` : `\\u${hex(code, 4)}`;
+}
+
+/** Text as dynamoctl prints it, and marks that one cannot see, or that change its direction, as their code. */
+export function visibleText(encoded) {
   const data = bytesOf(encoded);
   const text = textOf(data);
   if (text === null)
     return [...data].map((b) => (b > 0x20 && b < 0x7f ? String.fromCharCode(b) : `\\x${hex(b, 2)}`)).join('');
-  return text.replace(/[\\\p{Cc}\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu, (c) => {
-    const code = c.codePointAt(0);
-    return c === '\\' ? '\\\\' : c === '\n' ? '\\n' : code < 0x100 ? `\\x${hex(code, 2)}` : `\\u${hex(code, 4)}`;
-  });
+  return text.replace(/[\\\p{Cc}\xad\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu, codeOf);
 }
+
+/** The same for a name, in which only a single space between words stays a space: what one sees is the name. */
+export const visible = (encoded) =>
+  visibleText(encoded).replace(/\p{Zs}+/gu, (spaces, at, text) =>
+    spaces === ' ' && at > 0 && at < text.length - 1 ? spaces : [...spaces].map(codeOf).join(''),
+  );
 
 /** Like encodeURIComponent, but also as the node encodes names. */
 export const encode = (text) =>
