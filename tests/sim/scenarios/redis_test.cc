@@ -233,7 +233,9 @@ TEST(Redis, ACommandThatWritesFindsTheLastWriteAlsoWithROfOne) {
 
 // While an owner is away, a small hash becomes large, and its field is changed. Returns the values that nodes read.
 std::set<std::string> ValuesOfAHashThatOutgrewItsFallback(std::string_view bug) {
-  RedisCluster cluster(bug);
+  SimClusterConfig config = FiveNodes(bug);
+  config.disk.memory_misses = 0;  // The fallback finds its hint before an owner answers.
+  RedisCluster cluster(config);
   cluster.SetQuorums(QuorumValue::One(), {});
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
   cluster.Crash({walk[2]});
@@ -245,7 +247,9 @@ std::set<std::string> ValuesOfAHashThatOutgrewItsFallback(std::string_view bug) 
     cluster.RunFor(std::chrono::seconds(1));
   }
   std::set<std::string> values;
-  for (const size_t at : {0, 1, 3, 4}) values.insert(cluster.Do(walk[at], kKeyName, {{"hget", "", "f"}}));
+  for (int round = 0; round < 10; ++round) {
+    for (const size_t at : {0, 1, 3, 4}) values.insert(cluster.Do(walk[at], kKeyName, {{"hget", "", "f"}}));
+  }
   return values;
 }
 
