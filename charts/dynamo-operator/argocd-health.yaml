@@ -21,7 +21,8 @@ data:
     if holds.Ready then return health("Healthy", ready) end
     -- Clusters and jobs report above that they need a person. The other kinds tell it by their reason.
     local reports = {DynamoCluster = true, DynamoBackup = true, DynamoRestore = true}
-    local passes = {ClusterMissing = true, ClusterUnavailable = true, Creating = true, NodeDown = true, ReplicasChanging = true}
+    local passes = {ClusterMissing = true, ClusterUnavailable = true, Creating = true, NodeDown = true, ReplicasChanging = true,
+                    NodesPending = true, ClusterRestoring = true}
     if ready.status == "False" and not reports[obj.kind] and not passes[ready.reason] then
       return health("Degraded", ready)
     end

@@ -270,7 +270,7 @@ function planView(changed) {
     h(
       'label',
       null,
-      h('input', { type: 'checkbox', onchange: () => toggle(set, m.id, changed) }),
+      h('input', { type: 'checkbox', checked: set.has(m.id), onchange: () => toggle(set, m.id, changed) }),
       h('bdi', null, nameOf(m)),
     );
   const { plan: wanted, problem } = planned;
