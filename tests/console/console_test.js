@@ -517,6 +517,10 @@ test('plans a join, and shows partitions that move', async () => {
   await page.goto(`${kPrefixed}#ring`);
   await page.getByRole('group', { name: 'Join' }).getByLabel('node4').check();
   await see(page, 'Nothing has changed yet');
+  await page.goto(`${kPrefixed}#overview`);
+  await page.getByRole('group', { name: 'Join' }).waitFor({ state: 'detached' });
+  await page.goto(`${kPrefixed}#ring`);
+  assert(await page.getByRole('group', { name: 'Join' }).getByLabel('node4').isChecked(), 'the plan still has it');
   await page.getByRole('button', { name: 'Commit the plan' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Commit the plan' }).click();
   await page.getByRole('heading', { name: 'Moving' }).waitFor();

@@ -71,6 +71,7 @@ class HealthTest(unittest.TestCase):
         self.assertEqual(health("DynamoCluster", "Ready False Progressing", "Degraded False AsExpected"), "Progressing: Ready")
         self.assertEqual(health("DynamoBackup", "Ready False Running", "Stalled False Running"), "Progressing: Ready")
         self.assertEqual(health("DynamoBucketType", "Ready False ClusterUnavailable"), "Progressing: Ready")
+        self.assertEqual(health("DynamoUser", "Ready False NodesPending"), "Progressing: Ready")
 
     def test_what_is_stopped_on_purpose_is_suspended(self) -> None:
         for condition in ("Paused True Paused", "Hibernated True Hibernated"):
