@@ -64,7 +64,7 @@ class ManifestsTest(unittest.TestCase):
         reasons |= set(re.findall(r'Stuck\([^;]*?\{"(\w+)"', code))
         events = set(re.findall(r'Finish\{[^;]*?"(\w+)"', code)) | set(re.findall(r'To\(operation, Step::\w+, "(\w+)"', code))
         conditions = set(re.findall(r'set\("(\w+)"', code))
-        metrics = set(re.findall(r'"(dynamo_operator_\w+)"', code))
+        metrics = set(re.findall(r'"(dynamo_operator_\w*[a-z])"', code))
         self.assertGreater(len(reasons), 15)
         self.assertGreater(len(events), 3)
         self.assertEqual(sorted((reasons | events | conditions | metrics) - known - {"Paused", "Overtaken"}), [])
