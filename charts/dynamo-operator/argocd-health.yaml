@@ -17,7 +17,8 @@ data:
 
     local failed = holds.Degraded or holds.Stalled
     if failed then return health("Degraded", failed) end
-    if holds.Paused or holds.Hibernated or ready.reason == "Suspended" then return health("Suspended", ready) end
+    local stopped = {Suspended = true, ClusterPaused = true}
+    if holds.Paused or holds.Hibernated or stopped[ready.reason] then return health("Suspended", ready) end
     if holds.Ready then return health("Healthy", ready) end
     -- Clusters and jobs report above that they need a person. The other kinds tell it by their reason.
     local reports = {DynamoCluster = true, DynamoBackup = true, DynamoRestore = true}

@@ -10,6 +10,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "operator/cluster/spec.h"
 
 namespace dynamo::op {
 namespace {
@@ -18,13 +19,23 @@ using kube::StringAt;
 
 constexpr size_t kGapsReported = 20;  // The node has all of them.
 
-// By whole parts of the path. Nodes decode percent signs and drop blanks at the ends.
+// Nodes decode percent signs and drop blanks at the ends. An S3 server may take a backslash for a slash.
+bool LeadsUp(std::string_view path) {
+  const std::string decoded = PercentDecode(path, /*plus_is_space=*/false);
+  for (size_t begin = 0; begin < decoded.size();) {
+    const size_t end = std::min(decoded.find_first_of("/\\", begin), decoded.size());
+    if (Trimmed(std::string_view(decoded).substr(begin, end - begin)) == "..") return true;
+    begin = end + 1;
+  }
+  return false;
+}
+
+// By whole parts of the path.
 bool IsBelow(std::string_view url, std::string_view prefix) {
   while (prefix.ends_with('/')) prefix.remove_suffix(1);
   if (!url.starts_with(prefix)) return false;
   const std::string_view rest = url.substr(prefix.size());
-  return (rest.empty() || rest.starts_with('/')) &&
-         PercentDecode(rest, /*plus_is_space=*/false).find("..") == std::string::npos;
+  return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
 }
 
 }  // namespace
@@ -53,6 +64,8 @@ const kube::Resource& DynamoBackupSchedules() {
   return resource;
 }
 
+std::string FirstRestoreName(const std::string& cluster) { return cluster + "-initial"; }
+
 Job ParseJob(const kube::Object& object) {
   Job job;
   job.restores = StringAt(object, "kind") == DynamoRestores().kind;
@@ -78,12 +91,14 @@ Job ParseJob(const kube::Object& object) {
   job.parts_done = kube::IntAt(object, "status.partsDone");
   job.conditions = kube::Conditions::FromStatus(object);
   job.schedule = kube::LabelOf(object, kScheduleLabel);
-  job.of_operator = kube::LabelOf(object, kManagedByLabel) == kOperatorName && job.name == job.cluster + "-initial";
+  job.of_operator =
+      kube::LabelOf(object, kManagedByLabel) == kOperatorName && job.name == FirstRestoreName(job.cluster);
   job.being_deleted = kube::IsBeingDeleted(object);
   const kube::Object run = kube::ParseObject(kube::AnnotationOf(object, kRunAnnotation)).value_or(kube::Object{});
   if (StringAt(run, "of") == job.Fingerprint()) {
-    job.run = JobRun{StringAt(run, "uid"),   StringAt(run, "backup"), StringAt(run, "at"),
-                     StringAt(run, "state"), StringAt(run, "reason"), StringAt(run, "message")};
+    job.run = JobRun{StringAt(run, "uid"),           StringAt(run, "backup"), StringAt(run, "at"),
+                     StringAt(run, "state"),         StringAt(run, "reason"), StringAt(run, "message"),
+                     kube::BoolAt(run, "statusLost")};
   }
   return job;
 }
@@ -95,6 +110,10 @@ bool Job::HasChangedNothing() const {
   return state == "Failed" && objects == 0 && parts_done == 0 && !interrupted;
 }
 
+bool Job::WasOnlyTurnedAway() const {
+  return state == "Pending" && attempts == 0 && !node.empty() && run && !run->status_lost;
+}
+
 std::string Job::Fingerprint() const {
   const kube::json::array all{name,        cluster,  asks.url,    asks.backup, asks.bucket_type,
                               asks.bucket, asks.key, asks.replace};
@@ -103,6 +122,7 @@ std::string Job::Fingerprint() const {
 
 std::string EncodeRun(const Job& job, const JobRun& run) {
   kube::Object out{{"of", job.Fingerprint()}, {"uid", run.uid}, {"backup", run.backup}, {"at", run.at}};
+  if (run.status_lost) out["statusLost"] = true;
   if (run.state.empty()) return kube::json::serialize(out);
   out["state"] = run.state;
   out["reason"] = run.reason;
@@ -129,6 +149,25 @@ Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool
   }
   return Fail(Errc::kInvalidArgument, fmt::format("{} is below none of spec.backup.allowedUrls of the DynamoCluster {}",
                                                   url, kube::NameOf(cluster)));
+}
+
+bool IsFirstRestoreOf(const kube::Object& restore, const std::string& cluster_uid, const std::string& cluster_id) {
+  const Job job = ParseJob(restore);
+  if (!job.of_operator || (job.run && job.run->uid != job.id)) return false;
+  if (const std::string id = kube::LabelOf(restore, kClusterIdLabel); !id.empty()) return id == cluster_id;
+  // Earlier releases set no such label.
+  return std::ranges::any_of(kube::ArrayAt(restore, "metadata.ownerReferences"), [&cluster_uid](const auto& owner) {
+    return owner.is_object() && StringAt(owner.get_object(), "uid") == cluster_uid;
+  });
+}
+
+bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster) {
+  if (const std::optional<WallMicros> filled = kube::ParseTime(StringAt(cluster, "status.restore.endedAt")))
+    return kube::ParseTime(StringAt(restore, "metadata.creationTimestamp")).value_or(0) < *filled;
+  // The definition of an earlier release has no such field.
+  const auto conditions = kube::Conditions::FromStatus(restore);
+  const kube::Condition* ready = conditions.Get("Ready");
+  return ready != nullptr && ready->reason == kClusterRestoring;
 }
 
 JobState StateOf(const Job& job, const admin::Backup& progress) {

@@ -21,6 +21,11 @@ inline constexpr char kCancelFinalizer[] = "dynamo.internal/cancel";
 inline constexpr char kManagedByLabel[] = "app.kubernetes.io/managed-by", kOperatorName[] = "dynamo-operator";
 // The reasons of a backup that was complete: it is no longer in its folder, or the folder cannot be read.
 inline constexpr char kBackupDeleted[] = "BackupDeleted", kBackupsUnreadable[] = "BackupsUnreadable";
+// The reasons of a job that waits for the first restore of its cluster, and of a restore that is older than its end.
+inline constexpr char kClusterRestoring[] = "ClusterRestoring", kOlderThanData[] = "OlderThanData";
+
+// Name of the DynamoRestore that fills a new cluster with spec.restoreFrom.
+std::string FirstRestoreName(const std::string& cluster);
 
 // The owner references of an object that is deleted together with `owner`.
 kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resource);
@@ -31,6 +36,7 @@ struct JobRun {
   std::string backup;                                 // That a restore uses, or that a backup has made.
   std::string at;                                     // RFC 3339: its beginning, and later its end.
   std::string state = {}, reason = {}, message = {};  // Of its end; empty until then.
+  bool status_lost = false;                           // So the status may not count all attempts.
 };
 
 struct Job {
@@ -56,6 +62,8 @@ struct Job {
   bool HasEnded() const { return state == "Complete" || state == "Partial" || state == "Failed"; }
   // It has failed before it restored an object.
   bool HasChangedNothing() const;
+  // Nodes were asked, and all of them were busy each time.
+  bool WasOnlyTurnedAway() const;
   // Of its name and its spec.
   std::string Fingerprint() const;
 };
@@ -71,6 +79,13 @@ std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, 
 
 // kInvalidArgument: spec.backup.allowedUrls of the DynamoCluster does not cover the url.
 Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool restores);
+
+// Whether the operator has made the DynamoRestore to fill the data with this id. One that comes from an export, or that
+// an earlier cluster of the same name has left, says nothing about this data.
+bool IsFirstRestoreOf(const kube::Object& restore, const std::string& cluster_uid, const std::string& cluster_id);
+// Whether the DynamoRestore was created before the first restore of the DynamoCluster ended. It may then come from
+// the manifests of a lost cluster, and would take back what that cluster has stored after it.
+bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster);
 
 // What becomes of a job that a node was asked about.
 struct JobState {

@@ -106,16 +106,20 @@ Object RenderConfigMap(const ClusterSpec& spec) {
           {"data", std::move(data)}};
 }
 
-Object RenderFirstRestore(const ClusterSpec& spec, const FirstRestore& restore) {
+Object RenderFirstRestore(const RenderInput& input) {
+  const ClusterSpec& spec = *input.spec;
+  Object metadata = Metadata(spec, FirstRestoreName(spec.name));
+  metadata["labels"].get_object()[kClusterIdLabel] = input.cluster_id;
   return {{"apiVersion", DynamoRestores().api_version()},
           {"kind", DynamoRestores().kind},
-          {"metadata", Metadata(spec, spec.FirstRestoreName())},
-          {"spec", {{"cluster", spec.name}, {"url", restore.url}, {"backup", restore.backup}}}};
+          {"metadata", std::move(metadata)},
+          {"spec", {{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}}}};
 }
 
 Object RenderBinding(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
-  const bool encrypted = spec.tls_clients == ClusterSpec::ClientTls::kRequired;
+  // Nodes take no password in plaintext.
+  const bool encrypted = spec.tls_clients == ClusterSpec::ClientTls::kRequired || !spec.auth_users_secret.empty();
   Object data{{"type", "dynamo"},
               {"host", spec.Endpoint()},
               {"port", std::to_string(kHttpPort)},
@@ -184,8 +188,7 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   }
   if (spec.pod_monitor && input.pod_monitors) all.push_back({PodMonitors(), RenderPodMonitor(spec)});
   if (input.ring_formed) all.push_back({kube::Secrets(), RenderBinding(input)});
-  if (input.ring_formed && input.restore.IsPending())
-    all.push_back({DynamoRestores(), RenderFirstRestore(spec, input.restore)});
+  if (input.ring_formed && input.restore.IsPending()) all.push_back({DynamoRestores(), RenderFirstRestore(input)});
   if (spec.refused) std::erase_if(all, [](const RenderedObject& rendered) { return !IsAlwaysKnown(rendered); });
   if (spec.service_refused) {
     std::erase_if(all, [&spec](const RenderedObject& rendered) { return IsClientService(spec, rendered.object); });

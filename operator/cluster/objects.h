@@ -87,7 +87,7 @@ kube::Object RenderPodMonitor(const ClusterSpec& spec);
 // Certificates of cert-manager: one for all nodes, and one for the client ports.
 kube::Object RenderPeerCertificate(const ClusterSpec& spec, const std::string& cluster_id);
 kube::Object RenderClientCertificate(const ClusterSpec& spec);
-kube::Object RenderFirstRestore(const ClusterSpec& spec, const FirstRestore& restore);
+kube::Object RenderFirstRestore(const RenderInput& input);
 kube::Object RenderAdminToken(const ClusterSpec& spec, const std::string& token);
 // Secret with the client address, in the format of the Service Binding specification.
 kube::Object RenderBinding(const RenderInput& input);

@@ -94,6 +94,10 @@ struct Observed {
   std::string restore_state, restore_message;
   // What that DynamoRestore restores, or will restore when it is created. An empty url: none is pending.
   std::string restore_url, restore_backup;
+  std::string restore_ended_at;  // RFC 3339.
+  // Its name is held by a DynamoRestore that the operator has made for other data, or that is being deleted.
+  bool restore_name_in_use = false;
+  std::string stale_restore_uid;     // Of that one, until its deletion has begun.
   std::string admin_token;           // Of the cluster; empty: none was made yet, or nobody needs it.
   bool backup_authority = false;     // See RenderInput.
   bool pod_monitors = false;         // The API server supports PodMonitors.

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "operator/cluster/detect_lost_volume.h"
+#include "operator/cluster/job.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/precedence.h"
 
@@ -180,7 +181,7 @@ std::optional<Wait> WaitForRestore(const ClusterSpec& spec, const ClusterStatus&
   return Wait{state == "Partial" ? "RestoreIncomplete" : "RestoreFailed",
               fmt::format("{}; to try again with what spec.restoreFrom says now: kubectl delete dynamorestore {} "
                           "--namespace {}; to go on with what was restored, remove spec.restoreFrom",
-                          observed.restore_message, spec.FirstRestoreName(), spec.namespace_),
+                          observed.restore_message, FirstRestoreName(spec.name), spec.namespace_),
               true};
 }
 

@@ -428,9 +428,12 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
       {"endpoint", {{"host", spec.Endpoint()}, {"port", kHttpPort}}},
       {"binding", {{"name", spec.BindingName()}}},
       {"conditions", conditions.ToJson()}};
-  if (status.restore.IsPending() && EndsFirstRestore(spec, observed.restore_state))
-    out["restore"] =
-        Object{{"state", observed.restore_state}, {"url", observed.restore_url}, {"backup", observed.restore_backup}};
+  if (status.restore.IsPending() && EndsFirstRestore(spec, observed.restore_state)) {
+    out["restore"] = Object{{"state", observed.restore_state},
+                            {"url", observed.restore_url},
+                            {"backup", observed.restore_backup},
+                            {"endedAt", observed.restore_ended_at.empty() ? now : observed.restore_ended_at}};
+  }
   out["progress"] = nullptr;
   if (const Wait* wait = std::get_if<Wait>(&action); wait != nullptr && !status.operation && !spec.paused) {
     const std::string progress = ProgressOf(wait->reason, observed);

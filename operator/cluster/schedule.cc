@@ -13,12 +13,14 @@ constexpr WallMicros kScheduleMinute = 60'000'000, kLateAfter = 10 * kScheduleMi
 constexpr size_t kFailuresKept = 5;
 
 // The name of a scheduled backup ends in the minute that it was due.
-WallMicros DueTimeOf(const Job& backup) {
+WallMicros DueTimeOf(std::string_view name) {
   uint64_t minute = 0;
-  const std::string_view digits = std::string_view(backup.name).substr(backup.name.rfind('-') + 1);
+  const std::string_view digits = name.substr(name.rfind('-') + 1);
   const bool number = std::from_chars(digits.data(), digits.data() + digits.size(), minute).ec == std::errc();
   return number ? minute * kScheduleMinute : 0;
 }
+
+WallMicros DueTimeOf(const Job& backup) { return DueTimeOf(backup.name); }
 
 std::string ReadyMessageOf(const Job& backup) {
   const kube::Condition* why = backup.conditions.Get("Ready");
@@ -38,6 +40,11 @@ BackupSchedule::BackupSchedule(kube::Object object, const CronSchedule& cron, st
   std::erase_if(backups_,
                 [this](const Job& job) { return job.name != BackupNameAt(DueTimeOf(job)) || DueTimeOf(job) > now_; });
   std::ranges::sort(backups_, {}, [](const Job& job) { return std::pair(DueTimeOf(job), job.name); });
+}
+
+const Job* BackupSchedule::Named(const std::string& name) const {
+  const auto found = std::ranges::find(backups_, name, &Job::name);
+  return found == backups_.end() ? nullptr : &*found;
 }
 
 const Job* BackupSchedule::Unended() const {
@@ -75,10 +82,36 @@ const Job* BackupSchedule::Obsolete() const {
   return nullptr;
 }
 
+std::string BackupSchedule::LastComplete() const {
+  const Job* newest = NewestComplete();
+  std::string noted = kube::StringAt(object_, "status.lastComplete");
+  if (newest == nullptr || (Named(noted) == nullptr && DueTimeOf(noted) > DueTimeOf(*newest))) return noted;
+  return newest->name;
+}
+
+std::string BackupSchedule::LastFailed() const {
+  std::string failed;
+  const auto consider = [&failed](const std::string& name) {
+    if (DueTimeOf(name) > DueTimeOf(failed)) failed = name;
+  };
+  if (const std::string noted = kube::StringAt(object_, "status.lastFailed"); Named(noted) == nullptr) consider(noted);
+  // Its resource may go before the schedule sees it end. An obsolete one takes status.lastScheduled with it.
+  const std::string last = kube::StringAt(object_, "status.lastBackup");
+  const bool scheduled = kube::ParseTime(kube::StringAt(object_, "status.lastScheduled")).has_value();
+  if (scheduled && Named(last) == nullptr && last != LastComplete()) consider(last);
+  if (const Job* ended = NewestEnded(); ended != nullptr && !ended->conditions.IsTrue("Ready")) consider(ended->name);
+  return DueTimeOf(failed) < DueTimeOf(LastComplete()) ? "" : failed;
+}
+
 std::optional<JobState> BackupSchedule::Trouble() const {
+  if (const std::string failed = LastFailed(); !failed.empty()) {
+    const Job* backup = Named(failed);
+    return JobState{"", "BackupFailed",
+                    backup != nullptr
+                        ? ReadyMessageOf(*backup)
+                        : failed + " was not complete when its DynamoBackup was last seen, and no later backup is"};
+  }
   const Job *ended = NewestEnded(), *unended = Unended();
-  if (ended != nullptr && !ended->conditions.IsTrue("Ready"))
-    return JobState{"", "BackupFailed", ReadyMessageOf(*ended)};
   if (unended == nullptr) return std::nullopt;
   // A backup that runs is late only when it holds up the next one.
   const Job* last_on_time = unended->state == "Running" ? unended : ended;
@@ -92,7 +125,8 @@ std::optional<JobState> BackupSchedule::Trouble() const {
 
 std::optional<WallMicros> BackupSchedule::LastCompleteTime() const {
   const Job* newest = NewestComplete();
-  return kube::ParseTime(newest != nullptr ? newest->ended_at : kube::StringAt(object_, "status.lastCompleteTime"));
+  const bool is_last = newest != nullptr && newest->name == LastComplete();
+  return kube::ParseTime(is_last ? newest->ended_at : kube::StringAt(object_, "status.lastCompleteTime"));
 }
 
 std::optional<WallMicros> BackupSchedule::DueSinceComplete() const {

@@ -30,6 +30,10 @@ class BackupSchedule {
 
   // Why it is not Ready, judged by its backups; nullopt: it is.
   std::optional<JobState> Trouble() const;
+  // The names of its last complete backup, and of a later one that was not; empty: there is none. Both outlive the
+  // resources, by way of the status.
+  std::string LastComplete() const;
+  std::string LastFailed() const;
   // When its last complete backup ended; nullopt: it has none.
   std::optional<WallMicros> LastCompleteTime() const;
   // The first time at which a backup is due since then, or since its creation.
@@ -42,6 +46,8 @@ class BackupSchedule {
   std::vector<const Job*> OldFailures() const;
 
  private:
+  // Null: its resource is gone.
+  const Job* Named(const std::string& name) const;
   const Job* Unended() const;
   const Job* NewestEnded() const;
   WallMicros Created() const;

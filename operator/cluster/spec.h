@@ -119,7 +119,6 @@ struct ClusterSpec {
   bool ServesWithoutSecret() const { return tls_clients != ClientTls::kDisabled && tls_clients_secret.empty(); }
   std::string AdminSecretName() const { return name + "-admin"; }
   std::string BindingName() const { return name + "-binding"; }
-  std::string FirstRestoreName() const { return name + "-initial"; }
   std::string StatefulSetName(const std::string& rack) const { return name + "-" + rack; }
   std::string Endpoint() const { return name + "." + namespace_ + ".svc"; }
   // The port for clients of Redis, a setting of the nodes; 0: none.

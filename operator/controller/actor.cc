@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/admin/json.h"
+#include "operator/cluster/job.h"
 #include "operator/cluster/quantity.h"
 #include "operator/cluster/refused_field.h"
 #include "operator/controller/certificate_secrets.h"
@@ -151,8 +152,10 @@ struct Actor::Pass {
 
   Done operator()(const ApplyObjects& action) const {
     const kube::LiveReader reader(actor.client_);
-    const auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
+    auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
     if (!leftovers) return Fails(leftovers.error());
+    if (!observed.stale_restore_uid.empty())
+      leftovers->push_back({DynamoRestores(), FirstRestoreName(spec.name), observed.stale_restore_uid});
     for (const Leftover& leftover : *leftovers) {
       const auto deleted =
           actor.client_->Delete(leftover.resource, spec.namespace_, leftover.name, {.uid = leftover.uid});

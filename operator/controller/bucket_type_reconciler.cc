@@ -17,6 +17,7 @@ using kube::StringAt;
 
 constexpr Duration kPollType = std::chrono::seconds(10), kPollReadyType = std::chrono::minutes(5);
 constexpr size_t kNodesAskedMax = 3;
+constexpr int64_t kReplicasThatSpareOne = 3;
 
 admin::CreateTypeOperation TypeIn(const Object& object) {
   admin::CreateTypeOperation type;
@@ -33,19 +34,31 @@ bool DiffersForGood(const admin::Topology::Type& there, const admin::CreateTypeO
   return there.policy != wanted.policy || there.durability != wanted.durability || there.datatype != wanted.datatype;
 }
 
-// A type may hold the data of others. So only the cluster's owner can allow a change of a built-in type, or fewer
-// replicas than the cluster promises.
-bool MayChangeReplicas(const Object& cluster, const admin::Topology::Type& there, uint32_t wanted) {
-  constexpr std::array<std::string_view, 3> kBuiltIn = {"default", "siblings", "lww"};
-  const bool too_few = wanted < there.n_val && wanted < kube::IntAt(cluster, "spec.replication.factor", 3);
-  if (wanted == there.n_val || (!too_few && std::ranges::count(kBuiltIn, there.name) == 0)) return true;
+bool OwnerAllowsAnyReplicas(const Object& cluster, const std::string& type) {
   std::string allowed = kube::AnnotationOf(cluster, kAllowReplicasAnnotation);
   std::ranges::replace(allowed, ',', ' ');
   std::istringstream names(allowed);
   for (std::string name; names >> name;) {
-    if (name == there.name) return true;
+    if (name == type) return true;
   }
   return false;
+}
+
+int64_t ReplicationFactorOf(const Object& cluster) { return kube::IntAt(cluster, "spec.replication.factor", 3); }
+
+// A type may hold the data of others. So only the cluster's owner can allow a change of a built-in type, or fewer
+// replicas than the cluster promises.
+bool MayChangeReplicas(const Object& cluster, const admin::Topology::Type& there, uint32_t wanted) {
+  constexpr std::array<std::string_view, 3> kBuiltIn = {"default", "siblings", "lww"};
+  const bool too_few = wanted < there.n_val && wanted < ReplicationFactorOf(cluster);
+  if (wanted == there.n_val || (!too_few && std::ranges::count(kBuiltIn, there.name) == 0)) return true;
+  return OwnerAllowsAnyReplicas(cluster, there.name);
+}
+
+// A type that loses its quorum with one node makes the whole cluster unavailable, and cannot be deleted.
+bool MayCreate(const Object& cluster, const admin::CreateTypeOperation& wanted) {
+  return wanted.n_val >= std::min(kReplicasThatSpareOne, ReplicationFactorOf(cluster)) ||
+         OwnerAllowsAnyReplicas(cluster, wanted.name);
 }
 
 NextPass NotReady(Subject* subject, const std::string& reason, const std::string& message) {
@@ -94,8 +107,18 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
 
   const admin::CreateTypeOperation wanted = TypeIn(object);
   const auto there = std::ranges::find(ring->types, wanted.name, &admin::Topology::Type::name);
-  if (there == ring->types.end())
+  const std::string paused = WhyPaused(nodes->cluster);
+  if (there == ring->types.end()) {
+    if (!MayCreate(nodes->cluster, wanted)) {
+      return NotReady(
+          subject, "TooFewReplicas",
+          fmt::format("with replicas: {} the loss of one node would make the cluster unavailable and stop its backups. "
+                      "Ask for more, or put the name {} in the annotation {} of the DynamoCluster",
+                      wanted.n_val, wanted.name, kAllowReplicasAnnotation));
+    }
+    if (!paused.empty()) return NotReady(subject, kClusterPaused, paused);
     return ReportChange(subject, node.Start(kube::UidOf(object) + "-create", "create-bucket-type", wanted), "Creating");
+  }
   if (DiffersForGood(*there, wanted)) {
     return NotReady(
         subject, "TypeDiffers",
@@ -117,6 +140,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     return NotReady(subject, "TypeClaimed",
                     fmt::format("the older DynamoBucketType {} sets another number of replicas", *rival));
   }
+  if (!paused.empty()) return NotReady(subject, kClusterPaused, paused);
   admin::ChangeTypeOperation change;
   change.name = wanted.name;
   change.n_val = wanted.n_val;

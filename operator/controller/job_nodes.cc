@@ -23,6 +23,11 @@ kube::Answer<kube::Object> FindCluster(const kube::LiveReader& reader, const std
 
 std::string NoSuchCluster(const std::string& name) { return "there is no DynamoCluster " + name; }
 
+std::string WhyPaused(const kube::Object& cluster) {
+  if (!kube::BoolAt(cluster, "spec.paused")) return "";
+  return fmt::format("spec.paused of the cluster {} is true", kube::NameOf(cluster));
+}
+
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster) {
   JobNodes out;

@@ -22,6 +22,11 @@ kube::Answer<kube::Object> FindCluster(const kube::LiveReader& reader, const std
                                        const std::string& name);
 std::string NoSuchCluster(const std::string& name);
 
+// The reason of a restore or a bucket type that waits, since it would change a paused cluster.
+inline constexpr char kClusterPaused[] = "ClusterPaused";
+// Its message; empty: the DynamoCluster is not paused.
+std::string WhyPaused(const kube::Object& cluster);
+
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster);
 

@@ -48,10 +48,51 @@ kube::Answer<void> WriteRun(Subject* subject, const Job& job, const JobRun& run)
 }
 
 JobState RanBefore(const std::string& when) {
-  return {"Failed", "RanBefore",
-          fmt::format("a restore with this name and spec began at {}, and is not repeated, since it would take back "
-                      "later changes. Remove it from your manifests; to restore again, choose another name",
-                      when)};
+  return {
+      "Failed", "RanBefore",
+      fmt::format("a restore with this name and spec had its turn at {}, and is not repeated, since it would take back "
+                  "later changes. Remove it from your manifests; to restore again, choose another name",
+                  when)};
+}
+
+// The state that the job gets instead of a further attempt. `object`: its resource.
+std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const JobNodes& nodes) {
+  const Object& cluster = nodes.cluster;
+  const bool awaits_restore = kube::StringAt(cluster, "status.restore.state") == "Pending";
+  if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
+  if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores); !allowed)
+    return JobState{"Failed", "UrlNotAllowed", allowed.error().message};
+  const bool first = job.restores && job.of_operator;
+  if (first && !awaits_restore) {
+    return JobState{"Failed", "RanBefore",
+                    "only a new cluster runs its first restore; to restore now, choose another name"};
+  }
+  // A backup would lack data, count as the latest, and let a schedule delete the backup that is being restored. The
+  // objects of another restore would stay in place of those of the first one.
+  if (awaits_restore &&
+      !(first && IsFirstRestoreOf(object, kube::UidOf(cluster), kube::StringAt(cluster, "status.clusterID")))) {
+    return JobState{"Pending", kClusterRestoring,
+                    fmt::format("the cluster {} has not restored spec.restoreFrom yet", job.cluster)};
+  }
+  if (!job.restores) return std::nullopt;
+  if (!first && !job.run && job.attempts == 0 && IsOlderThanData(object, cluster)) {
+    return JobState{
+        "Failed", kOlderThanData,
+        fmt::format("this restore was created before the cluster {} had restored spec.restoreFrom, and does not "
+                    "run, since it may be left from an earlier cluster and would take back later changes. "
+                    "Remove it from your manifests; to restore now, choose another name",
+                    job.cluster)};
+  }
+  if (std::string paused = WhyPaused(cluster); !paused.empty())
+    return JobState{"Pending", kClusterPaused, std::move(paused)};
+  return std::nullopt;
+}
+
+// Whether a restore with its name and spec may run later.
+bool MayBeCreatedAgain(const Job& job) {
+  const kube::Condition* ready = job.conditions.Get("Ready");
+  if (ready != nullptr && ready->reason == kOlderThanData) return false;
+  return job.HasChangedNothing() || job.WasOnlyTurnedAway();
 }
 
 }  // namespace
@@ -146,20 +187,9 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
 
 NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
-  if (!nodes.unavailable.empty()) return Report(subject, {"Pending", "ClusterUnavailable", nodes.unavailable});
-  if (const Status allowed = CheckUrlAllowed(nodes.cluster, job.asks.url, job.restores); !allowed)
-    return Report(subject, {"Failed", "UrlNotAllowed", allowed.error().message});
-  const bool awaits_restore = kube::StringAt(nodes.cluster, "status.restore.state") == "Pending";
-  if (job.restores && job.of_operator && !awaits_restore) {
-    return Report(subject, {"Failed", "RanBefore",
-                            "only a new cluster runs its first restore; to restore now, choose another name"});
-  }
-  // Such a backup would lack data, count as the latest, and let a schedule delete the backup that is being restored.
-  if (!job.restores && awaits_restore) {
-    return Report(subject, {"Pending", "ClusterRestoring",
-                            fmt::format("the cluster {} has not restored spec.restoreFrom yet", job.cluster)});
-  }
+  if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes)) return Report(subject, *obstacle);
   JobRun run{job.id, "", job.run ? job.run->at : kube::Time(Now())};
+  run.status_lost = job.run && (job.run->status_lost || job.node.empty());
   if (job.restores) {
     auto backup = ChooseBackup(job, nodes);
     if (!backup) return Report(subject, backup.error());
@@ -217,9 +247,11 @@ NextPass JobReconciler::Cancel(Subject* subject) {
   const auto nodes = NodesOf(*subject);
   if (!nodes) return tl::unexpected(nodes.error());
   bool may_run = job.state == "Running" && nodes->pods.contains(job.node) && NodeNamed(*nodes, job.node) == nullptr;
+  bool known_to_node = false;
   for (const NodeView& node : nodes->ready) {
     admin::Client admin = nodes_.connect(node, nodes_.timeout);
     const auto progress = admin.GetOperation<admin::Backup>(job.id);
+    known_to_node |= progress.has_value();
     if (progress ? progress->state != "running" : progress.error().code == Errc::kNotFound) continue;
     may_run |= progress.has_value() || job.node.empty() || job.node == node.name;
     if (!progress) continue;
@@ -230,6 +262,11 @@ NextPass JobReconciler::Cancel(Subject* subject) {
   const WallMicros deleted =
       kube::ParseTime(kube::StringAt(subject->object(), "metadata.deletionTimestamp")).value_or(0);
   if (may_run && Now() < deleted + kSilenceMax) return kPollCancelled;
+  if (job.restores && !nodes->cluster.empty() && MayBeCreatedAgain(job) && (job.HasEnded() || !known_to_node)) {
+    // A log that cannot be written does not keep the resource.
+    const auto forgotten = RestoreLog(client(), nodes->cluster).Release(job);
+    if (!forgotten && !IsRefused(forgotten.error())) return tl::unexpected(forgotten.error());
+  }
   return After(subject->WriteMetadata(released), std::nullopt);
 }
 
@@ -254,7 +291,7 @@ NextPass JobReconciler::Close(Subject* subject) {
       RestoreLog restores(client(), std::move(*cluster));
       // A restore of an earlier release is noted only now.
       const auto logged =
-          job.HasChangedNothing() ? restores.Release(job) : restores.Claim(job).map([](const auto& /*earlier*/) {});
+          MayBeCreatedAgain(job) ? restores.Release(job) : restores.Claim(job).map([](const auto& /*earlier*/) {});
       if (!logged) return tl::unexpected(logged.error());
     }
   }

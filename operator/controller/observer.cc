@@ -239,6 +239,30 @@ void AskForRepairOf(const NodeAdminOptions& options, const ClusterStatus& status
   observed->repair = AskForRepair(options, *node, RepairIdOf(*status.operation));
 }
 
+Answer<void> ReadFirstRestore(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
+                              Observed* observed) {
+  const auto found = reader.Get(DynamoRestores(), spec.namespace_, FirstRestoreName(spec.name));
+  if (!found) return tl::unexpected(found.error());
+  const Object restore = found->value_or(Object{});
+  const Job job = ParseJob(restore);
+  observed->restore_message = "not begun yet";
+  if (!job.being_deleted && IsFirstRestoreOf(restore, spec.uid, status.cluster_id)) {
+    if (const kube::Condition* ready = job.conditions.Get("Ready")) observed->restore_message = ready->message;
+    observed->restore_state = job.state;
+    observed->restore_ended_at = job.ended_at;
+    std::tie(observed->restore_url, observed->restore_backup) = std::pair(job.asks.url, job.asks.backup);
+    return {};
+  }
+  // The spec of a DynamoRestore cannot change. The next one takes a corrected spec.restoreFrom.
+  std::tie(observed->restore_url, observed->restore_backup) = spec.restore_url.empty()
+                                                                  ? std::pair(status.restore.url, status.restore.backup)
+                                                                  : std::pair(spec.restore_url, spec.restore_backup);
+  // What belongs to something else stays, and is reported when the objects are applied.
+  observed->restore_name_in_use = BelongsTo(restore, spec);
+  if (observed->restore_name_in_use && !job.being_deleted) observed->stale_restore_uid = job.id;
+  return {};
+}
+
 }  // namespace
 
 RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const OperatorOptions& options,
@@ -261,7 +285,8 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   }
   input.ring_formed = status.ring_epoch > 0;
   input.replicas = std::move(replicas);
-  input.restore = {status.restore.state, observed.restore_url, observed.restore_backup};
+  if (!observed.restore_name_in_use)
+    input.restore = {status.restore.state, observed.restore_url, observed.restore_backup};
   input.backup_authority = observed.backup_authority;
   input.pod_monitors = observed.pod_monitors;
   input.cert_manager = observed.cert_manager;
@@ -340,17 +365,8 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     observed.backup_authority = !Held(secret->value_or(Object{}), "ca.crt").empty();
   }
   if (status.ring_epoch > 0 && status.restore.IsPending()) {
-    const auto restore = reader.Get(DynamoRestores(), spec.namespace_, spec.FirstRestoreName());
-    if (!restore) return tl::unexpected(restore.error());
-    const Job job = ParseJob(restore->value_or(Object{}));
-    const kube::Condition* ready = job.conditions.Get("Ready");
-    observed.restore_state = job.state;
-    observed.restore_message = ready == nullptr ? "not begun yet" : ready->message;
-    // The spec of a DynamoRestore cannot change. The next one takes a corrected spec.restoreFrom.
-    std::tie(observed.restore_url, observed.restore_backup) =
-        restore->has_value()       ? std::pair(job.asks.url, job.asks.backup)
-        : spec.restore_url.empty() ? std::pair(status.restore.url, status.restore.backup)
-                                   : std::pair(spec.restore_url, spec.restore_backup);
+    if (const auto looked = ReadFirstRestore(reader, spec, status, &observed); !looked)
+      return tl::unexpected(looked.error());
   }
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
@@ -360,7 +376,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
 
   const auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
   if (!leftovers) return tl::unexpected(leftovers.error());
-  observed.objects_current = leftovers->empty();
+  observed.objects_current = leftovers->empty() && observed.stale_restore_uid.empty();
   const std::vector<int> replicas(spec.racks.size(), 0);  // Ignored by the comparison.
   for (const RenderedObject& rendered : RenderAll(InputOf(spec, status, options, observed, replicas))) {
     const auto state = CompareObject(reader, spec, rendered);

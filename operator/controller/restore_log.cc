@@ -53,7 +53,9 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   if (!log) return tl::unexpected(log.error());
   const std::string data_id = kube::StringAt(cluster_, "status.clusterID");
   const kube::Object known = EntryOf(*log, job);
-  if (!known.empty() && kube::StringAt(known, "clusterID") == data_id) {
+  const bool inherits =
+      kube::Find(cluster_, "spec.restoreFrom") != nullptr || kube::Find(cluster_, "status.restore") != nullptr;
+  if (!known.empty() && (inherits || kube::StringAt(known, "clusterID") == data_id)) {
     if (kube::StringAt(known, "uid") == job.id) return std::nullopt;
     return kube::StringAt(known, "at");
   }

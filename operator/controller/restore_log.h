@@ -16,7 +16,8 @@ class RestoreLog {
   RestoreLog(kube::RestClient* client, kube::Object cluster) : client_(client), cluster_(std::move(cluster)) {}
 
   // Notes the restore, unless another resource with its name and spec has been noted for the same data. Returns the
-  // time of that one. kInvalid: the ConfigMap belongs to something else.
+  // time of that one. A cluster with spec.restoreFrom goes on with the data of the earlier ones. kInvalid: the
+  // ConfigMap belongs to something else.
   kube::Answer<std::optional<std::string>> Claim(const Job& job);
   // Forgets the restore, which has changed nothing.
   kube::Answer<void> Release(const Job& job);

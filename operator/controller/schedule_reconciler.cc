@@ -20,6 +20,10 @@ kube::json::value TimeOrNull(std::optional<WallMicros> time) {
   return time ? kube::json::value(kube::Time(*time)) : kube::json::value(nullptr);
 }
 
+kube::json::value NameOrNull(const std::string& name) {
+  return name.empty() ? kube::json::value(nullptr) : kube::json::value(name);
+}
+
 Result<CronSchedule> CronOf(const Object& schedule, WallMicros now) {
   auto cron = CronSchedule::Parse(StringAt(schedule, "spec.schedule"));
   if (!cron) return Fail(Errc::kInvalidArgument, "spec.schedule: " + cron.error().message);
@@ -173,7 +177,10 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   }
 
   const std::optional<WallMicros> next = schedule.suspended() ? std::nullopt : cron.After(now);
-  Object status{{"next", TimeOrNull(next)}, {"lastCompleteTime", TimeOrNull(schedule.LastCompleteTime())}};
+  Object status{{"next", TimeOrNull(next)},
+                {"lastComplete", NameOrNull(schedule.LastComplete())},
+                {"lastCompleteTime", TimeOrNull(schedule.LastCompleteTime())},
+                {"lastFailed", NameOrNull(schedule.LastFailed())}};
   std::optional<JobState> trouble = ObstacleOf(object, *cluster);
   bool active = schedule.busy() || trouble;
   if (const std::optional<WallMicros> due = schedule.Due(); due && !trouble && schedule.Obsolete() == nullptr) {
@@ -192,7 +199,6 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   if (schedule.suspended()) trouble.reset();
 
   if (const Job* newest = schedule.NewestComplete()) {
-    status["lastComplete"] = newest->name;
     if (kube::IntAt(object, "spec.keep") > 0 && StringAt(object, "status.lastCleaned") != newest->name) {
       const auto deletion = DeleteOld(object, schedule, *newest);
       if (!deletion) return tl::unexpected(deletion.error());

@@ -161,18 +161,21 @@ Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& bef
 }
 
 // The kubelet takes up to a minute or two to bring a changed Secret into a pod. Earlier releases lack the gauge.
-Answer<std::string> UserReconciler::NodeWithout(const Object& cluster, const std::string& file) {
+UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const std::string& file) {
   const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), kube::NameOf(cluster));
-  if (!nodes) return tl::unexpected(nodes.error());
+  // The condition alone remembers that a password has changed, so it is written after an error, too.
+  if (!nodes) return {"the nodes are unknown: " + nodes.error().message, kPollNodesForUsers};
+  if (nodes->ready.empty()) return {fmt::format("no node of {} is ready", kube::NameOf(cluster)), kPollMissing};
   const std::string sample = fmt::format("\n{} ", kUsersFileHashGauge);
   const auto wanted = static_cast<double>(UsersFileHash(file));
   for (const NodeView& node : nodes->ready) {
-    const std::string metrics = nodes_.connect(node, nodes_.timeout).GetMetrics().value_or("");
-    const size_t at = metrics.find(sample);
-    if (at != std::string::npos && std::strtod(metrics.c_str() + at + sample.size(), nullptr) != wanted)
-      return node.name;
+    const auto metrics = nodes_.connect(node, nodes_.timeout).GetMetrics();
+    if (!metrics) return {node.name + " does not say which users it has", kPollMissing};
+    const size_t at = metrics->find(sample);
+    if (at != std::string::npos && std::strtod(metrics->c_str() + at + sample.size(), nullptr) != wanted)
+      return {node.name + " has not read the changed users yet", kPollNodesForUsers};
   }
-  return "";
+  return {"", kPollMissing};
 }
 
 NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& name) {
@@ -214,8 +217,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));
   };
   const bool any_new = std::ranges::any_of(std::views::iota(size_t{0}, users.size()), is_new);
-  const auto behind = any_new ? NodeWithout(*cluster, table.File()) : Answer<std::string>("");
-  if (!behind) return tl::unexpected(behind.error());
+  const Lag lag = any_new ? LagOfNodes(*cluster, table.File()) : Lag{"", kPollMissing};
 
   Answer<void> result;
   bool all_ready = true;
@@ -225,11 +227,11 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       continue;
     }
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
-    if (!behind->empty() && is_new(i)) verdict = {"NodesPending", *behind + " has not read the changed users yet"};
+    if (!lag.message.empty() && is_new(i)) verdict = {"NodesPending", lag.message};
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }
-  return After(result, all_ready ? kPollUsers : behind->empty() ? kPollMissing : kPollNodesForUsers);
+  return After(result, all_ready ? kPollUsers : lag.poll);
 }
 
 kube::ReconcileResult UserReconciler::Reconcile(const std::string& key) {

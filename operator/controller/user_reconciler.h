@@ -34,6 +34,11 @@ class UserReconciler final : public kube::Reconciler {
     std::string text;  // Empty: the user has none yet.
     Verdict verdict = {};
   };
+  // Why the nodes may lack the users, and when to ask again.
+  struct Lag {
+    std::string message;  // Empty: some nodes are ready, and all of them have the users.
+    Duration poll;
+  };
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
   // Puts the user into the table, as far as that is possible.
@@ -46,8 +51,7 @@ class UserReconciler final : public kube::Reconciler {
   kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table);
   // The Secret, or an empty object. kInvalid: it is not the owner's.
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);
-  // A ready node that says that it uses another file; empty: none does.
-  kube::Answer<std::string> NodeWithout(const kube::Object& cluster, const std::string& file);
+  Lag LagOfNodes(const kube::Object& cluster, const std::string& file);
   kube::Answer<void> Report(const kube::Object& user, const Verdict& verdict);
 
   kube::RestClient* const client_;

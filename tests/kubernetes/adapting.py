@@ -153,8 +153,8 @@ def user(kube: Kubernetes) -> str:
     kube.apply(json.dumps({"apiVersion": "dynamo.internal/v1alpha1", "kind": "DynamoUser", "metadata": {"name": "shop"}, "spec": {
         "cluster": "demo", "grants": [{"permissions": ["riak_kv.get", "riak_kv.list_keys"], "type": "siblings"}]}}))
     patch(kube, tls={"clients": "Required"}, auth={"enabled": True})
-    kube.kubectl("wait", "--for=condition=Ready", "dynamouser/shop", "--timeout=60s")
     clusters.wait_until_ready(kube, "demo", 600)
+    kube.kubectl("wait", "--for=condition=Ready", "dynamouser/shop", "--timeout=60s")
     wait_for("the Secret to have the address", 60, lambda: "uri" in kube.get("secrets", "shop-dynamo")["data"])
     kube.apply(READER)
     kube.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/reader", "--timeout=60s")

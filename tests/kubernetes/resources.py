@@ -71,7 +71,7 @@ def password(kube: Kubernetes) -> str:
     if kube.kubectl("get", "secret", "shop-dynamo", "--ignore-not-found"):
         raise Failed("a Secret without the label was copied")
     kube.kubectl("label", "secret", "private", "dynamo.internal/password=true")
-    await_reason(kube, "dynu/shop", "Ready")
+    wait_for("the password to be copied", 60, lambda: kube.kubectl("get", "secret", "shop-dynamo", "--ignore-not-found"))
     kube.kubectl("delete", "dyn/closed")
     return "only a Secret with the label is read"
 

@@ -60,6 +60,7 @@ spec:
                 lastBackup: {type: string, description: Name of the last DynamoBackup.}
                 lastComplete: {type: string, description: Name of the last one that is complete.}
                 lastCompleteTime: {type: string, format: date-time, description: Time when that backup ended.}
+                lastFailed: {type: string, description: "Name of a later one that has failed, or was deleted before it was complete."}
                 lastCleaned: {type: string, description: Name of the one after which old backups were deleted last.}
                 next: {type: string, format: date-time, nullable: true, description: Time of the next backup.}
                 conditions:

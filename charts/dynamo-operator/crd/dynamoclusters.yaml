@@ -57,7 +57,7 @@ spec:
                 replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. New nodes join together; others leave one at a time."}
                 version: {type: string, minLength: 1, maxLength: 255, default: "0.1.0", description: Version of the nodes. It is the tag of the operator's default image.}
                 image: {type: string, maxLength: 500, description: "Container image of the nodes, with its tag. Overrides version."}
-                paused: {type: boolean, default: false, description: "If true, the operator only observes the cluster, reports its status and renews its certificates."}
+                paused: {type: boolean, default: false, description: "If true, the operator only observes the cluster, reports its status and renews its certificates. Restores and changes of bucket types wait; backups and users go on."}
                 hibernated: {type: boolean, default: false, description: "If true, all pods are stopped and their volumes kept. A running change of the ring is completed first. false starts the same nodes again."}
                 restartToken: {x-kubernetes-int-or-string: true, maxLength: 253, default: "", description: Any change of this value triggers a rolling restart.}
                 ring:
@@ -433,6 +433,7 @@ spec:
                     state: {type: string, description: "Pending, Complete, Partial or Failed."}
                     url: {type: string, description: Where the backup is.}
                     backup: {type: string, description: ID of the backup. Empty if it was the latest.}
+                    endedAt: {type: string, format: date-time, description: Time when the restore ended. A DynamoRestore that was created earlier does not run.}
                 suspicion:
                   type: object
                   nullable: true

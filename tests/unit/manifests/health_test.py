@@ -77,6 +77,8 @@ class HealthTest(unittest.TestCase):
         for condition in ("Paused True Paused", "Hibernated True Hibernated"):
             self.assertEqual(health("DynamoCluster", "Ready False Progressing", condition), "Suspended: Ready")
         self.assertEqual(health("DynamoBackupSchedule", "Ready True Suspended"), "Suspended: Ready")
+        for kind in ("DynamoRestore", "DynamoBucketType"):
+            self.assertEqual(health(kind, "Ready False ClusterPaused"), "Suspended: Ready")
 
 
 if __name__ == "__main__":

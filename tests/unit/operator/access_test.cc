@@ -83,6 +83,27 @@ TEST_F(AccessTest, UserIsReadyOnceTheNodesHaveIt) {
   for (const char* name : {"old", "new"}) EXPECT_EQ(Said("users", name), "True Ready: ");
 }
 
+TEST_F(AccessTest, UserIsNotReadyWithoutTheWordOfTheReadyNodes) {
+  silent = {"demo-a-1"};
+  AddUser("shop");
+  PassUsers();
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False NodesPending: demo-a-1"));
+  silent.clear();
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "True Ready: ");
+
+  Delete("secrets", "shop-dynamo");
+  fate = [](const http::Request& request) {
+    return request.target.find("/pods") == std::string::npos ? Fate::kAnswered : Fate::kFails;
+  };
+  PassUsers();
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False NodesPending")) << "it has a new password";
+  fate = nullptr;
+  for (const std::string pod : {"demo-a-0", "demo-a-1"}) api.Do("DELETE", "/api/v1/namespaces/shop/pods/" + pod);
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "False NodesPending: no node of demo is ready");
+}
+
 TEST_F(AccessTest, LineEndIsNoPartOfANewPassword) {
   AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
   for (const char* end : {"\n", "\r\n"}) {
@@ -196,6 +217,40 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type", "demo-a-1 change-bucket-type"));
   ring.types.back().policy = "lww";
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
+}
+
+TEST_F(AccessTest, BucketTypeThatSparesNoNodeNeedsTheConsentOfTheCluster) {
+  ring.types.push_back({"there", "siblings", "sync"});
+  ring.types.back().n_val = 1;
+  Add("buckettypes", "there", {{"typeName", "there"}, {"replicas", 1}});
+  EXPECT_EQ(SettledType("there"), "True Ready: ");
+  Add("buckettypes", "one", {{"typeName", "one"}, {"replicas", 1}});
+  Add("buckettypes", "two", {{"typeName", "two"}, {"replicas", 2}});
+  for (const char* name : {"one", "two"}) EXPECT_THAT(SettledType(name), StartsWith("False TooFewReplicas"));
+  EXPECT_THAT(Asked(), ElementsAre());
+  Patch("clusters", "demo", {{"metadata", {{"annotations", {{kAllowReplicasAnnotation, "one"}}}}}});
+  EXPECT_EQ(SettledType("one"), "True Ready: ");
+  Patch("clusters", "demo", {{"spec", {{"replication", {{"factor", 2}}}}}});
+  EXPECT_EQ(SettledType("two"), "True Ready: ");
+  Patch("clusters", "demo", {{"spec", {{"replication", {{"factor", 5}}}}}});
+  Add("buckettypes", "usual", {{"typeName", "usual"}});
+  EXPECT_EQ(SettledType("usual"), "True Ready: ");
+}
+
+TEST_F(AccessTest, PausedClusterGetsUsersButNoChangeOfBucketTypes) {
+  Add("buckettypes", "carts", {{"typeName", "carts"}});
+  EXPECT_EQ(SettledType("carts"), "True Ready: ");
+  Patch("clusters", "demo", {{"spec", {{"paused", true}}}});
+  EXPECT_EQ(SettledType("carts"), "True Ready: ");
+  Patch("buckettypes", "carts", {{"spec", {{"replicas", 5}}}});
+  Add("buckettypes", "new", {{"typeName", "new"}});
+  for (const char* name : {"carts", "new"}) EXPECT_THAT(SettledType(name), StartsWith("False ClusterPaused"));
+  EXPECT_EQ(Asked().size(), 1u);
+  AddUser("shop");
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "True Ready: ");
+  Patch("clusters", "demo", {{"spec", {{"paused", false}}}});
+  for (const char* name : {"carts", "new"}) EXPECT_EQ(SettledType(name), "True Ready: ");
 }
 
 TEST_F(AccessTest, BucketTypeTakesNoReplicasFromOthers) {

@@ -10,6 +10,7 @@
 
 #include "common/admin/metrics_text.h"
 #include "operator/cluster/cron.h"
+#include "operator/cluster/spec.h"
 #include "tests/unit/operator/resource_world.h"
 #include "tests/unit/operator/world.h"
 
@@ -88,6 +89,13 @@ class JobTest : public ::testing::Test, protected ResourceWorld {
   void RunFor(Duration time) {
     clock.Advance(time);
     for (int round = 0; round < 6; ++round) PassAll(), EndJobs();
+  }
+  void SetClusterStatus(const Object& fields) {
+    api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", fields}});
+  }
+  void AddFirstRestore(const char* cluster_id) {
+    Add("restores", "demo-initial", {},
+        {{"labels", {{kManagedByLabel, kOperatorName}, {kClusterIdLabel, cluster_id}}}});
   }
   int64_t ScheduleGauge(const std::string& name) {
     return metrics.gauge("dynamo_operator_schedule_" + name, "", {{"name", "hourly"}, {"namespace", "shop"}}).value();
@@ -191,9 +199,11 @@ TEST_F(JobTest, UsesOnlyTheUrlsThatItsClusterAllows) {
     Pass("backups", name), EndJobs();
     return Said("backups", name);
   };
-  for (const char* url : {"s3://b/demo", "s3://b/demo/weekly", "file:///backups/"})
+  for (const char* url :
+       {"s3://b/demo", "s3://b/demo/weekly", "file:///backups/", "file:///backups/v1..2", "s3://b/demo/..a/b../..."})
     EXPECT_THAT(said(url), StartsWith("False Running")) << url;
-  for (const char* url : {"s3://b/demon", "s3://b", "file:///backups/../var/lib/dynamo", "file:///backups/%2e%2E "})
+  for (const char* url : {"s3://b/demon", "s3://b", "file:///backups/../var/lib/dynamo", "file:///backups/%2e%2E ",
+                          "file:///backups/a%2f..%2f..", "s3://b/demo/..\\other"})
     EXPECT_THAT(said(url), StartsWith("False UrlNotAllowed")) << url;
 }
 
@@ -266,6 +276,109 @@ TEST_F(JobTest, ARestoreThatIsCreatedAgainDoesNotRunAgain) {
   Add("restores", "back");
   RunFor({});
   EXPECT_EQ(begun.size(), 3u) << "a new cluster of the same name";
+}
+
+TEST_F(JobTest, RestoreThatIsOlderThanTheDataOfItsClusterDoesNotRun) {
+  StoreBackup("good");
+  Add("restores", "unseen");
+  Add("restores", "back");
+  SetClusterStatus({{"restore", {{"state", "Pending"}}}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False ClusterRestoring"));
+  clock.Advance(std::chrono::minutes(1));
+  Add("restores", "later");
+  Pass("restores", "later");
+  SetClusterStatus({{"restore", {{"state", "Complete"}, {"endedAt", kube::Time(clock.Wall())}}}});
+  RunFor({});
+  for (const char* name : {"unseen", "back"}) EXPECT_THAT(Said("restores", name), StartsWith("False OlderThanData"));
+  EXPECT_EQ(Said("restores", "later"), "True Complete: 7 objects");
+  Delete("restores", "back");
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore")) << "Git brings it back";
+  EXPECT_EQ(begun.size(), 1u);
+}
+
+TEST_F(JobTest, RestoreThatHasWaitedForTheFirstOneDoesNotRunIfItsEndIsUnknown) {
+  StoreBackup("good");
+  SetClusterStatus({{"restore", {{"state", "Pending"}}}});
+  Add("restores", "back");
+  Restore();
+  SetClusterStatus({{"restore", {{"state", "Complete"}}}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False OlderThanData"));
+}
+
+TEST_F(JobTest, ClusterThatBeginsWithABackupKnowsTheRestoresOfTheEarlierOne) {
+  StoreBackup("good");
+  Add("restores", "back");
+  RunFor({});
+  Delete("restores", "back");
+  SetClusterStatus(
+      {{"clusterID", "other"}, {"restore", {{"state", "Complete"}, {"endedAt", kube::Time(clock.Wall())}}}});
+  clock.Advance(std::chrono::minutes(1));
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
+  EXPECT_EQ(begun.size(), 1u);
+}
+
+TEST_F(JobTest, OnlyTheFirstRestoreOfThisDataRuns) {
+  StoreBackup("good");
+  SetClusterStatus({{"restore", {{"state", "Pending"}}}});
+  AddFirstRestore("earlier");
+  RunFor({});
+  EXPECT_THAT(Asked(), IsEmpty());
+  Delete("restores", "demo-initial");
+  AddFirstRestore("0123abcd-4567");
+  RunFor({});
+  EXPECT_EQ(Said("restores", "demo-initial"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, RestoreThatIsDeletedBeforeANodeBeginsItMayBeCreatedAgain) {
+  StoreBackup("good");
+  busy = {"demo-a-0", "demo-a-1"};
+  Add("restores", "back");
+  Restore(), Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False NodesBusy"));
+  Delete("restores", "back");
+  Restore();
+  busy.clear();
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_EQ(Said("restores", "back"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, RestoreThatIsDeletedBetweenItsAttemptsDoesNotRunAgain) {
+  StoreBackup("good");
+  for (const std::string name : {"counted", "forgotten"}) {
+    Add("restores", name);
+    Pass("restores", name);
+    RestartNodes();
+    if (name == "forgotten") LoseStatus("restores", name);
+    busy = {"demo-a-0", "demo-a-1"};
+    Pass("restores", name), Pass("restores", name);
+    EXPECT_THAT(Said("restores", name), StartsWith("False NodesBusy"));
+    Delete("restores", name);
+    Pass("restores", name);
+    busy.clear();
+    Add("restores", name);
+    Pass("restores", name);
+    EXPECT_THAT(Said("restores", name), StartsWith("False RanBefore")) << name;
+  }
+}
+
+TEST_F(JobTest, PausedClusterIsBackedUpButNotRestored) {
+  StoreBackup("good");
+  Patch("clusters", "demo", {{"spec", {{"paused", true}}}});
+  Add("restores", "back");
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  RunFor(std::chrono::hours(1));
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False ClusterPaused"));
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-0 backup"));
+  Patch("clusters", "demo", {{"spec", {{"paused", false}}}});
+  RunFor({});
+  EXPECT_EQ(Said("restores", "back"), "True Complete: 7 objects");
 }
 
 TEST_F(JobTest, DeletingAJobCancelsIt) {
@@ -362,6 +475,29 @@ TEST_F(JobTest, BackupsThatOnlyCarryTheLabelOfAScheduleDoNotHideItsFailures) {
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
 }
 
+TEST_F(JobTest, ScheduleRemembersAFailureUntilABackupIsComplete) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  RunFor(std::chrono::hours(1));
+  for (const bool seen : {true, false}) {
+    clock.Advance(std::chrono::hours(1));
+    PassAll(), EndJobs("failed"), PassAll();
+    if (seen) PassAll();
+    Delete("backups", Names("backups").back());
+    RunFor({});
+    EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed")) << seen;
+    clock.Advance(std::chrono::hours(1));
+    PassAll(), PassAll();
+    EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed")) << "the next one still runs";
+    RunFor({});
+    EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
+  }
+  const int64_t complete = ScheduleGauge("last_complete_timestamp_seconds");
+  Delete("backups", Names("backups").back());
+  RunFor({});
+  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ") << "the files of a complete one stay";
+  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), complete);
+}
+
 TEST_F(JobTest, TheOperatorsLabelDoesNotLetARestoreRunAgain) {
   StoreBackup("good");
   for (const char* name : {"back", "back", "demo-initial"}) {
@@ -412,6 +548,59 @@ TEST(FirstRestore, FillsANewClusterOnce) {
   EXPECT_TRUE(other.RunUntilReady());
   EXPECT_TRUE(other.api.Get(path).empty()) << "the cluster has data of its own";
   EXPECT_THAT(other.GetCondition("Ready").message, HasSubstr("ignored: spec.restoreFrom"));
+}
+
+// The first restore of a lost cluster, as an export has it. `cluster_id`: empty in that of an earlier release.
+Object ExportedFirstRestore(const std::string& cluster_id, bool annotated) {
+  Object labels{{kManagedByLabel, kOperatorName}, {"app.kubernetes.io/instance", "demo"}};
+  if (!cluster_id.empty()) labels[kClusterIdLabel] = cluster_id;
+  Object restore{{"metadata", {{"name", "demo-initial"}, {"labels", std::move(labels)}}},
+                 {"spec", {{"cluster", "demo"}, {"url", "s3://backups/old"}}},
+                 {"status", {{"state", "Complete"}}}};
+  if (annotated) {
+    const std::string run = EncodeRun(ParseJob(restore), {"lost", "b1", "2026-01-01T00:00:00Z", "Complete"});
+    restore["metadata"].get_object()["annotations"] = Object{{kRunAnnotation, run}};
+  }
+  return restore;
+}
+
+TEST(FirstRestore, OfAnEarlierClusterIsReplaced) {
+  const std::string path = ResourceWorld::PathOf("restores", "demo-initial");
+  for (const char* cluster_id : {"earlier", ""}) {
+    World world;
+    world.api.Do("POST", ResourceWorld::PathOf("restores"), ExportedFirstRestore(cluster_id, /*annotated=*/false));
+    world.Apply({{"restoreFrom", {{"url", "s3://backups/new"}}}});
+    EXPECT_FALSE(world.RunUntilReady(20)) << cluster_id;
+    EXPECT_EQ(StringAt(world.api.Get(path), "spec.url"), "s3://backups/new");
+    world.api.Do("PATCH", path + "/status", {{"status", {{"state", "Complete"}, {"endedAt", "2026-02-03T04:05:06Z"}}}});
+    EXPECT_TRUE(world.RunUntilReady());
+    EXPECT_EQ(StringAt(world.Cluster(), "status.restore.endedAt"), "2026-02-03T04:05:06Z");
+  }
+}
+
+TEST(FirstRestore, IsNotEndedByAnExportThatIsAppliedOverIt) {
+  const std::string path = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  world.api.Do("PATCH", path, ExportedFirstRestore("", /*annotated=*/true));
+  world.api.Do("PATCH", path, {{"metadata", {{"finalizers", json::array{kCancelFinalizer}}}}});
+  EXPECT_FALSE(world.RunUntilReady(3));
+  EXPECT_TRUE(kube::IsBeingDeleted(world.api.Get(path)));
+  world.api.Do("PATCH", path, {{"metadata", {{"finalizers", nullptr}}}});
+  EXPECT_FALSE(world.RunUntilReady(3));
+  EXPECT_EQ(StringAt(world.api.Get(path), "spec.url"), "s3://backups/old");
+  EXPECT_EQ(StringAt(world.api.Get(path), "status.state"), "");
+}
+
+TEST(FirstRestore, ThatAnEarlierReleaseHasBegunGoesOn) {
+  const std::string path = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  world.api.Do("PATCH", path, {{"metadata", {{"labels", {{kClusterIdLabel, nullptr}}}}}});
+  world.api.Do("PATCH", path + "/status", {{"status", {{"state", "Complete"}}}});
+  EXPECT_TRUE(world.RunUntilReady());
 }
 
 TEST(FirstRestore, ThatHasFailedEndsWhenItsFieldIsRemoved) {

@@ -291,6 +291,14 @@ TEST(Objects, ClientsOfRedisReachTheirPort) {
   EXPECT_THAT(json::serialize(RenderClientService(Zones())), Not(HasSubstr("redis")));
 }
 
+TEST(Objects, BindingHasHttpsWhereClientsLogIn) {
+  for (const bool login : {false, true}) {
+    const ClusterSpec spec = SpecOf({{"tls", {{"clients", "Optional"}}}, {"auth", {{"enabled", login}}}});
+    EXPECT_EQ(Base64Decode(StringAt(RenderBinding(InputFor(spec)), "data.uri")),
+              login ? "https://demo.shop.svc:8098" : "http://demo.shop.svc:8098");
+  }
+}
+
 TEST(Objects, PodMonitorIsRenderedIfRequestedAndSupported) {
   const ClusterSpec spec = SpecOf({{"monitoring", {{"podMonitor", true}, {"labels", {{"team", "shop"}}}}}});
   const Object monitor = RenderPodMonitor(spec);
