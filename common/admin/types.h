@@ -402,7 +402,7 @@ struct Repair {
 //  verify-backup  url, backup
 //  restore        url, backup, replace, dry_run, bucket_type, bucket, key
 //  delete-backup  url, and either backup or keep
-//  cancel-backup  none; the answer is the operation that was running
+//  cancel-backup  see cancel_backup.h; the answer is the operation that was running
 struct BackupOperation {
   std::string url;
   std::string backup;  // Id; empty: a new one by the time, or to verify and restore the latest.

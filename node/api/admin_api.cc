@@ -9,6 +9,7 @@
 #include <charconv>
 #include <utility>
 
+#include "common/admin/cancel_backup.h"
 #include "common/admin/json.h"
 #include "common/admin/metrics_text.h"
 #include "common/base/text.h"
@@ -72,6 +73,17 @@ Result<TopologyChange> ChangeOf(const admin::Operation& operation, const std::st
   const auto wanted = admin::FromJson<admin::MemberOperation>(body);
   if (!wanted) return Fail(wanted.error());
   return FromAdmin(*wanted, operation.type, operation.id, known);
+}
+
+// A node runs one job at a time, so a job that runs is the one that CancelJob ends.
+Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) {
+  const auto wanted = admin::FromJson<admin::CancelBackupOperation>(body);
+  if (!wanted) return Fail(wanted.error());
+  if (wanted->operation_id.empty()) return {};
+  const auto job = backups.Job(wanted->operation_id);
+  if (job && job->state == BackupProgress::State::kRunning) return {};
+  return Fail(Errc::kNotFound,
+              fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
 }
 
 // nullopt: no number.
@@ -429,7 +441,10 @@ Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
   const std::string type = TypeOf(body);
   if (type == kRepair) co_return StartRepair(id, body);
   if (IsBackupOperation(type)) co_return StartBackup(id, type, body);
-  if (type == kCancelBackup) co_return CancelBackup();
+  if (type == kCancelBackup) {
+    const Status runs = CheckNamedJobRuns(*backups_, body);
+    co_return runs ? CancelBackup() : JsonError(runs.error());
+  }
   if (type != kCreate && type != kCreateType && !IsChange(type)) {
     co_return JsonError(
         {Errc::kInvalidArgument,

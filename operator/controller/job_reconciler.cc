@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/admin/cancel_backup.h"
 #include "common/base/text.h"
 #include "operator/controller/restore_log.h"
 
@@ -255,7 +256,8 @@ NextPass JobReconciler::Cancel(Subject* subject) {
     if (progress ? progress->state != "running" : progress.error().code == Errc::kNotFound) continue;
     may_run |= progress.has_value() || job.node.empty() || job.node == node.name;
     if (!progress) continue;
-    const auto cancelled = admin.Start<admin::Backup>(job.id + "-cancel", "cancel-backup", admin::BackupOperation{});
+    const auto cancelled =
+        admin.Start<admin::Backup>(job.id + "-cancel", "cancel-backup", admin::CancelBackupOperation{job.id});
     log().Info("job_cancelled kind={} name={} node={} error={}", resource().kind, kube::KeyOf(subject->object()),
                node.name, Quoted(cancelled ? "" : cancelled.error().message));
   }

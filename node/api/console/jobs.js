@@ -1,11 +1,11 @@
 // What runs: changes of the members, repairs, backups and restores.
 import { h, bar, link } from './dom.js';
 import { known, refresh } from './data.js';
-import { start } from './api.js';
+import { get, start } from './api.js';
 import { confirmed } from './dialog.js';
 import { mark } from './overview.js';
 import { nameOfChange, progressOf } from './ring.js';
-import { bytes, list, plural, whole } from './text.js';
+import { bytes, encode, list, plural, whole } from './text.js';
 
 const kTitles = {
   repair: 'Repair',
@@ -17,7 +17,7 @@ const kTitles = {
 };
 let refused = null;
 
-async function cancel(node, nodeID, changed) {
+async function cancel(node, nodeID, operationID, changed) {
   const answer = await confirmed({
     title: 'Cancel the job?',
     action: 'Cancel the job',
@@ -27,7 +27,10 @@ async function cancel(node, nodeID, changed) {
   if (!answer) return;
   try {
     refused = null;
-    await start({ type: 'cancel-backup' }, nodeID);
+    // Nodes of earlier releases ignore the id, and cancel whichever job runs.
+    const { state } = await get(`nodes/${nodeID}/operations/${encode(operationID)}`);
+    if (state === 'running') await start({ type: 'cancel-backup', operationID }, nodeID);
+    else refused = 'The job has ended meanwhile, so nothing was cancelled.';
     refresh();
   } catch (problem) {
     refused = problem.message;
@@ -86,7 +89,7 @@ function jobRow({ node, nodeID, operation }, changed) {
       fallsShort && `, but ${but}`,
       running &&
         operation.type !== 'repair' &&
-        h('button', { class: 'quiet', onclick: () => cancel(node, nodeID, changed) }, 'Cancel'),
+        h('button', { class: 'quiet', onclick: () => cancel(node, nodeID, operation.id, changed) }, 'Cancel'),
     ),
     running && bar(part, 'wide'),
     h('p', { class: 'soft' }, text.filter(Boolean).join(' · ')),

@@ -1,7 +1,7 @@
 // Who owns which partition, what moves, and what a change would move before anybody commits it.
 import { h, s, bar, lazily, link } from './dom.js';
 import { known, refresh } from './data.js';
-import { put, start } from './api.js';
+import { get, put, start } from './api.js';
 import { confirmed } from './dialog.js';
 import { isDown, isMember, nameOf } from './attention.js';
 import { mark, memberLink } from './overview.js';
@@ -168,13 +168,21 @@ function changeView(changed) {
 }
 
 async function cancel(changed) {
+  const shown = known.topology;
   const answer = await confirmed({
     title: 'Cancel the change?',
     action: 'Cancel the change',
     dismiss: 'Let it go on',
     text: 'Partitions that have moved go back to their earlier owners. Nothing is lost.',
   });
-  if (answer) await attempt(() => start({ type: 'cancel' }), changed);
+  if (!answer) return;
+  await attempt(async () => {
+    // The epoch cannot name the change, since it grows with each partition that moves.
+    const { change, changeID } = await get('topology');
+    if (change !== shown.change || changeID !== shown.changeID)
+      throw new Error('The change has ended meanwhile, so nothing was cancelled.');
+    await start({ type: 'cancel' });
+  }, changed);
 }
 
 async function attempt(work, changed) {

@@ -320,6 +320,21 @@ TEST_F(AdminApiTest, CancelsTheRunningBackup) {
   EXPECT_TRUE(backups_.jobs[0].cancelled);
 }
 
+TEST_F(AdminApiTest, CancelsOnlyTheJobThatIsNamed) {
+  const auto cancel = [this](const std::string& id) {
+    return Ask(verb::put, "/operations/stop", R"({"type": "cancel-backup", "operationID": )" + id + "}").result_int();
+  };
+  Ask(verb::put, "/operations/night", R"({"type": "backup", "url": "file:///b"})");
+  backups_.jobs[0].state = BackupProgress::State::kDone;
+  Ask(verb::put, "/operations/morning", R"({"type": "backup", "url": "file:///b"})");
+  EXPECT_EQ(cancel(R"("night")"), 404u);
+  EXPECT_EQ(cancel(R"("unknown")"), 404u);
+  EXPECT_EQ(cancel("7"), 400u);
+  EXPECT_FALSE(backups_.jobs[1].cancelled);
+  EXPECT_EQ(cancel(R"("morning")"), 200u);
+  EXPECT_TRUE(backups_.jobs[1].cancelled);
+}
+
 TEST_F(AdminApiTest, ListsBackups) {
   EXPECT_EQ(Ask(verb::get, "/backups").result_int(), 400u);
   const auto listed = admin::FromJson<admin::Backups>(Ask(verb::get, "/backups?url=s3%3A%2F%2Fa%2Fb").body());

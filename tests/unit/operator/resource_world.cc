@@ -193,6 +193,7 @@ Result<admin::Client::Reply> ResourceWorld::Start(NodeJob job, const kube::Objec
       std::ranges::find_if(jobs, [&](const NodeJob& other) { return other.pod == job.pod && Runs(other); });
   if (job.type == "cancel-backup") {
     if (running == jobs.end()) return admin::Client::Reply{404, R"({"error": "no job is running here"})"};
+    EXPECT_EQ(kube::StringAt(body, "operationID"), running->progress.id);
     running->progress.state = "failed";
     return ReplyWith(running->progress);
   }
