@@ -177,6 +177,29 @@ test('prints names of any bytes so that one sees what they are', async () => {
   assert.deepEqual(printed, ['a\\\\b\\n', '\\xff\\x00x', 'n\u00fcr', '\\u202efdp.exe', '\u{1f418}']);
 });
 
+test('prints no two names alike', async () => {
+  const cases = {
+    'a%CD%8F': String.raw`a\u034f`, // Combining grapheme joiner.
+    'a%D8%9C': String.raw`a\u061c`, // Arabic letter mark.
+    'a%E3%85%A4': String.raw`a\u3164`, // Hangul filler.
+    'a%E2%A0%80': String.raw`a\u2800`, // Blank Braille pattern.
+    'a%EF%B8%8F': String.raw`a\ufe0f`, // Variation selector.
+    'a%F3%A0%81%81': String.raw`a\u{e0041}`, // Tag.
+    'a%EE%80%841': String.raw`a\ue0041`,
+    '%FF%FF': String.raw`\xff\xff`,
+    '%FF%5Cxff': String.raw`\xff\\xff`,
+    '%85': String.raw`\x85`,
+    '%C2%85': String.raw`\u0085`,
+    '%C3%BC': '\u00fc',
+    'u%CC%88': String.raw`u\u0308`,
+  };
+  const printed = await page.evaluate(async (encoded) => {
+    const { visible } = await import('./console/text.js');
+    return encoded.map(visible);
+  }, Object.keys(cases));
+  assert.deepEqual(printed, Object.values(cases));
+});
+
 testEachWay('resolves siblings with the context of the read', async (url, way) => {
   const key = `ann-${way}`;
   await write(1, key, 'milk');
@@ -472,6 +495,48 @@ test('says whose jobs are not known, and that a restore found nothing', async ()
   await tab.context().close();
 });
 
+test('cancels only the job or the change that it has shown', async () => {
+  const answers = simulatedCluster(4, 64);
+  const topology = answers['/topology']();
+  const all = answers['/nodes/*/operations']();
+  const job = { id: 'night', type: 'backup', state: 'running', objects: 0, bytes: 0, gaps: [] };
+  let state = 'done';
+  all.members[0].answer.operations = [job];
+  Object.assign(answers, {
+    '/topology': () => topology,
+    '/nodes/*/operations': () => all,
+    [`/nodes/${all.members[0].nodeID}/operations/night`]: () => ({ ...job, state }),
+  });
+  const url = await startServer(answers);
+  const tab = await open(`${url}#jobs`);
+  const sent = [];
+  await tab.route('**/operations/console-*', (route) => {
+    sent.push(route.request().postDataJSON());
+    return route.fulfill({ json: {} });
+  });
+  const ask = (scope) => scope.getByRole('button', { name: 'Cancel' }).click();
+  const confirm = () => tab.getByRole('dialog').getByRole('button', { name: 'Cancel the' }).click();
+  const confirmAndSend = () => Promise.all([tab.waitForResponse('**/operations/console-*'), confirm()]);
+
+  await ask(tab.locator('[data-key="node1/night"]'));
+  await confirm();
+  await see(tab, 'The job has ended meanwhile');
+  state = 'running';
+  await ask(tab.locator('[data-key="node1/night"]'));
+  await confirmAndSend();
+
+  await tab.goto(`${url}#ring`);
+  await ask(tab.locator('.change'));
+  topology.changeID = 'another';
+  await confirm();
+  await see(tab, 'The change has ended meanwhile');
+  await tab.reload();
+  await ask(tab.locator('.change'));
+  await confirmAndSend();
+  assert.deepEqual(sent, [{ type: 'cancel-backup', operationID: 'night' }, { type: 'cancel' }]);
+  await tab.context().close();
+});
+
 testEachWay('has a page for each member', async (url) => {
   await page.goto(`${url}#overview`);
   await page.getByRole('link', { name: 'node2', exact: true }).click();
@@ -673,22 +738,23 @@ test('100 members and 4,096 partitions stay readable and quick, also on a phone 
     await large.goto(`${url}#ring`);
     await see(large, 'node100 joins');
     const lane = await large.locator('.lane').first().boundingBox();
-    const times = await large.evaluate(async ({ x, y, width }) => {
-      const drawn = [];
+    const { elements, named, touched } = await large.evaluate(({ x, y, width }) => {
+      const observer = new MutationObserver(() => {});
+      observer.observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
+      const titles = new Set();
       for (let i = 0; i < 20; ++i) {
-        const began = performance.now();
         document
           .elementFromPoint(x + 5, y + 5)
-          .dispatchEvent(new PointerEvent('pointermove', { bubbles: true, clientX: x + (width * i) / 20 }));
-        await new Promise((resolve) => {
-          requestAnimationFrame(() => setTimeout(resolve));
-        });
-        drawn.push(performance.now() - began);
+          .dispatchEvent(new PointerEvent('pointermove', { bubbles: true, clientX: x + (width * (i + 0.5)) / 20 }));
+        titles.add(document.querySelector('thead .ring').textContent);
       }
-      return drawn.sort((a, b) => a - b);
+      const targets = observer.takeRecords().map(({ target }) => target.className);
+      observer.disconnect();
+      return { elements: document.querySelectorAll('*').length, named: titles.size, touched: [...new Set(targets)] };
     }, lane);
-    console.log(`${colorScheme}: half of the frames took ${Math.round(times[10])} ms`);
-    assert(times[10] < 100, `a frame takes ${times[10]} ms`);
+    assert.equal(named, 20, 'each move names another partition');
+    assert.deepEqual(touched.sort(), ['pointer', 'ring'], 'a move changes only the line and the title');
+    assert(elements < 4096, `${elements} elements are more than one for each partition`);
   }
 });
 

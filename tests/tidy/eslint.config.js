@@ -11,6 +11,7 @@ const browser = [
   'Node',
   'Element',
   'PointerEvent',
+  'MutationObserver',
   'fetch',
   'Headers',
   'AbortSignal',

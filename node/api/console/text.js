@@ -68,25 +68,36 @@ export function textOf(data, stream = false) {
 
 const hex = (code, digits) => code.toString(16).padStart(digits, '0');
 
+/** No two characters have the same code, and \x80 to \xff are left to bytes that are no text. */
 function codeOf(c) {
   const code = c.codePointAt(0);
-  return c === '\\' ? '\\\\' : c === '\n' ? '\\n' : code < 0xa0 ? `\\x${hex(code, 2)}` : `\\u${hex(code, 4)}`;
+  if (code < 0x80) return c === '\\' ? '\\\\' : c === '\n' ? '\\n' : `\\x${hex(code, 2)}`;
+  return code > 0xffff ? `\\u{${hex(code, 5)}}` : `\\u${hex(code, 4)}`;
 }
 
-/** Text as dynamoctl prints it, and marks that one cannot see, or that change its direction, as their code. */
+function byteText(byte) {
+  if (byte >= 0x80) return `\\x${hex(byte, 2)}`;
+  return String.fromCharCode(byte).replace(/[^!-~]|\\/, codeOf);
+}
+
+// Controls, marks of format and direction, private and unassigned characters, separators of lines, what fonts are told
+// to leave out, and three symbols that are blank.
+const kUnseen = /[\\\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800\ufffc\u{1d159}]/gu;
+
+/** Text with a backslash, and what one cannot see, as their code. */
 export function visibleText(encoded) {
   const data = bytesOf(encoded);
-  const text = textOf(data);
-  if (text === null)
-    return [...data].map((b) => (b > 0x20 && b < 0x7f ? String.fromCharCode(b) : `\\x${hex(b, 2)}`)).join('');
-  return text.replace(/[\\\p{Cc}\xad\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu, codeOf);
+  return textOf(data)?.replace(kUnseen, codeOf) ?? [...data].map(byteText).join('');
 }
 
 /** The same for a name, in which only a single space between words stays a space: what one sees is the name. */
-export const visible = (encoded) =>
-  visibleText(encoded).replace(/\p{Zs}+/gu, (spaces, at, text) =>
+export function visible(encoded) {
+  const name = visibleText(encoded).replace(/\p{Zs}+/gu, (spaces, at, text) =>
     spaces === ' ' && at > 0 && at < text.length - 1 ? spaces : [...spaces].map(codeOf).join(''),
   );
+  // A letter with a separate accent looks like the letter that has it.
+  return name === name.normalize() ? name : name.replace(/\P{ASCII}/gu, codeOf);
+}
 
 /** Like encodeURIComponent, but also as the node encodes names. */
 export const encode = (text) =>
