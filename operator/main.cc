@@ -68,7 +68,9 @@ void AddOptions(CLI::App& app, op::RunOptions& options, LogLevel& level, std::st
       "--monitoring-namespace", options.cluster.monitoring_namespace,
       "Namespace of Prometheus. The network policies of clusters let its pods reach the nodes' admin port, as "
       "those of the operator's namespace.");
-  app.add_option("--workers", options.workers, "Number of clusters that are reconciled in parallel.")
+  app.add_option(
+         "--workers", options.workers,
+         "Number of clusters that are reconciled in parallel. If all namespaces are watched, each gets at most half.")
       ->capture_default_str()
       ->check(CLI::Range(1, 64));
   app.add_option("--leader-elect", options.leader_election,

@@ -8,6 +8,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/host_name_verification.hpp>
 #include <boost/asio/write.hpp>
+#include <boost/beast/core/error.hpp>
 #include <cerrno>
 #include <utility>
 
@@ -60,7 +61,9 @@ Result<std::unique_ptr<Connection>> Connection::Make(Url server, std::string add
 // Runs one asynchronous operation to its end, since only these have deadlines.
 template <class Start>
 error_code Connection::Wait(milliseconds limit, Start start) {
-  tcp_->expires_after(limit);
+  const auto now = std::chrono::steady_clock::now();
+  if (now >= deadline_) return beast::error::timeout;
+  tcp_->expires_at(std::min(now + limit, deadline_));
   error_code result;
   start([&result](error_code error, auto&&...) { result = error; });
   io_.restart();

@@ -35,6 +35,8 @@ class Connection {
   // Drops the old connection, if there is one.
   error_code Connect();
   void Close();
+  // No call waits beyond it, however often bytes arrive.
+  void set_deadline(std::chrono::steady_clock::time_point deadline) { deadline_ = deadline; }
 
   error_code Write(std::string_view head, std::string_view body = {});
   // What was received, and not consumed by the caller.
@@ -56,6 +58,7 @@ class Connection {
   Url server_;
   std::string address_;
   std::chrono::milliseconds silence_;
+  std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
   std::unique_ptr<boost::asio::ssl::context> tls_;
   boost::asio::io_context io_{1};
   std::unique_ptr<boost::beast::tcp_stream> tcp_;  // nullptr: not connected.

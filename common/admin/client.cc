@@ -24,10 +24,10 @@ std::string ErrorText(const Client::Reply& reply) {
   return text.empty() ? fmt::format("HTTP status {}", reply.status) : std::string(text);
 }
 
-Result<std::string> BodyOf(const Result<Client::Reply>& reply) {
+Result<std::string> BodyOf(Result<Client::Reply> reply) {
   if (!reply) return Fail(reply.error());
   if (reply->status / 100 != 2) return Fail(CodeOf(reply->status), ErrorText(*reply));
-  return reply->body;
+  return std::move(reply->body);
 }
 
 Client::Exchange OverHttp(HttpClient client) {

@@ -10,6 +10,7 @@
 #include <boost/none.hpp>
 #include <chrono>
 #include <exception>
+#include <optional>
 
 #include "common/admin/blocking_connection.h"
 #include "common/base/small_file.h"
@@ -42,6 +43,7 @@ Result<std::string> AuthorizationOf(const Credentials& with) {
 struct HttpClient::State {
   std::unique_ptr<Connection> connection;
   std::string authorization;
+  std::optional<size_t> bytes_left;  // Of the answer that is being read; nullopt: any number.
 
   static Result<std::unique_ptr<State>> Make(const Endpoint& endpoint, milliseconds silence, std::string address) {
     auto server = ParseAddress(endpoint.url);
@@ -61,7 +63,14 @@ struct HttpClient::State {
   error_code ReadPart(Parser* parser, bool of_listing) {
     beast::flat_buffer& buffer = connection->received();
     const auto read_more = [&] {
-      return of_listing ? connection->ReadMore(kListingSilenceMax) : connection->ReadMore();
+      const size_t before = buffer.size();
+      const error_code error = of_listing ? connection->ReadMore(kListingSilenceMax) : connection->ReadMore();
+      if (error || !bytes_left) return error;
+      // The parser's limits cover neither the headers of chunks nor trailers.
+      const size_t arrived = buffer.size() - before;
+      if (arrived > *bytes_left) return error_code(beast::http::error::body_limit);
+      *bytes_left -= arrived;
+      return error;
     };
     error_code error;
     if (buffer.size() == 0) error = read_more();
@@ -93,6 +102,8 @@ struct HttpClient::State {
     Parser parser;
     parser.header_limit(kHeaderBytesMax);
     parser.body_limit(boost::none);
+    // Memory for the announced length is reserved before the body arrives.
+    if (bytes_left) parser.body_limit(*bytes_left);
     error_code error = ReadPart(&parser, of_listing);
     // A node that rejects a large value responds before it has read all of it.
     if (error) return written ? written : error;
@@ -158,11 +169,23 @@ Result<http::Answer> HttpClient::Send(const http::Request& request, const OnPiec
   http::Answer answer;
   try {
     if (const error_code error = state.Exchange(request, on_piece, &answer)) {
-      return failed(Errc::kTimeout, error.message());
+      return failed(Errc::kTimeout,
+                    error == beast::http::error::body_limit ? "the answer is too large" : error.message());
     }
   } catch (const std::exception& thrown) {  // Beast throws if a header is too long.
     return failed(Errc::kTimeout, thrown.what());
   }
+  return answer;
+}
+
+Result<http::Answer> HttpClient::SendWithin(const http::Request& request, milliseconds time_max, size_t bytes_max) {
+  if (!state_) return Fail(state_.error());
+  State& state = **state_;
+  state.connection->set_deadline(std::chrono::steady_clock::now() + time_max);
+  state.bytes_left = bytes_max;
+  auto answer = Send(request);
+  state.connection->set_deadline(std::chrono::steady_clock::time_point::max());
+  state.bytes_left.reset();
   return answer;
 }
 

@@ -61,6 +61,9 @@ class HttpClient {
   //   kUnavailable                 the node was not reached (the message names the endpoint);
   //   kTimeout                     it gave no complete answer, and may have carried the request out.
   Result<http::Answer> Send(const http::Request& request, const OnPiece& on_piece = nullptr);
+  // The same for a server that is not trusted. The request, with connecting, takes at most `time_max`, and the answer,
+  // with its header, has at most `bytes_max`. Beyond either there is no complete answer.
+  Result<http::Answer> SendWithin(const http::Request& request, std::chrono::milliseconds time_max, size_t bytes_max);
 
  private:
   struct State;

@@ -11,6 +11,14 @@ namespace {
 // A watch that ends sooner and without an event was ended by a proxy, which would repeat that.
 constexpr Duration kWatchLeast = std::chrono::seconds(1);
 
+Object NameAndLabelsOf(const Object& object) {
+  Object metadata;
+  for (const char* field : {"name", "namespace", "resourceVersion", "labels"}) {
+    if (const json::value* value = Find(object, std::string("metadata.") + field)) metadata[field] = *value;
+  }
+  return {{"metadata", std::move(metadata)}};
+}
+
 }  // namespace
 
 Reflector::Reflector(RestClient* client, Store* store, Logger log, Options options)
@@ -53,6 +61,9 @@ bool Reflector::List() {
     return false;
   }
   version_ = list->resource_version;
+  if (options_.labels_only) {
+    for (Object& item : list->items) item = NameAndLabelsOf(item);
+  }
   store_->Replace(std::move(list->items));
   return true;
 }
@@ -65,6 +76,7 @@ bool Reflector::Watch() {
         any = true;
         version_ = ResourceVersionOf(event.object);
         backoff_ = options_.backoff_min;
+        if (options_.labels_only) event.object = NameAndLabelsOf(event.object);
         store_->Take(std::move(event));
       });
   if (stop_.is_set()) return true;

@@ -21,6 +21,8 @@ class Reflector {
     uint64_t seed = 1;  // For the jitter.
     // The API server may lack the definition of the resource. The collection is then empty, until it has it.
     bool may_be_missing = false;
+    // The store gets only the name, namespace, resourceVersion and labels of each object.
+    bool labels_only = false;
   };
 
   Reflector(RestClient* client, Store* store, Logger log, Options options);

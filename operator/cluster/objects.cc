@@ -183,7 +183,8 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   if (spec.AsksForClientCertificate() && input.cert_manager)
     all.push_back({Certificates(), RenderClientCertificate(spec)});
   if (spec.admin_token) all.push_back({kube::Secrets(), RenderAdminToken(spec, input.admin_token)});
-  for (size_t rack = 0; rack < spec.racks.size(); ++rack) {
+  // A spec may be refused for the memory that these would take.
+  for (size_t rack = 0; rack < spec.racks.size() && !spec.refused; ++rack) {
     all.push_back({kube::StatefulSets(), RenderStatefulSet(input, rack)});
   }
   if (spec.pod_monitor && input.pod_monitors) all.push_back({PodMonitors(), RenderPodMonitor(spec)});

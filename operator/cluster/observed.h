@@ -54,9 +54,9 @@ struct NodeView {
   bool volume_owned = false;            // The claim is deleted with the DynamoCluster.
   KubeNodeView kube_node;
   std::optional<admin::Identity> identity;    // nullopt: the node did not respond.
-  std::optional<admin::Topology> topology;    // nullopt: no response, or the node has not joined a ring.
+  std::optional<admin::Topology> topology;    // nullopt: no response, or no ring. Whole only in Observed::NewestRing.
   std::optional<uint64_t> hints;              // Number of hints that it stores for other nodes; nullopt: unknown.
-  std::map<std::string, uint64_t> hints_for;  // The same by target node.
+  std::map<std::string, uint64_t> hints_for;  // The same by target node, for those that have responded.
   std::optional<admin::Disk> disk;            // nullopt: unknown.
 
   bool Serves() const { return identity && pod_ready && !pod_deleting; }

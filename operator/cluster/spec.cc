@@ -76,6 +76,8 @@ std::vector<RackSpec> ReadRacks(const Object& object, int64_t capacity) {
 // have at most 63 characters.
 constexpr size_t kStatefulSetNameMax = 52;
 
+constexpr size_t kSpecBytesMax = 64 << 10, kSpecBytesMaxOfAllRacks = 1 << 20;
+
 constexpr int64_t kVolumeLeast = 1 << 20, kBandwidthLeast = 1 << 10;
 constexpr int64_t kDayMs = 24 * 3600 * 1000;
 
@@ -306,6 +308,25 @@ Status ReadPod(const Object& object, ClusterSpec* spec) {
   return CheckResources(ObjectAt(object, "spec.pod.resources"), "spec.pod.resources");
 }
 
+// Every StatefulSet and every pod has a copy of nearly any field, and the operator reads them all. Parsed, and with the
+// managedFields of Kubernetes, a copy takes about 40 times the bytes of its text.
+Status CheckSpecSize(const Object& object, size_t racks) {
+  size_t bytes = 0;
+  std::pair<size_t, std::string> largest;
+  for (const auto& [name, value] : ObjectAt(object, "spec")) {
+    if (name == "serviceTemplate") continue;
+    const size_t size = json::serialize(value).size();
+    bytes += size;
+    largest = std::max(largest, std::pair(size, std::string(name)));
+  }
+  const size_t bytes_max = std::min(kSpecBytesMax, kSpecBytesMaxOfAllRacks / racks);
+  if (bytes <= bytes_max) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("spec.{}: too large; the spec has {} bytes as JSON, and this cluster's may have {}. Move "
+                          "scripts and variables into a ConfigMap, and name that in a volume or in envFrom",
+                          largest.second, bytes, bytes_max));
+}
+
 // Must follow ReadConfig, ReadPod and ReadAdmin.
 Status ReadTemplates(const Object& object, ClusterSpec* spec) {
   const Object pods = ObjectAt(object, "spec.podTemplate"), service = ObjectAt(object, "spec.serviceTemplate");
@@ -320,6 +341,7 @@ Status ReadTemplates(const Object& object, ClusterSpec* spec) {
                   fmt::format("spec.serviceAccount.annotations.{}: must be a string", std::string_view(name)));
     spec->service_account_annotations[name] = value;
   }
+  if (auto fits = CheckSpecSize(object, spec->racks.size()); !fits) return fits;
   if (auto valid = CheckPodTemplate(pods, *spec); !valid) return valid;
   for (const char* list : {"spec.containers", "spec.initContainers"}) {
     for (const json::value& item : ArrayAt(pods, list)) {

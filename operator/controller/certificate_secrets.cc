@@ -4,6 +4,7 @@
 
 #include <cmath>
 #include <cstdlib>
+#include <map>
 #include <utility>
 
 #include "common/base/text.h"
@@ -87,35 +88,43 @@ double MetricValue(const std::string& metrics, const char* name, CertificateUse 
 }
 bool ExpiresAt(double seconds, WallMicros at) { return std::abs(seconds - static_cast<double>(at) / 1e6) < 2; }
 
+// What a node reports of one use of certificates, as by MetricValue.
+struct ReportedExpiry {
+  double leaf = 0, first_authority = 0, last_authority = 0;
+};
+
+ReportedExpiry ExpiryIn(const std::string& metrics, CertificateUse use) {
+  return {MetricValue(metrics, "dynamo_tls_certificate_expiry_timestamp_seconds", use),
+          MetricValue(metrics, "dynamo_tls_authority_expiry_timestamp_seconds", use),
+          MetricValue(metrics, "dynamo_tls_last_authority_expiry_timestamp_seconds", use)};
+}
+
 // Finds out which certificates the nodes use, by the expiry that their metrics report. Nodes that
 // do not report it count as outdated.
 void ReadCertificatesInUse(const NodeAdminOptions& options, const Observed& observed, CertificatesView* view) {
-  std::vector<std::optional<std::string>> samples(observed.nodes.size());
-  ParallelFor(options, samples.size(), [&](size_t i) {
+  std::vector<std::map<CertificateUse, ReportedExpiry>> samples(observed.nodes.size());
+  FewAtATime(options, samples.size(), [&](size_t i) {
     // The node did not respond a moment ago.
     if (!observed.nodes[i].identity) return;
-    auto metrics = options.connect(observed.nodes[i], options.timeout).GetMetrics();
-    if (metrics) samples[i] = std::move(*metrics);
+    const auto metrics = options.connect(observed.nodes[i], options.timeout).GetMetrics();
+    if (!metrics) return;
+    for (const UseView& use : view->uses) samples[i][use.use] = ExpiryIn(*metrics, use.use);
   });
   for (size_t i = 0; i < samples.size(); ++i) {
     const NodeView& node = observed.nodes[i];
-    const std::optional<std::string>& metrics = samples[i];
     // A new pod starts with the current files.
     if (!node.pod_exists || node.pod_deleting) continue;
     for (UseView& use : view->uses) {
-      const auto says = [&](const char* name, const CertificateFacts& certificate) {
-        return metrics && ExpiresAt(MetricValue(*metrics, name, use.use), certificate.not_after);
-      };
+      const ReportedExpiry& reported = samples[i][use.use];
       // Client ports read no CA certificates.
       const bool reads = use.use == CertificateUse::kPeer;
       const auto& newest = view->next ? view->next : view->authority;
       // A node reports the first and the last expiry of its CA certificates, because an old one may
       // outlive the newest.
-      if (newest && reads && !says("dynamo_tls_last_authority_expiry_timestamp_seconds", *newest) &&
-          !says("dynamo_tls_authority_expiry_timestamp_seconds", *newest))
+      if (newest && reads && !ExpiresAt(reported.last_authority, newest->not_after) &&
+          !ExpiresAt(reported.first_authority, newest->not_after))
         use.behind_with_trust = node.name;
-      if (use.leaf && !says("dynamo_tls_certificate_expiry_timestamp_seconds", *use.leaf))
-        use.behind_with_leaf = node.name;
+      if (use.leaf && !ExpiresAt(reported.leaf, use.leaf->not_after)) use.behind_with_leaf = node.name;
     }
   }
 }

@@ -78,16 +78,14 @@ bool ClusterReconciler::IsCalm(const std::string& key, uint64_t* changes) {
     if (client_->clock()->Now() >= calm.until) return false;
     before = calm.nodes;
   }
-  std::vector<char> same(before.size(), 0);
-  ParallelFor(options_.nodes, before.size(), [&](size_t i) {
-    NodeView now;
-    now.name = before[i].name;
-    now.pod_address = before[i].pod_address;
-    now.admin_token = before[i].admin_token;
-    AskNodeAbout(options_.nodes, &now);
-    same[i] = SaysTheSame(before[i], now);
-  });
-  if (std::ranges::all_of(same, [](char each) { return each != 0; })) return true;
+  std::vector<NodeView> now(before.size());
+  for (size_t i = 0; i < before.size(); ++i) {
+    now[i].name = before[i].name;
+    now[i].pod_address = before[i].pod_address;
+    now[i].admin_token = before[i].admin_token;
+  }
+  AskNodesAbout(options_.nodes, &now);
+  if (std::ranges::equal(before, now, SaysTheSame)) return true;
   const std::lock_guard lock(mutex_);
   calm_[key].until = {};
   return false;
@@ -178,6 +176,7 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     if (calm.changes == once->changes && !awaits_nodes) {
       calm.until = client_->clock()->Now() + kCalm;
       calm.nodes = std::move(observed->nodes);
+      for (NodeView& node : calm.nodes) KeepOwnPart(&node);
     }
     return ReconcileResult{false, kPollSettled};
   }

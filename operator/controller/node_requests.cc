@@ -5,7 +5,11 @@
 
 #include <algorithm>
 #include <atomic>
+#include <mutex>
+#include <set>
+#include <string_view>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -13,47 +17,141 @@
 #include "common/base/text.h"
 
 namespace dynamo::op {
+namespace {
 
-admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout) {
-  const std::string& address = node.pod_address;
-  const std::string host = address.find(':') == std::string::npos ? address : "[" + address + "]";
-  const std::string endpoint = fmt::format("{}:{}", host, kAdminPort);
-  if (node.admin_token.empty()) return admin::Client(endpoint, timeout);
-  return admin::Client([http = std::make_shared<admin::HttpClient>(endpoint, timeout),
-                        token = "Bearer " + node.admin_token](const std::string& method, const std::string& path,
-                                                              const std::string& body) -> Result<admin::Client::Reply> {
-    const http::Request request{
-        method, path, {{"Connection", "close"}, {"Content-Type", "application/json"}, {"Authorization", token}}, body};
-    auto answer = http->Send(request);
-    if (!answer) return Fail(std::move(answer.error()));
-    return admin::Client::Reply{answer->status, ReplaceInvalidUtf8(std::move(answer->body))};
-  });
+// Parsed JSON takes many times the memory of its text if the values are short. So an answer may have one value, and one
+// object, for so many bytes of its limit.
+constexpr size_t kBytesForAValue = 16, kBytesForAnObject = 128;
+constexpr size_t kLargeAnswersAtATime = 2;
+constexpr size_t kErrorBytesMax = 16 << 10, kTopologyTextBytesMax = 4 << 10;
+
+size_t AnswerBytesMax(std::string_view path) {
+  // All nodes of a cluster are asked for these at once.
+  if (path == "/identity" || path == "/disk") return 16 << 10;
+  // A topology of 1,000 members and 4,096 partitions that move has less than 1 MiB.
+  if (path == "/topology" || path == "/hints") return 2 << 20;
+  return 4 << 20;
 }
 
-void ParallelFor(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask) {
+// Commas and brackets in strings count, too.
+bool HasTooManyValues(std::string_view json, size_t bytes_max) {
+  const auto count = [json](char c) { return static_cast<size_t>(std::ranges::count(json, c)); };
+  return count(',') + count('[') > bytes_max / kBytesForAValue || count('{') > bytes_max / kBytesForAnObject;
+}
+
+std::string ClippedTo(size_t bytes_max, const std::string& text) {
+  return ReplaceInvalidUtf8(text.substr(0, bytes_max));
+}
+
+void InThreads(size_t threads, size_t count, const std::function<void(size_t)>& ask) {
   std::atomic<size_t> next = 0;
   const auto work = [&] {
     for (size_t i = next++; i < count; i = next++) ask(i);
   };
   std::vector<std::jthread> others;
-  for (size_t i = 1; i < std::min(count, options.parallel_requests_max); ++i) others.emplace_back(work);
+  for (size_t i = 1; i < std::min(count, threads); ++i) others.emplace_back(work);
   work();
 }
 
-void AskNodeAbout(const NodeAdminOptions& options, NodeView* node) {
+void AskForIdentityAndDisk(const NodeAdminOptions& options, NodeView* node) {
   if (node->pod_address.empty()) return;
   admin::Client client = options.connect(*node, options.timeout);
   auto identity = client.GetIdentity();
   if (!identity || identity->node_id.empty()) return;
   node->identity = std::move(*identity);
   if (const auto disk = client.GetDisk()) node->disk = *disk;
-  if (node->identity->cluster_id.empty()) return;
-  auto topology = client.GetTopology();
-  if (topology && topology->cluster_id == node->identity->cluster_id) node->topology = std::move(*topology);
-  if (const auto hints = client.GetHints()) {
-    node->hints = hints->total;
-    for (const admin::Hints::Owner& owner : hints->owners) node->hints_for[owner.node_id] = owner.hints;
+}
+
+// `node_ids`: of the nodes that have responded.
+void AskForTopologyAndHints(const NodeAdminOptions& options, const std::set<std::string>& node_ids, NodeView* node) {
+  if (!node->identity || node->identity->cluster_id.empty()) return;
+  admin::Client client = options.connect(*node, options.timeout);
+  if (auto topology = client.GetTopology(); topology && topology->cluster_id == node->identity->cluster_id) {
+    topology->hash = ClippedTo(kTopologyTextBytesMax, topology->hash);
+    topology->change = ClippedTo(kTopologyTextBytesMax, topology->change);
+    node->topology = std::move(*topology);
   }
+  const auto hints = client.GetHints();
+  if (!hints) return;
+  node->hints = hints->total;
+  for (const admin::Hints::Owner& owner : hints->owners) {
+    if (node_ids.contains(owner.node_id)) node->hints_for[owner.node_id] = owner.hints;
+  }
+}
+
+}  // namespace
+
+admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& token,
+                                std::chrono::milliseconds timeout) {
+  return admin::Client(
+      [http = std::make_shared<admin::HttpClient>(endpoint, timeout), endpoint, token, timeout](
+          const std::string& method, const std::string& path, const std::string& body) -> Result<admin::Client::Reply> {
+        http::Request request{method, path, {{"Connection", "close"}}, body};
+        if (!body.empty()) request.headers.emplace_back("Content-Type", "application/json");
+        if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
+        const size_t bytes_max = AnswerBytesMax(path);
+        auto answer = http->SendWithin(request, timeout, bytes_max);
+        if (!answer) return Fail(std::move(answer.error()));
+        if (answer->status / 100 != 2)
+          return admin::Client::Reply{answer->status, ClippedTo(kErrorBytesMax, answer->body)};
+        if (path != "/metrics" && HasTooManyValues(answer->body, bytes_max)) {
+          return Fail(Errc::kTimeout, fmt::format("no response from {}: the answer is too large", endpoint));
+        }
+        return admin::Client::Reply{answer->status, ReplaceInvalidUtf8(std::move(answer->body))};
+      });
+}
+
+admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout) {
+  const std::string& address = node.pod_address;
+  const std::string host = address.find(':') == std::string::npos ? address : "[" + address + "]";
+  return ConnectWithLimits(fmt::format("{}:{}", host, kAdminPort), node.admin_token, timeout);
+}
+
+void ParallelFor(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask) {
+  InThreads(options.parallel_requests_max, count, ask);
+}
+
+void FewAtATime(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask) {
+  InThreads(std::min(options.parallel_requests_max, kLargeAnswersAtATime), count, ask);
+}
+
+void KeepOwnPart(NodeView* node) {
+  if (!node->topology || !node->identity) return;
+  const admin::Topology& whole = *node->topology;
+  admin::Topology part;
+  part.generation = whole.generation;
+  part.epoch = whole.epoch;
+  part.hash = whole.hash;
+  part.change = whole.change;
+  if (const admin::Member* member = FindMember(whole, node->identity->node_id)) {
+    admin::Member& own = part.members.emplace_back();
+    own.id = member->id;
+    own.state = ClippedTo(kTopologyTextBytesMax, member->state);
+  }
+  node->topology = std::move(part);
+}
+
+void AskNodesAbout(const NodeAdminOptions& options, std::vector<NodeView>* nodes) {
+  ParallelFor(options, nodes->size(), [&](size_t i) { AskForIdentityAndDisk(options, &(*nodes)[i]); });
+  std::set<std::string> node_ids;
+  for (const NodeView& node : *nodes) {
+    if (node.identity) node_ids.insert(node.identity->node_id);
+  }
+  std::mutex mutex;  // Guards the node with the whole topology, and the rank of that.
+  NodeView* whole = nullptr;
+  std::tuple<uint64_t, uint64_t, size_t> highest;
+  FewAtATime(options, nodes->size(), [&](size_t i) {
+    NodeView* node = &(*nodes)[i];
+    AskForTopologyAndHints(options, node_ids, node);
+    if (!node->topology) return;
+    const std::tuple rank(node->topology->generation, node->topology->epoch, nodes->size() - i);
+    const std::lock_guard lock(mutex);
+    if (rank > highest) {
+      highest = rank;
+      std::swap(node, whole);
+    }
+    if (node != nullptr) KeepOwnPart(node);
+  });
 }
 
 std::optional<admin::Safety> AskForSafety(const NodeAdminOptions& options, const NodeView& node,

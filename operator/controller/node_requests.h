@@ -14,6 +14,10 @@
 
 namespace dynamo::op {
 
+// Whoever creates a cluster decides what answers in its pods. So `timeout` holds for the whole of each request, and an
+// answer that is larger than a node's can be, in bytes or in JSON values, is none: kTimeout. An empty token: none.
+admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& token,
+                                std::chrono::milliseconds timeout);
 admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout);
 
 struct NodeAdminOptions {
@@ -30,8 +34,15 @@ struct NodeAdminOptions {
 // Calls `ask` with 0 to `count` - 1 in parallel and waits for all calls.
 void ParallelFor(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask);
 
-// Fills in what the node reports about itself. Missing values stay unknown.
-void AskNodeAbout(const NodeAdminOptions& options, NodeView* node);
+// The same for requests whose answers may be large: only few are in memory at a time. Ask only nodes that have just
+// responded, since each silent one holds up the rest.
+void FewAtATime(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask);
+
+// Fills in what the nodes report about themselves. Missing values stay unknown. Only the first of the newest topologies
+// stays whole; see KeepOwnPart.
+void AskNodesAbout(const NodeAdminOptions& options, std::vector<NodeView>* nodes);
+// Leaves of the node's topology the version, the hash, the running change and the node's own state as a member.
+void KeepOwnPart(NodeView* node);
 
 // Number of ready owners of each partition. `without`: IDs of nodes that are assumed to be down.
 std::optional<admin::Safety> AskForSafety(const NodeAdminOptions& options, const NodeView& node,

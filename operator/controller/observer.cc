@@ -355,7 +355,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     observed.admin_token = std::move(*token);
     for (NodeView& node : observed.nodes) node.admin_token = observed.admin_token;
   }
-  ParallelFor(options.nodes, observed.nodes.size(), [&](size_t i) { AskNodeAbout(options.nodes, &observed.nodes[i]); });
+  AskNodesAbout(options.nodes, &observed.nodes);
   auto certificates = ReadCertificates(reader, spec, status.cluster_id, options.nodes, observed);
   if (!certificates) return tl::unexpected(certificates.error());
   observed.certificates = std::move(*certificates);

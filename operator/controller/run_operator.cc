@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/rand.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <memory>
@@ -145,7 +146,10 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   if (cluster.operator_namespace.empty()) cluster.operator_namespace = own_namespace;
   cluster.cluster_domain = ClusterDomainIn(ReadSmallFile("/etc/resolv.conf").value_or(""));
   ClusterReconciler reconciler(client->get(), &events, log, &metrics, cluster, RandomUuid);
-  kube::WorkQueue queue(&clock, &metrics, {"dynamocluster", std::chrono::milliseconds(5), kBackoffMax});
+  // The clusters of one namespace leave half of the workers to the others, if there can be others.
+  const int workers_for_a_namespace = options.watch_namespace.empty() ? std::max(1, options.workers / 2) : 0;
+  kube::WorkQueue queue(&clock, &metrics,
+                        {"dynamocluster", std::chrono::milliseconds(5), kBackoffMax, workers_for_a_namespace});
   kube::Controller controller(&reconciler, &queue, log, &metrics, {"dynamocluster", options.workers});
 
   const Jobs backups(DynamoBackups(), options.watch_namespace, client->get(), log, &metrics, &clock,
@@ -183,14 +187,17 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     schedules.WakeAllOf(key);
   };
   kube::Informer clusters(client->get(), log, {DynamoClusters(), options.watch_namespace, {}}, wake);
-  kube::Informer sets(client->get(), log, {kube::StatefulSets(), options.watch_namespace, ours}, wake_owner);
-  kube::Informer node_pods(client->get(), log, {kube::Pods(), options.watch_namespace, pods}, wake_owner);
-  kube::Informer volumes(client->get(), log, {kube::PersistentVolumeClaims(), options.watch_namespace, pods},
-                         wake_owner);
+  const auto owned = [&options](const kube::Resource& resource, const kube::ListOptions& list) {
+    return kube::Reflector::Options{
+        .resource = resource, .namespace_ = options.watch_namespace, .list = list, .labels_only = true};
+  };
+  kube::Informer sets(client->get(), log, owned(kube::StatefulSets(), ours), wake_owner);
+  kube::Informer node_pods(client->get(), log, owned(kube::Pods(), pods), wake_owner);
+  kube::Informer volumes(client->get(), log, owned(kube::PersistentVolumeClaims(), pods), wake_owner);
   // A changed selector would cut clients off, or open the admin port.
-  kube::Informer services(client->get(), log, {kube::Services(), options.watch_namespace, ours}, wake_owner);
-  kube::Informer policies(client->get(), log, {kube::NetworkPolicies(), options.watch_namespace, ours}, wake_owner);
-  kube::Informer budgets(client->get(), log, {kube::PodDisruptionBudgets(), options.watch_namespace, ours}, wake_owner);
+  kube::Informer services(client->get(), log, owned(kube::Services(), ours), wake_owner);
+  kube::Informer policies(client->get(), log, owned(kube::NetworkPolicies(), ours), wake_owner);
+  kube::Informer budgets(client->get(), log, owned(kube::PodDisruptionBudgets(), ours), wake_owner);
 
   const std::string identity = options.identity.empty() ? RandomUuid() : options.identity;
   kube::LeaderElector elector(lease_client->get(), log, &metrics, {own_namespace, kLeaseName, identity});

@@ -55,6 +55,31 @@ class ReflectorTest : public ::testing::Test {
   Informer informer_;
 };
 
+TEST_F(ReflectorTest, KeepsOnlyNamesAndLabelsIfAsked) {
+  const auto add = [this](const char* name) {
+    Object pod = NamedPod(name);
+    pod["metadata"].as_object()["labels"] = Object{{"team", "shop"}};
+    pod["metadata"].as_object()["annotations"] = Object{{"long", "text"}};
+    server_.Do("POST", "/api/v1/namespaces/ns/pods", pod);
+  };
+  add("listed");
+  Informer informer(client_.get(), Logger(), {.resource = Pods(), .namespace_ = "ns", .list = {}, .labels_only = true},
+                    [this](const std::string& key, const ObjectRef&, const ObjectRef&) {
+                      const std::lock_guard lock(mutex_);
+                      changes_.push_back(key);
+                      changed_.notify_all();
+                    });
+  informer.Start();
+  ASSERT_TRUE(Sees("ns/listed"));
+  add("watched");
+  ASSERT_TRUE(Sees("ns/watched"));
+  for (const ObjectRef& pod : informer.store().List()) {
+    EXPECT_EQ(LabelOf(*pod, "team"), "shop");
+    EXPECT_EQ(Find(*pod, "spec"), nullptr);
+    EXPECT_EQ(Find(*pod, "metadata.annotations"), nullptr);
+  }
+}
+
 TEST_F(ReflectorTest, FollowsExistingAndChangedObjects) {
   Add("a");
   EXPECT_FALSE(informer_.store().synced());

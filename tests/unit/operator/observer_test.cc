@@ -278,6 +278,45 @@ TEST_F(ObserverTest, AsksNodesInParallel) {
   EXPECT_TRUE(together);
 }
 
+TEST_F(ObserverTest, KeepsOneWholeTopologyAndOnlyHintsForNodesThatRespond) {
+  const std::vector<uint64_t> epochs = {4, 5, 5, 3};
+  Observed observed;
+  admin::Topology ring;
+  ring.cluster_id = "c";
+  ring.hash = "h";
+  for (size_t i = 0; i < epochs.size(); ++i) {
+    NodeView& node = observed.nodes.emplace_back();
+    node.ordinal = static_cast<int>(i);
+    node.name = node.pod_address = "n" + std::to_string(i);
+    node.pod_ready = true;
+    ring.members.emplace_back().id = node.name;
+    ring.members.back().state = "normal";
+    ring.owners.push_back(node.name);
+  }
+  options_.nodes.connect = [&](const NodeView& node, std::chrono::milliseconds) {
+    admin::Topology own = ring;
+    own.epoch = epochs[static_cast<size_t>(node.ordinal)];
+    const Object answers{{"/identity", {{"nodeID", node.name}, {"clusterID", "c"}}},
+                         {"/disk", Object{}},
+                         {"/topology", admin::ToJson(own)},
+                         {"/hints", admin::ToJson(admin::Hints{3, {{"n0", 1, 1}, {"stranger", 2, 2}}})}};
+    return admin::Client([answers](const auto&, const std::string& path, const auto&) -> Result<admin::Client::Reply> {
+      return admin::Client::Reply{200, json::serialize(answers.at(path))};
+    });
+  };
+  AskNodesAbout(options_.nodes, &observed.nodes);
+  ASSERT_NE(observed.NewestRing(), nullptr);
+  EXPECT_EQ(observed.NewestRing()->owners, ring.owners);
+  for (const NodeView& node : observed.nodes) {
+    const admin::Topology kept = node.topology.value_or(admin::Topology{});
+    EXPECT_EQ(kept.members.size(), node.name == "n1" ? 4u : 1u);
+    EXPECT_EQ(kept.epoch, epochs[static_cast<size_t>(node.ordinal)]);
+    EXPECT_EQ(node.hints, 3u);
+    EXPECT_EQ(node.hints_for.size(), 1u);
+  }
+  EXPECT_EQ(observed.ReadyMemberExcept({"n0", "n1"}), &observed.nodes[2]);
+}
+
 TEST_F(ObserverTest, DetectsModifiedObjects) {
   const auto apply = [this] {
     for (const RenderedObject& rendered : RenderAll(InputOf(spec_, status_, options_, Observed{}, {1, 1})))

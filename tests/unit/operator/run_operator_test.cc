@@ -19,6 +19,7 @@
 namespace dynamo::op {
 namespace {
 
+using kube::Object;
 using ::testing::HasSubstr;
 
 TEST(ClusterDomain, IsFoundInTheSearchListOfAPod) {
@@ -108,6 +109,38 @@ TEST_F(RunOperatorTest, ServesAKindWhoseDefinitionComesLater) {
   api_.set_intercept(nullptr);
 }
 
+TEST_F(RunOperatorTest, SlowClustersLeaveWorkersToOtherNamespaces) {
+  const Object spec{{"replicas", 3}, {"version", "1"}};
+  for (const std::string name : {"a", "b", "c", "d"}) {
+    const Object labels{{"app.kubernetes.io/name", "dynamo"},
+                        {"app.kubernetes.io/instance", name},
+                        {"app.kubernetes.io/component", "node"}};
+    api_.Do("POST", "/api/v1/namespaces/slow/pods",
+            {{"metadata", {{"name", name + "-default-0"}, {"labels", labels}}},
+             {"status", {{"phase", "Running"}, {"podIP", "127.0.37.1"}}}});
+    api_.Do("POST", "/apis/dynamo.internal/v1alpha1/namespaces/slow/dynamoclusters",
+            {{"metadata", {{"name", name}}}, {"spec", spec}});
+  }
+  std::promise<void> answer;
+  std::atomic<int> waiting = 0;
+  options_.watch_namespace = "";
+  options_.cluster.nodes.connect = [&waiting, answered = answer.get_future().share()](const NodeView&,
+                                                                                      std::chrono::milliseconds) {
+    return admin::Client([&waiting, answered](const auto&, const auto&, const auto&) -> Result<admin::Client::Reply> {
+      ++waiting;
+      answered.wait();
+      return Fail(Errc::kTimeout, "silent");
+    });
+  };
+  With([&](const std::string&) {
+    EXPECT_TRUE(Await([&waiting] { return waiting >= 2; }));
+    api_.Do("POST", kClusters, {{"metadata", {{"name", "demo"}}}, {"spec", spec}});
+    EXPECT_TRUE(Await([this] { return !api_.List("/apis/apps/v1/namespaces/shop/statefulsets").empty(); }));
+    EXPECT_EQ(waiting.load(), 2);
+    answer.set_value();
+  });
+}
+
 TEST_F(RunOperatorTest, IsNotReadyBeforeInformersSync) {
   api_.set_intercept(
       [](const testing::FakeRequest&) -> std::optional<testing::FakeReply> { return testing::FakeReply{500, "", {}}; });
@@ -134,6 +167,75 @@ TEST(StatusServer, ListensOnIpv4AndIpv6) {
   ASSERT_TRUE(pages) << pages.error().message;
   EXPECT_TRUE(CheckPages(fmt::format("http://127.0.37.1:{}", (*pages)->port())));
   if (KernelHasIpv6()) EXPECT_TRUE(CheckPages(fmt::format("http://[::1]:{}", (*pages)->port())));
+}
+
+// Something else than a node answers on the admin port.
+class StrangePodTest : public ::testing::Test {
+ protected:
+  ~StrangePodTest() override { server_.stop(); }
+
+  // Once, after the routes are set.
+  admin::Client Connect(std::chrono::milliseconds timeout = std::chrono::minutes(1)) {
+    const int port = server_.bind_to_any_port("127.0.0.1");
+    thread_ = std::jthread([this] { server_.listen_after_bind(); });
+    while (!server_.is_running()) std::this_thread::yield();
+    return ConnectWithLimits(fmt::format("127.0.0.1:{}", port), "", timeout);
+  }
+  void Answer(const std::string& path, const std::string& body, int status = 200) {
+    server_.Get(path, [body, status](const httplib::Request&, httplib::Response& response) {
+      response.status = status;
+      response.set_content(body, "text/plain");
+    });
+  }
+  void AnswerWithoutEnd(const std::string& path, size_t piece_bytes, std::chrono::milliseconds pause) {
+    server_.Get(path, [piece_bytes, pause](const httplib::Request&, httplib::Response& response) {
+      response.set_chunked_content_provider("text/plain", [piece_bytes, pause](size_t, httplib::DataSink& sink) {
+        std::this_thread::sleep_for(pause);
+        return sink.write(std::string(piece_bytes, ' ').data(), piece_bytes);
+      });
+    });
+  }
+  template <class T>
+  static std::string ErrorOf(const Result<T>& result) {
+    return result ? "" : result.error().message;
+  }
+
+  httplib::Server server_;
+  std::jthread thread_;
+};
+
+TEST_F(StrangePodTest, AnswersThatAreTooLargeAreNone) {
+  std::string members = R"({"members": [{})";
+  for (int i = 0; i < 100'000; ++i) members += ",{}";
+  Answer("/members", members + "]}");
+  Answer("/identity", "{}" + std::string(100'000, ' '));
+  Answer("/hints", std::string(1'000'000, 'x'), 500);
+  AnswerWithoutEnd("/metrics", 60'000, {});
+  admin::Client client = Connect();
+  EXPECT_THAT(ErrorOf(client.GetMembers()), HasSubstr("too large"));
+  EXPECT_THAT(ErrorOf(client.GetIdentity()), HasSubstr("too large"));
+  EXPECT_THAT(ErrorOf(client.GetMetrics()), HasSubstr("too large"));
+  EXPECT_EQ(ErrorOf(client.GetHints()).size(), 16u << 10);
+}
+
+TEST_F(StrangePodTest, AnswerThatIsNeverSilentEndsAtTheTimeout) {
+  AnswerWithoutEnd("/topology", 1, std::chrono::milliseconds(5));
+  EXPECT_THAT(ErrorOf(Connect(std::chrono::milliseconds(300)).GetTopology()), HasSubstr("timeout"));
+}
+
+TEST_F(StrangePodTest, AnswersOfTheLargestClusterFit) {
+  admin::Topology ring;
+  ring.owners = ring.pending_owners = std::vector<std::string>(4096, std::string(36, 'i'));
+  ring.moved_partitions.assign(4096, 4095);
+  ring.members.resize(1000);
+  for (admin::Member& member : ring.members) member.id = member.name = member.zone = std::string(63, 'n');
+  admin::Safety safety;
+  safety.partitions.assign(size_t{4096} * 7, {4095, 3, 3, 2, 1});
+  Answer("/topology", kube::json::serialize(admin::ToJson(ring)));
+  Answer("/safety", kube::json::serialize(admin::ToJson(safety)));
+  admin::Client client = Connect();
+  EXPECT_EQ(ErrorOf(client.GetTopology()), "");
+  EXPECT_EQ(ErrorOf(client.GetSafety("")), "");
 }
 
 TEST(RandomUuid, DiffersEachTime) {

@@ -30,6 +30,24 @@ TEST(ClusterSpec, HasDefaults) {
   EXPECT_EQ(SpecOf({{"storage", {{"size", 10000000}}}}).storage_size, "10000000");
 }
 
+TEST(ClusterSpec, RefusesWhatIsTooLargeToCopyIntoEachRackAndPod) {
+  const auto refusal = [](int racks, const char* field, const Object& value) {
+    json::array all;
+    for (int i = 0; i < racks; ++i) all.push_back(Object{{"name", "r" + std::to_string(i)}});
+    const ClusterSpec spec = SpecOf({{"replicas", 32}, {"racks", all}, {field, value}});
+    return spec.refused ? spec.refused->message : "";
+  };
+  const auto annotated = [](size_t kib) {
+    return Object{{"metadata", {{"annotations", {{"text", std::string(kib << 10, 'x')}}}}}};
+  };
+  EXPECT_EQ(refusal(3, "podTemplate", annotated(63)), "");
+  EXPECT_THAT(refusal(1, "podTemplate", annotated(64)), HasSubstr("spec.podTemplate: too large"));
+  EXPECT_EQ(refusal(32, "podTemplate", annotated(31)), "");
+  EXPECT_THAT(refusal(32, "podTemplate", annotated(32)), HasSubstr("may have 32768"));
+  EXPECT_THAT(refusal(1, "pod", {{"affinity", annotated(64)}}), HasSubstr("spec.pod: too large"));
+  EXPECT_EQ(refusal(32, "serviceTemplate", annotated(64)), "");
+}
+
 TEST(ClusterSpec, ReportsInvalidField) {
   const auto message = [](const Object& spec) {
     const auto parsed = ParseSpec({{"metadata", {{"name", "demo"}}}, {"spec", spec}});
