@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -96,15 +97,53 @@ Status CheckRedisName(const ObjectKey& stored, const ApiLimits& limits) {
   return given.key.empty() ? Status{} : ValidateKey(given, limits);
 }
 
-// Whether the request has If-None-Match: *. Ignoring another condition could overwrite what the client wants to keep.
-Result<bool> OnlyCreates(const HttpRequest& request) {
+struct RedisConditions {
+  bool only_new = false;         // If-None-Match: *.
+  std::optional<Bytes> context;  // X-Riak-If-Not-Modified.
+};
+
+// Ignoring another condition could overwrite what the client wants to keep.
+Result<RedisConditions> RedisConditionsFrom(const HttpRequest& request) {
   auto conditions = ConditionsFrom(request);
   if (!conditions) return Fail(conditions.error());
-  const bool creates = request.method() == verb::put && conditions->none_match == "*";
-  if (creates) conditions->none_match.clear();
-  if (!conditions->any() && request["X-Riak-Vclock"].empty() && request["X-Riak-If-Not-Modified"].empty())
-    return creates;
-  return Fail(Errc::kInvalidArgument, "a key of Redis takes no context, and no condition but If-None-Match: * of PUT");
+  RedisConditions out;
+  out.only_new = request.method() != verb::delete_ && conditions->none_match == "*";
+  if (out.only_new) conditions->none_match.clear();
+  if (conditions->any() || !request["X-Riak-Vclock"].empty()) {
+    return Fail(Errc::kInvalidArgument,
+                "a key of Redis takes no X-Riak-Vclock, and no conditions but X-Riak-If-Not-Modified, and "
+                "If-None-Match: * of PUT and POST");
+  }
+  const std::string_view context = request["X-Riak-If-Not-Modified"];
+  if (context.empty()) return out;
+  out.context = Base64Decode(context);
+  if (!out.context) return Fail(Errc::kBadContext, "X-Riak-If-Not-Modified is not base64");
+  return out;
+}
+
+// The command that ends a step unless the key is still the one that was read with `context`. nullopt: it is not.
+Async<Result<std::optional<redis::Command>>> GuardOfRedisKey(const ApiEnv* env, ObjectKey key, Bytes context) {
+  CommandsRequest watch;
+  watch.key = key;
+  watch.commands.push_back({Bytes(redis::kVersionCommand), ""});
+  const auto before = co_await env->redis->Execute(watch);
+  if (!before) co_return Fail(before.error());
+  GetRequest get;
+  get.key = std::move(key);
+  const auto read = co_await env->handler->Get(std::move(get));
+  if (!read) co_return Fail(read.error());
+  if (read->context != context) co_return std::nullopt;
+  redis::KeyState state(read->object, /*now=*/0);
+  if (!state.exists()) co_return std::nullopt;
+  redis::Terms terms;
+  terms.object = &read->object;
+  const auto shown = redis::Run(watch.commands, terms, &state);
+  if (!shown) co_return Fail(shown.error());
+  // The first read may have seen a write on its way that the second has missed, so the version is that of the second.
+  // But that one shows siblings as one value, and their version is longer.
+  const Bytes &of_all = before->replies.front().text(), &of_one = shown->replies.front().text();
+  redis::Command guard{Bytes(redis::kUnchangedCommand), "", of_all.size() > of_one.size() ? of_all : of_one};
+  co_return std::optional(std::move(guard));
 }
 
 // With its expiry, also if that has passed: the node that runs the command decides.
@@ -135,32 +174,43 @@ Result<redis::Command> CommandThatWrites(redis::KeyState* key, bool replace) {
   return command;
 }
 
-redis::Command CommandThatAdds(const redis::KeyState& key) {
+void AddCommandsThatAdd(const redis::KeyState& key, bool only_new, std::vector<redis::Command>* commands) {
   const bool hash = key.kind() == redis::Kind::kHash;
+  if (hash && only_new) {
+    for (const auto& [name, field] : key.fields()) commands->push_back({"hsetnx", "", name, field.value});
+    return;
+  }
   redis::Command command{hash ? "hset" : "sadd", ""};
   for (const auto& [name, field] : key.fields()) {
     command.push_back(name);
     if (hash) command.push_back(field.value);
   }
-  return command;
+  commands->push_back(std::move(command));
 }
 
-Result<std::vector<redis::Command>> RedisCommandsFromHttp(HttpRequest request) {
+Result<std::vector<redis::Command>> RedisCommandsFromHttp(HttpRequest request, bool only_new) {
   const verb method = request.method();
-  const auto creates = OnlyCreates(request);
-  if (!creates) return Fail(creates.error());
   if (method == verb::delete_) return std::vector<redis::Command>{redis::Command{"del", ""}};
   auto key = RedisKeyFromHttp(std::move(request));
   if (!key) return Fail(key.error());
   const bool adds = method == verb::post;
   if (adds && key->kind() == redis::Kind::kString)
     return Fail(Errc::kInvalidArgument, "POST adds to a hash or set; write a string with PUT");
-  auto write = CommandThatWrites(&*key, /*replace=*/!adds && !*creates);
+  auto write = CommandThatWrites(&*key, /*replace=*/!adds && !only_new);
   if (!write) return Fail(write.error());
   std::vector<redis::Command> commands;
   commands.push_back(*std::move(write));
-  if (adds) commands.push_back(CommandThatAdds(*key));
+  if (adds) AddCommandsThatAdd(*key, only_new, &commands);
   return commands;
+}
+
+HttpResponse ResponseToRedisError(const Error& error) {
+  // The conflict is with the release of a member, not with the key.
+  return ErrorResponse(error.code == Errc::kConflict ? Error{Errc::kUnsupported, error.message} : error);
+}
+
+HttpResponse RedisKeyModified() {
+  return TextResponse(HttpStatus::precondition_failed, "modified: the key was written since it was read");
 }
 
 HttpResponse ResponseToRedisReplies(const std::vector<redis::Reply>& replies) {
@@ -206,17 +256,29 @@ Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpReque
   if (auto valid = CheckRedisName(route.key, env->limits); !valid) co_return ErrorResponse(valid.error());
   const auto options = WriteOptionsFrom(route);
   if (!options) co_return ErrorResponse(options.error());
-  auto commands = RedisCommandsFromHttp(std::move(request));
+  const auto conditions = RedisConditionsFrom(request);
+  if (!conditions) co_return ErrorResponse(conditions.error());
+  const std::optional<Bytes>& context = conditions->context;
+  auto commands = RedisCommandsFromHttp(std::move(request), conditions->only_new);
   if (!commands) co_return ErrorResponse(commands.error());
   CommandsRequest run;
   run.key = std::move(route.key);
   run.commands = *std::move(commands);
   run.options = *options;
-  const auto reply = co_await env->redis->Execute(std::move(run));
-  if (reply) co_return ResponseToRedisReplies(reply->replies);
-  // The conflict is with the release of a member, not with the key.
-  co_return ErrorResponse(reply.error().code == Errc::kConflict ? Error{Errc::kUnsupported, reply.error().message}
-                                                                : reply.error());
+  if (context) {
+    const auto guard = co_await GuardOfRedisKey(env, run.key, *context);
+    if (!guard) co_return ResponseToRedisError(guard.error());
+    const std::optional<redis::Command>& unchanged = *guard;
+    if (!unchanged) co_return RedisKeyModified();
+    run.commands.insert(run.commands.begin(), *unchanged);
+  }
+  auto reply = co_await env->redis->Execute(std::move(run));
+  if (!reply) co_return ResponseToRedisError(reply.error());
+  if (context) {
+    if (reply->replies.front() != redis::Reply::Ok()) co_return RedisKeyModified();
+    reply->replies.erase(reply->replies.begin());
+  }
+  co_return ResponseToRedisReplies(reply->replies);
 }
 
 Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {

@@ -20,8 +20,11 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route);
 // body is a string, or with the metadata of a Redis key what the object of that key holds.
 //   PUT     replaces the key. With If-None-Match: * it only creates one; 412: it exists.
 //   POST    sets the fields or members of the body, and keeps the others and the expiry. 201: there was no such key, so
-//           it has the expiry of the body. 409: the key is of another kind.
+//           it has the expiry of the body. 409: the key is of another kind. With If-None-Match: * it sets
+//           only the fields that the key lacks.
 //   DELETE  removes the key, if there is one.
+// With the context of a read in X-Riak-If-Not-Modified, the step that writes checks that the key was not written since;
+// 412: it was, or it has expired.
 // 501: a member runs a release without commands of Redis.
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request);
 

@@ -13,6 +13,7 @@ import pathlib
 import sys
 import tempfile
 import threading
+from collections.abc import Callable
 
 from nodes import HTTP_PORT, Cluster
 from redis_import import check
@@ -21,6 +22,8 @@ from redis_server import Client, Command
 ADDRESSES = [f"127.0.17.{number}" for number in range(21, 24)]
 # They have different first owners.
 KEYS = [b"key %d" % number for number in range(20)]
+MANY_KEYS = [b"key %d" % number for number in range(400)]
+WRITERS, ROUNDS = 6, 5
 
 
 class Trial:
@@ -81,6 +84,64 @@ def import_adding(trial: Trial, key: bytes) -> bool:
     return fields_after_import(trial, key, "add") == [b"1", b"1"]
 
 
+def overwritten(trial: Trial, write: Callable[[bytes], Command], read: Callable[[bytes], Command], *arguments: str) -> list[bytes]:
+    """The keys that lose the value "mine", which a client writes once during the import."""
+
+    def write_some(number: int) -> None:
+        client = Client(ADDRESSES[number % len(ADDRESSES)])
+        for key in MANY_KEYS[number::WRITERS]:
+            client.call(*write(key))
+
+    with concurrent.futures.ThreadPoolExecutor(WRITERS + 1) as pool:
+        imported = pool.submit(trial.ctl, "import", *arguments)
+        list(pool.map(write_some, range(WRITERS)))
+        imported.result()
+    return [key for key in MANY_KEYS if trial.client.call(*read(key)) != b"mine"]
+
+
+def table_beside_new_strings(trial: Trial) -> list[bytes]:
+    table = pathlib.Path(trial.file).with_suffix(".csv")
+    table.write_bytes(b"k,v\n" + b"".join(key + b",file\n" for key in MANY_KEYS))
+    options = "--key", "k", "--value", "v", "--into", "redis/0"
+    return overwritten(trial, lambda key: [b"SET", key, b"mine"], lambda key: [b"GET", key], str(table), *options)
+
+
+def adding_beside(trial: Trial, present: bytes) -> list[bytes]:
+    """The store has the field `present`, and the file a later value of the field f."""
+    trial.client.run([[b"HSET", key, present, b"earlier"] for key in MANY_KEYS])
+    trial.client.run([[b"SELECT", b"1"], *([b"HSET", key, b"f", b"file"] for key in MANY_KEYS), [b"SELECT", b"0"]])
+    trial.ctl("export", trial.file, "--type", "redis", "--bucket", "1")
+    options = "--into", "redis/0", "--existing", "add"
+    return overwritten(trial, lambda key: [b"HSET", key, b"f", b"mine"], lambda key: [b"HGET", key, b"f"], trial.file, *options)
+
+
+def adding_beside_new_fields(trial: Trial) -> list[bytes]:
+    return adding_beside(trial, b"other")
+
+
+def adding_beside_changed_fields(trial: Trial) -> list[bytes]:
+    return adding_beside(trial, b"f")
+
+
+def adding_the_newest_export_first(trial: Trial) -> list[bytes]:
+    """The later value replaces the one in the store, also of a large hash, and then stays."""
+    fields = {b"small": 0, b"large": 1000}
+
+    def write(database: bytes, value: bytes) -> None:
+        trial.client.call(b"SELECT", database)
+        for key, count in fields.items():
+            trial.client.call(b"HSET", key, b"f", value, *(b"%d" % (word // 2) for word in range(2 * count)))
+
+    write(b"0", b"first")
+    for database in ("1", "2"):
+        write(database.encode(), database.encode())
+        trial.ctl("export", f"{trial.file}.{database}.jsonl", "--type", "redis", "--bucket", database)
+    for database in ("2", "1"):
+        trial.ctl("import", f"{trial.file}.{database}.jsonl", "--into", "redis/0", "--existing", "add")
+    trial.client.call(b"SELECT", b"0")
+    return [key for key in fields if trial.client.call(b"HGET", key, b"f") != b"2"]
+
+
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
@@ -94,6 +155,10 @@ def main() -> int:
                     wrong.append(key)
                 trial.client.call(b"DEL", key)
             check(case.__name__, wrong, [])
+        for race in (table_beside_new_strings, adding_beside_new_fields, adding_beside_changed_fields, adding_the_newest_export_first):
+            for _ in range(ROUNDS):
+                check(race.__name__, race(trial), [])
+                trial.client.call(b"FLUSHALL")
     return 0
 
 

@@ -9,11 +9,12 @@ Ends with 1 unless all values and expiries are the same, and the output says wha
 
 from __future__ import annotations
 
-import collections
+import http.server
 import pathlib
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.parse
 from collections.abc import Sequence
 from typing import Any
@@ -66,6 +67,11 @@ class Trial:
         self._cluster, self.folder = cluster, folder
         self.redis, self.ours = Client(REDIS_ADDRESS), Client(ADDRESSES[0])
         self.ours.call(b"FLUSHALL")
+
+    def export(self) -> str:
+        file = str(self.folder / "keys.jsonl")
+        self._cluster.ctl("export", file, "--type", "redis", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").check_returncode()
+        return file
 
     def expect(self, what: str, code: int, counts: str, *said: str, url: str = f"redis://{REDIS_ADDRESS}", options: Sequence[str] = ()) -> None:
         """Imports, and looks for each of `said` in the messages."""
@@ -144,13 +150,9 @@ def what_type_does_not_show(trial: Trial) -> None:
 def keys_in_pieces(trial: Trial) -> None:
     members = [b"%d" % number for number in range(25_000)]
     trial.redis.run([hash_of(b"hash", 12_000), [b"SADD", b"set", *members], [b"EXPIREAT", b"set", b"99999999999"]])
-    pieces: collections.Counter[bytes] = collections.Counter()
 
     def only_first_pieces(command: Command) -> bytes | None:
-        if command[0] in (b"HSET", b"SADD"):
-            pieces[command[1]] += 1
-            return b"" if pieces[command[1]] > 1 else None
-        return None
+        return b"" if command[0] in (b"HSET", b"SADD") else None
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
         trial.expect("interrupted keys", 1, "Imported 0 objects; 2 failed", "0/hash: ", "0/set: ", options=(*TO_STAND_IN, "--retry-seconds", "0"))
@@ -158,6 +160,30 @@ def keys_in_pieces(trial: Trial) -> None:
     here, there = values(trial.ours, 0), values(trial.redis, 0)
     check("as a whole", [name for name in there if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2], [])
     trial.expect("and only once", 0, "Imported 0 objects; 2 were there already")
+
+
+def clients_in_between(trial: Trial) -> None:
+    """A client writes each key just before the first of the import's commands that is named here."""
+    large = [b"created", b"changed", b"replaced"]
+    trial.redis.run([hash_of(b"hash", 2), [b"SADD", b"set", b"a"], [b"EXPIRE", b"hash", b"5000"], *(hash_of(name, 6000) for name in large)])
+    makes, adds = (b"RESTORE", b"HSET", b"SADD"), (b"HSET",)
+    rivals: dict[bytes, tuple[tuple[bytes, ...], Command]] = {
+        b"hash": (makes, [b"HSET", b"hash", b"0", b"mine"]),
+        b"set": (makes, [b"SADD", b"set", b"mine"]),
+        b"created": (makes, [b"HSET", b"created", b"0", b"mine"]),
+        b"changed": (adds, hash_of(b"changed", 6000, b"mine")),
+        b"replaced": (adds, [b"SET", b"replaced", b"mine"]),
+    }
+
+    def interfere(command: Command) -> None:
+        if len(command) > 1 and command[1] in rivals and command[0] in rivals[command[1]][0]:
+            Client(ADDRESSES[0]).call(*rivals.pop(command[1])[1])
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], interfere):
+        counts = "Imported 1 objects; 3 have another value, and keep it (see --existing); 1 failed"
+        trial.expect("clients in between", 1, counts, "0/replaced: another client", options=TO_STAND_IN)
+    reads = [[b"HVALS", b"hash"], [b"TTL", b"hash"], [b"SMEMBERS", b"set"], [b"HVALS", b"created"], [b"GET", b"replaced"], [b"HVALS", b"changed"]]
+    check("lose nothing", trial.ours.run(reads), [[b"mine"], -1, [b"mine"], [b"mine"], b"mine", [b"mine"] * 6000])
 
 
 def keys_that_are_too_large(trial: Trial) -> None:
@@ -200,6 +226,44 @@ def no_grant_on_database_0(trial: Trial) -> None:
         trial.expect("no grant on database 0", 0, "Imported 1 objects", options=TO_STAND_IN)
 
 
+def an_export_at_an_earlier_release(trial: Trial) -> None:
+    """That release has no resource /redis, stores objects as they are, and reads only the first format of their metadata."""
+    trial.ours.run([[b"HSET", b"hash", b"f", b"v"], [b"SET", b"string", b"v", b"EX", b"5000"]])
+    file = pathlib.Path(trial.export())
+    file.write_text("".join(line for line in file.read_text().splitlines(keepends=True) if '"siblings"' in line))
+    formats: list[int] = []
+
+    class Node(http.server.BaseHTTPRequestHandler):
+        def answer(self, status: int, body: bytes) -> None:
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(body)))
+            self.send_header("Connection", "close")
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_GET(self) -> None:
+            self.answer(200, b'{"props":{}}')
+
+        def do_PUT(self) -> None:
+            self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path.startswith("/redis/"):
+                self.answer(404, b"no such resource")
+            else:
+                formats.append(urllib.parse.unquote_to_bytes(self.headers["X-Riak-Meta-*dynamo-redis"])[0])
+                self.answer(204, b"")
+
+        def log_message(self, *_: Any) -> None:
+            pass
+
+    with http.server.ThreadingHTTPServer((STAND_IN_ADDRESS, HTTP_PORT), Node) as node:
+        threading.Thread(target=node.serve_forever, args=(0.02,)).start()
+        try:
+            trial.expect("an export at an earlier release", 0, "Imported 2 objects", "a part of an export", url=str(file), options=TO_STAND_IN)
+        finally:
+            node.shutdown()
+    check("has the first format", formats, [1, 1])
+
+
 def addresses(trial: Trial) -> None:
     trial.redis.run([*TWO_DATABASES, [b"ACL", b"SETUSER", b"mover", b"on", b">" + PASSWORD.encode(), b"~*", b"+@all"]])
     trial.expect("a database as an option", 0, "Imported 1 objects", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
@@ -214,7 +278,7 @@ def addresses(trial: Trial) -> None:
 
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
-CASES += [many_large_values, the_latest_expiry, no_grant_on_database_0, addresses]
+CASES += [clients_in_between, many_large_values, the_latest_expiry, no_grant_on_database_0, an_export_at_an_earlier_release, addresses]
 
 
 def main() -> int:

@@ -44,11 +44,15 @@ Importer::Importer(const Settings& settings, ImportOptions options, std::optiona
           [this](Done done) { Take(done); }) {}
 
 void Importer::MoveTo(std::string* type, std::string* bucket) const {
-  if (!options_.type.empty()) *type = options_.type;
+  if (!options_.type.empty() && options_.type != *type) {
+    // Only one type has databases. In the others their buckets have the names that people know.
+    if (redis::DatabaseIn(*type, *bucket)) *bucket = redis::GivenBucketName(*type, *bucket);
+    *type = options_.type;
+  }
   if (!options_.bucket.empty()) *bucket = redis::StoredBucketName(*type, options_.bucket);
 }
 
-Status Importer::MoveTo(StoredObject* object) const {
+Result<bool> Importer::MoveTo(StoredObject* object) const {
   ObjectName* name = &object->name;
   const ObjectName before = *name;
   MoveTo(&name->type, &name->bucket);
@@ -59,10 +63,12 @@ Status Importer::MoveTo(StoredObject* object) const {
     name->bucket = before.bucket;
   if (database && !redis::DatabaseIn(redis::kBucketType, before.bucket))
     name->key = redis::ObjectOf(*database, before.key).key;
-  if (!redis::DatabaseIn(before.type, before.bucket) || redis::DatabaseIn(redis::kBucketType, name->bucket)) return {};
+  if (!redis::DatabaseIn(before.type, before.bucket) || redis::DatabaseIn(name->type, name->bucket)) return true;
   name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
-  const redis::Kind kind = RedisKeyOf(object->siblings, /*now=*/0).kind();
-  if (kind == redis::Kind::kString) return {};
+  const redis::KeyState key = RedisKeyOf(object->siblings, WallTimeHere());
+  if (!key.exists()) return false;
+  const redis::Kind kind = key.kind();
+  if (kind == redis::Kind::kString) return true;
   return Fail(Errc::kUnsupported, fmt::format("not imported: {} is a {}, which only a database of Redis can hold",
                                               LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
@@ -90,8 +96,9 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
-  if (Status moved = MoveTo(&object); !moved) {
-    writes_.Add("", 0, [where = std::move(where), moved](Connections&) { return Done{where, Fail(moved.error()), 0}; });
+  if (const auto moved = MoveTo(&object); !moved || !*moved) {
+    const Result<Written> result = moved.map([](bool) { return Written::kExpired; });
+    writes_.Add("", 0, [where = std::move(where), result](Connections&) { return Done{where, result, 0}; });
     return state_;
   }
   const std::string key = object.name.key;
@@ -109,7 +116,9 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
     if (!object) {
       done.result = Fail(object.error());
     } else if (*object) {
-      if (Status moved = MoveTo(&**object); !moved) return Done{"", Fail(moved.error()), 0};
+      const auto moved = MoveTo(&**object);
+      if (!moved) return Done{"", Fail(moved.error()), 0};
+      if (!*moved) return Done{"", Written::kExpired, 0};
       done.result = retries_.Run([&] { return connections.target.Write(**object); });
     }
     return done;

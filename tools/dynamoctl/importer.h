@@ -71,8 +71,8 @@ class Importer {
   void Take(const Done& done);
   Status CheckOnce(const std::string& type, const std::string& datatype);
   void MoveTo(std::string* type, std::string* bucket) const;
-  // kUnsupported: the object cannot be stored under its new name.
-  Status MoveTo(StoredObject* object) const;
+  // False: it is a key of Redis that has expired. kUnsupported: the object cannot be stored under its new name.
+  Result<bool> MoveTo(StoredObject* object) const;
 
   const Settings& settings_;
   ImportOptions options_;

@@ -164,16 +164,19 @@ Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Q
 }
 
 Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value,
-                                          const Query& query) {
+                                          const Query& query, const std::string& context) {
   const ObjectKey given = redis::GivenName({name.type, name.bucket, name.key});
   if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is no key of Redis");
   if (changes_redis_keys_) {
     Query named = query;
     named["name"] = given.key;
     const std::string target = WithQuery(fmt::format("/redis/{}/keys", given.bucket), named);
-    const char* method = change == RedisChange::kDelete ? "DELETE" : change == RedisChange::kAdd ? "POST" : "PUT";
+    const bool adds = change == RedisChange::kAdd || change == RedisChange::kAddMissing;
+    const char* method = change == RedisChange::kDelete ? "DELETE" : adds ? "POST" : "PUT";
     http::Headers headers = change == RedisChange::kDelete ? http::Headers() : HeadersOf(value);
-    if (change == RedisChange::kCreate) headers.emplace_back("If-None-Match", "*");
+    if (change == RedisChange::kCreate || change == RedisChange::kAddMissing)
+      headers.emplace_back("If-None-Match", "*");
+    if (!context.empty()) headers.emplace_back("X-Riak-If-Not-Modified", context);
     auto reply = http_.Send({method, target, std::move(headers), value.data});
     if (!reply) return Fail(reply.error());
     // A hash or set can grow beyond what one command may write. As an object it has no such limit.

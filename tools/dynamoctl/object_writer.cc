@@ -6,10 +6,10 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/dynamoctl/redis_keys.h"
@@ -22,6 +22,7 @@ using RedisChange = ObjectClient::RedisChange;
 
 // A request can change as many elements of a set.
 constexpr size_t kChangesMax = 10'000;
+constexpr int kAttemptsToAddMax = 50;
 
 // The values that `others` does not have.
 std::vector<Value> Without(const std::vector<Value>& values, const std::vector<Value>& others) {
@@ -87,8 +88,7 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
 // The node gives the value new stamps, so values are compared as clients of Redis see them, and siblings are merged
 // here.
 Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
-  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
-  const auto now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  const WallMicros now = WallTimeHere();
   const redis::KeyState wanted = RedisKeyOf(object.siblings, now);
   if (!wanted.exists()) return Written::kExpired;
   const Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
@@ -96,49 +96,68 @@ Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
   if (created) return Written::kWritten;
   if (created.error().code != Errc::kConflict) return Fail(created.error());
 
-  const auto found = client_.Get(object.name);
+  auto found = client_.Get(object.name);
   if (!found) return Fail(found.error());
   const redis::KeyState there = RedisKeyOf(found->values, now);
   if (there.ShowsTheSameAs(wanted)) return Written::kUnchanged;
   if (there.exists() && existing_ == Existing::kKeep) return Written::kKept;
-  if (there.exists() && existing_ == Existing::kAdd) return AddToRedisKey(object, *found, now);
+  if (there.exists() && existing_ == Existing::kAdd) return AddToRedisKey(object, *std::move(found), now);
   const RedisChange change = existing_ == Existing::kReplace ? RedisChange::kReplace : RedisChange::kCreate;
   const auto changed = client_.ChangeRedisKey(change, object.name, value);
   if (changed) return Written::kWritten;
+  // The caller repeats the write, which reads the key again.
+  if (changed.error().code == Errc::kConflict)
+    return Fail(Errc::kUnavailable, "clients keep removing and creating the key");
   return AfterRefusal(changed.error(), object.name, value, found->context);
 }
 
 Status ObjectWriter::CreateRedisKey(const ObjectName& name, const Value& value) {
-  if (HasAttributes(value)) return client_.Create(name, value);
   const auto created = client_.ChangeRedisKey(RedisChange::kCreate, name, value);
   if (created) return {};
-  if (created.error().code == Errc::kUnsupported) return client_.Create(name, value);
+  if (created.error().code == Errc::kUnsupported) return client_.Create(name, InFirstRedisFormat(value));
   return Fail(created.error());
 }
 
-Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, const Found& found, WallMicros now) {
-  const redis::KeyState there = RedisKeyOf(found.values, now), sum = AddedTo(found.values, object.siblings, now);
-  if (there.ShowsTheSameAs(sum)) return Written::kKept;
-  if (sum.kind() == redis::Kind::kString) {
-    // No command: a string that a client sets meanwhile is the later one, and has to stay.
-    if (Status put = client_.Put(object.name, ValueOfRedisKey(sum), found.context); !put) return Fail(put.error());
-    return Written::kWritten;
+Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, Found found, WallMicros now) {
+  for (int attempt = 0; attempt < kAttemptsToAddMax; ++attempt) {
+    auto added = AddToFoundRedisKey(object, found, now);
+    if (added || added.error().code != Errc::kConflict) return added;
+    auto again = client_.Get(object.name);
+    if (!again) return Fail(again.error());
+    found = *std::move(again);
   }
-  const redis::KeyState imported = RedisKeyOf(object.siblings, now);
-  const Value missing = ValueOfRedisKey(FieldsNotIn(there, sum, imported.expires_at()));
-  auto was_gone = client_.ChangeRedisKey(RedisChange::kAdd, object.name, missing);
+  return Fail(Errc::kConflict, "not imported: clients keep writing the key; import it again");
+}
+
+Result<Written> ObjectWriter::AddToFoundRedisKey(const StoredObject& object, const Found& found, WallMicros now) {
+  const redis::KeyState there = RedisKeyOf(found.values, now), imported = RedisKeyOf(object.siblings, now);
+  const redis::KeyState sum = there.exists() ? AddedTo(found.values, object.siblings, now) : imported;
+  if (there.ShowsTheSameAs(sum)) return Written::kKept;
+  if (!there.exists() || sum.kind() == redis::Kind::kString) {
+    const Value value = ValueOfRedisKey(sum);
+    const auto set = there.exists()
+                         ? client_.ChangeRedisKey(RedisChange::kReplace, object.name, value, {}, found.context)
+                         : client_.ChangeRedisKey(RedisChange::kCreate, object.name, value);
+    if (set) return Written::kWritten;
+    return AfterRefusal(set.error(), object.name, value, found.context);
+  }
+  const redis::KeyState news = FieldsNotIn(there, sum, imported.expires_at());
+  const Value value = ValueOfRedisKey(news);
+  // Only a replacement needs the key unchanged, so a key that clients write all the time still gets what it lacks.
+  const bool replaces =
+      std::ranges::any_of(news.fields(), [&there](const auto& field) { return there.fields().contains(field.first); });
+  auto was_gone = replaces ? client_.ChangeRedisKey(RedisChange::kAdd, object.name, value, {}, found.context)
+                           : client_.ChangeRedisKey(RedisChange::kAddMissing, object.name, value);
   if (was_gone && *was_gone)
-    was_gone = client_.ChangeRedisKey(RedisChange::kAdd, object.name, ValueOfRedisKey(imported));
+    was_gone = client_.ChangeRedisKey(RedisChange::kAddMissing, object.name, ValueOfRedisKey(imported));
   if (was_gone) return Written::kWritten;
   return AfterRefusal(was_gone.error(), object.name, ValueOfRedisKey(sum), found.context);
 }
 
 Result<Written> ObjectWriter::AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
                                            const std::string& context) {
-  // The caller repeats the write, which reads the key again.
-  if (refusal.code == Errc::kConflict) return Fail(Errc::kUnavailable, "clients keep removing and creating the key");
   if (refusal.code != Errc::kUnsupported) return Fail(refusal);
-  if (Status put = client_.Put(name, value, context); !put) return Fail(put.error());
+  if (Status put = client_.Put(name, InFirstRedisFormat(value), context); !put) return Fail(put.error());
   return Written::kWritten;
 }
 

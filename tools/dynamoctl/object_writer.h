@@ -28,7 +28,8 @@ class ObjectWriter {
  public:
   ObjectWriter(const admin::Endpoint& endpoint, Existing existing) : client_(endpoint), existing_(existing) {}
 
-  // Errors are those of ObjectClient; kConflict: the bucket does not keep siblings, and the object would have some.
+  // Errors are those of ObjectClient; kConflict: the bucket does not keep siblings, and the object would have some,
+  // or clients write a key of Redis during each attempt to add to it.
   Result<Written> Write(const StoredObject& object);
   // Sets the properties of a bucket that has only those of its type, or of any one with kReplace.
   Result<Written> Write(const StoredBucket& bucket);
@@ -37,7 +38,9 @@ class ObjectWriter {
   Result<Written> WriteSiblings(const StoredObject& object);
   Result<Written> WriteRedisKey(const StoredObject& object);
   Status CreateRedisKey(const ObjectName& name, const Value& value);
-  Result<Written> AddToRedisKey(const StoredObject& object, const Found& found, WallMicros now);
+  Result<Written> AddToRedisKey(const StoredObject& object, Found found, WallMicros now);
+  // kConflict: a client has written the key since it was found.
+  Result<Written> AddToFoundRedisKey(const StoredObject& object, const Found& found, WallMicros now);
   // `refusal`: of ChangeRedisKey. If it is kUnsupported, the value is written as an object.
   Result<Written> AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
                                const std::string& context);

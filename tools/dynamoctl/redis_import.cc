@@ -8,6 +8,7 @@
 #include <climits>
 #include <cstdlib>
 #include <deque>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <mutex>
@@ -23,6 +24,7 @@
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
+#include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
 
 namespace dynamo::ctl {
@@ -50,6 +52,8 @@ constexpr int64_t kLivesMsMax = INT64_MAX / 2;
 constexpr size_t kPieceBytesMax = size_t{1} << 20, kPieceWordsMax = 10'000;
 // The element that a hash or set has until its last piece is written.
 constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
+// Of a transaction that finds its watched key changed.
+constexpr int kWatchedAttemptsMax = 50;
 
 // How a kind of value is read and written.
 struct KindOfValue {
@@ -148,6 +152,7 @@ struct Key {
     bytes = 0;
     value = {};
   }
+  bool expired() const { return expiry && *expiry <= ImportNow(); }
   // At least 1, since 0 is no time to live.
   int64_t LivesMs() const { return std::clamp<int64_t>((*expiry - ImportNow()).count(), 1, kLivesMsMax); }
 
@@ -158,7 +163,8 @@ struct Key {
   size_t bytes = 0;  // An estimate, before the value is read.
   RedisReply value = {};
   std::optional<std::chrono::milliseconds> expiry = {};  // By ImportNow.
-  bool replaces = false;
+  // What the store has is from an import: unfinished, or with too late an expiry.
+  bool rewrites = false;
   bool sent = false;  // An earlier attempt may have written it.
 };
 using Fate = Key::Fate;
@@ -171,26 +177,45 @@ std::vector<Key*> OpenKeys(std::span<Key> keys) {
   return open;
 }
 
-// One step that adds elements to a hash or set, and can be repeated.
-std::vector<RedisCommand> WriteOfPiece(const Key& key, Piece piece, bool replaces, bool unfinished) {
-  RedisCommand add{key.kind->write, key.name};
-  for (const RedisReply& word : piece) add.push_back(word.text);
-  if (unfinished) add.insert(add.end(), key.kind->words, kUnfinishedMark);
-  std::vector<RedisCommand> all{{"MULTI"}};
-  if (replaces) all.push_back({"DEL", key.name});
-  all.push_back(std::move(add));
-  if (key.expiry) all.push_back({"PEXPIRE", key.name, std::to_string(key.LivesMs())});
-  all.push_back({"EXEC"});
-  return all;
+// The one command that makes the key of a string or piece. Unless it replaces, it leaves a key that exists.
+RedisCommand WriteOf(const Key& key, Piece piece, bool replaces, bool unfinished) {
+  if (key.value.kind != Kind::kArray) {
+    RedisCommand set{key.kind->write, key.name, key.value.text};
+    if (key.expiry) set.insert(set.end(), {"PX", std::to_string(key.LivesMs())});
+    if (!replaces) set.emplace_back("NX");
+    return set;
+  }
+  const bool hash = key.kind->name == "hash";
+  std::vector<std::pair<std::string_view, std::string_view>> fields;
+  for (size_t at = 0; at < piece.size(); at += key.kind->words)
+    fields.emplace_back(piece[at].text, hash ? piece[at + 1].text : std::string_view());
+  if (unfinished) fields.emplace_back(kUnfinishedMark, hash ? kUnfinishedMark : "");
+  RedisCommand restore{"RESTORE", key.name, std::to_string(key.expiry ? key.LivesMs() : 0)};
+  restore.push_back(DumpOfFields(hash ? redis::Kind::kHash : redis::Kind::kSet, fields));
+  if (replaces) restore.emplace_back("REPLACE");
+  return restore;
 }
 
-// The last reply is null if the key was not written.
-std::vector<RedisCommand> WriteOf(const Key& key) {
-  if (key.value.kind == Kind::kArray) return WriteOfPiece(key, key.value.items, key.replaces, /*unfinished=*/false);
-  RedisCommand set{key.kind->write, key.name, key.value.text};
-  if (key.expiry) set.insert(set.end(), {"PX", std::to_string(key.LivesMs())});
-  if (!key.replaces) set.emplace_back("NX");
-  return {std::move(set)};
+// By the reply to WriteOf.
+void EndByReply(const RedisReply& reply, Key* key) {
+  // Another client has just made the key.
+  if (reply.kind == Kind::kNull || reply.text.starts_with("BUSYKEY")) return key->End(Fate::kKept);
+  reply.kind == Kind::kError ? key->End(Fate::kFailed, reply.text) : key->End(Fate::kWritten);
+}
+
+// Adds the elements of a later piece. `present`: the reply to HMGET of its fields; those stay that have a value.
+std::vector<RedisCommand> AdditionOf(const Key& key, Piece piece, const RedisReply& present) {
+  RedisCommand add{key.kind->write, key.name};
+  for (size_t at = 0; at < piece.size(); ++at) {
+    const size_t element = at / key.kind->words;
+    if (element >= present.items.size() || present.items[element].kind == Kind::kNull) add.push_back(piece[at].text);
+  }
+  // The command needs an element.
+  add.insert(add.end(), key.kind->words, kUnfinishedMark);
+  std::vector<RedisCommand> all;
+  all.push_back(std::move(add));
+  if (key.expiry) all.push_back({"PEXPIRE", key.name, std::to_string(key.LivesMs())});
+  return all;
 }
 
 // A connection that several threads use in turn.
@@ -240,7 +265,7 @@ class KeyCopier {
  private:
   Status CopyValues(std::span<Key> keys) {
     for (const auto step : {&KeyCopier::ReadValues, &KeyCopier::FindFieldsThatExpire, &KeyCopier::Compare,
-                            &KeyCopier::WriteSmall, &KeyCopier::WriteLarge}) {
+                            &KeyCopier::WriteSmall, &KeyCopier::WriteOthers}) {
       if (Status done = (this->*step)(OpenKeys(keys)); !done) return done;
     }
     return {};
@@ -365,8 +390,8 @@ class KeyCopier {
       const RedisReply& value = *next++;
       const RedisReply& lives = *next++;
       const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
-      key->replaces = !Absent(value);
-      if (key->replaces && !unfinished) CompareWith(value, lives, key);
+      key->rewrites = unfinished;
+      if (!Absent(value) && !unfinished) CompareWith(value, lives, key);
     }
     return {};
   }
@@ -380,75 +405,148 @@ class KeyCopier {
     const bool same = known && SameValue(*key->kind, key->value, value);
     if (same && same_expiry) return key->End(key->sent ? Fate::kWritten : Fate::kUnchanged);
     // A write that was held up has set too late an expiry.
-    if (import_.existing == Existing::kReplace || (same && key->sent)) return;
+    key->rewrites = same && key->sent;
+    if (replaces() || key->rewrites) return;
     if (known) return key->End(Fate::kKept);
     key->End(Fate::kFailed, readable ? Unexpected("PTTL", lives) : Unexpected(key->kind->read, value));
   }
 
+  bool replaces() const { return import_.existing == Existing::kReplace; }
+
   Status WriteSmall(const std::vector<Key*>& keys) {
     std::vector<RedisCommand> writes;
-    std::vector<std::pair<Key*, size_t>> counts;  // Of each key's commands.
+    std::vector<Key*> small;
     for (Key* key : keys) {
-      if (PiecesOf(*key->kind, key->value.items).size() > 1) continue;
-      std::vector<RedisCommand> own = WriteOf(*key);
-      counts.emplace_back(key, own.size());
-      std::ranges::move(own, std::back_inserter(writes));
+      if ((key->rewrites && !replaces()) || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+      writes.push_back(WriteOf(*key, key->value.items, replaces(), /*unfinished=*/false));
+      small.push_back(key);
       key->sent = true;
     }
     const auto replies = target_.Run(database_, writes);
     if (!replies) return Fail(replies.error());
-    std::span<const RedisReply> rest = *replies;
-    for (const auto& [key, count] : counts) {
-      if (const RedisReply* error = FirstError(rest.first(count))) {
-        key->End(Fate::kFailed, error->text);
-      } else {
-        // Null: another client has just made it.
-        key->End(rest[count - 1].kind == Kind::kNull ? Fate::kKept : Fate::kWritten);
-      }
-      rest = rest.subspan(count);
-    }
+    for (size_t i = 0; i < small.size(); ++i) EndByReply((*replies)[i], small[i]);
     return {};
   }
 
-  Status WriteLarge(const std::vector<Key*>& keys) {
+  // Those that take several round trips.
+  Status WriteOthers(const std::vector<Key*>& keys) {
     for (Key* key : keys) {
       key->sent = true;
-      const Status written = WritePieces(*key);
-      if (!written && written.error().code != Errc::kCorrupt) return written;
-      written ? key->End(Fate::kWritten) : key->End(Fate::kFailed, written.error().message);
+      const Status written = WritePieces(key);
+      if (written) continue;
+      if (written.error().code != Errc::kCorrupt && written.error().code != Errc::kConflict) return written;
+      key->End(Fate::kFailed, written.error().message);
     }
     return {};
   }
 
-  // kCorrupt: the store does not take the key.
-  Status WritePieces(const Key& key) {
-    bool first = true;
-    for (const Piece piece : PiecesOf(*key.kind, key.value.items)) {
-      const auto done = Write(WriteOfPiece(key, piece, first && key.replaces, /*unfinished=*/true));
-      if (!done && (first || IsTransient(done.error().code))) return Fail(done.error());
-      if (!done) {
-        const bool removed = Write({{"DEL", key.name}}).has_value();
-        return Fail(Errc::kCorrupt, done.error().message + (removed ? "; the key is not in the store now"
-                                                                    : "; a part of the key is in the store"));
-      }
-      first = false;
+  // Gives the key a fate, unless it fails. The errors are those of WriteWatched, here and below.
+  Status WritePieces(Key* key) {
+    const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
+    const bool large = pieces.size() > 1;
+    const auto first = WriteFirst(*key, large ? pieces.front() : Piece(key->value.items), large);
+    if (!first) return Fail(first.error());
+    if (!large || first->kind != Kind::kText) {
+      EndByReply(*first, key);
+      return {};
     }
-    const auto count = Write({{key.kind->count, key.name}});
-    if (!count) return Fail(count.error());
-    const bool expired = key.expiry && *key.expiry <= ImportNow();
-    if (!expired && std::cmp_less_equal(count->number, key.value.items.size() / key.kind->words)) {
-      return Fail(Errc::kCorrupt, "another client removed elements while the key was written; import it again");
+    for (const Piece piece : std::span(pieces).subspan(1)) {
+      const Status added = AddPiece(*key, piece);
+      if (added) continue;
+      if (added.error().code != Errc::kCorrupt && added.error().code != Errc::kTooLarge) return added;
+      const bool removed = WriteUnfinished(*key, {}, [key](const RedisReply&) {
+                             return std::vector<RedisCommand>(1, RedisCommand{"DEL", key->name});
+                           }).has_value();
+      return Fail(Errc::kCorrupt, added.error().message + (removed ? "; the key is not in the store now"
+                                                                   : "; a part of the key is in the store"));
     }
-    const auto done = Write({{key.kind->remove, key.name, kUnfinishedMark}});
-    return done ? Status() : Fail(done.error());
+    if (Status finished = Finish(*key); !finished) return finished;
+    key->End(Fate::kWritten);
+    return {};
   }
 
-  // Repeats the commands while the store is away, and returns the last reply. kCorrupt: a reply is an error.
-  Result<RedisReply> Write(const std::vector<RedisCommand>& commands) {
-    auto replies = Retries(import_.retry).Run([&] { return target_.Run(database_, commands); });
+  // Returns the reply to WriteOf. It is not repeated: only a new comparison tells an earlier attempt from a client.
+  Result<RedisReply> WriteFirst(const Key& key, Piece piece, bool unfinished) {
+    if (key.rewrites && !replaces()) {
+      std::vector<RedisCommand> reads{{key.kind->read, key.name}};
+      if (!key.kind->has.empty()) reads.push_back({key.kind->has, key.name, kUnfinishedMark});
+      const auto rewritten = WriteWatched(key, reads, [&](Piece found) {
+        const bool imported = (found.size() > 1 && found[1].number == 1) || SameValue(*key.kind, key.value, found[0]);
+        return imported ? std::vector<RedisCommand>(1, WriteOf(key, piece, /*replaces=*/true, unfinished))
+                        : std::vector<RedisCommand>();
+      });
+      if (!rewritten) return Fail(rewritten.error());
+      if (*rewritten) return RedisReply{Kind::kText, "OK", 0, {}};
+    }
+    auto replies = target_.Run(database_, {WriteOf(key, piece, replaces(), unfinished)});
     if (!replies) return Fail(replies.error());
-    if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);
-    return std::move(replies->back());
+    return std::move(replies->front());
+  }
+
+  Status AddPiece(const Key& key, Piece piece) {
+    RedisCommand ask;
+    if (key.kind->name == "hash") {
+      ask = {"HMGET", key.name};
+      for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
+    }
+    return WriteUnfinished(key, ask, [&](const RedisReply& present) { return AdditionOf(key, piece, present); });
+  }
+
+  Status Finish(const Key& key) {
+    const auto count =
+        Retries(import_.retry).Run([&] { return target_.Run(database_, {{key.kind->count, key.name}}); });
+    if (!count) return Fail(count.error());
+    if (const RedisReply* error = FirstError(*count)) return Fail(Errc::kCorrupt, error->text);
+    if (!key.expired() && std::cmp_less_equal(count->front().number, key.value.items.size() / key.kind->words)) {
+      return Fail(Errc::kConflict, "another client removed elements while the key was written; import it again");
+    }
+    const auto done = Retries(import_.retry).Run([&] {
+      return target_.Run(database_, {{key.kind->remove, key.name, kUnfinishedMark}});
+    });
+    if (!done) return Fail(done.error());
+    if (const RedisReply* error = FirstError(*done)) return Fail(Errc::kCorrupt, error->text);
+    return {};
+  }
+
+  // Runs the commands that `writes` makes of the reply to `ask`, which may be empty, if the key still has its mark.
+  // Repeats them while the store is away.
+  Status WriteUnfinished(const Key& key, const RedisCommand& ask,
+                         const std::function<std::vector<RedisCommand>(const RedisReply&)>& writes) {
+    std::vector<RedisCommand> reads{{key.kind->has, key.name, kUnfinishedMark}};
+    if (!ask.empty()) reads.push_back(ask);
+    const auto written = Retries(import_.retry).Run([&] {
+      return WriteWatched(key, reads, [&](Piece found) {
+        return found.front().number == 1 ? writes(found.back()) : std::vector<RedisCommand>();
+      });
+    });
+    if (!written) return Fail(written.error());
+    if (*written || key.expired()) return {};
+    return Fail(Errc::kConflict, "another client removed or replaced the key while it was written");
+  }
+
+  // Runs the commands that `writes` makes of the replies to `reads`, in a step that finds the key unchanged since.
+  // False: it makes none. kCorrupt: the store refuses a command. kConflict: clients write during each attempt.
+  Result<bool> WriteWatched(const Key& key, std::vector<RedisCommand> reads,
+                            const std::function<std::vector<RedisCommand>(Piece)>& writes) {
+    reads.insert(reads.begin(), RedisCommand{"WATCH", key.name});
+    for (int attempt = 0; attempt < kWatchedAttemptsMax; ++attempt) {
+      const auto found = target_.Run(database_, reads);
+      if (!found) return Fail(found.error());
+      const auto refusal = std::ranges::find_if(*found, [](const RedisReply& reply) {
+        return reply.kind == Kind::kError && !reply.text.starts_with("WRONGTYPE");
+      });
+      std::vector<RedisCommand> step;
+      if (refusal == found->end()) step = writes(Piece(*found).subspan(1));
+      const bool any = !step.empty();
+      if (any) step.insert(step.begin(), RedisCommand{"MULTI"});
+      step.push_back({any ? "EXEC" : "UNWATCH"});
+      const auto replies = target_.Run(database_, step);
+      if (!replies) return Fail(replies.error());
+      if (refusal != found->end()) return Fail(Errc::kCorrupt, refusal->text);
+      if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);
+      if (replies->back().kind != Kind::kNull) return any;
+    }
+    return Fail(Errc::kConflict, "clients keep writing the key, of which a part may be in the store; import it again");
   }
 
   const RedisImport& import_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
+#include <chrono>
 #include <ctime>
 #include <ostream>
 #include <random>
@@ -12,6 +13,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/core/redis/commands.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/numbers.h"
@@ -191,10 +193,26 @@ redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState&
   return part;
 }
 
-bool HasAttributes(const Value& value) {
-  const auto is_foreign = [](const auto& entry) { return entry.first != redis::kMetadataName; };
-  return FullContentType(value) != kBytesType || !value.content_encoding.empty() || !value.indexes.empty() ||
-         !value.links.empty() || std::ranges::any_of(value.metadata, is_foreign);
+Value InFirstRedisFormat(Value value) {
+  for (auto& [name, text] : value.metadata) {
+    auto metadata = name == redis::kMetadataName ? redis::DecodeMetadata(text) : std::nullopt;
+    if (!metadata) continue;
+    metadata->format = redis::MetadataFormat::kFirst;
+    text = redis::EncodeMetadata(*metadata);
+  }
+  return value;
+}
+
+std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::string_view, std::string_view>>& fields) {
+  redis::KeyState key(Object(), /*now=*/0);
+  for (const auto& [name, value] : fields) key.SetField(kind, Bytes(name), Bytes(value));
+  // A single DUMP passes no limit of a step.
+  return std::move(redis::Run({{"dump", ""}}, {}, &key).value().replies.front()).TakeText();
+}
+
+WallMicros WallTimeHere() {
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
 }
 
 Value ValueOfRedisKey(const redis::KeyState& key) {

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/result.h"
@@ -38,8 +40,12 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
 // The fields of a hash or set that `other` lacks or has with another value, as a key with this expiry.
 redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState& key, uint64_t expires_at_ms);
 Value ValueOfRedisKey(const redis::KeyState& key);
-// Whether the value has a content type, metadata or the like, which no command of Redis writes.
-bool HasAttributes(const Value& value);
+// For a write as an object, which an earlier release stores as it is: in the format that all releases read.
+Value InFirstRedisFormat(Value value);
+// The payload of RESTORE for a hash or set with these fields.
+std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::string_view, std::string_view>>& fields);
+// By this machine's clock, to tell whether a key has expired.
+WallMicros WallTimeHere();
 
 struct RedisKeySummary {
   std::string database, name, kind;

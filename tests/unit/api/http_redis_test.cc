@@ -92,6 +92,36 @@ TEST_F(HttpRedisChangeTest, AddsFieldsAndKeepsTheExpiry) {
   EXPECT_EQ(Do({{"hlen", ""}, {"expiretime", ""}}), ":2\r\n:1800000000\r\n");
 }
 
+TEST_F(HttpRedisChangeTest, AddsOnlyTheFieldsThatTheKeyLacks) {
+  Do({{"hset", "", "a", "mine"}});
+  EXPECT_EQ(Send(verb::post, {{"hset", "", "a", "1", "b", "2"}}, {{"If-None-Match", "*"}}), 204u);
+  EXPECT_EQ(Do({{"hvals", ""}}), "*2\r\n$4\r\nmine\r\n$1\r\n2\r\n");
+}
+
+TEST_F(HttpRedisChangeTest, WritesOnlyIfTheStepFindsTheKeyAsItWasRead) {
+  redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(0, "k"));
+  const auto read = [&] { HandlerHas(redis::WithMergedSiblings(stored.object, stored.now).siblings); };
+  const Headers unchanged{{"X-Riak-If-Not-Modified", Base64Encode("token")}};
+  const std::vector<redis::Command> imported{{"hset", "", "a", "imported"}};
+  Do({{"hset", "", "a", "old"}});
+  read();
+  EXPECT_EQ(Send(verb::post, imported, {{"X-Riak-If-Not-Modified", Base64Encode("other")}}), 412u);
+  // The node's read misses this write.
+  Do({{"hset", "", "a", "new"}});
+  EXPECT_EQ(Send(verb::post, imported, unchanged), 412u);
+  EXPECT_EQ(Put("/redis/0/keys/k", unchanged).result_int(), 412u);
+  EXPECT_EQ(Do({{"hget", "", "a"}}), "$3\r\nnew\r\n");
+  read();
+  EXPECT_EQ(Send(verb::post, imported, unchanged), 204u);
+  EXPECT_EQ(Do({{"hget", "", "a"}}), "$8\r\nimported\r\n");
+
+  redis::KeyCopy other{{3}};
+  other.Do({{"hset", "", "b", "sibling"}});
+  stored.MeetWith(&other);
+  read();
+  EXPECT_EQ(Send(verb::post, imported, unchanged), 204u);
+}
+
 TEST_F(HttpRedisTest, SearchesSeveralPagesButNotAll) {
   listings_.pages = {FakeListingHandler::Names{redis::ObjectOf(0, "b").key},
                      FakeListingHandler::Names{redis::ObjectOf(0, "a:1").key}};

@@ -129,12 +129,23 @@ TEST_F(RedisKeysTest, ImportsKeysIntoAnOrdinaryBucketByTheirNames) {
 TEST_F(RedisKeysTest, ImportsNoHashOrSetIntoAnOrdinaryBucket) {
   std::string lines = Run({"export", "-", "--type", "redis"}).out;
   lines += ExportLineOf("ann", {"hset", "", "f", "v"}) + ExportLineOf("tags", {"sadd", "", "a"});
+  const Outcome into_type = Run({"import", "-", "--into", "siblings"}, lines);
+  EXPECT_EQ(into_type.out, "Imported 1 objects; 2 failed\n");
+  EXPECT_EQ(store_.objects.erase({"siblings", "0", "greeting"}), 1u);
   const Outcome imported = Run({"import", "-", "--into", "default/copy"}, lines);
   EXPECT_EQ(imported.code, 1);
   EXPECT_EQ(imported.out, "Imported 1 objects; 2 failed\n");
   EXPECT_THAT(imported.err, HasSubstr("redis/0/ann is a hash"));
   EXPECT_THAT(imported.err, HasSubstr("redis/0/tags is a set"));
   EXPECT_EQ(store_.objects.size(), 2u);
+}
+
+TEST_F(RedisKeysTest, ImportsNoExpiredKeyIntoAnOrdinaryBucket) {
+  const Outcome imported =
+      Run({"import", "-", "--into", "default/copy"}, ExportLineOf("token", {"set", "", "v", "px", "1"}));
+  EXPECT_EQ(imported.code, 0);
+  EXPECT_THAT(imported.out, HasSubstr("1 have expired"));
+  EXPECT_EQ(store_.writes, 0);
 }
 
 TEST(RedisKeyAtAnEarlierRelease, IsNotWrittenIfItCannotBeRead) {
