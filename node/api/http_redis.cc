@@ -26,6 +26,7 @@
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
+#include "node/core/version/claimed_context.h"
 
 namespace dynamo {
 namespace {
@@ -38,6 +39,10 @@ constexpr size_t kMatchesWanted = 100;
 constexpr int kPagesSearchedMax = 20;
 // Matching takes time in proportion to the pattern's length.
 constexpr size_t kMatchBytesMax = 256;
+// Up to this limit a hash or set is shown by one page of a scan.
+constexpr size_t kScannedFieldsMax = 1000;
+// A read of an object has a context and quorums, but takes no room of the memory budget.
+constexpr size_t kBytesReadAsAnObjectMax = 128u << 10;
 
 Status CheckParameters(const HttpRoute& route, std::initializer_list<std::string_view> known) {
   for (const auto& [name, value] : route.query) {
@@ -56,40 +61,126 @@ Result<size_t> FieldLimitFrom(const HttpRoute& route) {
   return Fail(Errc::kInvalidArgument, "the query parameter limit must be a number");
 }
 
-json::value TextOrBase64(const std::string& bytes) {
-  // JSON writes a control character as six bytes, and SETRANGE makes millions of them.
-  constexpr ptrdiff_t kControlsMax = 64 << 10;
-  const auto is_control = [](unsigned char c) { return c < ' ' && c != '\n' && c != '\r' && c != '\t'; };
-  if (FindInvalidUtf8(bytes) == std::string::npos && std::ranges::count_if(bytes, is_control) <= kControlsMax)
-    return json::string(bytes);
-  return json::object{{"base64", Base64Encode(bytes)}};
+// What commands show of a key.
+struct ShownRedisKey {
+  bool exists() const { return kind != "none"; }
+  bool is_string() const { return kind == "string"; }
+  int64_t words_of_an_element() const { return kind == "hash" ? 2 : 1; }
+  bool is_small() const {
+    const bool whole = is_string() || content.number() == count * words_of_an_element();
+    return whole && content.bytes() <= kBytesReadAsAnObjectMax;
+  }
+
+  std::string kind;                       // As TYPE names it.
+  int64_t expires_at_ms = 0, ttl_ms = 0;  // Negative: it does not expire.
+  int64_t count = 0;                      // Of all fields.
+  redis::Reply content;                   // The string, or the names and values of some fields.
+};
+
+std::vector<redis::Command> CommandsThatShow(std::string_view kind, size_t limit) {
+  std::vector<redis::Command> commands{{"type", ""}, {"pexpiretime", ""}, {"pttl", ""}};
+  const bool string = kind == "string", hash = kind == "hash";
+  commands.push_back({string ? "strlen" : hash ? "hlen" : "scard", ""});
+  if (string || limit > kScannedFieldsMax) {
+    commands.push_back({string ? "get" : hash ? "hgetall" : "smembers", ""});
+  } else {
+    commands.push_back({hash ? "hscan" : "sscan", "", "0", "count", std::to_string(std::max<size_t>(limit, 1))});
+  }
+  return commands;
 }
 
-json::object RedisKeyToJson(const redis::KeyState& key, WallMicros now, size_t limit) {
-  json::object out;
-  if (key.kind() == redis::Kind::kString) {
-    out["kind"] = "string";
-    out["value"] = TextOrBase64(key.value());
-  } else {
-    const bool hash = key.kind() == redis::Kind::kHash;
-    json::array items;
-    for (const auto& [name, field] : key.fields()) {
-      if (items.size() == limit) break;
-      if (hash) {
-        items.push_back(json::object{{"name", TextOrBase64(name)}, {"value", TextOrBase64(field.value)}});
-      } else {
-        items.push_back(TextOrBase64(name));
-      }
+// `replies`: to CommandsThatShow. Of a key of another kind than they were made for, only the kind is known.
+ShownRedisKey ShownBy(std::vector<redis::Reply> replies, size_t limit) {
+  redis::Reply& last = replies.back();
+  const bool is_page = last.view().has_items() && limit <= kScannedFieldsMax;
+  return {replies[0].text(), replies[1].number(), replies[2].number(), replies[3].number(),
+          is_page ? redis::Reply(last.items().back()) : std::move(last)};
+}
+
+// Commands take room for what they read, and refuse what has none.
+Async<Result<ShownRedisKey>> ShowByCommands(const ApiEnv* env, ObjectKey key, size_t limit,
+                                            std::optional<Duration> timeout) {
+  constexpr int kKindsTriedMax = 8;
+  CommandsRequest request;
+  request.key = std::move(key);
+  request.options.timeout = timeout;
+  std::string kind = "string";
+  for (int tried = 0; tried < kKindsTriedMax; ++tried) {
+    request.commands = CommandsThatShow(kind, limit);
+    auto reply = co_await env->redis->Execute(request);
+    if (!reply) co_return Fail(reply.error());
+    ShownRedisKey shown = ShownBy(std::move(reply->replies), limit);
+    if (shown.exists() && shown.kind != kind) {
+      kind = shown.kind;
+      continue;
     }
-    out["kind"] = hash ? "hash" : "set";
-    out["count"] = key.fields().size();
-    out[hash ? "fields" : "members"] = std::move(items);
+    if (shown.content.is_error()) co_return Fail(Errc::kTooLarge, shown.content.text());
+    co_return shown;
   }
-  if (key.expires_at() != 0) {
-    out["expiresAtMs"] = key.expires_at();
-    out["ttlMs"] = key.expires_at() - std::min<uint64_t>(key.expires_at(), now / 1000);
+  co_return Fail(Errc::kUnavailable, "clients keep changing the kind of the key; try again");
+}
+
+Result<ShownRedisKey> ShowObject(const Object& object, size_t limit) {
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  redis::Terms terms;
+  terms.now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  terms.value_bytes_max = std::numeric_limits<uint32_t>::max();
+  redis::KeyState key(object, terms.now);
+  const char* kind = key.kind() == redis::Kind::kString ? "string" : key.kind() == redis::Kind::kHash ? "hash" : "set";
+  auto results = redis::Run(CommandsThatShow(kind, limit), terms, &key);
+  if (!results) return Fail(results.error());
+  return ShownBy(std::move(results->replies), limit);
+}
+
+// JSON writes a control character as six bytes, and SETRANGE makes millions of them. So a response has only
+// `controls_left` more of these in its texts.
+std::string TextOrBase64(std::string_view bytes, ptrdiff_t* controls_left) {
+  const auto is_control = [](unsigned char c) { return c < ' ' && c != '\n' && c != '\r' && c != '\t'; };
+  const ptrdiff_t controls = std::ranges::count_if(bytes, is_control);
+  if (controls > *controls_left || FindInvalidUtf8(bytes) != std::string::npos)
+    return fmt::format(R"({{"base64":"{}"}})", Base64Encode(bytes));
+  *controls_left -= controls;
+  return json::serialize(json::string_view(bytes));
+}
+
+// Without a tree of values, which would take many times the memory of the text.
+std::string RedisKeyToJson(const ShownRedisKey& key, size_t limit) {
+  ptrdiff_t controls_left = 64 << 10;
+  std::string out = fmt::format(R"({{"kind":"{}",)", key.kind);
+  if (key.is_string()) {
+    out += R"("value":)";
+    out += TextOrBase64(key.content.text(), &controls_left);
+  } else {
+    const bool hash = key.kind == "hash";
+    out += fmt::format(R"("count":{},"{}":[)", key.count, hash ? "fields" : "members");
+    redis::ReplyView left = key.content.view();
+    for (size_t shown = 0; shown < limit && left.number >= key.words_of_an_element(); ++shown) {
+      if (shown > 0) out += ',';
+      const std::string name = TextOrBase64(left.TakeItem().text, &controls_left);
+      out += hash ? fmt::format(R"({{"name":{},"value":{}}})", name, TextOrBase64(left.TakeItem().text, &controls_left))
+                  : name;
+    }
+    out += ']';
   }
+  if (key.expires_at_ms > 0) out += fmt::format(R"(,"expiresAtMs":{},"ttlMs":{})", key.expires_at_ms, key.ttl_ms);
+  out += '}';
   return out;
+}
+
+HttpResponse ResponseWithRedisKey(const ShownRedisKey& key, size_t limit) {
+  return key.exists() ? JsonResponse(HttpStatus::ok, RedisKeyToJson(key, limit))
+                      : TextResponse(HttpStatus::not_found, "not found");
+}
+
+Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit) {
+  const auto reply = co_await env->handler->Get(std::move(request));
+  if (!reply) co_return ErrorResponse(reply.error());
+  const auto shown = ShowObject(reply->object, limit);
+  if (!shown) co_return ErrorResponse(shown.error());
+  HttpResponse response = ResponseWithRedisKey(*shown, limit);
+  if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
+  SetParticipants(reply->participants, &response);
+  co_return response;
 }
 
 Status CheckRedisName(const ObjectKey& stored, const ApiLimits& limits) {
@@ -98,8 +189,8 @@ Status CheckRedisName(const ObjectKey& stored, const ApiLimits& limits) {
 }
 
 struct RedisConditions {
-  bool only_new = false;         // If-None-Match: *.
-  std::optional<Bytes> context;  // X-Riak-If-Not-Modified.
+  bool only_new = false;              // If-None-Match: *.
+  std::optional<VersionVector> seen;  // X-Riak-If-Not-Modified.
 };
 
 // Ignoring another condition could overwrite what the client wants to keep.
@@ -116,33 +207,33 @@ Result<RedisConditions> RedisConditionsFrom(const HttpRequest& request) {
   }
   const std::string_view context = request["X-Riak-If-Not-Modified"];
   if (context.empty()) return out;
-  out.context = Base64Decode(context);
-  if (!out.context) return Fail(Errc::kBadContext, "X-Riak-If-Not-Modified is not base64");
+  const std::optional<Bytes> token = Base64Decode(context);
+  if (!token) return Fail(Errc::kBadContext, "X-Riak-If-Not-Modified is not base64");
+  auto seen = VersionsClaimedBy(*token);
+  if (!seen) return Fail(seen.error());
+  out.seen = *std::move(seen);
   return out;
 }
 
-// The command that ends a step unless the key is still the one that was read with `context`. nullopt: it is not.
-Async<Result<std::optional<redis::Command>>> GuardOfRedisKey(const ApiEnv* env, ObjectKey key, Bytes context) {
+// Whether the key has a value, and no write but these. `version`: the reply to kVersionCommand, which is a flag and the
+// dot of each sibling.
+bool HasOnlyWritesOf(const VersionVector& seen, std::string_view version) {
+  ByteReader in(version);
+  bool known = in.U8() == 1;
+  while (known && in.ok() && !in.at_end()) known = seen.Covers({{in.U64()}, in.U64()});
+  return known && in.ok();
+}
+
+// The command that ends a step unless the key is still the one that was read. nullopt: it is not.
+Async<Result<std::optional<redis::Command>>> GuardOfRedisKey(const ApiEnv* env, ObjectKey key, VersionVector seen) {
   CommandsRequest watch;
-  watch.key = key;
+  watch.key = std::move(key);
   watch.commands.push_back({Bytes(redis::kVersionCommand), ""});
-  const auto before = co_await env->redis->Execute(watch);
-  if (!before) co_return Fail(before.error());
-  GetRequest get;
-  get.key = std::move(key);
-  const auto read = co_await env->handler->Get(std::move(get));
-  if (!read) co_return Fail(read.error());
-  if (read->context != context) co_return std::nullopt;
-  redis::KeyState state(read->object, /*now=*/0);
-  if (!state.exists()) co_return std::nullopt;
-  redis::Terms terms;
-  terms.object = &read->object;
-  const auto shown = redis::Run(watch.commands, terms, &state);
-  if (!shown) co_return Fail(shown.error());
-  // The first read may have seen a write on its way that the second has missed, so the version is that of the second.
-  // But that one shows siblings as one value, and their version is longer.
-  const Bytes &of_all = before->replies.front().text(), &of_one = shown->replies.front().text();
-  redis::Command guard{Bytes(redis::kUnchangedCommand), "", of_all.size() > of_one.size() ? of_all : of_one};
+  const auto reply = co_await env->redis->Execute(std::move(watch));
+  if (!reply) co_return Fail(reply.error());
+  const Bytes& version = reply->replies.front().text();
+  if (!HasOnlyWritesOf(seen, version)) co_return std::nullopt;
+  redis::Command guard{Bytes(redis::kUnchangedCommand), "", version};
   co_return std::optional(std::move(guard));
 }
 
@@ -236,16 +327,23 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
   if (!limit) co_return ErrorResponse(limit.error());
   const auto options = ReadOptionsFrom(route);
   if (!options) co_return ErrorResponse(options.error());
-  const auto reply = co_await env->handler->Get({route.key, *options});
-  if (!reply) co_return ErrorResponse(reply.error());
-  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
-  const auto now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
-  const redis::KeyState key(reply->object, now);
-  HttpResponse response = key.exists() ? JsonResponse(HttpStatus::ok, json::serialize(RedisKeyToJson(key, now, *limit)))
-                                       : TextResponse(HttpStatus::not_found, "not found");
-  if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
-  SetParticipants(reply->participants, &response);
-  co_return response;
+  const bool has_quorum = route.Parameter("r") || route.Parameter("pr");
+  const auto shown = co_await ShowByCommands(env, route.key, *limit, options->timeout);
+  if (!shown) {
+    // A member has no commands, or the request may need fewer replicas than they do.
+    const Errc code = shown.error().code;
+    if (code != Errc::kConflict && (code != Errc::kQuorumUnmet || !has_quorum)) co_return ErrorResponse(shown.error());
+  } else if (!shown->exists()) {
+    // The object may hold a large value that has expired.
+    if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
+  } else if (!shown->is_small()) {
+    if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
+    co_return ErrorResponse({Errc::kInvalidArgument,
+                             "r and pr apply only to a key that is read whole and has at most 128 KiB; "
+                             "this one is read with the properties of its database"});
+  }
+  GetRequest request{std::move(route.key), *options};
+  co_return co_await AnswerRedisObject(env, std::move(request), *limit);
 }
 
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request) {
@@ -258,15 +356,15 @@ Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpReque
   if (!options) co_return ErrorResponse(options.error());
   const auto conditions = RedisConditionsFrom(request);
   if (!conditions) co_return ErrorResponse(conditions.error());
-  const std::optional<Bytes>& context = conditions->context;
+  const std::optional<VersionVector>& seen = conditions->seen;
   auto commands = RedisCommandsFromHttp(std::move(request), conditions->only_new);
   if (!commands) co_return ErrorResponse(commands.error());
   CommandsRequest run;
   run.key = std::move(route.key);
   run.commands = *std::move(commands);
   run.options = *options;
-  if (context) {
-    const auto guard = co_await GuardOfRedisKey(env, run.key, *context);
+  if (seen) {
+    const auto guard = co_await GuardOfRedisKey(env, run.key, *seen);
     if (!guard) co_return ResponseToRedisError(guard.error());
     const std::optional<redis::Command>& unchanged = *guard;
     if (!unchanged) co_return RedisKeyModified();
@@ -274,7 +372,7 @@ Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpReque
   }
   auto reply = co_await env->redis->Execute(std::move(run));
   if (!reply) co_return ResponseToRedisError(reply.error());
-  if (context) {
+  if (seen) {
     if (reply->replies.front() != redis::Reply::Ok()) co_return RedisKeyModified();
     reply->replies.erase(reply->replies.begin());
   }

@@ -12,8 +12,9 @@ namespace dynamo {
 //   {"kind":"string","value":"a"}
 //   {"kind":"hash","count":1,"fields":[{"name":"a","value":"b"}],"expiresAtMs":1700000000000,"ttlMs":5000}
 //   {"kind":"set","count":2,"members":["a",{"base64":"/w=="}]}
-// With limit=N there are N fields or members at most. 404: there is no such key, or it has expired. `env` outlives the
-// answer, here and below.
+// With limit=N there are N fields or members at most; up to 1,000 they are one page of a scan, whatever the key's size.
+// Only a key of at most 128 KiB that is read whole has a context, and takes r and pr. 404: there is no such key, or it
+// has expired. 413: it is too large to be read whole. `env` outlives the answer, here and below.
 Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route);
 
 // Answers the other methods by commands of Redis, so that they take their turn among those of the key's clients. The

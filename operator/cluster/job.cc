@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/admin/restore_outcome.h"
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "operator/cluster/spec.h"
@@ -180,8 +181,7 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
     if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
     return {"Failed", "JobFailed", std::move(error)};
   }
-  const bool found_none = progress.objects + progress.kept + progress.younger + progress.expired == 0;
-  if (job.restores && !job.asks.bucket_type.empty() && found_none && progress.gaps.empty()) {
+  if (job.restores && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress) && progress.expired == 0) {
     std::string names = job.asks.bucket_type;
     for (const std::string& name : {job.asks.bucket, job.asks.key}) names += name.empty() ? "" : "/" + name;
     return {"Failed", "NothingRestored", fmt::format("backup {} has no objects under {}", progress.backup, names)};

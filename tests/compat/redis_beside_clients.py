@@ -9,6 +9,7 @@ Ends with 1 if a key is left with a value that no order of the two gives.
 from __future__ import annotations
 
 import concurrent.futures
+import json
 import pathlib
 import sys
 import tempfile
@@ -99,11 +100,30 @@ def overwritten(trial: Trial, write: Callable[[bytes], Command], read: Callable[
     return [key for key in MANY_KEYS if trial.client.call(*read(key)) != b"mine"]
 
 
-def table_beside_new_strings(trial: Trial) -> list[bytes]:
+def table_beside_new_strings(trial: Trial, *more: str) -> list[bytes]:
     table = pathlib.Path(trial.file).with_suffix(".csv")
     table.write_bytes(b"k,v\n" + b"".join(key + b",file\n" for key in MANY_KEYS))
-    options = "--key", "k", "--value", "v", "--into", "redis/0"
+    options = "--key", "k", "--value", "v", "--into", "redis/0", *more
     return overwritten(trial, lambda key: [b"SET", key, b"mine"], lambda key: [b"GET", key], str(table), *options)
+
+
+def typed_table_beside_new_strings(trial: Trial) -> list[bytes]:
+    return table_beside_new_strings(trial, "--content-type", "text/html")
+
+
+def content_types(trial: Trial) -> None:
+    def exported() -> list[str]:
+        trial.ctl("export", trial.file, "--type", "redis")
+        lines = map(json.loads, pathlib.Path(trial.file).read_text().splitlines())
+        return [value["contentType"] for line in lines for value in line.get("siblings", [])]
+
+    trial.ctl("put", "redis/0/page", "<p>", "--content-type", "text/html")
+    for existing, between in (("keep", [b"DEL", b"page"]), ("replace", [b"SET", b"page", b"<p>"])):
+        check("put and export keep a content type", exported(), ["text/html"])
+        trial.client.call(*between)
+        trial.ctl("import", trial.file, "--existing", existing)
+        check(f"and so does an import with {existing}", (exported(), trial.client.call(b"GET", b"page")), (["text/html"], b"<p>"))
+    trial.client.call(b"FLUSHALL")
 
 
 def adding_beside(trial: Trial, present: bytes) -> list[bytes]:
@@ -155,7 +175,9 @@ def main() -> int:
                     wrong.append(key)
                 trial.client.call(b"DEL", key)
             check(case.__name__, wrong, [])
-        for race in (table_beside_new_strings, adding_beside_new_fields, adding_beside_changed_fields, adding_the_newest_export_first):
+        content_types(trial)
+        races: list[Callable[[Trial], list[bytes]]] = [table_beside_new_strings, typed_table_beside_new_strings]
+        for race in (*races, adding_beside_new_fields, adding_beside_changed_fields, adding_the_newest_export_first):
             for _ in range(ROUNDS):
                 check(race.__name__, race(trial), [])
                 trial.client.call(b"FLUSHALL")

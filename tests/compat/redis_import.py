@@ -156,7 +156,11 @@ def keys_in_pieces(trial: Trial) -> None:
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
         trial.expect("interrupted keys", 1, "Imported 0 objects; 2 failed", "0/hash: ", "0/set: ", options=(*TO_STAND_IN, "--retry-seconds", "0"))
-    trial.expect("are written again", 0, "Imported 2 objects")
+    trial.ours.run([[b"HSET", b"hash", b"0", b"mine"], [b"SADD", b"set", b"mine"], [b"PERSIST", b"set"]])
+    trial.expect("are completed", 0, "Imported 2 objects")
+    reads = [[b"HGET", b"hash", b"0"], [b"SREM", b"set", b"mine"], [b"TTL", b"set"]]
+    check("with what clients have written", trial.ours.run(reads), [b"mine", 1, -1])
+    trial.ours.run([[b"HSET", b"hash", b"0", b"v"], [b"EXPIREAT", b"set", b"99999999999"]])
     here, there = values(trial.ours, 0), values(trial.redis, 0)
     check("as a whole", [name for name in there if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2], [])
     trial.expect("and only once", 0, "Imported 0 objects; 2 were there already")
@@ -184,6 +188,22 @@ def clients_in_between(trial: Trial) -> None:
         trial.expect("clients in between", 1, counts, "0/replaced: another client", options=TO_STAND_IN)
     reads = [[b"HVALS", b"hash"], [b"TTL", b"hash"], [b"SMEMBERS", b"set"], [b"HVALS", b"created"], [b"GET", b"replaced"], [b"HVALS", b"changed"]]
     check("lose nothing", trial.ours.run(reads), [[b"mine"], -1, [b"mine"], [b"mine"], b"mine", [b"mine"] * 6000])
+
+
+def a_refused_piece(trial: Trial) -> None:
+    trial.redis.call(*hash_of(b"hash", 6000))
+    trial.redis.call(b"EXPIRE", b"hash", b"5000")
+
+    def refuse(command: Command) -> bytes | None:
+        if command[0] != b"HMGET" or len(command) > 5000:
+            return None
+        Client(ADDRESSES[0]).call(*hash_of(b"hash", 6000, b"mine"))
+        return b"-ERR refused"
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], refuse):
+        trial.expect("a refused piece", 1, "Imported 0 objects; 1 failed", "a part of the key is in the store", options=TO_STAND_IN)
+    check("takes back no field of a client", trial.ours.call(b"HVALS", b"hash").count(b"mine"), 6000)
+    check("and the first piece has the expiry", trial.ours.call(b"TTL", b"hash") > 0, True)
 
 
 def keys_that_are_too_large(trial: Trial) -> None:
@@ -278,7 +298,8 @@ def addresses(trial: Trial) -> None:
 
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
-CASES += [clients_in_between, many_large_values, the_latest_expiry, no_grant_on_database_0, an_export_at_an_earlier_release, addresses]
+CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
+CASES += [an_export_at_an_earlier_release, addresses]
 
 
 def main() -> int:

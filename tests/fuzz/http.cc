@@ -8,6 +8,7 @@
 #include "tests/fuzz/api_harness.h"
 #include "tests/unit/api/fake_data_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
+#include "tests/unit/api/fake_redis_handler.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dynamo;
@@ -26,6 +27,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   listings.pages = {FakeListingHandler::Names{"milk", "bread"}, FakeListingHandler::Names{},
                     FakeListingHandler::Names{"}\xff"}};
   env.listings = &listings;
+  FakeRedisHandler redis_handler;
+  env.redis = &redis_handler;
   HttpApi api(env);
 
   const auto serve = [&](std::shared_ptr<Connection> connection) {

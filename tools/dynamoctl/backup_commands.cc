@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/admin/restore_outcome.h"
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/commands.h"
@@ -81,10 +82,6 @@ std::string NamesText(const admin::BackupOperation& operation) {
   return names;
 }
 
-bool RestoredNothing(const admin::Backup& job) {
-  return job.type == "restore" && job.objects + job.kept + job.younger == 0 && job.gaps.empty();
-}
-
 std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& operation) {
   const std::string objects = fmt::format("{} objects, {}", job.objects, BytesText(job.bytes));
   if (job.type == "delete-backup") {
@@ -94,7 +91,7 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
     return text;
   }
   if (job.type == "verify-backup") return fmt::format("backup {}: {} read", job.backup, objects);
-  if (RestoredNothing(job)) {
+  if (job.type == "restore" && admin::RestoredNothing(job)) {
     const bool may_expire = operation.bucket_type.empty() || operation.bucket_type == redis::kBucketType;
     return fmt::format("backup {} has no objects{}{}", job.backup, NamesText(operation),
                        may_expire ? ", or only keys of Redis that have expired since" : "");
@@ -125,7 +122,7 @@ Status RunJob(const Settings& settings, const BackupArguments& arguments) {
   if (!job) return Fail(job.error());
   if (settings.json()) *settings.out << ToJson(*job) << '\n';
   if (job->state != "done") return Fail(Errc::kUnavailable, job->error);
-  if (RestoredNothing(*job) && !arguments.operation.bucket_type.empty()) {
+  if (job->type == "restore" && admin::RestoredNothing(*job) && !arguments.operation.bucket_type.empty()) {
     return Fail(Errc::kNotFound, OutcomeText(*job, arguments.operation));
   }
   if (!settings.json()) {

@@ -28,6 +28,7 @@
 #include "tools/dynamoctl/importer.h"
 #include "tools/dynamoctl/line_reader.h"
 #include "tools/dynamoctl/redis_import.h"
+#include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
 #include "tools/dynamoctl/row_import.h"
 #include "tools/dynamoctl/store_reader.h"
@@ -42,6 +43,7 @@ struct ImportArguments {
   TableArguments table;
   std::string source_user, source_password_file;
   uint16_t redis_port = 6379;
+  bool has_content_type = false;  // The user has given it.
   int retry_seconds = 60;
 };
 
@@ -337,6 +339,8 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (!options) return Fail(options.error());
   if (Status up = ObjectClient(settings.http).Ping(); !up) return up;
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
+  arguments.table.as_redis_strings =
+      !arguments.has_content_type && NamesRedisKey(StoredName({options->type, options->bucket, {}}));
   std::optional<admin::Endpoint> source;
   if (IsStore(arguments.source)) {
     source.emplace(arguments.source);
@@ -381,7 +385,8 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       "counters (whole numbers) and sets (each row adds an element)");
   command
       ->add_option("--content-type", arguments->table.content_type, "Content type of the values in the column --value")
-      ->capture_default_str();
+      ->capture_default_str()
+      ->each([arguments](const std::string&) { arguments->has_content_type = true; });
   command->add_option(
       "--quotes", arguments->table.csv.quotes,
       "CSV: yes: fields can be within quotes; no: a quote is a character like any other; default: as the "

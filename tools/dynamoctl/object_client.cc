@@ -135,6 +135,12 @@ Status ObjectClient::Create(const ObjectName& name, const Value& value) {
   return WithoutReply(Check(http_.Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
 }
 
+Status ObjectClient::AddSibling(const ObjectName& name, const Value& value, const std::string& context) {
+  http::Headers headers = HeadersOf(value);
+  headers.emplace_back("X-Riak-If-Not-Modified", context);
+  return WithoutReply(Check(http_.Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
+}
+
 Status ObjectClient::Delete(const ObjectName& name, const std::string& context, const Query& query) {
   if (context.empty()) {
     const auto deleted = ChangeRedisKey(RedisChange::kDelete, name, {}, query);

@@ -52,6 +52,8 @@ class ObjectClient {
   Status Put(const ObjectName& name, const Value& value, const std::string& context, const Query& query = {});
   // Writes only a new object. kConflict: it exists.
   Status Create(const ObjectName& name, const Value& value);
+  // Replaces nothing. kConflict: the object was written since the read that gave `context`.
+  Status AddSibling(const ObjectName& name, const Value& value, const std::string& context);
   // Without a context, a key of Redis is removed as by DEL if the node can do that.
   Status Delete(const ObjectName& name, const std::string& context, const Query& query);
 

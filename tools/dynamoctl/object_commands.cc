@@ -26,6 +26,7 @@ namespace json = boost::json;
 struct ObjectArguments {
   std::string object, value, context;
   std::string content_type = "text/plain";
+  bool has_content_type = false;  // The user has given it.
   ObjectClient::Query query;
   BucketDeletion bucket;  // Of delete, instead of `object`.
 };
@@ -81,7 +82,8 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
   if (value.data == "-") value.data.assign(std::istreambuf_iterator<char>(*settings.in), {});
   ObjectClient client(settings.http);
   const bool sets = arguments.context.empty() && redis::DatabaseNamed(name->type, name->bucket);
-  Status done = sets ? SetRedisKey(client, StoredName(*name), value, arguments.query)
+  const auto set = arguments.has_content_type && HasAttributes(value) ? ReplaceRedisObject : SetRedisKey;
+  Status done = sets ? set(client, StoredName(*name), value, arguments.query)
                      : client.Put(StoredName(*name), value, arguments.context, arguments.query);
   if (!done) return done;
   *settings.out << (settings.json() ? R"({"stored":true})" : fmt::format("stored {} bytes", value.data.size())) << '\n';
@@ -135,7 +137,9 @@ void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
           Put);
   put->add_option("value", arguments->value, "Value to write; -: read it from standard input")->required();
   put->add_option("--context", arguments->context, "Context of the object, as printed by get; default: none");
-  put->add_option("--content-type", arguments->content_type, "Content type of the value")->capture_default_str();
+  put->add_option("--content-type", arguments->content_type, "Content type of the value")
+      ->capture_default_str()
+      ->each([arguments](const std::string&) { arguments->has_content_type = true; });
   AddQuorum(put, arguments, "w",
             "Write quorum (W), the number of replicas that must store the value: a number, one, quorum or all");
   AddQuorum(put, arguments, "pw", "Minimum number of primary owners among them (PW): a number, one, quorum or all");

@@ -92,30 +92,45 @@ Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
   const redis::KeyState wanted = RedisKeyOf(object.siblings, now);
   if (!wanted.exists()) return Written::kExpired;
   const Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
-  const Status created = CreateRedisKey(object.name, value);
+  const bool as_object = wanted.kind() == redis::Kind::kString && HasAttributes(value);
+  const Status created = CreateRedisKey(object.name, value, as_object, /*absent=*/nullptr);
   if (created) return Written::kWritten;
   if (created.error().code != Errc::kConflict) return Fail(created.error());
 
   auto found = client_.Get(object.name);
   if (!found) return Fail(found.error());
   const redis::KeyState there = RedisKeyOf(found->values, now);
-  if (there.ShowsTheSameAs(wanted)) return Written::kUnchanged;
+  const bool replaces = existing_ == Existing::kReplace;
+  const auto same = [&value](const Value& other) { return SameWithoutStamps(value, other); };
+  if (there.ShowsTheSameAs(wanted) && (!replaces || !as_object || std::ranges::all_of(found->values, same)))
+    return Written::kUnchanged;
   if (there.exists() && existing_ == Existing::kKeep) return Written::kKept;
   if (there.exists() && existing_ == Existing::kAdd) return AddToRedisKey(object, *std::move(found), now);
-  const RedisChange change = existing_ == Existing::kReplace ? RedisChange::kReplace : RedisChange::kCreate;
-  const auto changed = client_.ChangeRedisKey(change, object.name, value);
-  if (changed) return Written::kWritten;
+  const Status written = replaces ? ReplaceRedisKey(object.name, value, as_object, *found)
+                                  : CreateRedisKey(object.name, value, as_object, &*found);
+  if (written) return Written::kWritten;
+  if (written.error().code != Errc::kConflict) return Fail(written.error());
   // The caller repeats the write, which reads the key again.
-  if (changed.error().code == Errc::kConflict)
-    return Fail(Errc::kUnavailable, "clients keep removing and creating the key");
-  return AfterRefusal(changed.error(), object.name, value, found->context);
+  return Fail(Errc::kUnavailable, "clients keep removing and creating the key");
 }
 
-Status ObjectWriter::CreateRedisKey(const ObjectName& name, const Value& value) {
-  const auto created = client_.ChangeRedisKey(RedisChange::kCreate, name, value);
-  if (created) return {};
-  if (created.error().code == Errc::kUnsupported) return client_.Create(name, InFirstRedisFormat(value));
-  return Fail(created.error());
+Status ObjectWriter::CreateRedisKey(const ObjectName& name, const Value& value, bool as_object, const Found* absent) {
+  if (!as_object) {
+    const auto created = client_.ChangeRedisKey(RedisChange::kCreate, name, value);
+    if (created) return {};
+    if (created.error().code != Errc::kUnsupported) return Fail(created.error());
+  }
+  const Value earlier = AsEarlierWrite(value, WallTimeHere());
+  return absent == nullptr ? client_.Create(name, earlier) : client_.Put(name, earlier, absent->context);
+}
+
+Status ObjectWriter::ReplaceRedisKey(const ObjectName& name, const Value& value, bool as_object, const Found& found) {
+  if (!as_object) {
+    const auto replaced = client_.ChangeRedisKey(RedisChange::kReplace, name, value);
+    if (replaced) return {};
+    if (replaced.error().code != Errc::kUnsupported) return Fail(replaced.error());
+  }
+  return client_.Put(name, InFirstRedisFormat(value), found.context);
 }
 
 Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, Found found, WallMicros now) {
@@ -133,13 +148,16 @@ Result<Written> ObjectWriter::AddToFoundRedisKey(const StoredObject& object, con
   const redis::KeyState there = RedisKeyOf(found.values, now), imported = RedisKeyOf(object.siblings, now);
   const redis::KeyState sum = there.exists() ? AddedTo(found.values, object.siblings, now) : imported;
   if (there.ShowsTheSameAs(sum)) return Written::kKept;
-  if (!there.exists() || sum.kind() == redis::Kind::kString) {
-    const Value value = ValueOfRedisKey(sum);
-    const auto set = there.exists()
-                         ? client_.ChangeRedisKey(RedisChange::kReplace, object.name, value, {}, found.context)
-                         : client_.ChangeRedisKey(RedisChange::kCreate, object.name, value);
+  if (!there.exists()) {
+    const Status created = CreateRedisKey(object.name, ValueOfRedisKey(sum), /*as_object=*/false, &found);
+    if (!created) return Fail(created.error());
+    return Written::kWritten;
+  }
+  if (sum.kind() == redis::Kind::kString) {
+    Value value = ValueOfRedisKey(sum);
+    const auto set = client_.ChangeRedisKey(RedisChange::kReplace, object.name, value, {}, found.context);
     if (set) return Written::kWritten;
-    return AfterRefusal(set.error(), object.name, value, found.context);
+    return AddAfterRefusal(set.error(), object.name, InFirstRedisFormat(std::move(value)), found);
   }
   const redis::KeyState news = FieldsNotIn(there, sum, imported.expires_at());
   const Value value = ValueOfRedisKey(news);
@@ -151,13 +169,15 @@ Result<Written> ObjectWriter::AddToFoundRedisKey(const StoredObject& object, con
   if (was_gone && *was_gone)
     was_gone = client_.ChangeRedisKey(RedisChange::kAddMissing, object.name, ValueOfRedisKey(imported));
   if (was_gone) return Written::kWritten;
-  return AfterRefusal(was_gone.error(), object.name, ValueOfRedisKey(sum), found.context);
+  return AddAfterRefusal(was_gone.error(), object.name, ValueOfRedisKey(sum), found);
 }
 
-Result<Written> ObjectWriter::AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
-                                           const std::string& context) {
+// A node gives new stamps to a value that replaces all it has, and these would win over a write that is on its way to
+// that node. A sibling keeps its stamps.
+Result<Written> ObjectWriter::AddAfterRefusal(const Error& refusal, const ObjectName& name, const Value& sum,
+                                              const Found& found) {
   if (refusal.code != Errc::kUnsupported) return Fail(refusal);
-  if (Status put = client_.Put(name, InFirstRedisFormat(value), context); !put) return Fail(put.error());
+  if (Status added = client_.AddSibling(name, sum, found.context); !added) return Fail(added.error());
   return Written::kWritten;
 }
 

@@ -37,13 +37,15 @@ class ObjectWriter {
  private:
   Result<Written> WriteSiblings(const StoredObject& object);
   Result<Written> WriteRedisKey(const StoredObject& object);
-  Status CreateRedisKey(const ObjectName& name, const Value& value);
+  // Both write an object also if the node cannot run a command. `absent`: a read that has found no value, or nullptr.
+  // kConflict: the key exists.
+  Status CreateRedisKey(const ObjectName& name, const Value& value, bool as_object, const Found* absent);
+  Status ReplaceRedisKey(const ObjectName& name, const Value& value, bool as_object, const Found& found);
   Result<Written> AddToRedisKey(const StoredObject& object, Found found, WallMicros now);
   // kConflict: a client has written the key since it was found.
   Result<Written> AddToFoundRedisKey(const StoredObject& object, const Found& found, WallMicros now);
-  // `refusal`: of ChangeRedisKey. If it is kUnsupported, the value is written as an object.
-  Result<Written> AfterRefusal(const Error& refusal, const ObjectName& name, const Value& value,
-                               const std::string& context);
+  // `refusal`: of ChangeRedisKey. If it is kUnsupported, the key with all additions is written as an object.
+  Result<Written> AddAfterRefusal(const Error& refusal, const ObjectName& name, const Value& sum, const Found& found);
   Result<Written> WriteCounter(const StoredObject& object);
   Result<Written> WriteSet(const StoredObject& object);
   Status CheckSiblings(const ObjectName& name);

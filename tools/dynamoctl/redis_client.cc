@@ -259,4 +259,10 @@ Result<std::vector<RedisReply>> RedisClient::Run(int database, const std::vector
   return Exchange(commands);
 }
 
+Result<std::vector<RedisReply>> RedisClient::Continue(const std::vector<RedisCommand>& commands) {
+  if (connection_ == nullptr || !connection_->Connected())
+    return Fail(Errc::kUnavailable, fmt::format("{} has closed the connection", address_.server.host));
+  return Exchange(commands);
+}
+
 }  // namespace dynamo::ctl

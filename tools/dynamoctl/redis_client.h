@@ -49,6 +49,8 @@ class RedisClient {
   //   kTimeout          it gave no complete answer, or does not know whether a command took effect;
   //   kTooLarge         it ended the connection at a command that it cannot take; earlier ones may have run.
   Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands);
+  // The same on the connection of the last call, since a new one would watch no key. kUnavailable: it has ended.
+  Result<std::vector<RedisReply>> Continue(const std::vector<RedisCommand>& commands);
 
   // The server's reason if it refuses the database. The other errors are those of Run.
   Result<std::optional<std::string>> Select(int database);

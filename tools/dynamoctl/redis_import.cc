@@ -155,6 +155,13 @@ struct Key {
   bool expired() const { return expiry && *expiry <= ImportNow(); }
   // At least 1, since 0 is no time to live.
   int64_t LivesMs() const { return std::clamp<int64_t>((*expiry - ImportNow()).count(), 1, kLivesMsMax); }
+  void NoteSent() {
+    if (!std::exchange(sent, true) && expiry) sent_lives_ms = LivesMs();
+  }
+  // Whether the store has this time to live from a write that was held up, and not from a client.
+  bool IsHeldUp(int64_t lives_ms) const {
+    return expiry && lives_ms > LivesMs() + kSameExpiryMs && lives_ms <= sent_lives_ms;
+  }
 
   std::string name;
   Fate fate = Fate::kOpen;
@@ -163,9 +170,10 @@ struct Key {
   size_t bytes = 0;  // An estimate, before the value is read.
   RedisReply value = {};
   std::optional<std::chrono::milliseconds> expiry = {};  // By ImportNow.
-  // What the store has is from an import: unfinished, or with too late an expiry.
-  bool rewrites = false;
-  bool sent = false;  // An earlier attempt may have written it.
+  // What the store has is from an import, and is to be completed.
+  enum class Lacks { kAll, kPieces, kExpiry } lacks = Lacks::kAll;
+  bool sent = false;          // An earlier attempt may have written it.
+  int64_t sent_lives_ms = 0;  // The time to live in the first attempt.
 };
 using Fate = Key::Fate;
 
@@ -204,7 +212,7 @@ void EndByReply(const RedisReply& reply, Key* key) {
 }
 
 // Adds the elements of a later piece. `present`: the reply to HMGET of its fields; those stay that have a value.
-std::vector<RedisCommand> AdditionOf(const Key& key, Piece piece, const RedisReply& present) {
+RedisCommand AdditionOf(const Key& key, Piece piece, const RedisReply& present) {
   RedisCommand add{key.kind->write, key.name};
   for (size_t at = 0; at < piece.size(); ++at) {
     const size_t element = at / key.kind->words;
@@ -212,10 +220,18 @@ std::vector<RedisCommand> AdditionOf(const Key& key, Piece piece, const RedisRep
   }
   // The command needs an element.
   add.insert(add.end(), key.kind->words, kUnfinishedMark);
-  std::vector<RedisCommand> all;
-  all.push_back(std::move(add));
-  if (key.expiry) all.push_back({"PEXPIRE", key.name, std::to_string(key.LivesMs())});
-  return all;
+  return add;
+}
+
+// Removes the elements of a piece, but for the fields that a client has given another value.
+RedisCommand RemovalOf(const Key& key, Piece piece, const RedisReply& present) {
+  RedisCommand remove{key.kind->remove, key.name};
+  for (size_t at = 0; at < piece.size(); at += key.kind->words) {
+    const size_t element = at / key.kind->words;
+    if (element >= present.items.size() || present.items[element].text == piece[at + 1].text)
+      remove.push_back(piece[at].text);
+  }
+  return remove.size() > 2 ? std::move(remove) : RedisCommand{"EXISTS", key.name};
 }
 
 // A connection that several threads use in turn.
@@ -390,7 +406,7 @@ class KeyCopier {
       const RedisReply& value = *next++;
       const RedisReply& lives = *next++;
       const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
-      key->rewrites = unfinished;
+      key->lacks = unfinished && !replaces() ? Key::Lacks::kPieces : Key::Lacks::kAll;
       if (!Absent(value) && !unfinished) CompareWith(value, lives, key);
     }
     return {};
@@ -404,9 +420,11 @@ class KeyCopier {
         key->expiry ? lives.number >= 0 && std::abs(lives.number - key->LivesMs()) <= kSameExpiryMs : lives.number < 0;
     const bool same = known && SameValue(*key->kind, key->value, value);
     if (same && same_expiry) return key->End(key->sent ? Fate::kWritten : Fate::kUnchanged);
-    // A write that was held up has set too late an expiry.
-    key->rewrites = same && key->sent;
-    if (replaces() || key->rewrites) return;
+    if (replaces()) return;
+    if (same && key->IsHeldUp(lives.number)) {
+      key->lacks = Key::Lacks::kExpiry;
+      return;
+    }
     if (known) return key->End(Fate::kKept);
     key->End(Fate::kFailed, readable ? Unexpected("PTTL", lives) : Unexpected(key->kind->read, value));
   }
@@ -417,10 +435,10 @@ class KeyCopier {
     std::vector<RedisCommand> writes;
     std::vector<Key*> small;
     for (Key* key : keys) {
-      if ((key->rewrites && !replaces()) || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+      if (key->lacks != Key::Lacks::kAll || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+      key->NoteSent();
       writes.push_back(WriteOf(*key, key->value.items, replaces(), /*unfinished=*/false));
       small.push_back(key);
-      key->sent = true;
     }
     const auto replies = target_.Run(database_, writes);
     if (!replies) return Fail(replies.error());
@@ -431,7 +449,7 @@ class KeyCopier {
   // Those that take several round trips.
   Status WriteOthers(const std::vector<Key*>& keys) {
     for (Key* key : keys) {
-      key->sent = true;
+      key->NoteSent();
       const Status written = WritePieces(key);
       if (written) continue;
       if (written.error().code != Errc::kCorrupt && written.error().code != Errc::kConflict) return written;
@@ -443,53 +461,58 @@ class KeyCopier {
   // Gives the key a fate, unless it fails. The errors are those of WriteWatched, here and below.
   Status WritePieces(Key* key) {
     const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
-    const bool large = pieces.size() > 1;
-    const auto first = WriteFirst(*key, large ? pieces.front() : Piece(key->value.items), large);
-    if (!first) return Fail(first.error());
-    if (!large || first->kind != Kind::kText) {
-      EndByReply(*first, key);
-      return {};
+    size_t done = key->lacks == Key::Lacks::kExpiry ? pieces.size() : 0;
+    if (key->lacks == Key::Lacks::kAll) {
+      // It is not repeated: only a new comparison tells an earlier attempt from a client.
+      const auto first = target_.Run(database_, {WriteOf(*key, pieces[done++], replaces(), /*unfinished=*/true)});
+      if (!first) return Fail(first.error());
+      if (first->front().kind != Kind::kText) {
+        EndByReply(first->front(), key);
+        return {};
+      }
     }
-    for (const Piece piece : std::span(pieces).subspan(1)) {
-      const Status added = AddPiece(*key, piece);
+    for (; done < pieces.size(); ++done) {
+      Status added = ChangePiece(*key, pieces[done], AdditionOf);
       if (added) continue;
       if (added.error().code != Errc::kCorrupt && added.error().code != Errc::kTooLarge) return added;
-      const bool removed = WriteUnfinished(*key, {}, [key](const RedisReply&) {
-                             return std::vector<RedisCommand>(1, RedisCommand{"DEL", key->name});
-                           }).has_value();
+      const bool removed = TakeBack(*key, std::span(pieces).first(done));
       return Fail(Errc::kCorrupt, added.error().message + (removed ? "; the key is not in the store now"
                                                                    : "; a part of the key is in the store"));
     }
-    if (Status finished = Finish(*key); !finished) return finished;
+    if (Status corrected = CorrectExpiry(*key); !corrected) return corrected;
+    if (Status finished = key->lacks == Key::Lacks::kExpiry ? Status() : Finish(*key); !finished) return finished;
     key->End(Fate::kWritten);
     return {};
   }
 
-  // Returns the reply to WriteOf. It is not repeated: only a new comparison tells an earlier attempt from a client.
-  Result<RedisReply> WriteFirst(const Key& key, Piece piece, bool unfinished) {
-    if (key.rewrites && !replaces()) {
-      std::vector<RedisCommand> reads{{key.kind->read, key.name}};
-      if (!key.kind->has.empty()) reads.push_back({key.kind->has, key.name, kUnfinishedMark});
-      const auto rewritten = WriteWatched(key, reads, [&](Piece found) {
-        const bool imported = (found.size() > 1 && found[1].number == 1) || SameValue(*key.kind, key.value, found[0]);
-        return imported ? std::vector<RedisCommand>(1, WriteOf(key, piece, /*replaces=*/true, unfinished))
-                        : std::vector<RedisCommand>();
-      });
-      if (!rewritten) return Fail(rewritten.error());
-      if (*rewritten) return RedisReply{Kind::kText, "OK", 0, {}};
-    }
-    auto replies = target_.Run(database_, {WriteOf(key, piece, replaces(), unfinished)});
-    if (!replies) return Fail(replies.error());
-    return std::move(replies->front());
-  }
-
-  Status AddPiece(const Key& key, Piece piece) {
+  // Runs the command that `change` makes of the piece and of the values that its fields have in the store.
+  Status ChangePiece(const Key& key, Piece piece, RedisCommand (*change)(const Key&, Piece, const RedisReply&)) {
     RedisCommand ask;
     if (key.kind->name == "hash") {
       ask = {"HMGET", key.name};
       for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
     }
-    return WriteUnfinished(key, ask, [&](const RedisReply& present) { return AdditionOf(key, piece, present); });
+    return WriteUnfinished(
+        key, ask, [&](const RedisReply& present) { return std::vector<RedisCommand>(1, change(key, piece, present)); });
+  }
+
+  // Removes these pieces, and the key if nothing else is in it. False: it is still there, with its mark.
+  bool TakeBack(const Key& key, std::span<const Piece> pieces) {
+    const auto remove = [&](Piece piece) { return ChangePiece(key, piece, RemovalOf).has_value(); };
+    const auto remove_mark = [&key](const RedisReply& count) {
+      return std::vector<RedisCommand>(count.number == 1 ? 1 : 0, RedisCommand{"DEL", key.name});
+    };
+    return std::ranges::all_of(pieces, remove) && WriteUnfinished(key, {key.kind->count, key.name}, remove_mark);
+  }
+
+  Status CorrectExpiry(const Key& key) {
+    if (!key.expiry) return {};
+    const auto corrected = WriteWatched(key, {{"PTTL", key.name}}, [&key](Piece found) {
+      const RedisCommand expire{"PEXPIRE", key.name, std::to_string(key.LivesMs())};
+      return std::vector<RedisCommand>(key.IsHeldUp(found.front().number) ? 1 : 0, expire);
+    });
+    if (!corrected) return Fail(corrected.error());
+    return {};
   }
 
   Status Finish(const Key& key) {
@@ -540,7 +563,7 @@ class KeyCopier {
       const bool any = !step.empty();
       if (any) step.insert(step.begin(), RedisCommand{"MULTI"});
       step.push_back({any ? "EXEC" : "UNWATCH"});
-      const auto replies = target_.Run(database_, step);
+      const auto replies = target_.Continue(step);
       if (!replies) return Fail(replies.error());
       if (refusal != found->end()) return Fail(Errc::kCorrupt, refusal->text);
       if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);

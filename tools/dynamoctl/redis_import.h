@@ -19,7 +19,7 @@ struct RedisImport {
 
 // Can be repeated. Prints what could not be copied, and counts it as failed; a database of unknown size counts as one.
 // An error means that the import has stopped. A hash or set that is written in pieces has one more element until it is
-// whole, by which a repeated import knows that it has to write the key again.
+// whole, by which a repeated import knows that it has to add what the key lacks.
 Status ImportRedis(const Settings& settings, const RedisImport& import, ImportCounts* counts);
 
 }  // namespace dynamo::ctl

@@ -25,8 +25,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr WallMicros kMicroseconds = 1'000'000;
-// What HTTP shows for a value that a command has written.
-constexpr std::string_view kBytesType = "application/octet-stream";
+// A client's write that an import has not seen is younger than this, also by a clock that is a little slow.
+constexpr WallMicros kUnseenWriteAgeMax = 60 * kMicroseconds;
 
 ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
 
@@ -50,6 +50,8 @@ redis::MetadataFormat FormatOfFields(const std::vector<Value>& siblings) {
   }
   return redis::MetadataFormat::kFirst;
 }
+
+bool IsRedisEntry(const std::pair<std::string, std::string>& entry) { return entry.first == redis::kMetadataName; }
 
 // Null if there is none.
 const json::value& MemberOrNull(const json::value& object, std::string_view name) {
@@ -140,6 +142,11 @@ Status SetRedisKey(ObjectClient& client, const ObjectName& stored, const Value& 
   const auto set = client.ChangeRedisKey(ObjectClient::RedisChange::kReplace, stored, value, query);
   if (set) return {};
   if (set.error().code != Errc::kUnsupported) return Fail(set.error());
+  return ReplaceRedisObject(client, stored, value, query);
+}
+
+Status ReplaceRedisObject(ObjectClient& client, const ObjectName& stored, const Value& value,
+                          const ObjectClient::Query& query) {
   const auto found = client.Get(stored);
   if (!found) return Fail(found.error());
   return client.Put(stored, value, found->context, query);
@@ -172,7 +179,8 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
     return key;
   }
   std::random_device device;
-  key.BeginWrite({now, ActorId{uint64_t{device()} << 32 | device()}}, FormatOfFields(values));
+  // Not the present time, which would win over a write that the values lack.
+  key.BeginWrite({std::min(now, other.latest()), ActorId{uint64_t{device()} << 32 | device()}}, FormatOfFields(values));
   for (const auto& [name, field] : other.fields()) {
     const auto there = key.fields().find(name);
     if (there == key.fields().end() || there->second.written < field.written)
@@ -203,6 +211,39 @@ Value InFirstRedisFormat(Value value) {
   return value;
 }
 
+Value AsEarlierWrite(Value value, WallMicros now) {
+  const auto entry = std::ranges::find_if(value.metadata, IsRedisEntry);
+  std::optional<redis::KeyMetadata> metadata;
+  if (entry != value.metadata.end()) {
+    metadata = redis::DecodeMetadata(entry->second);
+    if (!metadata) return value;
+    value.metadata.erase(entry);
+  }
+  const WallMicros written = std::min(metadata ? metadata->latest : TimeOfValue(value), now - kUnseenWriteAgeMax);
+  redis::KeyMetadata early = metadata.value_or(redis::KeyMetadata());
+  early.format = redis::MetadataFormat::kFirst;
+  // In that format the greatest removal takes all siblings. A key that HSET, SADD or INCR has made may have none.
+  const bool is_text = early.kind == redis::Kind::kString && !redis::ParseInteger(value.data);
+  early.removed = {is_text ? written : 0, {}};
+  early.expiry.set = early.expiry.at_ms == 0 ? 0 : written;
+  // The value is their total. They could hide a new sum of the same actor.
+  early.sums.clear();
+  value.metadata.emplace_back(redis::kMetadataName, redis::EncodeMetadata(early));
+  std::ranges::sort(value.metadata);
+  return value;
+}
+
+bool HasAttributes(const Value& value) {
+  return FullContentType(value) != kTypeOfRedisValues || !value.content_encoding.empty() || !value.indexes.empty() ||
+         !value.links.empty() || !std::ranges::all_of(value.metadata, IsRedisEntry);
+}
+
+bool SameWithoutStamps(Value a, Value b) {
+  std::erase_if(a.metadata, IsRedisEntry);
+  std::erase_if(b.metadata, IsRedisEntry);
+  return SameValue(a, b);
+}
+
 std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::string_view, std::string_view>>& fields) {
   redis::KeyState key(Object(), /*now=*/0);
   for (const auto& [name, value] : fields) key.SetField(kind, Bytes(name), Bytes(value));
@@ -219,7 +260,7 @@ Value ValueOfRedisKey(const redis::KeyState& key) {
   Content content = key.ToContent();
   Value value;
   value.data = std::move(content.value);
-  value.content_type = kBytesType;
+  value.content_type = kTypeOfRedisValues;
   value.metadata = std::move(content.user_metadata);
   return value;
 }

@@ -15,6 +15,9 @@
 
 namespace dynamo::ctl {
 
+// The content type that HTTP shows for a value that a command has written.
+inline constexpr std::string_view kTypeOfRedisValues = "application/octet-stream";
+
 ObjectName StoredName(const ObjectName& given);
 ObjectName GivenName(const ObjectName& stored);
 
@@ -29,6 +32,9 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
 // Replaces the key as SET does. At a node that cannot do so, it replaces what a read has found.
 Status SetRedisKey(ObjectClient& client, const ObjectName& stored, const Value& value,
                    const ObjectClient::Query& query);
+// Replaces what a read has found by an object, which keeps its content type.
+Status ReplaceRedisObject(ObjectClient& client, const ObjectName& stored, const Value& value,
+                          const ObjectClient::Query& query);
 
 bool NamesRedisKey(const ObjectName& stored);
 // What the siblings of a Redis key give together at that time, and the one value that holds it.
@@ -42,6 +48,13 @@ redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState&
 Value ValueOfRedisKey(const redis::KeyState& key);
 // For a write as an object, which an earlier release stores as it is: in the format that all releases read.
 Value InFirstRedisFormat(Value value);
+// The same for a key that seems absent, with stamps that are earlier than those of a client's write at the same time.
+// A node of this release replaces them by others that are, too: see TimeOfCopy in node/core/redis/restored_key.h.
+Value AsEarlierWrite(Value value, WallMicros now);
+// Whether it has a content type or metadata that no command of Redis writes.
+bool HasAttributes(const Value& value);
+// As SameValue, but for the metadata of Redis.
+bool SameWithoutStamps(Value a, Value b);
 // The payload of RESTORE for a hash or set with these fields.
 std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::string_view, std::string_view>>& fields);
 // By this machine's clock, to tell whether a key has expired.

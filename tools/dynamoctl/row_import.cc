@@ -16,6 +16,7 @@
 
 #include "common/base/text.h"
 #include "tools/dynamoctl/export_format.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -139,6 +140,7 @@ class RowImport {
   Value ValueOf(const std::vector<std::string>& fields) {
     Value out;
     out.content_type = value_ ? arguments_.content_type : "application/json";
+    if (arguments_.as_redis_strings) out.content_type = kTypeOfRedisValues;
     if (value_) {
       out.data = fields[*value_];
       return out;

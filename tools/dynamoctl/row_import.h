@@ -14,8 +14,9 @@ namespace dynamo::ctl {
 struct TableArguments {
   std::string key, value;  // Columns; without `value`, an object has all columns but that of the key.
   std::string content_type = "text/plain";
-  std::string datatype;   // Of the type that is written to: see StoredObject.
-  bool siblings = false;  // Whether all rows of a key are kept.
+  std::string datatype;           // Of the type that is written to: see StoredObject.
+  bool siblings = false;          // Whether all rows of a key are kept.
+  bool as_redis_strings = false;  // Without a content type, so that commands of Redis can write them.
   CsvOptions csv;
 };
 

@@ -81,6 +81,7 @@ const membersView = (members) =>
 
 export function redisKeyView({ redis: key, string: data, readAt }) {
   const { fields, members, count } = key;
+  const more = data ? 0 : count - (fields ?? members).length;
   const title = data
     ? `String of ${bytes(data.length)}`
     : fields
@@ -93,6 +94,6 @@ export function redisKeyView({ redis: key, string: data, readAt }) {
     h('p', { class: 'soft' }, lifeText(key, readAt)),
     data && h('article', { class: 'value' }, h('pre', { tabindex: 0, dir: 'auto' }, valueText(data))),
     !data && lazily(String(readAt), h('div'), () => [fields ? fieldsView(fields) : membersView(members)]),
-    count > kItemsMost && h('p', { class: 'soft' }, `and ${whole(count - kItemsMost)} more`),
+    more > 0 && h('p', { class: 'soft' }, `and ${whole(more)} more`),
   );
 }

@@ -1,6 +1,7 @@
 #include "node/core/version/context.h"
 
 #include "common/base/check.h"
+#include "node/core/version/claimed_context.h"
 
 namespace dynamo {
 namespace {
@@ -86,6 +87,17 @@ Result<CausalContext> ContextSigner::Verify(std::string_view token, std::string_
   context.timestamp = in.Varint();
   if (!in.at_end() || context.timestamp > kCounterMax) return Bad("malformed");
   return context;
+}
+
+Result<VersionVector> VersionsClaimedBy(std::string_view token) {
+  if (token.size() > ContextSigner::kContextBytesMax) return Bad("too large");
+  ByteReader in(token);
+  if (in.U8() != kContextVersion) return Bad("unknown version");
+  in.U32();
+  VersionVector claimed = VersionVector::DecodeFrom(in);
+  in.Varint();
+  if (!in.ok() || in.remaining() != kTagBytes) return Bad("malformed");
+  return claimed;
 }
 
 Result<Bytes> ContextSigner::SignSeen(const DotSet& seen, std::string_view storage_key) const {

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "node/api/riak_values.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/version/context.h"
 #include "tests/unit/api/http_api_fixture.h"
 
 namespace dynamo {
@@ -16,14 +17,39 @@ using boost::beast::http::verb;
 using HttpRedisTest = HttpApiTest;
 
 TEST_F(HttpRedisTest, ReadsAKeyByItsName) {
+  const auto shown_after = [this](const redis::Command& command) {
+    redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(2, "a/b"));
+    stored.Do({{"del", ""}, command});
+    HandlerHas(stored.object.siblings);
+    return Ask(verb::get, "/redis/2/keys/a%2Fb").body();
+  };
   EXPECT_EQ(Ask(verb::get, "/redis/2/keys/a%2Fb").result_int(), 404u);
+  EXPECT_EQ(shown_after({"set", "", "text"}), R"({"kind":"string","value":"text"})");
   EXPECT_EQ(handler_.gets.at(0).key, redis::ObjectOf(2, "a/b"));
+  EXPECT_EQ(shown_after({"set", "", "\xff"}), R"({"kind":"string","value":{"base64":"/w=="}})");
+  EXPECT_EQ(shown_after({"hset", "", "a", "\"", "b", ""}),
+            R"({"kind":"hash","count":2,"fields":[{"name":"a","value":"\""},{"name":"b","value":""}]})");
+  EXPECT_EQ(shown_after({"sadd", "", "a", "b"}), R"({"kind":"set","count":2,"members":["a","b"]})");
+  EXPECT_EQ(Ask(verb::get, "/redis/2/keys/a%2Fb?limit=1").body(), R"({"kind":"set","count":2,"members":["a"]})");
+  EXPECT_LT(shown_after({"set", "", std::string(300'000, '\0')}).size(), 500'000u);
+  const std::string zeros(60'000, '\0');
+  EXPECT_LT(shown_after({"hset", "", "a", zeros, "b", zeros, "c", zeros}).size(), 600'000u);
+}
+
+TEST_F(HttpRedisTest, ReadsALargeKeyOnlyByCommands) {
+  redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"sadd", "", "a", std::string(200'000, 'b')}});
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?limit=1").body(), R"({"kind":"set","count":2,"members":["a"]})");
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=all").result_int(), 400u);
+  redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kTooLarge, "no room"); };
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k").result_int(), 413u);
+  EXPECT_TRUE(handler_.gets.empty());
+}
+
+TEST_F(HttpRedisTest, ReadsWithALowerQuorumThanCommandsHave) {
+  redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kQuorumUnmet, "1 of 2"); };
   HandlerHas({MakeSibling(1, "text")});
-  EXPECT_EQ(Ask(verb::get, "/redis/2/keys/k").body(), R"({"kind":"string","value":"text"})");
-  HandlerHas({MakeSibling(1, "\xff")});
-  EXPECT_EQ(Ask(verb::get, "/redis/2/keys/k").body(), R"({"kind":"string","value":{"base64":"/w=="}})");
-  HandlerHas({MakeSibling(1, std::string(300'000, '\0'))});
-  EXPECT_LT(Ask(verb::get, "/redis/2/keys/k").body().size(), 500'000u);
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k").result_int(), 503u);
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").body(), R"({"kind":"string","value":"text"})");
 }
 
 TEST(RedisKeyAsAnObject, MayHaveANameOfTheFullLength) {
@@ -100,26 +126,35 @@ TEST_F(HttpRedisChangeTest, AddsOnlyTheFieldsThatTheKeyLacks) {
 
 TEST_F(HttpRedisChangeTest, WritesOnlyIfTheStepFindsTheKeyAsItWasRead) {
   redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(0, "k"));
-  const auto read = [&] { HandlerHas(redis::WithMergedSiblings(stored.object, stored.now).siblings); };
-  const Headers unchanged{{"X-Riak-If-Not-Modified", Base64Encode("token")}};
+  const auto as_now = [&] {
+    const Bytes token = ContextSigner({{1, "secret", true}}).Sign(ContextOf(stored.object), "k").value();
+    return Headers{{"X-Riak-If-Not-Modified", Base64Encode(token)}};
+  };
   const std::vector<redis::Command> imported{{"hset", "", "a", "imported"}};
   Do({{"hset", "", "a", "old"}});
-  read();
-  EXPECT_EQ(Send(verb::post, imported, {{"X-Riak-If-Not-Modified", Base64Encode("other")}}), 412u);
-  // The node's read misses this write.
+  EXPECT_EQ(Send(verb::post, imported, {{"X-Riak-If-Not-Modified", Base64Encode("other")}}), 400u);
+  const Headers outdated = as_now();
   Do({{"hset", "", "a", "new"}});
-  EXPECT_EQ(Send(verb::post, imported, unchanged), 412u);
-  EXPECT_EQ(Put("/redis/0/keys/k", unchanged).result_int(), 412u);
-  EXPECT_EQ(Do({{"hget", "", "a"}}), "$3\r\nnew\r\n");
-  read();
-  EXPECT_EQ(Send(verb::post, imported, unchanged), 204u);
+  EXPECT_EQ(Send(verb::post, imported, outdated), 412u);
+  EXPECT_EQ(Put("/redis/0/keys/k", outdated).result_int(), 412u);
+
+  // A client writes between the node's read and the step.
+  redis_.before_step = [this, last = redis_.steps.size() + 2](const std::string&) {
+    if (redis_.steps.size() == last) Do({{"hset", "", "a", "newer"}});
+    return Status();
+  };
+  EXPECT_EQ(Send(verb::post, imported, as_now()), 412u);
+  EXPECT_EQ(Do({{"hget", "", "a"}}), "$5\r\nnewer\r\n");
+  EXPECT_EQ(Send(verb::post, imported, as_now()), 204u);
   EXPECT_EQ(Do({{"hget", "", "a"}}), "$8\r\nimported\r\n");
 
+  const Headers without_sibling = as_now();
   redis::KeyCopy other{{3}};
   other.Do({{"hset", "", "b", "sibling"}});
   stored.MeetWith(&other);
-  read();
-  EXPECT_EQ(Send(verb::post, imported, unchanged), 204u);
+  EXPECT_EQ(Send(verb::post, imported, without_sibling), 412u);
+  EXPECT_EQ(Send(verb::post, imported, as_now()), 204u);
+  EXPECT_TRUE(handler_.gets.empty());
 }
 
 TEST_F(HttpRedisTest, SearchesSeveralPagesButNotAll) {

@@ -71,7 +71,9 @@ class UsersApiTest : public ::testing::Test {
   }
   void ServeHttpApi(TlsMode mode, bool allow_plaintext) {
     ASSERT_NO_FATAL_FAILURE(Open(mode, allow_plaintext));
-    api_ = std::make_unique<HttpApi>(Env());
+    ApiEnv env = Env();
+    env.redis = &redis_;
+    api_ = std::make_unique<HttpApi>(std::move(env));
     Serve([this](std::shared_ptr<Connection> connection) {
       const auto answer = [this, connection](HttpRequest request) {
         return api_->AnswerOn(connection, std::move(request));

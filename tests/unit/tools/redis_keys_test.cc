@@ -110,6 +110,25 @@ TEST(RedisKeyAddedTo, KeepsTheFormatOfAnEarlierRelease) {
   EXPECT_EQ(format_of(RedisKeyOf({hash_with(1, "a"), hash_with(2, "b")}, now)), redis::MetadataFormat::kFirst);
 }
 
+TEST(RedisKeyAsAnEarlierWrite, LeavesWhatAClientOfAnEarlierReleaseCreates) {
+  const auto merged = [](const redis::Command& in_file, const redis::Command& of_client) {
+    redis::KeyCopy exported{{1}}, client{.actor = {2}, .format = redis::MetadataFormat::kFirst};
+    exported.Do({{"set", "", "an earlier life"}, {"del", ""}, in_file});
+    client.now += 1'000'000;
+    client.Do({of_client});
+    const Value imported = AsEarlierWrite(ValueOfRedisKey({exported.object, 0}), client.now);
+    Sibling& sibling = client.object.siblings.emplace_back();
+    sibling.last_modified_us = client.now + 1;
+    sibling.content.value = imported.data;
+    sibling.content.user_metadata = imported.metadata;
+    return redis::KeyState(client.object, client.now);
+  };
+  EXPECT_EQ(merged({"set", "", "file"}, {"set", "", "client"}).value(), "client");
+  EXPECT_EQ(merged({"set", "", "40"}, {"incrby", "", "2"}).value(), "42");
+  EXPECT_EQ(merged({"hset", "", "f", "file"}, {"hset", "", "f", "client"}).fields().at("f").value, "client");
+  EXPECT_EQ(merged({"sadd", "", "file"}, {"sadd", "", "client"}).field_count(), 2u);
+}
+
 TEST(RedisKeyOfSiblings, PrefersTheStringThatIsThereWithinOneSecond) {
   std::vector<Value> both(2);
   both[0].last_modified = both[1].last_modified = "2026-01-01T00:00:09Z";
@@ -209,7 +228,12 @@ TEST_F(RedisKeysTest, ExportsNamesAndLosesNothing) {
   EXPECT_THAT(exported.out, HasSubstr(R"("redis":{"database":"0","kind":"string","name":"greeting"})"));
   store_.objects.clear();
   EXPECT_EQ(Run({"import", "-", "--type", "redis", "--bucket", "0"}, exported.out).code, 0);
-  EXPECT_EQ(store_.objects, before);
+  EXPECT_EQ(store_.objects.size(), before.size());
+  for (const auto& [name, values] : before) {
+    ASSERT_EQ(store_.objects[name].size(), 1u);
+    EXPECT_EQ(store_.objects[name].begin()->data, values.begin()->data);
+    EXPECT_EQ(store_.objects[name].begin()->content_type, "text/plain");
+  }
   EXPECT_EQ(Run({"import", "-", "--into", "redis/5"}, exported.out).code, 0);
   EXPECT_TRUE(store_.objects.contains(Stored(5, "greeting")));
   EXPECT_TRUE(store_.objects.contains(Stored(5, "plain")));
