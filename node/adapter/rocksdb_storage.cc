@@ -16,6 +16,16 @@ namespace {
 
 using FoundValue = Result<std::optional<Bytes>>;
 
+// The size of a value is known only once it is read. So readers wait while the shard has not taken so many bytes.
+constexpr size_t kReadAheadBytesMax = 8u << 20;
+
+size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
+// The callers of other reads limit their size.
+template <class Answer>
+size_t BytesOfAnswer(const Answer& /*answer*/) {
+  return 0;
+}
+
 // Records a damaged table, so that the next start drops it.
 Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* tried, ColumnFamily family) {
   Error error = ToError(status, tried + store.family(family)->GetName());
@@ -109,8 +119,10 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
     mailbox_->Expect();
     asio::post(store_->readers(),
                [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
+                 mailbox->AwaitShard(kReadAheadBytesMax);
                  *answer = read(*store);
-                 mailbox->Post([this, ticket] { scope_->Resume(ticket); });
+                 const size_t bytes = BytesOfAnswer(*answer);
+                 mailbox->Post([this, ticket] { scope_->Resume(ticket); }, bytes);
                });
   });
   co_return std::move(*answer);

@@ -20,7 +20,7 @@ struct CommandsRequest {
   int protocol = 2;  // Of the replies.
   WriteOptions options;
   redis::Rights denied = 0;  // To the commands of scripts.
-  // Commands that write change nothing if their replies have more bytes together. 0: no limit.
+  // The commands change nothing, and have no replies, if these would have more bytes together. 0: no limit.
   size_t reply_bytes_max = 0;
 };
 

@@ -215,7 +215,10 @@ std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands)
   FieldsNeeded needed;
   for (const Command& command : commands) {
     const CommandType* type = KeyCommandOf(command);
-    if (type == nullptr || type->needs == Needs::kNone || !type->Takes(command.size())) continue;
+    if (type == nullptr || !type->Takes(command.size())) continue;
+    // Later commands find none of the stored fields.
+    if (type->name == "del" || type->name == "unlink") break;
+    if (type->needs == Needs::kNone) continue;
     if (type->needs == Needs::kAll || (type->needs == Needs::kPage && needed.page)) return std::nullopt;
     if (type->needs == Needs::kPage) {
       needed.page = PageNeededBy(command);

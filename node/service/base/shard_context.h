@@ -71,6 +71,10 @@ class ShardContext {
   bool HasFullDisk(NodeId node) const {
     return node == self ? env.storage->disk_full() : view_->full_disks.contains(node);
   }
+  // Likewise.
+  bool HasWrongClock(NodeId node) const {
+    return node == self ? ClockOff() != Duration(0) : view_->wrong_clocks.contains(node);
+  }
   // Whether the node's release speaks this version of the protocol between nodes.
   bool Speaks(NodeId node, uint32_t version) const;
   // nullptr: the type does not exist.

@@ -5,24 +5,27 @@ namespace dynamo {
 // A place among those that wait.
 class ValueRoom::Turn {
  public:
-  Turn(std::shared_ptr<State> state, Scope* scope)
-      : state_(std::move(state)), place_(state_->waiting.emplace(state_->waiting.end(), *scope)) {}
+  Turn(std::shared_ptr<State> state, size_t bytes, Scope* scope)
+      : state_(std::move(state)),
+        queue_(&state_->QueueOf(bytes)),
+        place_(queue_->waiting.emplace(queue_->waiting.end(), *scope)) {}
   ~Turn() {
-    state_->waiting.erase(place_);
-    state_->WakeFirst();
+    queue_->waiting.erase(place_);
+    queue_->WakeFirst();
   }
   Turn(const Turn&) = delete;
   Turn& operator=(const Turn&) = delete;
 
-  bool is_first() const { return place_ == state_->waiting.begin(); }
+  bool is_first() const { return place_ == queue_->waiting.begin(); }
   Event& event() { return *place_; }
 
  private:
   std::shared_ptr<State> state_;
+  Queue* queue_;
   std::list<Event>::iterator place_;
 };
 
-void ValueRoom::State::WakeFirst() {
+void ValueRoom::Queue::WakeFirst() {
   if (!waiting.empty()) waiting.front().Set();
 }
 
@@ -33,17 +36,22 @@ ValueRoom::Share& ValueRoom::Share::operator=(Share&& other) noexcept {
   return *this;
 }
 
-ValueRoom::Share::~Share() {
+void ValueRoom::Share::Release() {
   if (state_ == nullptr || bytes_ == 0) return;
-  state_->taken -= bytes_;
-  state_->WakeFirst();
+  Queue& queue = state_->QueueOf(bytes_);
+  queue.taken -= bytes_;
+  queue.WakeFirst();
 }
 
 bool ValueRoom::Share::Grow(size_t bytes) {
-  if (bytes <= bytes_ || bytes <= kUncountedBytes) return true;
-  const bool overtakes = bytes_ == 0 && !state_->waiting.empty();
-  if (overtakes || !state_->Fits(bytes, bytes_)) return false;
-  state_->taken += bytes - std::exchange(bytes_, bytes);
+  if (bytes <= this->bytes()) return true;
+  Queue& queue = state_->QueueOf(bytes);
+  const size_t own = &queue == &state_->QueueOf(bytes_) ? bytes_ : 0;
+  const bool overtakes = own == 0 && !queue.waiting.empty();
+  if (overtakes || !state_->Fits(bytes, own)) return false;
+  queue.taken += bytes;
+  Release();
+  bytes_ = bytes;
   return true;
 }
 
@@ -56,16 +64,23 @@ Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadlin
   Share share;
   share.state_ = state_;
   if (share.Grow(bytes)) co_return share;
-  Turn turn(state_, scope_);
+  Turn turn(state_, bytes, scope_);
   while (!turn.is_first() || !state_->Fits(bytes, /*own=*/0)) {
     turn.event() = Event(*scope_);
     if (!co_await WaitUntil(turn.event(), *clock_, deadline)) {
       co_return Fail(Errc::kOverloaded, "overload: too many commands of large values at once; try again later");
     }
   }
-  state_->taken += bytes;
+  state_->QueueOf(bytes).taken += bytes;
   share.bytes_ = bytes;
   co_return share;
+}
+
+ValueRoom::Share ValueRoom::TakeGuess() {
+  Share share;
+  share.state_ = state_;
+  share.Grow(kSmallBytes);
+  return share;
 }
 
 }  // namespace dynamo

@@ -1,5 +1,5 @@
-// Limits the large values that the Redis commands of one shard read and write at the same time. A few bytes can ask for
-// such a value, and each is in memory several times while its command runs.
+// Limits the values that the Redis commands of one shard read and write at the same time. A few bytes can ask for a
+// large value, and each is in memory several times while its command runs.
 #pragma once
 
 #include <cstddef>
@@ -13,13 +13,15 @@
 
 namespace dynamo {
 
-// First come, first served. A value that is larger than the whole room gets it alone.
+// Small and large values have a queue and `bytes_max` each, so that a small one never waits for large ones. In a queue
+// the first to come is served first. A value that is larger than `bytes_max` gets the room alone.
 class ValueRoom {
   struct State;
 
  public:
-  // Smaller values are not counted.
-  static constexpr size_t kUncountedBytes = 128u << 10;
+  // The limit of requests in flight bounds the memory of values up to this size.
+  static constexpr size_t kUncountedBytes = 16u << 10;
+  static constexpr size_t kSmallBytes = 128u << 10;
   // Of a shard, however little memory it has.
   static constexpr size_t kBytesMin = 8u << 20;
 
@@ -29,13 +31,17 @@ class ValueRoom {
     Share() = default;
     Share(Share&& other) noexcept = default;
     Share& operator=(Share&& other) noexcept;
-    ~Share();
+    ~Share() { Release(); }
 
     // Holds so many bytes from now on, if that is more. False: others have them.
     bool Grow(size_t bytes);
+    // The largest value that it has room for.
+    size_t bytes() const { return bytes_ == 0 ? kUncountedBytes : bytes_; }
 
    private:
     friend class ValueRoom;
+    void Release();
+
     std::shared_ptr<State> state_;
     size_t bytes_ = 0;
   };
@@ -47,15 +53,26 @@ class ValueRoom {
 
   // kOverloaded: there was no room until the deadline.
   Async<Result<Share>> Await(size_t bytes, TimePoint deadline);
+  // For a value of unknown size: kSmallBytes if they are free now, else kUncountedBytes.
+  Share TakeGuess();
 
  private:
-  struct State {
-    size_t bytes_max = 0, taken = 0;
+  struct Queue {
+    size_t taken = 0;
     std::list<Event> waiting;
 
-    // `own`: the part of `taken` that the asker has.
-    bool Fits(size_t bytes, size_t own) const { return taken == own || taken - own + bytes <= bytes_max; }
     void WakeFirst();
+  };
+  struct State {
+    size_t bytes_max = 0;
+    Queue small, large;
+
+    Queue& QueueOf(size_t bytes) { return bytes <= kSmallBytes ? small : large; }
+    // `own`: what the asker has taken from the same queue.
+    bool Fits(size_t bytes, size_t own) {
+      const size_t of_others = QueueOf(bytes).taken - own;
+      return of_others == 0 || of_others + bytes <= bytes_max;
+    }
   };
   class Turn;
 

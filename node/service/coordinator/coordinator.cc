@@ -15,6 +15,8 @@
 #include "node/service/coordinator/put_operation.h"
 #include "node/service/coordinator/quorum_errors.h"
 #include "node/service/coordinator/reads.h"
+#include "node/service/coordinator/step_memory.h"
+#include "node/service/replica/expiry_notes.h"
 
 namespace dynamo {
 namespace {
@@ -62,24 +64,15 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   terms.thread_time = parts.shard->env.clock->thread_time();
   Result<redis::Results> results = redis::Run(request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
+  if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max) {
+    return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
+  }
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
 }
 
 // Before anything is read or copied for them.
 Status CheckWordsOf(const ShardContext& shard, const CommandsRequest& request) {
   return redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard.config->step_memory_bytes_max);
-}
-
-// Of this node's copy of a large hash or set. nullopt: it is none, or the commands read only some fields.
-Async<std::optional<redis::FieldsSummary>> FieldsReadWhole(Replica* replica, KeyPtr key,
-                                                           std::optional<redis::FieldsNeeded> needed) {
-  if (needed && needed->random == 0) co_return std::nullopt;
-  const std::optional<Replica::SomeFields> none = co_await replica->ReadSomeFields(std::move(key), {});
-  if (!none) co_return std::nullopt;
-  const Result<Object> head = redis::DecodeHead(none->head);
-  const std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
-  if (all && needed && FieldPlaces::DrawsFew(*needed, all->count)) co_return std::nullopt;
-  co_return all;
 }
 
 // A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
@@ -115,15 +108,20 @@ NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key) {
 }
 
 // The owner that runs the commands of a key; none: no owner is among the targets. A node with a full disk could run
-// only the commands that delete, so it comes last: otherwise two nodes would run the commands of one key.
+// only the commands that delete, so it comes after the others: otherwise two nodes would run the commands of one key.
+// A node with a wrong clock can run none, and comes last.
 NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan) {
-  NodeId first_full;
+  NodeId first_full, first_wrong_clock;
   for (const ReplicaTarget& target : plan.targets) {
     if (target.fallback_for) continue;
+    if (shard.HasWrongClock(target.node)) {
+      if (!first_wrong_clock) first_wrong_clock = target.node;
+      continue;
+    }
     if (!shard.HasFullDisk(target.node)) return target.node;
     if (!first_full) first_full = target.node;
   }
-  return first_full;
+  return first_full ? first_full : first_wrong_clock;
 }
 
 // No node can coordinate the write.
@@ -139,7 +137,8 @@ Error NoCoordinator(const WritePlan& plan) {
 Coordinator::Coordinator(DataPath parts)
     : parts_(parts),
       room_(parts.shard->env.scope, parts.shard->env.clock,
-            std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)) {}
+            std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
+      answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -227,6 +226,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   SharedBytes body;
   bool failed_here = false;
   std::optional<Error> no_space;  // Of a node that has refused the write for that reason.
+  std::set<NodeId> full_disks;    // Those nodes.
   for (;;) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
@@ -236,8 +236,13 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     if (!plan) co_return Fail(std::move(plan.error()));
     const NodeId next = CoordinatorOf(*plan, *unavailable, origin);
     if (next == shard.self) {
-      if (no_space && IsOutOfReach(shard, *plan, *unavailable)) co_return Fail(*no_space);
       plan->unavailable = *unavailable;
+      if (plan->of_commands()) {
+        // An owner that has no space to run commands still stores their result if that is a deletion.
+        for (const NodeId node : full_disks) plan->unavailable.erase(node);
+        plan->full_disks = full_disks;
+      }
+      if (no_space && IsOutOfReach(shard, *plan, plan->unavailable)) co_return Fail(*no_space);
       std::optional<Reply> reply = co_await Run(std::move(*plan), *properties, &request);
       if (!reply) continue;
       // Commands read before they write. If this node's copy is damaged or cannot catch up, another owner runs them.
@@ -261,18 +266,22 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     Result<peer::Response> response = co_await parts_.peers->Ask(next, body, origin.deadline);
     if (response) co_return DecodeForwardReply(request, std::move(*response));
     if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
-    if (response.error().code == Errc::kReadOnly) no_space = response.error();
+    if (response.error().code == Errc::kReadOnly) {
+      no_space = response.error();
+      full_disks.insert(next);
+    }
     unavailable->insert(next);
   }
 }
 
 // Nodes whose storage has failed. A node that cannot write lets others coordinate. So does one whose clock is wrong, if
-// the write needs it. For commands, RunnerOfCommands judges full disks, so that all nodes choose the same owner.
+// the write needs it. For commands, RunnerOfCommands judges full disks and clocks, so that all nodes choose the same
+// owner.
 std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool read_only = of_commands ? !shard.TakesWrites(shard.self) : parts_.replica->read_only();
-  const bool cannot = read_only || (by_clock && !shard.CheckClock());
+  const bool cannot =
+      of_commands ? !shard.TakesWrites(shard.self) : parts_.replica->read_only() || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }
@@ -462,25 +471,36 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   const bool may_pass = !origin.forwarded;
   // One node serves the pages of a scan, since another one would have to search for the cursor.
   if (may_pass && needed && needed->page && needed->page->cursor != 0) {
-    if (auto reply = co_await PassRead(FirstOwnerOf(*key), &request, deadline)) co_return *std::move(reply);
+    if (auto reply = co_await PassRead(FirstOwnerOf(*key), request, /*key_bytes=*/0, deadline))
+      co_return *std::move(reply);
   }
+  bool expired = false;
+  if (!needed || needed->random != 0) expired = co_await HasExpiredFields(parts_, key, now);
+  if (expired) needed.emplace();
   if (needed) {
     auto some = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
+    // Another owner may have renewed it.
+    if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
     if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);
   }
   // A node with a full disk cannot catch up with a large hash or set.
   if (may_pass && parts_.replica->read_only()) {
     const std::optional<CachedState> own = co_await parts_.replica->ReadKnown(key);
-    const NodeId other = own && own->has_records ? AnotherOwnerOf(*parts_.shard, *key) : NodeId{};
-    if (auto reply = co_await PassRead(other, &request, deadline)) co_return *std::move(reply);
+    if (own && own->has_records) {
+      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, own->bytes, deadline);
+      if (reply) co_return *std::move(reply);
+    }
   }
-  const Result<ValueRoom::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
+  Result<ValueRoom::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
   if (!room) co_return Fail(room.error());
-  Result<ReadState> found = co_await ReadReplicas(parts_, key, *properties, {}, deadline, /*unless_large=*/may_pass);
+  Result<ReadState> found = co_await ReadInRoom(key, *properties, /*unless_large=*/may_pass, &*room, deadline);
   if (found && found->large_at) {
-    if (auto reply = co_await PassRead(found->large_at, &request, deadline)) co_return *std::move(reply);
-    found = co_await ReadReplicas(parts_, key, *properties, {}, deadline);
+    // That owner may wait for room of its own, which a read that it has passed to this node holds.
+    *room = {};
+    if (auto reply = co_await PassRead(found->large_at, request, found->withheld_bytes, deadline))
+      co_return *std::move(reply);
+    found = co_await ReadInRoom(key, *properties, /*unless_large=*/false, &*room, deadline);
   }
   if (!found) co_return Fail(found.error());
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
@@ -488,38 +508,58 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   co_return ReplyOfRead(parts_, key->partition, request, *object, /*some=*/nullptr, now);
 }
 
-Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, const CommandsRequest* request,
-                                                                  TimePoint deadline) {
+Async<Result<ReadState>> Coordinator::ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
+                                                 ValueRoom::Share* room, TimePoint deadline) {
+  const bool knows_size = parts_.shard->IsOwner(parts_.shard->self, *key);
+  ValueRoom::Share guess = knows_size ? ValueRoom::Share() : answer_room_.TakeGuess();
+  for (;;) {
+    // A value that grows a little meanwhile needs no second read.
+    const ReadLimits limits{unless_large, std::max(guess.bytes(), room->bytes() + room->bytes() / 2)};
+    Result<ReadState> found = co_await ReadReplicas(parts_, key, properties, {}, deadline, limits);
+    if (!found || found->large_at || found->withheld_bytes == 0) co_return found;
+    guess = {};
+    *room = {};
+    Result<ValueRoom::Share> larger = co_await room_.Await(found->withheld_bytes, deadline);
+    if (!larger) co_return Fail(std::move(larger.error()));
+    *room = std::move(*larger);
+  }
+}
+
+Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, CommandsRequest request,
+                                                                  size_t key_bytes, TimePoint deadline) {
   ShardContext& shard = *parts_.shard;
   if (!owner || owner == shard.self) co_return std::nullopt;
   if (parts_.replica->redis_format().Current() == redis::MetadataFormat::kFirst) co_return std::nullopt;
   shard.metrics->forwards.Add();
   // To read all fields here would take no less time.
-  const TimePoint until =
-      redis::FieldsNeededBy(request->commands) ? shard.Now() + (deadline - shard.Now()) / 2 : deadline;
-  // Without a number, since a read may run twice.
-  Result<peer::Response> response = co_await parts_.peers->Ask(owner, EncodeForward(*request, /*request_id=*/0), until);
-  if (response) co_return DecodeForwardReply(*request, std::move(*response));
-  // Reading all fields would add to the load, or meet the same limit.
-  const Errc code = response.error().code;
-  if (code == Errc::kOverloaded || code == Errc::kTooLarge) co_return Fail(std::move(response.error()));
-  co_return std::nullopt;
+  const bool whole = !redis::FieldsNeededBy(request.commands);
+  const TimePoint until = whole ? deadline : shard.Now() + (deadline - shard.Now()) / 2;
+  // The owner sends only a reply that this node has room for, so that replies do not pile up at either node.
+  for (size_t expected = whole ? kDecodedFieldsFactor * key_bytes : 0;;) {
+    Result<ValueRoom::Share> room = expected == 0 ? answer_room_.TakeGuess() : ValueRoom::Share();
+    if (expected != 0) room = co_await answer_room_.Await(expected, until);
+    if (!room) co_return Fail(std::move(room.error()));
+    request.reply_bytes_max = room->bytes() + room->bytes() / 2;
+    // Without a number, since a read may run twice.
+    Result<peer::Response> response =
+        co_await parts_.peers->Ask(owner, EncodeForward(request, /*request_id=*/0), until);
+    if (!response) {
+      // Reading all fields would add to the load, or meet the same limit.
+      const Errc code = response.error().code;
+      if (code == Errc::kOverloaded || code == Errc::kTooLarge) co_return Fail(std::move(response.error()));
+      co_return std::nullopt;
+    }
+    Result<CommandsReply> reply = DecodeForwardReply(request, std::move(*response));
+    if (!reply || reply->withheld_bytes == 0) co_return reply;
+    expected = reply->withheld_bytes;
+  }
 }
 
 Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                                        TimePoint deadline) {
-  // Fields take more memory than their names and values.
-  constexpr size_t kDecodedFieldsFactor = 4, kRoomOfAFieldRead = 64;
-  const std::optional<CachedState> own = parts_.replica->Known(*key);
-  size_t bytes = redis::BytesForManyFields(*commands);
-  if (own && !own->has_records) {
-    bytes += own->bytes;
-  } else if (const auto whole = co_await FieldsReadWhole(parts_.replica, key, redis::FieldsNeededBy(*commands))) {
-    Status fits = redis::CheckMemoryOfStep(*commands, *whole, parts_.shard->config->step_memory_bytes_max);
-    if (!fits) co_return Fail(std::move(fits.error()));
-    bytes += kDecodedFieldsFactor * whole->bytes + kRoomOfAFieldRead * whole->count;
-  }
-  co_return co_await room_.Await(bytes, deadline);
+  const Result<size_t> bytes = co_await BytesOfStep(parts_, std::move(key), commands);
+  if (!bytes) co_return Fail(bytes.error());
+  co_return co_await room_.Await(*bytes, deadline);
 }
 
 bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwnerOf(key) == parts_.shard->self; }
@@ -552,7 +592,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     const uint32_t r = ReadQuorumOfCommands(*parts_.shard, plan, properties);
     properties.r = QuorumValue::Number(r);
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
-    const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline);
+    const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);
     if (!merged) co_return Fail(merged.error());
     // Other owners of a large hash or set may have less of it.
     if (*merged == CaughtUp::kWasCurrent && own && !own->has_records && r >= plan.quorum.w)
@@ -573,14 +613,18 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
                           std::move(run->results.unknown), run->protocol};
 }
 
-Async<Result<Coordinator::CaughtUp>> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline) {
+Async<Result<Coordinator::CaughtUp>> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline,
+                                                          ValueRoom::Share* room) {
   if (co_await IsCurrent(parts_, key, properties, deadline)) co_return CaughtUp::kWasCurrent;
   const Result<bool> large = co_await CatchUpIfLarge(parts_, key, properties, deadline);
   if (!large) co_return Fail(large.error());
   if (*large) co_return CaughtUp::kMerged;
   for (;;) {
     const ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
-    Result<ReadState> found = co_await ReadReplicas(parts_, key, properties, {}, deadline);
+    Async<Result<ReadState>> read = room == nullptr
+                                        ? ReadReplicas(parts_, key, properties, {}, deadline)
+                                        : ReadInRoom(key, properties, /*unless_large=*/false, room, deadline);
+    Result<ReadState> found = co_await std::move(read);
     if (!found) co_return Fail(std::move(found.error()));
     // A node that no longer owns the key does not coordinate the update either.
     if (found->joined.empty() || !parts_.shard->IsOwner(parts_.shard->self, *key)) co_return CaughtUp::kMerged;

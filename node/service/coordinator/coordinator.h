@@ -11,6 +11,7 @@
 #include "node/env/request_handler.h"
 #include "node/service/base/service_metrics.h"
 #include "node/service/coordinator/bucket_table.h"
+#include "node/service/coordinator/get_operation.h"
 #include "node/service/coordinator/write_plan.h"
 #include "node/service/replica/data_path.h"
 
@@ -53,9 +54,12 @@ class Coordinator {
   Async<Result<FetchReply>> ReadValue(KeyPtr key, ReadOptions options, TimePoint deadline);
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
   // Lets an owner run commands that only read. nullopt: it has not. Half of the time is then left, unless they
-  // read all fields. `request` outlives the call.
-  Async<std::optional<Result<CommandsReply>>> PassRead(NodeId owner, const CommandsRequest* request,
+  // read all fields. `key_bytes`: the size of the key; 0: unknown.
+  Async<std::optional<Result<CommandsReply>>> PassRead(NodeId owner, CommandsRequest request, size_t key_bytes,
                                                        TimePoint deadline);
+  // As ReadReplicas. If a replica has a larger object than `room` holds, waits for more room and reads again.
+  Async<Result<ReadState>> ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
+                                      ValueRoom::Share* room, TimePoint deadline);
   // Of those that are up and can write; none: there is none.
   NodeId FirstOwnerOf(const PlacedKey& key) const;
 
@@ -84,17 +88,20 @@ class Coordinator {
   Async<std::optional<Result<CommandsReply>>> Run(WritePlan plan, BucketProperties properties,
                                                   CommandsRequest* request);
   Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
-  // Merges what R replicas have of a counter, set or Redis key into this node's own state.
+  // Merges what R replicas have of a counter, set or Redis key into this node's own state. `room`: of a Redis key, as
+  // for ReadInRoom.
   enum class CaughtUp : uint8_t { kWasCurrent, kMerged };
-  Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline);
+  Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline,
+                                  ValueRoom::Share* room = nullptr);
 
-  // Waits until there is room for what the commands read of the key, as far as this node knows its size. kTooLarge:
-  // they read all fields of a key that is too large for that. `commands` outlives the call.
+  // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.
   Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                             TimePoint deadline);
 
   DataPath parts_;
   ValueRoom room_;
+  // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
+  ValueRoom answer_room_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;
 };

@@ -81,7 +81,7 @@ NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
 
 void GetOperation::AskReplica(NodeId node, Ask ask) {
   SharedBytes& body = ask == Ask::kDigest ? digest_body_ : whole_body_;
-  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest, plan_.unless_large);
+  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest, plan_.limits);
   ++asked_[node].outstanding;
   ++outstanding_;
   if (ask == Ask::kFetch) ++fetching_;
@@ -128,9 +128,15 @@ Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
 void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response) {
   const bool whole = ask != Ask::kDigest;
   if (ask == Ask::kFetch) --fetching_;
-  if (response && response->has_replica_state()) asked_[node].read_only = response->replica_state().read_only();
-  const bool large =
-      plan_.unless_large && response && response->has_replica_state() && !response->replica_state().seen().empty();
+  const peer::ReplicaState* state = response && response->has_replica_state() ? &response->replica_state() : nullptr;
+  if (state != nullptr) asked_[node].read_only = state->read_only();
+  const bool large = plan_.limits.unless_large && state != nullptr && !state->seen().empty();
+  const bool withheld = state != nullptr && state->withheld();
+  if ((large || withheld) && !decided_.is_set()) withheld_bytes_ = state->object_bytes();
+  if (withheld && !decided_.is_set()) {
+    above_limit_ = true;
+    Decide();
+  }
   if (large && !decided_.is_set() && IsPrimary(node)) {
     // That owner cannot catch up, and would read all fields from the others.
     if (asked_[node].read_only) {
@@ -143,8 +149,9 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
     large_at_ = node;
     Decide();
   }
-  if (large_at_) return;
-  if (large && whole) response = Fail(Errc::kUnavailable, "the replica has sent only the digest of a large key");
+  if (IsAbandoned()) return;
+  if ((large && whole) || withheld)
+    response = Fail(Errc::kUnavailable, "the replica has sent only the digest of a large key");
   if (ask == Ask::kFirst) {
     data_node_ = {};
     if (awaited_) ask = Ask::kFetch;
@@ -211,7 +218,7 @@ void GetOperation::OnFailure(NodeId node, Ask ask) {
 }
 
 void GetOperation::Advance() {
-  if (large_at_) return;
+  if (IsAbandoned()) return;
   for (const NodeId node : fetches_ ? reconciler_.TakeNodesToFetch() : std::vector<NodeId>()) {
     if (node == parts_.shard->self) continue;  // It has given the whole object already.
     if (node == data_node_) {
@@ -314,7 +321,7 @@ Result<ReadState> GetOperation::Finish() {
     decided_.Set();
   }
   if (parts_.shard->rolled_back) return Fail(parts_.shard->WhyNotServing());
-  if (large_at_) return ReadState{{}, {}, large_at_};
+  if (IsAbandoned()) return ReadState{{}, {}, large_at_, withheld_bytes_};
   if (reconciler_.verdict() != Verdict::kMet) {
     const bool late = parts_.shard->Now() >= plan_.deadline;
     return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));

@@ -24,14 +24,15 @@ struct GetPlan {
   bool basic_quorum = false;
   TimePoint deadline;
   Roles roles;
-  bool unless_large = false;  // The read ends as soon as an owner has a large hash or set; see ReadState::large_at.
+  ReadLimits limits = {};  // The read ends as soon as another node keeps its object back; see ReadState.
 };
 
 // What the replicas have.
 struct ReadState {
   Bytes joined;  // Encoded; empty: not found.
   Participants participants;
-  NodeId large_at = {};  // Nothing was read: this owner has a large hash or set.
+  NodeId large_at = {};       // Nothing was read: this owner has a large hash or set.
+  size_t withheld_bytes = 0;  // Not 0: nothing was read; that hash or set, or an object above the limit, has this size.
 };
 
 class GetOperation : public std::enable_shared_from_this<GetOperation> {
@@ -77,6 +78,8 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   void ArmHedge(TimePoint at);
   void Hedge();
   void Repair();
+  // It has ended without a result, and compares no further answers.
+  bool IsAbandoned() const { return large_at_ || above_limit_; }
   bool IsPrimary(NodeId node) const { return !asked_.at(node).fallback_for; }
 
   DataPath parts_;
@@ -94,6 +97,8 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   bool fetches_ = false;  // The first whole object has arrived, failed or is late: others may be fetched.
   TimerId hedge_ = 0;
   NodeId large_at_;
+  size_t withheld_bytes_ = 0;
+  bool above_limit_ = false;
   NodeId large_at_read_only_;  // Becomes `large_at_` unless another owner does.
   int fetching_ = 0;           // Outstanding requests of the kind kFetch.
   TimerId patience_ = 0;

@@ -150,7 +150,8 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   // They stay in memory until the write has ended.
   if (Status room = GrowRoom(run, BytesOfFieldsRead(state)); !room) return Fail(std::move(room.error()));
   Replica& replica = *parts.replica;
-  const WallMicros now = parts.shard->env.clock->WallNow();
+  // A key that had expired when it was read is here without its fields, also if the clock was set back since.
+  const WallMicros now = std::max(parts.shard->env.clock->WallNow(), run->read_at);
   redis::KeyState value =
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = replica.Timestamp(now, value.latest());
@@ -205,8 +206,13 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
     header.timestamp = known->header.timestamp;
     co_return StateBefore{std::move(header), known->header.has_value, known->has_records};
   }
-  Result<Replica::LockedState> state =
-      co_await parts.replica->ReadLocked(key, run != nullptr ? redis::FieldsNeededBy((*run)->commands) : std::nullopt);
+  std::optional<redis::FieldsNeeded> needed;
+  std::optional<WallMicros> now;
+  if (run != nullptr) {
+    needed = redis::FieldsNeededBy((*run)->commands);
+    now = (*run)->read_at = parts.shard->env.clock->WallNow();
+  }
+  Result<Replica::LockedState> state = co_await parts.replica->ReadLocked(key, std::move(needed), now);
   if (state && state->joined.empty()) co_return StateBefore{};
   Result<Object> object = state ? redis::DecodeStored(state->joined) : Fail(std::move(state.error()));
   if (!object) {

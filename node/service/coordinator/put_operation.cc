@@ -27,6 +27,7 @@ ReplicaReply ReplyOf(const Result<peer::Response>& response) {
 // Whether the write needs space, and too few nodes have any for its quorum.
 bool LacksSpace(ShardContext& shard, const WritePlan& plan, const WriteOps& ops) {
   std::set<NodeId> without = shard.view()->full_disks;
+  without.insert(plan.full_disks.begin(), plan.full_disks.end());
   if (shard.HasFullDisk(shard.self)) without.insert(shard.self);
   if (without.empty() || SpaceNeedOf(ops) != SpaceNeed::kMore) return false;
   without.insert(plan.unavailable.begin(), plan.unavailable.end());

@@ -7,6 +7,7 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/local_state.h"
 #include "node/service/coordinator/quorum_errors.h"
+#include "node/service/coordinator/step_memory.h"
 
 namespace dynamo {
 namespace {
@@ -202,6 +203,9 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
     co_return Fail(Errc::kTimeout,
                    "timeout: this node could not catch up with the key's replicas; nothing was written");
   }
+  const Result<ValueRoom::Share> room =
+      co_await replica.fetch_room().Await(kDecodedFieldsFactor * own->bytes, deadline);
+  if (!room) co_return Fail(room.error());
   const ReapGeneration reap_generation = replica.generations().Of(key->partition);
   Result<ReadState> found = co_await ReadReplicas(parts, key, properties, {}, deadline);
   if (!found) co_return Fail(std::move(found.error()));
@@ -212,6 +216,7 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
 
 Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
                                                          redis::FieldsNeeded needed, TimePoint deadline) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (!own || !own->has_records) co_return std::nullopt;
   if (!co_await IsCurrent(parts, key, properties, deadline)) {
@@ -222,11 +227,12 @@ Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr 
 }
 
 Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                      TimePoint deadline, bool unless_large) {
+                                      TimePoint deadline, ReadLimits limits) {
   ShardContext& shard = *parts.shard;
   Result<GetPlan> plan = PlanRead(shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
-  plan->unless_large = unless_large && (!plan->roles.self || plan->roles.self_for || parts.replica->read_only());
+  plan->limits = limits;
+  plan->limits.unless_large &= !plan->roles.self || plan->roles.self_for || parts.replica->read_only();
   const TimePoint began = shard.Now();
   Result<ReadState> state;
   if (std::optional<ReadState> known = co_await ReadMemory(parts, &*plan)) {

@@ -20,9 +20,9 @@ Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketPropert
 // The N of a read: the type's, or a lower one.
 Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties);
 
-// What R replicas have. The errors are those of RequestHandler. `unless_large`: see GetPlan.
+// What R replicas have. The errors are those of RequestHandler. `limits`: see GetPlan.
 Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                      TimePoint deadline, bool unless_large = false);
+                                      TimePoint deadline, ReadLimits limits = {});
 
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
 Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);

@@ -47,6 +47,7 @@ struct CommandsRun {
   Hash128 on_w_nodes = {};     // The digest of a state that W nodes are known to have.
   ValueRoom::Share room = {};  // For the key's value, until all replicas have answered.
   size_t room_needed = 0;      // Not 0: the new value needs more room; nothing was written.
+  WallMicros read_at = 0;      // When the key was read.
   redis::Results results = {};
   size_t withheld_bytes = 0;  // As in CommandsReply.
   bool unchanged = false;     // They have run, and there is nothing to write.
@@ -60,6 +61,7 @@ struct WritePlan {
   bool sync = true;  // Every ack is of stable storage.
   TimePoint deadline;
   std::set<NodeId> unavailable = {};  // Found unreachable by this request.
+  std::set<NodeId> full_disks = {};   // Found by this request, perhaps before a probe has told.
   // An operation is that of a restored counter or set.
   std::variant<ObjectWrite, RestoredWrite, DatatypeWrite, DataOperation, CommandsWrite> value = {};
 

@@ -37,6 +37,7 @@ class MembershipContext {
   TopologyVersion removed_by;      // The newest topology that, according to other nodes, removed this one.
   std::set<NodeId> refuse_writes;  // Members whose storage accepts no writes.
   std::set<NodeId> full_disks;     // Members that have no space for new values.
+  std::set<NodeId> wrong_clocks;   // Members that have found their clock wrong.
   ClockRange clocks;
 
   // Publishes a new view if anything in it has changed. Cheap otherwise.

@@ -1,6 +1,8 @@
 #include "node/service/membership/probes.h"
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -9,6 +11,31 @@
 #include "node/service/membership/peer_call.h"
 
 namespace dynamo {
+namespace {
+
+// `Message`: a Ping or an Ack.
+template <class Message>
+void ReportHealth(const MembershipContext& context, Message* message) {
+  const ShardEnv& env = context.env;
+  message->set_refuses_writes(env.storage->refuses_writes());
+  message->set_disk_full(env.storage->disk_full());
+  const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
+  message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
+}
+
+template <class Message>
+void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
+  if (!context->IsMember(from) || context->table.Find(from) == nullptr) return;
+  const auto note = [&](std::set<NodeId>& nodes, bool applies, const char* begins, const char* ends) {
+    if (applies && nodes.insert(from).second) context->env.log.Warn("{} node={}", begins, ToString(from));
+    if (!applies && nodes.erase(from) > 0) context->env.log.Info("{} node={}", ends, ToString(from));
+  };
+  note(context->refuse_writes, message.refuses_writes(), "node_refuses_writes", "node_accepts_writes");
+  note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
+  note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
+}
+
+}  // namespace
 
 Async<> Probes::Loop() {
   const ShardEnv& env = context_->env;
@@ -64,8 +91,7 @@ TimePoint Probes::ReplyDeadline() const {
 
 peer::Request Probes::PingTo(NodeId to) {
   peer::Request request;
-  request.mutable_ping()->set_refuses_writes(context_->env.storage->refuses_writes());
-  request.mutable_ping()->set_disk_full(context_->env.storage->disk_full());
+  ReportHealth(*context_, request.mutable_ping());
   updates_->Piggyback(to, request.mutable_ping()->mutable_updates());
   return request;
 }
@@ -79,7 +105,7 @@ void Probes::SendProbe(const SendPing& ping) {
                                   const TimePoint now = context_->env.clock->Now();
                                   if (answer && answer->has_ack()) {
                                     OnUpdates(ping.to, answer->ack().updates());
-                                    OnStorageState(ping.to, answer->ack().refuses_writes(), answer->ack().disk_full());
+                                    OnHealth(context_, ping.to, answer->ack());
                                     clocks_->OnResponse(ping.to, answer->ack().wall_us(), sent);
                                     context_->detector.OnAck(ping.sequence, ping.to, now);
                                   } else if (reply || refused) {
@@ -110,11 +136,10 @@ void Probes::SendIndirectProbe(const SendPingRequest& indirect) {
 
 void Probes::HandlePing(NodeId from, const peer::Ping& ping, const Responder& respond) {
   OnUpdates(from, ping.updates());
-  OnStorageState(from, ping.refuses_writes(), ping.disk_full());
+  OnHealth(context_, from, ping);
   OnHeardFrom(from);
   peer::Response response;
-  response.mutable_ack()->set_refuses_writes(context_->env.storage->refuses_writes());
-  response.mutable_ack()->set_disk_full(context_->env.storage->disk_full());
+  ReportHealth(*context_, response.mutable_ack());
   updates_->Piggyback(from, response.mutable_ack()->mutable_updates());
   response.mutable_ack()->set_wall_us(context_->env.clock->WallNow());
   respond(EncodeResponse(response));
@@ -147,20 +172,6 @@ void Probes::HandlePingRequest(NodeId from, const peer::PingRequest& request, Re
         respond(EncodeResponse(response));
         context_->Refresh();
       });
-}
-
-void Probes::OnStorageState(NodeId from, bool refuses_writes, bool disk_full) {
-  if (!context_->IsMember(from) || context_->table.Find(from) == nullptr) return;
-  if (refuses_writes && context_->refuse_writes.insert(from).second) {
-    context_->env.log.Warn("node_refuses_writes node={}", ToString(from));
-  } else if (!refuses_writes && context_->refuse_writes.erase(from) > 0) {
-    context_->env.log.Info("node_accepts_writes node={}", ToString(from));
-  }
-  if (disk_full && context_->full_disks.insert(from).second) {
-    context_->env.log.Warn("node_disk_full node={}", ToString(from));
-  } else if (!disk_full && context_->full_disks.erase(from) > 0) {
-    context_->env.log.Info("node_disk_has_space node={}", ToString(from));
-  }
 }
 
 }  // namespace dynamo

@@ -37,7 +37,6 @@ class Probes {
   peer::Request PingTo(NodeId to);
   void SendProbe(const SendPing& ping);
   void SendIndirectProbe(const SendPingRequest& indirect);
-  void OnStorageState(NodeId from, bool refuses_writes, bool disk_full);
   // Leaves the detector time to report a failure itself.
   TimePoint ReplyDeadline() const;
 

@@ -13,12 +13,13 @@ Roles PlanRoles(const ShardContext& shard, const PreferenceList& list, bool slop
   return RolesOf(PlanReplicas(list, sloppy, is_up), shard.self);
 }
 
-SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only, bool unless_large) {
+SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only, ReadLimits limits) {
   peer::Request request;
   peer::ReplicaGet* get = request.mutable_replica_get();
   ToProto(key.key, get->mutable_key());
   get->set_digest_only(digest_only);
-  get->set_unless_large(unless_large);
+  get->set_unless_large(limits.unless_large);
+  get->set_bytes_max(limits.bytes_max);
   get->set_epoch(shard.topology().version.epoch);
   return EncodeRequest(request);
 }

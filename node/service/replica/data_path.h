@@ -31,9 +31,14 @@ struct DataPath {
 Roles PlanRoles(const ShardContext& shard, const PreferenceList& list, bool sloppy,
                 const std::set<NodeId>& unavailable);
 
+// When a replica sends the digest instead of the object that it is asked for.
+struct ReadLimits {
+  bool unless_large = false;  // It is a large hash or set.
+  size_t bytes_max = 0;       // It has more bytes. 0: no limit.
+};
+
 // Bodies of requests to replicas, encoded once for all the nodes they go to.
-SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only,
-                           bool unless_large = false);
+SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only, ReadLimits limits = {});
 // `hint_for`: none if the receiver is an owner.
 SharedBytes ReplicaPutBody(const ShardContext& shard, const PlacedKey& key, const ObjectAtGeneration& object,
                            NodeId hint_for, bool sync);

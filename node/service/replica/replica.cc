@@ -52,6 +52,7 @@ Replica::Replica(ShardContext* shard)
       places_(shard),
       field_reads_(shard->env.scope, shard->env.clock,
                    std::max(shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
+      fetch_room_(shard->env.scope, shard->env.clock, field_reads_.bytes_max()),
       discarded_(shard, &locks_) {}
 
 Async<Status> Replica::Load() {
@@ -114,11 +115,18 @@ std::optional<ObjectCache::Found> Replica::InMemory(const PlacedKey& key) {
 
 Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   if (std::optional<CachedState> known = Known(*key)) co_return known;
-  const Result<Bytes> stored = co_await ReadStored(key);
-  if (!stored || !redis::IsHead(*stored) || hints_.Has(key->position)) co_return std::nullopt;
-  Result<ObjectHeader> header = DecodeObjectHeader(*stored);
+  const BucketType* type = shard_->TypeOf(key->key);
+  if (hints_.Has(key->position) || (type != nullptr && type->datatype)) co_return std::nullopt;
+  // With the lock, what is read is still there afterwards, and the next read finds it in memory.
+  const std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key->position);
+  Result<Bytes> stored = co_await ReadStored(key);
+  if (!stored || hints_.Has(key->position) || IsData(*stored)) co_return std::nullopt;
+  Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeObjectHeader(*stored);
   if (!header) co_return std::nullopt;
-  co_return CachedStateOf(std::move(*header), *stored);
+  const CachedState state = CachedStateOf(std::move(*header), *stored);
+  if (guard)
+    cache_.Store(key->position, state, stored->empty() ? nullptr : std::make_shared<const Bytes>(std::move(*stored)));
+  co_return state;
 }
 
 Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed) {
@@ -719,13 +727,15 @@ Async<Result<StoredData>> Replica::ReadDataLocked(KeyPtr key, DataType type, std
   co_return data;
 }
 
-Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only) {
+Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only,
+                                                        std::optional<WallMicros> now) {
   LockedState state;
   const std::optional<ObjectCache::Found> cached = cache_.Read(key->position);
   Result<Bytes> stored = cached && cached->object != nullptr ? *cached->object : co_await ReadStored(key);
   if (!stored) co_return Fail(std::move(stored.error()));
   state.replica_has_value = HasValue(*stored);
   state.has_records = redis::IsHead(*stored);
+  if (state.has_records && now && HasExpired(*key, *stored, *now)) only.emplace();
   if (state.has_records && only && !ReadsHints(*key)) {
     auto fields = co_await ReadNeeded(key, *stored, &*only);
     if (!fields) {

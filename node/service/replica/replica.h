@@ -92,9 +92,11 @@ class Replica {
   Async<Result<Bytes>> Read(KeyPtr key);
   // What Read returns, or less with the same digest.
   Async<Result<Bytes>> ReadForDigest(KeyPtr key);
+  // The replica without hints; of a large hash or set only the head.
+  Async<Result<Bytes>> ReadStored(KeyPtr key);
   // The object, if it exists and is in memory as a whole.
   std::optional<ObjectCache::Found> InMemory(const PlacedKey& key);
-  // As Known, but a large hash or set is also looked for on the disk.
+  // As Known, but also from the disk. nullopt: the key has hints, is a counter or set, or cannot be read.
   Async<std::optional<CachedState>> ReadKnown(KeyPtr key);
   // Some fields of a large hash or set. nullopt: it is none, or all have to be read.
   struct SomeFields {
@@ -157,8 +159,9 @@ class Replica {
     // Only these fields were read: `joined` is the head.
     std::optional<redis::SomeFields> fields = std::nullopt;
   };
-  // `only`: the fields to read of a large hash or set; nullopt: all.
-  Async<Result<LockedState>> ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only);
+  // `only`: the fields to read of a large hash or set; nullopt: all. None is read if it has expired at `now`.
+  Async<Result<LockedState>> ReadLocked(KeyPtr key, std::optional<redis::FieldsNeeded> only,
+                                        std::optional<WallMicros> now);
   // The header of the whole local state, if memory has it. Once the key is locked, it is enough to create a version
   // that supersedes the state. If there is no object, the header is one that was never written.
   std::optional<CachedState> Known(const PlacedKey& key) const;
@@ -216,6 +219,7 @@ class Replica {
 
   // Held while a large hash or set is fetched from other replicas.
   KeyLocks& fetches() { return fetches_; }
+  ValueRoom& fetch_room() { return fetch_room_; }
   // Held while a counter, a set or a large hash is compared with other replicas.
   KeyLocks& comparisons() { return comparisons_; }
   ActorIds& actors() { return actors_; }
@@ -241,7 +245,6 @@ class Replica {
   void OnCorrupt(std::function<void(const PlacedKey&)> listener) { corrupt_ = std::move(listener); }
 
  private:
-  Async<Result<Bytes>> ReadStored(KeyPtr key);
   // Puts a large hash or set together. Counters and sets are as stored.
   struct StoredWhole {
     Bytes object;
@@ -325,6 +328,7 @@ class Replica {
   Names names_;
   FieldPlaces places_;
   ValueRoom field_reads_;  // For fields of large hashes and sets, while they come from the disk.
+  ValueRoom fetch_room_;
   DiscardedRecords discarded_;
   RedisFormat redis_format_{shard_};
   HybridClock hybrid_clock_{0};

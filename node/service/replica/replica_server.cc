@@ -9,10 +9,12 @@ namespace dynamo {
 namespace {
 
 // `owner`: only an owner's empty state proves that there is no object.
-SharedBytes EncodeDigest(const Result<StateDigest>& state, bool owner, ReapGeneration reap_generation, bool read_only) {
+SharedBytes EncodeDigest(const Result<StateDigest>& state, bool owner, ReapGeneration reap_generation, bool read_only,
+                         bool withheld = false) {
   if (!state) return EncodeFailure(state.error());
   peer::Response response;
   peer::ReplicaState* out = response.mutable_replica_state();
+  out->set_withheld(withheld);
   if (state->digest != Hash128{}) out->set_digest(ToBytes(state->digest));
   out->set_object_bytes(static_cast<uint32_t>(state->bytes));
   out->set_seen(state->seen);
@@ -22,10 +24,18 @@ SharedBytes EncodeDigest(const Result<StateDigest>& state, bool owner, ReapGener
   return EncodeResponse(response);
 }
 
-SharedBytes EncodeState(Result<Bytes> state, bool digest_only, bool owner, ReapGeneration reap_generation,
-                        bool read_only) {
+// `state`: as ReadForDigest returns it.
+bool Exceeds(const Result<Bytes>& state, size_t bytes_max) {
+  if (!state || bytes_max == 0) return false;
+  return (IsHeadOfRecords(*state) ? DigestStateOf(*state).bytes : state->size()) > bytes_max;
+}
+
+// `bytes_max`: as in ReadLimits.
+SharedBytes EncodeState(Result<Bytes> state, bool digest_only, size_t bytes_max, bool owner,
+                        ReapGeneration reap_generation, bool read_only) {
   if (!state) return EncodeFailure(state.error());
-  if (digest_only) return EncodeDigest(DigestStateOf(*state), owner, reap_generation, read_only);
+  const bool withheld = !digest_only && Exceeds(state, bytes_max);
+  if (digest_only || withheld) return EncodeDigest(DigestStateOf(*state), owner, reap_generation, read_only, withheld);
   peer::Response response;
   peer::ReplicaState* out = response.mutable_replica_state();
   const Hash128 digest = DigestOf(*state);
@@ -73,18 +83,22 @@ void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Respon
       return respond(EncodeDigest(*digest, owner, reap_generation, replica_->read_only()));
     }
   } else if (auto state = replica_->TryRead(*key)) {
-    return respond(EncodeState(std::move(*state), false, owner, reap_generation, replica_->read_only()));
+    return respond(
+        EncodeState(std::move(*state), false, get.bytes_max(), owner, reap_generation, replica_->read_only()));
   }
-  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), get.unless_large(), owner, std::move(respond)));
+  const ReadLimits limits{get.unless_large(), get.bytes_max()};
+  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), limits, owner, std::move(respond)));
 }
 
-Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, bool unless_large, bool owner, Responder respond) {
+Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond) {
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
-  Result<Bytes> state =
-      digest_only || unless_large ? co_await replica_->ReadForDigest(key) : co_await replica_->Read(key);
+  Result<Bytes> state = co_await replica_->ReadForDigest(key);
   // Only a head is less than the object.
-  if (unless_large && state && IsHeadOfRecords(*state)) digest_only = true;
-  respond(EncodeState(std::move(state), digest_only, owner, reap_generation, replica_->read_only()));
+  if (state && IsHeadOfRecords(*state)) {
+    digest_only = digest_only || limits.unless_large;
+    if (!digest_only && !Exceeds(state, limits.bytes_max)) state = co_await replica_->Read(key);
+  }
+  respond(EncodeState(std::move(state), digest_only, limits.bytes_max, owner, reap_generation, replica_->read_only()));
 }
 
 Status ReplicaServer::CheckPut(const PlacedKey& key, const peer::ReplicaPut& put) {

@@ -4,6 +4,7 @@
 #include "node/env/transport.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/base/shard_context.h"
+#include "node/service/replica/data_path.h"
 #include "node/service/replica/replica.h"
 
 namespace dynamo {
@@ -26,7 +27,7 @@ class ReplicaServer {
   Async<> Put(KeyPtr key, peer::ReplicaPut put, Responder respond);
 
  private:
-  Async<> ReadAndRespond(KeyPtr key, bool digest_only, bool unless_large, bool owner, Responder respond);
+  Async<> ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond);
   Async<Result<Replica::Patched>> Store(KeyPtr key, NodeId hint_for, Bytes object, ReapGeneration reap_generation,
                                         bool sync);
   // Whether the topology here sends this write to this node.

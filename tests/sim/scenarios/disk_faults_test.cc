@@ -281,6 +281,20 @@ TEST(DiskFaults, FullDisksAreNamedInErrorsAndTakeDeletes) {
   EXPECT_EQ(Must(cluster.Run(0, {"del", ""})).replies.at(0), redis::Reply::Integer(1));
 }
 
+TEST(DiskFaults, AnyNodeDeletesAKeyThatOnlyOneOfThreeFullDisksHas) {
+  for (size_t at = 0; at < 3; ++at) {
+    RedisKeyOnDisks cluster;
+    const size_t last = cluster.WalkOf(cluster.key())[2];
+    cluster.FillFirst(2);
+    EXPECT_FALSE(cluster.Put(last, cluster.key(), "v"));
+    ASSERT_EQ(cluster.Copies(cluster.key()), 1u);
+    cluster.node(last).disk().SetLittleSpace(1u << 20);
+    cluster.RunFor(std::chrono::seconds(10));
+    Must(cluster.Run(at, {"del", ""}));
+    EXPECT_EQ(Must(cluster.Run(last, {"exists", ""})).replies.at(0), redis::Reply::Integer(0));
+  }
+}
+
 // How often a one-time token is given when a client of each node asks for it.
 ptrdiff_t TokensGiven(size_t full_disks, std::string_view bug) {
   SimClusterConfig config;

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <map>
 #include <set>
@@ -13,57 +12,16 @@
 #include "common/base/rng.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/large_key.h"
-#include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/reaping.h"
-#include "tests/unit/core/redis_testing.h"
+#include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {
 namespace {
 
 using redis::Command;
-
-SimClusterConfig FiveNodes(std::string_view bug) {
-  SimClusterConfig config;
-  config.nodes = 5;
-  config.partitions = 8;
-  config.planted = bug;
-  return config;
-}
-
-class RedisCluster : public TestCluster {
- public:
-  explicit RedisCluster(std::string_view bug = kNoBug) : RedisCluster(FiveNodes(bug)) {}
-  explicit RedisCluster(const SimClusterConfig& config) : TestCluster(config) {
-    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
-  }
-
-  Async<Result<CommandsReply>> Send(size_t at, const std::string& key, std::vector<Command> commands) {
-    return node(at).service().redis_requests(0).Execute({redis::ObjectOf(0, key), std::move(commands), 2, {}});
-  }
-  // The replies, one after the other.
-  std::string Do(size_t at, const std::string& key, std::vector<Command> commands) {
-    return redis::RespOf(Must(Await(Send(at, key, std::move(commands)))).replies);
-  }
-  void SetQuorums(QuorumValue r, QuorumValue w) {
-    BucketChange quorums{"redis", redis::BucketOf(0), {}};
-    quorums.change.r = r;
-    if (!w.is_default()) quorums.change.w = w;
-    Must(Await(SetProperties(0, quorums, std::chrono::seconds(10))));
-    RunFor(std::chrono::seconds(5));
-  }
-
-  // The first owner and the first fallback of a key are one side. They have one copy, so R becomes 1.
-  void CutOffOneOwner(const std::vector<size_t>& walk) {
-    SetQuorums(QuorumValue::One(), {});
-    CutOff({walk[0], walk[3]});
-    RunFor(std::chrono::seconds(30));
-  }
-};
-
-const std::string kKeyName = "visits";
 
 TEST(RedisReplies, AWriteWhoseRepliesExceedTheRequestsLimitChangesNothingAtAnyNode) {
   RedisCluster cluster;
@@ -127,20 +85,22 @@ std::string CountAfterAnAbsence(std::string_view bug, const Command& set, const 
   return cluster.Do(walk[0], kKeyName, {last});
 }
 
-// The restart empties the cache, so that the command reads the key. Its second read is from memory.
+// The owner has missed a write, so that the command merges what other owners have.
 TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   SimClusterConfig config = FiveNodes(kNoBug);
   // A read of the slow disk would outlast the raise.
   config.disk.memory_misses = 0;
+  config.service.anti_entropy_interval = Duration(0);
+  config.service.hint_bytes_max = 0;
   RedisCluster cluster(config);
   const ObjectKey key = redis::ObjectOf(0, kKeyName);
   const size_t owner = cluster.WalkOf(key)[0];
   SimCluster::BucketChange one_copy{key.type, key.bucket, {}};
   one_copy.change.r = QuorumValue::One();
   Must(cluster.Await(cluster.SetProperties(owner, one_copy, std::chrono::seconds(10))));
-  cluster.Do(owner, kKeyName, {{"incr", ""}});
   cluster.RunFor(std::chrono::seconds(5));
   cluster.Crash({owner});
+  cluster.Do(cluster.WalkOf(key)[1], kKeyName, {{"incr", ""}});
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitWhole());
   ReapGenerations& generations = cluster.node(owner).service().shard(0).generations();
@@ -148,7 +108,9 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   cluster.node(owner).disk().SetSlowness(100);
   cluster.Begin(generations.Raise(partition, generations.Of(partition) + 1));
   EXPECT_EQ(cluster.Do(owner, kKeyName, {{"incr", ""}}), ":2\r\n");
-  EXPECT_EQ(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
+  // The command is refused once. Read repair may be refused as well.
+  EXPECT_GE(cluster.Sample("dynamo_reap_stale_refused_total"), 1u);
+  EXPECT_LE(cluster.Sample("dynamo_reap_stale_refused_total"), 3u);
 }
 
 TEST(Redis, ADeletionLeavesItsStampAlsoAfterAStartWithoutOneMember) {
@@ -179,17 +141,6 @@ TEST(Redis, WatchNoticesAKeyThatHasComeAndGone) {
   EXPECT_NE(cluster.Do(0, kKeyName, {version}), watched);
 }
 
-// All pages of the keys of database 0, or of the buckets.
-std::vector<std::string> ListedInRedis(RedisCluster* cluster, const std::string& bucket = redis::BucketOf(0)) {
-  std::vector<std::string> names;
-  for (ListRequest request{"redis", bucket, "", std::nullopt};;) {
-    const NamePage page = Must(cluster->Await(cluster->List(0, request, std::chrono::seconds(10))));
-    names.insert(names.end(), page.names.begin(), page.names.end());
-    if (!page.more) return names;
-    request.after = page.through;
-  }
-}
-
 // Each node owns a third of the partitions, so that a name in the wrong partition is missed.
 size_t ListedByNineNodes(std::string_view bug, size_t keys) {
   SimClusterConfig config = FiveNodes(bug);
@@ -204,14 +155,6 @@ size_t ListedByNineNodes(std::string_view bug, size_t keys) {
 TEST(Redis, NineNodesListEachKey) {
   EXPECT_EQ(ListedByNineNodes(kNoBug, 200), 200u);
   EXPECT_LT(ListedByNineNodes("redis-listed-by-hash", 200), 200u);
-}
-
-// More fields than are stored as one value, and `last`.
-Command ManyFields(const std::string& last) {
-  Command fill{"hset", ""};
-  for (int field = 0; field < 2000; ++field) fill.insert(fill.end(), {"field" + std::to_string(field), "old"});
-  fill.insert(fill.end(), {"count", last});
-  return fill;
 }
 
 TEST(Redis, ANodeThatWasAwayCountsFromWhatItHasMissed) {
@@ -292,30 +235,6 @@ std::string MembersAfterTheLastOneWasRemoved(std::string_view bug) {
 TEST(Redis, TheLastMemberStaysRemoved) {
   EXPECT_EQ(MembersAfterTheLastOneWasRemoved(kNoBug), "*1\r\n$1\r\nb\r\n");
   EXPECT_EQ(MembersAfterTheLastOneWasRemoved("redis-last-member-forgets"), "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
-}
-
-// The first owner's clock is wrong for a minute. The key, with an hour to live, is set before or meanwhile.
-std::string ValueAfterAWrongClock(std::string_view bug, std::chrono::hours off, bool set_before) {
-  RedisCluster cluster(bug);
-  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
-  const Command set{"set", "", "v", "ex", "3600"};
-  if (set_before) cluster.Do(walk[1], kKeyName, {set});
-  cluster.node(walk[0]).SetSkew(off);
-  cluster.RunFor(std::chrono::seconds(30));
-  if (!set_before) cluster.Do(walk[1], kKeyName, {set});
-  cluster.RunFor(std::chrono::seconds(30));
-  const std::string meanwhile = cluster.Do(walk[0], kKeyName, {{"get", ""}});
-  cluster.node(walk[0]).SetSkew(Duration(0));
-  cluster.RunFor(std::chrono::seconds(30));
-  return meanwhile + cluster.Do(walk[1], kKeyName, {{"get", ""}});
-}
-
-TEST(Redis, AWrongClockDeletesNoKey) {
-  for (const bool ahead : {true, false}) {
-    const std::chrono::hours off(ahead ? 2 : -2);
-    EXPECT_EQ(ValueAfterAWrongClock(kNoBug, off, ahead), "$1\r\nv\r\n$1\r\nv\r\n");
-    EXPECT_EQ(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead), "$-1\r\n$-1\r\n");
-  }
 }
 
 TEST(Redis, BothSidesOfACutAreInTheSum) {
@@ -476,161 +395,6 @@ int LostOfThoseThatAdd(bool watching) {
 TEST(Redis, ATransactionOnAWatchedKeyLosesNoChange) {
   EXPECT_EQ(LostOfThoseThatAdd(/*watching=*/true), 0);
   EXPECT_GT(LostOfThoseThatAdd(/*watching=*/false), 0);
-}
-
-// What the disks have of a key that has expired, while one node may be away that does not own it.
-struct Left {
-  size_t records = 0, values = 0;
-
-  friend bool operator==(const Left&, const Left&) = default;
-};
-Left LeftAfterExpiry(std::string_view bug, bool one_is_away, const Command& fill) {
-  RedisCluster cluster(bug);
-  const ObjectKey object = redis::ObjectOf(0, kKeyName);
-  cluster.Do(0, kKeyName, {fill, {"expire", "", "100"}});
-  cluster.RunFor(std::chrono::seconds(50));
-  cluster.Do(1, kKeyName, {{"expire", "", "100"}});
-  cluster.RunFor(std::chrono::seconds(80));
-  EXPECT_EQ(cluster.Do(2, kKeyName, {{"exists", ""}}), ":1\r\n");
-  if (one_is_away) cluster.CutOff({cluster.WalkOf(object)[4]});
-  cluster.RunFor(std::chrono::seconds(80));
-  Left left;
-  for (size_t node = 0; node < cluster.size(); ++node) {
-    const Bytes* stored = cluster.StoredAt(node, object);
-    left.records += stored != nullptr ? 1 : 0;
-    left.records += cluster.node(node).disk().applied(ColumnFamily::kElements).size();
-    left.values += stored != nullptr && HasValue(*stored) ? 1 : 0;
-  }
-  return left;
-}
-
-TEST(Redis, ExpiredKeysLeaveTheDisks) {
-  for (const Command& fill : {Command{"set", "", "s"}, ManyFields("0")}) {
-    EXPECT_EQ(LeftAfterExpiry(kNoBug, false, fill), Left());
-    // Their deletions are left.
-    EXPECT_EQ(LeftAfterExpiry(kNoBug, true, fill), Left(3, 0));
-    EXPECT_EQ(LeftAfterExpiry("redis-expired-keys-stay", false, fill).values, 3u);
-  }
-}
-
-TEST(Redis, ExpiredKeysAreNotListed) {
-  for (const std::string_view bug : {kNoBug, std::string_view("hidden-values-listed")}) {
-    RedisCluster cluster(bug);
-    // A note of expiry comes due seconds later.
-    cluster.Do(0, "text", {{"set", "", "v", "px", "500"}});
-    cluster.Do(0, "large", {ManyFields("0"), {"pexpire", "", "500"}});
-    EXPECT_EQ(ListedInRedis(&cluster).size(), 2u);
-    cluster.RunFor(std::chrono::milliseconds(600));
-    EXPECT_EQ(ListedInRedis(&cluster).empty(), bug == kNoBug);
-    EXPECT_EQ(ListedInRedis(&cluster, /*bucket=*/"").empty(), bug == kNoBug);
-  }
-}
-
-TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
-  SimClusterConfig config = FiveNodes(kNoBug);
-  config.nodes = 3;
-  RedisCluster cluster(config);
-  constexpr size_t kListed = 40;
-  for (size_t i = 0; i < kListed; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(300'000, 'v')}});
-  const ListRequest first{"redis", redis::BucketOf(0), "", std::nullopt};
-  EXPECT_TRUE(Must(cluster.Await(cluster.List(0, first, std::chrono::seconds(10)))).more);
-  EXPECT_EQ(ListedInRedis(&cluster).size(), kListed);
-}
-
-// Three nodes with keys that expire one after the other, so that each has its note at another time.
-class ExpiringKeys : public RedisCluster {
- public:
-  static constexpr size_t kKeys = 5;
-
-  explicit ExpiringKeys(std::string_view bug) : RedisCluster(ThreeNodes(bug)) {
-    for (size_t i = 0; i < kKeys; ++i) Do(0, std::to_string(i), {{"set", "", "v", "ex", std::to_string(100 + 40 * i)}});
-    RunFor(std::chrono::seconds(10));
-  }
-
-  NotesPlace PlaceAt(size_t index) { return NotesOfDirectory(node(index).service().shard(0).names().prefix()); }
-  // With the prefix.
-  std::vector<Bytes> NotesAt(size_t index, const NotesPlace& place) {
-    std::vector<Bytes> notes;
-    for (const auto& [key, value] : node(index).disk().applied(place.family)) {
-      if (key.starts_with(place.prefix)) notes.push_back(key);
-    }
-    return notes;
-  }
-  // Stops all nodes, changes the disk of each, and starts them.
-  void Restart(const std::function<void(size_t index, const NotesPlace&)>& change) {
-    const std::vector<NotesPlace> places{PlaceAt(0), PlaceAt(1), PlaceAt(2)};
-    Crash({0, 1, 2});
-    for (size_t index = 0; index < size(); ++index) change(index, places[index]);
-    StartAll();
-    EXPECT_TRUE(AwaitWhole());
-  }
-  size_t KeysLeftAfterExpiry() {
-    RunFor(std::chrono::minutes(7));
-    size_t left = 0;
-    for (size_t i = 0; i < kKeys; ++i) left += Copies(redis::ObjectOf(0, std::to_string(i))) > 0 ? 1 : 0;
-    return left;
-  }
-
- private:
-  static SimClusterConfig ThreeNodes(std::string_view bug) {
-    SimClusterConfig config = FiveNodes(bug);
-    config.nodes = 3;
-    config.shards = 2;
-    return config;
-  }
-};
-
-size_t KeysLeftAfterNotesWereDropped(std::string_view bug) {
-  ExpiringKeys cluster(bug);
-  cluster.Restart([&](size_t index, const NotesPlace& place) {
-    EXPECT_EQ(cluster.NotesAt(index, place).size(), ExpiringKeys::kKeys);
-    cluster.node(index).disk().Rot(ColumnFamily::kNames, {}, {});
-  });
-  return cluster.KeysLeftAfterExpiry();
-}
-
-TEST(Redis, LostNotesOfExpiryAreCollectedAnew) {
-  EXPECT_EQ(KeysLeftAfterNotesWereDropped(kNoBug), 0u);
-  EXPECT_EQ(KeysLeftAfterNotesWereDropped("redis-notes-not-collected"), ExpiringKeys::kKeys);
-}
-
-// A write that meets the damage may stop the node's storage, so the scan is tested alone.
-size_t NotesFoundAroundDamage(std::string_view bug, const std::vector<size_t>& damaged) {
-  ExpiringKeys cluster(bug);
-  const NotesPlace place = cluster.PlaceAt(0);
-  const std::vector<Bytes> notes = cluster.NotesAt(0, place);
-  for (const size_t i : damaged) cluster.node(0).disk().Rot(place.family, notes.at(i), notes.at(i) + '\0');
-  NotesScan scan(cluster.node(0).service().shard(0).context().env.storage, place, std::nullopt);
-  for (size_t found = 0;;) {
-    const Result<std::vector<Bytes>> page = cluster.Await(scan.Next());
-    if (!page || page->empty()) return found;
-    found += page->size();
-  }
-}
-
-TEST(Redis, AScanOfNotesPassesOverDamagedOnes) {
-  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {0}), 4u);
-  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {2, 4}), 3u);
-  EXPECT_EQ(NotesFoundAroundDamage("redis-damaged-note-ends-scan", {0}), 0u);
-}
-
-TEST(Redis, NotesOfAnEarlierReleaseLeaveMetaAndRemoveTheirKeys) {
-  ExpiringKeys cluster(kNoBug);
-  const NotesPlace meta{ColumnFamily::kMeta, "expiry/"};
-  cluster.Restart([&](size_t index, const NotesPlace& place) {
-    WriteOps ops{{WriteOp::Kind::kPut, meta.family, meta.prefix + std::string(9, '\0'), {}}};  // It names no key.
-    for (const Bytes& note : cluster.NotesAt(index, place)) {
-      ops.push_back({WriteOp::Kind::kDelete, place.family, note, {}});
-      ops.push_back({WriteOp::Kind::kPut, meta.family, meta.prefix + note.substr(place.prefix.size()), {}});
-    }
-    cluster.node(index).disk().ChangeOffline(ops);
-  });
-  cluster.RunFor(std::chrono::seconds(15));
-  for (size_t index = 0; index < cluster.size(); ++index) EXPECT_TRUE(cluster.NotesAt(index, meta).empty());
-  EXPECT_EQ(cluster.KeysLeftAfterExpiry(), 0u);
-  for (size_t index = 0; index < cluster.size(); ++index) {
-    EXPECT_TRUE(cluster.NotesAt(index, cluster.PlaceAt(index)).empty());
-  }
 }
 
 // ---- Large hashes, which are stored and sent in parts

@@ -30,5 +30,25 @@ TEST(ValueRoom, AdmitsInOrderAsSharesEnd) {
   EXPECT_TRUE(later->has_value());
 }
 
+TEST(ValueRoom, SmallValuesWaitOnlyForEachOther) {
+  TestCluster cluster{SimClusterConfig()};
+  ValueRoom room(&cluster.clients(), &cluster.client_clock(), 2 * ValueRoom::kSmallBytes);
+  const auto ask = [&](size_t bytes) {
+    return cluster.Await(room.Await(bytes, cluster.client_clock().Now() + std::chrono::seconds(1)));
+  };
+  Result<ValueRoom::Share> large = ask(10 * ValueRoom::kSmallBytes), small = ask(ValueRoom::kSmallBytes);
+  const ValueRoom::Share guess = room.TakeGuess();
+  ASSERT_TRUE(large && small);
+  EXPECT_EQ(guess.bytes(), ValueRoom::kSmallBytes);
+  EXPECT_EQ(room.TakeGuess().bytes(), ValueRoom::kUncountedBytes);
+  EXPECT_TRUE(ask(ValueRoom::kUncountedBytes));
+  EXPECT_FALSE(ask(ValueRoom::kUncountedBytes + 1));
+
+  EXPECT_FALSE(small->Grow(ValueRoom::kSmallBytes + 1));
+  *large = {};
+  EXPECT_TRUE(small->Grow(ValueRoom::kSmallBytes + 1));
+  EXPECT_TRUE(ask(ValueRoom::kSmallBytes));
+}
+
 }  // namespace
 }  // namespace dynamo::sim

@@ -1,0 +1,41 @@
+#include "node/service/coordinator/step_memory.h"
+
+#include <optional>
+#include <utility>
+
+#include "node/core/redis/large_key.h"
+#include "node/service/replica/expiry_notes.h"
+
+namespace dynamo {
+
+Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands) {
+  constexpr size_t kRoomOfAFieldRead = 64;
+  ShardContext& shard = *parts.shard;
+  const size_t of_words = redis::BytesForManyFields(*commands);
+  if (!shard.IsOwner(shard.self, *key)) co_return of_words;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+  if (own && !own->has_records) co_return of_words + own->bytes;
+  const std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(*commands);
+  if (own && needed && needed->random == 0) co_return of_words;
+  const Result<Bytes> stored = co_await parts.replica->ReadStored(key);
+  if (!stored) co_return of_words;
+  // The key has a hint, which is read as well.
+  if (!redis::IsHead(*stored)) co_return of_words + 2 * stored->size();
+  const Result<Object> head = redis::DecodeHead(*stored);
+  const std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
+  if (!all || HasExpired(*key, *stored, shard.TrueTime())) co_return of_words;
+  if (needed && (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count))) co_return of_words;
+  Status fits = redis::CheckMemoryOfStep(*commands, *all, shard.config->step_memory_bytes_max);
+  if (!fits) co_return Fail(std::move(fits.error()));
+  co_return of_words + kDecodedFieldsFactor * all->bytes + kRoomOfAFieldRead * all->count;
+}
+
+Async<bool> HasExpiredFields(DataPath parts, KeyPtr key, WallMicros now) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+  if (!own || !own->has_records) co_return false;
+  const Result<Bytes> head = co_await parts.replica->ReadStored(key);
+  co_return head.has_value() && HasExpired(*key, *head, now);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,21 @@
+// How much memory the Redis commands of one key need, as far as this node's own copy tells before they run.
+#pragma once
+
+#include <vector>
+
+#include "node/core/redis/commands.h"
+#include "node/service/replica/data_path.h"
+
+namespace dynamo {
+
+// Fields take more memory than their names and values.
+inline constexpr size_t kDecodedFieldsFactor = 4;
+
+// For ValueRoom. kTooLarge: the commands read all fields of a key that is too large for that. `commands` outlives the
+// call.
+Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands);
+
+// Whether this node's copy is a large hash or set that has expired, so that no command needs its fields.
+Async<bool> HasExpiredFields(DataPath parts, KeyPtr key, WallMicros now);
+
+}  // namespace dynamo

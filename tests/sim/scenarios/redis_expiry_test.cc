@@ -1,0 +1,236 @@
+// Redis keys that expire, and nodes whose clock is wrong.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "node/service/replica/expiry_notes.h"
+#include "node/service/shard/shard.h"
+#include "tests/sim/scenarios/redis_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using redis::Command;
+
+// The first owner's clock is wrong for a minute. The key, with an hour to live, is set before or meanwhile.
+std::string ValueAfterAWrongClock(std::string_view bug, std::chrono::hours off, bool set_before) {
+  RedisCluster cluster(bug);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  const Command set{"set", "", "v", "ex", "3600"};
+  if (set_before) cluster.Do(walk[1], kKeyName, {set});
+  cluster.node(walk[0]).SetSkew(off);
+  cluster.RunFor(std::chrono::seconds(30));
+  if (!set_before) cluster.Do(walk[1], kKeyName, {set});
+  cluster.RunFor(std::chrono::seconds(30));
+  const std::string meanwhile = cluster.Do(walk[0], kKeyName, {{"get", ""}});
+  cluster.node(walk[0]).SetSkew(Duration(0));
+  cluster.RunFor(std::chrono::seconds(30));
+  return meanwhile + cluster.Do(walk[1], kKeyName, {{"get", ""}});
+}
+
+TEST(Redis, AWrongClockDeletesNoKey) {
+  for (const bool ahead : {true, false}) {
+    const std::chrono::hours off(ahead ? 2 : -2);
+    EXPECT_EQ(ValueAfterAWrongClock(kNoBug, off, ahead), "$1\r\nv\r\n$1\r\nv\r\n");
+    EXPECT_EQ(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead), "$-1\r\n$-1\r\n");
+  }
+}
+
+// Of three nodes the first owner has a wrong clock, and the last one is down.
+size_t NodesThatWriteBesideAWrongClock(std::string_view bug) {
+  SimClusterConfig config = FiveNodes(bug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.node(walk[0]).SetSkew(std::chrono::hours(2));
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Crash({walk[2]});
+  size_t written = 0;
+  for (const size_t at : {walk[0], walk[1]})
+    written += cluster.Await(cluster.Send(at, kKeyName, {{"incr", ""}})) ? 1 : 0;
+  return written;
+}
+
+TEST(Redis, AnOwnerWithAWrongClockCountsAsAReplica) {
+  EXPECT_EQ(NodesThatWriteBesideAWrongClock(kNoBug), 2u);
+  EXPECT_EQ(NodesThatWriteBesideAWrongClock("wrong-clock-untold"), 1u);
+}
+
+size_t ExpiredValuesBesideAWrongClock(std::string_view bug, std::chrono::hours off) {
+  RedisCluster cluster(bug);
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
+  cluster.node(walk[0]).SetSkew(off);
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Do(walk[1], kKeyName, {{"set", "", "v", "ex", "1"}});
+  cluster.RunFor(std::chrono::minutes(6));
+  return static_cast<size_t>(std::ranges::count_if(walk, [&](size_t node) {
+    const Bytes* stored = cluster.StoredAt(node, key);
+    return stored != nullptr && HasValue(*stored);
+  }));
+}
+
+TEST(Redis, TheNextOwnerRemovesExpiredKeysBesideAWrongClock) {
+  for (const int hours : {2, -2}) EXPECT_EQ(ExpiredValuesBesideAWrongClock(kNoBug, std::chrono::hours(hours)), 0u);
+  EXPECT_EQ(ExpiredValuesBesideAWrongClock("wrong-clock-untold", std::chrono::hours(2)), 3u);
+}
+
+// What the disks have of a key that has expired, while one node may be away that does not own it.
+struct Left {
+  size_t records = 0, values = 0;
+
+  friend bool operator==(const Left&, const Left&) = default;
+};
+Left LeftAfterExpiry(std::string_view bug, bool one_is_away, const Command& fill) {
+  RedisCluster cluster(bug);
+  const ObjectKey object = redis::ObjectOf(0, kKeyName);
+  cluster.Do(0, kKeyName, {fill, {"expire", "", "100"}});
+  cluster.RunFor(std::chrono::seconds(50));
+  cluster.Do(1, kKeyName, {{"expire", "", "100"}});
+  cluster.RunFor(std::chrono::seconds(80));
+  EXPECT_EQ(cluster.Do(2, kKeyName, {{"exists", ""}}), ":1\r\n");
+  if (one_is_away) cluster.CutOff({cluster.WalkOf(object)[4]});
+  cluster.RunFor(std::chrono::seconds(80));
+  Left left;
+  for (size_t node = 0; node < cluster.size(); ++node) {
+    const Bytes* stored = cluster.StoredAt(node, object);
+    left.records += stored != nullptr ? 1 : 0;
+    left.records += cluster.node(node).disk().applied(ColumnFamily::kElements).size();
+    left.values += stored != nullptr && HasValue(*stored) ? 1 : 0;
+  }
+  return left;
+}
+
+TEST(Redis, ExpiredKeysLeaveTheDisks) {
+  for (const Command& fill : {Command{"set", "", "s"}, ManyFields("0")}) {
+    EXPECT_EQ(LeftAfterExpiry(kNoBug, false, fill), Left());
+    // Their deletions are left.
+    EXPECT_EQ(LeftAfterExpiry(kNoBug, true, fill), Left(3, 0));
+    EXPECT_EQ(LeftAfterExpiry("redis-expired-keys-stay", false, fill).values, 3u);
+  }
+}
+
+TEST(Redis, ExpiredKeysAreNotListed) {
+  for (const std::string_view bug : {kNoBug, std::string_view("hidden-values-listed")}) {
+    RedisCluster cluster(bug);
+    // A note of expiry comes due seconds later.
+    cluster.Do(0, "text", {{"set", "", "v", "px", "500"}});
+    cluster.Do(0, "large", {ManyFields("0"), {"pexpire", "", "500"}});
+    EXPECT_EQ(ListedInRedis(&cluster).size(), 2u);
+    cluster.RunFor(std::chrono::milliseconds(600));
+    EXPECT_EQ(ListedInRedis(&cluster).empty(), bug == kNoBug);
+    EXPECT_EQ(ListedInRedis(&cluster, /*bucket=*/"").empty(), bug == kNoBug);
+  }
+}
+
+TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  constexpr size_t kListed = 40;
+  for (size_t i = 0; i < kListed; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(300'000, 'v')}});
+  const ListRequest first{"redis", redis::BucketOf(0), "", std::nullopt};
+  EXPECT_TRUE(Must(cluster.Await(cluster.List(0, first, std::chrono::seconds(10)))).more);
+  EXPECT_EQ(ListedInRedis(&cluster).size(), kListed);
+}
+
+// Three nodes with keys that expire one after the other, so that each has its note at another time.
+class ExpiringKeys : public RedisCluster {
+ public:
+  static constexpr size_t kKeys = 5;
+
+  explicit ExpiringKeys(std::string_view bug) : RedisCluster(ThreeNodes(bug)) {
+    for (size_t i = 0; i < kKeys; ++i) Do(0, std::to_string(i), {{"set", "", "v", "ex", std::to_string(100 + 40 * i)}});
+    RunFor(std::chrono::seconds(10));
+  }
+
+  NotesPlace PlaceAt(size_t index) { return NotesOfDirectory(node(index).service().shard(0).names().prefix()); }
+  // With the prefix.
+  std::vector<Bytes> NotesAt(size_t index, const NotesPlace& place) {
+    std::vector<Bytes> notes;
+    for (const auto& [key, value] : node(index).disk().applied(place.family)) {
+      if (key.starts_with(place.prefix)) notes.push_back(key);
+    }
+    return notes;
+  }
+  // Stops all nodes, changes the disk of each, and starts them.
+  void Restart(const std::function<void(size_t index, const NotesPlace&)>& change) {
+    const std::vector<NotesPlace> places{PlaceAt(0), PlaceAt(1), PlaceAt(2)};
+    Crash({0, 1, 2});
+    for (size_t index = 0; index < size(); ++index) change(index, places[index]);
+    StartAll();
+    EXPECT_TRUE(AwaitWhole());
+  }
+  size_t KeysLeftAfterExpiry() {
+    RunFor(std::chrono::minutes(7));
+    size_t left = 0;
+    for (size_t i = 0; i < kKeys; ++i) left += Copies(redis::ObjectOf(0, std::to_string(i))) > 0 ? 1 : 0;
+    return left;
+  }
+
+ private:
+  static SimClusterConfig ThreeNodes(std::string_view bug) {
+    SimClusterConfig config = FiveNodes(bug);
+    config.nodes = 3;
+    config.shards = 2;
+    return config;
+  }
+};
+
+size_t KeysLeftAfterNotesWereDropped(std::string_view bug) {
+  ExpiringKeys cluster(bug);
+  cluster.Restart([&](size_t index, const NotesPlace& place) {
+    EXPECT_EQ(cluster.NotesAt(index, place).size(), ExpiringKeys::kKeys);
+    cluster.node(index).disk().Rot(ColumnFamily::kNames, {}, {});
+  });
+  return cluster.KeysLeftAfterExpiry();
+}
+
+TEST(Redis, LostNotesOfExpiryAreCollectedAnew) {
+  EXPECT_EQ(KeysLeftAfterNotesWereDropped(kNoBug), 0u);
+  EXPECT_EQ(KeysLeftAfterNotesWereDropped("redis-notes-not-collected"), ExpiringKeys::kKeys);
+}
+
+// A write that meets the damage may stop the node's storage, so the scan is tested alone.
+size_t NotesFoundAroundDamage(std::string_view bug, const std::vector<size_t>& damaged) {
+  ExpiringKeys cluster(bug);
+  const NotesPlace place = cluster.PlaceAt(0);
+  const std::vector<Bytes> notes = cluster.NotesAt(0, place);
+  for (const size_t i : damaged) cluster.node(0).disk().Rot(place.family, notes.at(i), notes.at(i) + '\0');
+  NotesScan scan(cluster.node(0).service().shard(0).context().env.storage, place, std::nullopt);
+  for (size_t found = 0;;) {
+    const Result<std::vector<Bytes>> page = cluster.Await(scan.Next());
+    if (!page || page->empty()) return found;
+    found += page->size();
+  }
+}
+
+TEST(Redis, AScanOfNotesPassesOverDamagedOnes) {
+  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {0}), 4u);
+  EXPECT_EQ(NotesFoundAroundDamage(kNoBug, {2, 4}), 3u);
+  EXPECT_EQ(NotesFoundAroundDamage("redis-damaged-note-ends-scan", {0}), 0u);
+}
+
+TEST(Redis, NotesOfAnEarlierReleaseLeaveMetaAndRemoveTheirKeys) {
+  ExpiringKeys cluster(kNoBug);
+  const NotesPlace meta{ColumnFamily::kMeta, "expiry/"};
+  cluster.Restart([&](size_t index, const NotesPlace& place) {
+    WriteOps ops{{WriteOp::Kind::kPut, meta.family, meta.prefix + std::string(9, '\0'), {}}};  // It names no key.
+    for (const Bytes& note : cluster.NotesAt(index, place)) {
+      ops.push_back({WriteOp::Kind::kDelete, place.family, note, {}});
+      ops.push_back({WriteOp::Kind::kPut, meta.family, meta.prefix + note.substr(place.prefix.size()), {}});
+    }
+    cluster.node(index).disk().ChangeOffline(ops);
+  });
+  cluster.RunFor(std::chrono::seconds(15));
+  for (size_t index = 0; index < cluster.size(); ++index) EXPECT_TRUE(cluster.NotesAt(index, meta).empty());
+  EXPECT_EQ(cluster.KeysLeftAfterExpiry(), 0u);
+  for (size_t index = 0; index < cluster.size(); ++index) {
+    EXPECT_TRUE(cluster.NotesAt(index, cluster.PlaceAt(index)).empty());
+  }
+}
+
+}  // namespace
+}  // namespace dynamo::sim

@@ -1,0 +1,118 @@
+// Redis commands take the memory that their values need, and wait while other commands have it.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "node/service/base/value_room.h"
+#include "tests/sim/scenarios/redis_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using redis::Command;
+
+// Twenty clients of a node without a copy read a value of 2 MiB. Returns the most bytes that were on their way at once.
+uint64_t BytesUnderWay(std::string_view bug, const std::vector<Command>& fill, const Command& read, Duration delay) {
+  constexpr uint64_t kClients = 20;
+  RedisCluster cluster(bug);
+  const size_t at = cluster.WalkOf(redis::ObjectOf(0, kKeyName))[4];
+  cluster.Do(at, kKeyName, fill);
+  const std::string expected = cluster.Do(at, kKeyName, {read});
+  cluster.RunFor(std::chrono::seconds(5));
+  cluster.network().config().delay_min = cluster.network().config().delay_max = delay;
+  const uint64_t before = cluster.network().counts().bytes;
+  std::vector<Answer<Result<CommandsReply>>> answers(kClients);
+  for (auto& answer : answers) answer = cluster.Begin(cluster.Send(at, kKeyName, {read}));
+  uint64_t most = 0;
+  EXPECT_TRUE(cluster.RunUntil([&] {
+    const auto done =
+        static_cast<uint64_t>(std::ranges::count_if(answers, [](const auto& a) { return a->has_value(); }));
+    const uint64_t sent = cluster.network().counts().bytes - before;
+    most = std::max(most, sent - std::min(sent, done * expected.size()));
+    return done == kClients;
+  }));
+  for (const auto& answer : answers) EXPECT_TRUE(redis::RespOf(Must(answer->value()).replies) == expected);
+  return most;
+}
+
+TEST(RedisMemory, OwnersSendOnlyWhatTheAskingNodeHasRoomFor) {
+  const std::string value(2u << 20, 'v');
+  const std::vector<Command> text{{"set", "", value}}, hash{{"hset", "", "f", value, "g", "w"}};
+  const Command get{"get", ""}, hget{"hget", "", "f"};
+  // On a slow network, hedged reads would fetch a string several times.
+  constexpr Duration kFast{500}, kSlow{40'000};
+  constexpr uint64_t kMost = 2 * ValueRoom::kBytesMin;
+  EXPECT_LE(BytesUnderWay(kNoBug, text, get, kFast), kMost);
+  EXPECT_GT(BytesUnderWay("redis-answers-without-room", text, get, kFast), kMost);
+  EXPECT_LE(BytesUnderWay(kNoBug, hash, hget, kSlow), kMost);
+  EXPECT_GT(BytesUnderWay("redis-answers-without-room", hash, hget, kSlow), kMost);
+  EXPECT_LE(BytesUnderWay(kNoBug, hash, {"hvals", ""}, kSlow), kMost);
+}
+
+// An owner has restarted, and the other nodes do not answer. Returns the bytes of the values whose reads have begun.
+size_t BytesReadAtOnce(size_t value_bytes) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  const size_t keys = 2 * ValueRoom::kBytesMin / value_bytes;
+  for (size_t i = 0; i < keys; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(value_bytes, 'v')}});
+  cluster.RunFor(std::chrono::seconds(5));
+  cluster.Crash({0});
+  cluster.StartAll();
+  EXPECT_TRUE(cluster.AwaitWhole());
+  cluster.CutOff({0});
+  std::vector<Answer<Result<CommandsReply>>> answers(keys);
+  for (size_t i = 0; i < keys; ++i) answers[i] = cluster.Begin(cluster.Send(0, std::to_string(i), {{"exists", ""}}));
+  const uint64_t before = cluster.network().counts().messages;
+  cluster.RunFor(std::chrono::milliseconds(100));
+  // Each read asks two other owners. A few messages are those of the membership.
+  return (cluster.network().counts().messages - before) / 2 * value_bytes;
+}
+
+TEST(RedisMemory, ValuesCountThatTheNodeHasNotUsedSinceItsStart) {
+  const size_t bytes = BytesReadAtOnce(100'000);
+  EXPECT_GT(bytes, ValueRoom::kBytesMin / 2);
+  EXPECT_LT(bytes, ValueRoom::kBytesMin * 3 / 2);
+}
+
+class KeyAboveTheLimitOfAStep : public testing::TestWithParam<size_t> {
+ protected:
+  KeyAboveTheLimitOfAStep() : cluster_(Config()), at_(cluster_.WalkOf(redis::ObjectOf(0, kKeyName))[GetParam()]) {
+    for (int part = 0; part < 10; ++part) {
+      Command add{"sadd", ""};
+      for (int i = 0; i < 200; ++i) add.push_back(std::to_string(1000 * part + i));
+      Do({add});
+    }
+    EXPECT_EQ(cluster_.Await(cluster_.Send(at_, kKeyName, {{"smembers", ""}})).error().code, Errc::kTooLarge);
+  }
+  static SimClusterConfig Config() {
+    SimClusterConfig config = FiveNodes(kNoBug);
+    config.service.step_memory_bytes_max = 200'000;
+    return config;
+  }
+  std::string Do(std::vector<Command> commands) { return cluster_.Do(at_, kKeyName, std::move(commands)); }
+
+  RedisCluster cluster_;
+  size_t at_;
+};
+
+TEST_P(KeyAboveTheLimitOfAStep, IsAbsentOnceItHasExpired) {
+  Do({{"pexpire", "", "50"}});
+  cluster_.RunFor(std::chrono::milliseconds(100));
+  EXPECT_EQ(Do({{"smembers", ""}, {"srandmember", "", "5000"}}), "*0\r\n*0\r\n");
+  EXPECT_EQ(Do({{"sadd", "", "new"}, {"smembers", ""}}), ":1\r\n*1\r\n$3\r\nnew\r\n");
+  EXPECT_EQ(Do({{"smembers", ""}}), "*1\r\n$3\r\nnew\r\n");
+}
+
+TEST_P(KeyAboveTheLimitOfAStep, CanBeReplacedAndReadInOneStep) {
+  EXPECT_EQ(Do({{"scard", ""}, {"del", ""}, {"sadd", "", "new"}, {"smembers", ""}, {"spop", ""}}),
+            ":2000\r\n:1\r\n:1\r\n*1\r\n$3\r\nnew\r\n$3\r\nnew\r\n");
+}
+
+// At the first owner, another owner, and a node without a copy.
+INSTANTIATE_TEST_SUITE_P(RedisMemory, KeyAboveTheLimitOfAStep, testing::Values(0, 1, 4));
+
+}  // namespace
+}  // namespace dynamo::sim
