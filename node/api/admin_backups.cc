@@ -61,7 +61,8 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.type =
       std::ranges::find(kBackupOperations, progress.job.kind, [](const auto& known) { return known.second; })->first;
   out.state = kJobStates.at(static_cast<size_t>(progress.state));
-  out.error = progress.error;
+  // A cancelled job may end before its parts do, which still set and clear the error.
+  out.error = progress.cancelled && progress.state == BackupProgress::State::kFailed ? "cancelled" : progress.error;
   out.url = progress.job.url;
   out.backup = progress.job.backup;
   out.parts = progress.trees;

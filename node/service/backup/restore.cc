@@ -68,6 +68,33 @@ std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupM
   return trees;
 }
 
+peer::RestoreResult RestoreResultOf(const BackupProgress& progress) {
+  peer::RestoreResult result;
+  peer::RestoreCounts& counts = *result.mutable_counts();
+  counts.set_restored(progress.objects);
+  counts.set_bytes(progress.bytes);
+  counts.set_kept(progress.kept);
+  counts.set_expired(progress.expired);
+  counts.set_younger(progress.younger);
+  result.set_trees(progress.trees);
+  for (const std::string& gap : progress.gaps) result.add_gaps(gap);
+  return result;
+}
+
+void AddRestored(const peer::RestoreCounts& counts, BackupProgress* progress) {
+  progress->objects += counts.restored();
+  progress->bytes += counts.bytes();
+  progress->kept += counts.kept();
+  progress->expired += counts.expired();
+  progress->younger += counts.younger();
+}
+
+void TakeRestoreResult(const peer::RestoreResult& result, BackupProgress* progress) {
+  AddRestored(result.counts(), progress);
+  progress->trees = progress->trees_done = result.trees();
+  for (const std::string& gap : result.gaps()) AddGap(progress, gap);
+}
+
 }  // namespace
 
 // The trees that are left, and what all have in common.
@@ -82,18 +109,24 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
   const BackupJob& job = progress->job;
   const ShardContext& shard = *parts_.shard;
   if (!shard.has_topology() || !shard.serving) co_return Fail(shard.WhyNotServing());
-  const Result<peer::BackupManifest> manifest = co_await ReadManifest(job);
-  if (!manifest) co_return Fail(manifest.error());
-  Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
-  if (!missing) co_return Fail(std::move(missing.error()));
   peer::RestoreRun run;
   const std::string& id = progress->operation_id;
   run.set_id(std::max<uint64_t>(id.empty() ? shard.env.random->Secret() : HashOf(id).low, 1));
-  if (job.resume_only && !co_await HasBegun(run.id())) {
+  Held earlier;
+  if (job.resume_only) earlier = co_await Recall(run.id());
+  if (earlier.result) {
+    TakeRestoreResult(*earlier.result, progress.get());
+    co_return Status{};
+  }
+  if (job.resume_only && !earlier.begun) {
     co_return Fail(Errc::kConflict,
                    "the restore was interrupted, and no member remembers when it began. It may have restored all, a "
                    "part or nothing. It is not repeated, since that would take back what clients have changed since");
   }
+  const Result<peer::BackupManifest> manifest = co_await ReadManifest(job);
+  if (!manifest) co_return Fail(manifest.error());
+  Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
+  if (!missing) co_return Fail(std::move(missing.error()));
   for (const std::string& gap : manifest->gaps()) AddGap(progress.get(), "when the backup was made: " + gap);
   if (!job.dry_run) {
     const Status created = co_await CreateTypes(std::move(*missing), progress->operation_id);
@@ -122,6 +155,7 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
 
   *over = true;
   hold.set_end(true);
+  if (CheckCancelled(*progress)) *hold.mutable_result() = RestoreResultOf(*progress);
   static_cast<void>(co_await HoldAll(hold));
   shard.env.log.Info("restore_ended backup={} operation={} restored={} kept={} younger={} gaps={}", job.backup, id,
                      progress->objects, progress->kept, progress->younger, progress->gaps.size());
@@ -233,6 +267,7 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
       held.all = false;
       continue;
     }
+    if (answer->has_result()) held.result = answer->result();
     if (answer->begun() != held.begun) {
       // Members that have restarted since do not know it.
       if (answer->begun()) held.stamp = answer->stamp();
@@ -246,14 +281,14 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
   co_return held;
 }
 
-Async<bool> Restore::HasBegun(uint64_t run) {
+Async<Restore::Held> Restore::Recall(uint64_t run) {
   peer::RestoreHold hold;
   hold.set_run(run);
-  const Held held = co_await HoldAll(hold);
+  Held held = co_await HoldAll(hold);
   // A member that has not answered keeps its memory for a later attempt.
   hold.set_end(true);
-  if (!held.begun && held.all) static_cast<void>(co_await HoldAll(hold));
-  co_return held.begun;
+  if (held.result || (!held.begun && held.all)) static_cast<void>(co_await HoldAll(hold));
+  co_return held;
 }
 
 Async<> Restore::Begin(peer::RestoreRun* run) {
@@ -309,11 +344,7 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
     if (counts) {
       trees->advanced = shard.Now();
       progress.error.clear();
-      progress.objects += counts->restored();
-      progress.bytes += counts->bytes();
-      progress.kept += counts->kept();
-      progress.expired += counts->expired();
-      progress.younger += counts->younger();
+      AddRestored(*counts, &progress);
       failed += counts->failed();
       if (failure.empty()) failure = counts->failure();
       if (counts->next_block() == 0) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,11 +51,12 @@ class Restore {
     uint64_t stamp = 0;
     WallMicros wall_us = 0;
     uint64_t renewed = 0;
-    bool begun = false;  // The run goes on, and `stamp` is that of its beginning.
+    bool begun = false;                         // The run goes on, and `stamp` is that of its beginning.
+    std::optional<peer::RestoreResult> result;  // The run has ended.
   };
   Async<Held> HoldAll(peer::RestoreHold hold);
-  // Whether a member knows the times of the run.
-  Async<bool> HasBegun(uint64_t run);
+  // What the members remember of an earlier attempt.
+  Async<Held> Recall(uint64_t run);
   // Sets the times of the run.
   Async<> Begin(peer::RestoreRun* run);
   static Async<> KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over);

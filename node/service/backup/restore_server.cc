@@ -110,6 +110,11 @@ Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
   const TimePoint now = here.clock->Now();
   std::erase_if(begun_, [now](const auto& restore) { return restore.second.until < now; });
   if (hold.end()) begun_.erase(hold.run());
+  if (begins || hold.has_result()) std::erase_if(ended_, [&hold](const auto& end) { return end.run() == hold.run(); });
+  if (hold.has_result()) ended_.push_back(hold);
+  if (ended_.size() > kResultsKept) ended_.erase(ended_.begin());
+  const auto ended = std::ranges::find(ended_, hold.run(), &peer::RestoreHold::run);
+  if (ended != ended_.end()) *held.mutable_result() = ended->result();
   if (hold.end() || (hold.stamp() == 0 && !begun_.contains(hold.run()))) co_return held;
   const auto [begun, is_new] = begun_.try_emplace(hold.run(), Begun{hold.stamp(), held.wall_us(), held.stamp(), {}});
   begun->second.until = now + kHeldFor;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "node/protocol/backup.pb.h"
 #include "node/service/background/throttle.h"
@@ -31,6 +32,7 @@ class RestoreServer {
 
   // Without a word for so long, a restore no longer holds back the removal of tombstones.
   static constexpr Duration kHeldFor = std::chrono::hours(1);
+  static constexpr size_t kResultsKept = 100;
 
  private:
   struct Batch;
@@ -60,7 +62,8 @@ class RestoreServer {
   RestoredKeys keys_;
   Throttle throttle_;
   OfShard of_shard_;
-  std::map<uint64_t, Begun> begun_;  // By restore; on shard 0.
+  std::map<uint64_t, Begun> begun_;       // By restore; on shard 0.
+  std::vector<peer::RestoreHold> ended_;  // With their results, the oldest first; on shard 0.
 };
 
 }  // namespace dynamo

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "node/api/admin_backups.h"
 #include "tests/sim/written_backup.h"
 #include "tests/unit/service/service_testing.h"
 
@@ -137,10 +138,33 @@ TEST_F(RestoreTest, ThatMayOnlyResumeDoesNotBeginAgain) {
   BackUp(keys_);
   BackupJob job = RestoreJob();
   job.replace = true;
-  RestoreAll(job, 0, "once");
   PutAll("later");
   job.resume_only = true;
   EXPECT_THAT(End(Begin(job, 1, "once"), 1).error, ::testing::HasSubstr("no member remembers when it began"));
+  EXPECT_EQ(Found(), (Counted{{"later", 40}}));
+}
+
+TEST(CancelledRestore, KeepsItsErrorWhenAPartAnswersAfterItsEnd) {
+  BackupProgress progress;
+  progress.job.kind = BackupJob::Kind::kRestore;
+  progress.state = BackupProgress::State::kFailed;
+  progress.cancelled = true;
+  EXPECT_EQ(ToAdmin(progress).error, "cancelled");
+}
+
+TEST_F(RestoreTest, ResultOutlivesTheNodeThatRanIt) {
+  PutAll("old");
+  BackUp(keys_);
+  DeleteAll();
+  BackupJob job = RestoreJob();
+  job.replace = true;
+  RestoreAll(job, 3, "once");
+  cluster_.node(3).Crash();
+  cluster_.node(3).Start();
+  ASSERT_TRUE(cluster_.AwaitWhole());
+  PutAll("later");
+  job.resume_only = true;
+  for (const size_t node : {1u, 3u}) EXPECT_EQ(RestoreAll(job, node, "once").objects, 40u);
   EXPECT_EQ(Found(), (Counted{{"later", 40}}));
 }
 
