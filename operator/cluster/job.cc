@@ -19,6 +19,7 @@ namespace {
 using kube::StringAt;
 
 constexpr size_t kGapsReported = 20;  // The node has all of them.
+constexpr WallMicros kApiClockOffsetMax = 5 * WallMicros{60'000'000};
 
 // Nodes decode percent signs and drop blanks at the ends. An S3 server may take a backslash for a slash.
 bool LeadsUp(std::string_view path) {
@@ -37,6 +38,14 @@ bool IsBelow(std::string_view url, std::string_view prefix) {
   if (!url.starts_with(prefix)) return false;
   const std::string_view rest = url.substr(prefix.size());
   return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
+}
+
+std::string FiguresOf(const admin::Backup& job) {
+  std::string text = fmt::format("{} objects", job.objects);
+  if (job.kept > 0) text += fmt::format("; {} were there already, and keep their values", job.kept);
+  if (job.younger > 0) text += fmt::format("; {} stay as clients have written or deleted them meanwhile", job.younger);
+  if (job.expired > 0) text += fmt::format("; {} keys of Redis have expired since the backup", job.expired);
+  return text;
 }
 
 }  // namespace
@@ -73,6 +82,7 @@ Job ParseJob(const kube::Object& object) {
   job.name = kube::NameOf(object);
   job.id = kube::UidOf(object);
   job.generation = kube::IntAt(object, "metadata.generation");
+  job.created = kube::ParseTime(StringAt(object, "metadata.creationTimestamp"));
   job.cluster = StringAt(object, "spec.cluster");
   job.asks.url = StringAt(object, "spec.url");
   job.asks.backup = StringAt(object, "spec.backup");
@@ -82,6 +92,9 @@ Job ParseJob(const kube::Object& object) {
   job.asks.bucket_type = StringAt(object, "spec.type");
   job.asks.bucket = StringAt(object, "spec.bucket");
   job.asks.key = StringAt(object, "spec.key");
+  for (const char* field : {"spec.key", "spec.bucket", "spec.type"}) {
+    if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
+  }
   job.state = StringAt(object, "status.state");
   job.node = StringAt(object, "status.node");
   job.attempts = static_cast<int>(kube::IntAt(object, "status.attempts"));
@@ -89,26 +102,58 @@ Job ParseJob(const kube::Object& object) {
   job.backup = StringAt(object, "status.backup");
   job.ended_at = StringAt(object, "status.endedAt");
   job.objects = kube::IntAt(object, "status.objects");
-  job.parts_done = kube::IntAt(object, "status.partsDone");
+  job.parts = kube::IntAt(object, "status.parts");
   job.conditions = kube::Conditions::FromStatus(object);
-  job.schedule = kube::LabelOf(object, kScheduleLabel);
+  for (const kube::json::value& item : kube::ArrayAt(object, "metadata.ownerReferences")) {
+    const kube::Object* owner = item.if_object();
+    if (owner == nullptr || StringAt(*owner, "kind") != DynamoBackupSchedules().kind) continue;
+    if (StringAt(*owner, "name") != kube::LabelOf(object, kScheduleLabel)) continue;
+    job.schedule = StringAt(*owner, "name");
+    job.schedule_uid = StringAt(*owner, "uid");
+  }
   job.of_operator =
       kube::LabelOf(object, kManagedByLabel) == kOperatorName && job.name == FirstRestoreName(job.cluster);
   job.being_deleted = kube::IsBeingDeleted(object);
   const kube::Object run = kube::ParseObject(kube::AnnotationOf(object, kRunAnnotation)).value_or(kube::Object{});
   if (StringAt(run, "of") == job.Fingerprint()) {
-    job.run = JobRun{StringAt(run, "uid"),           StringAt(run, "backup"), StringAt(run, "at"),
-                     StringAt(run, "state"),         StringAt(run, "reason"), StringAt(run, "message"),
-                     kube::BoolAt(run, "statusLost")};
+    job.run = JobRun{StringAt(run, "uid"),
+                     StringAt(run, "backup"),
+                     StringAt(run, "at"),
+                     StringAt(run, "state"),
+                     StringAt(run, "reason"),
+                     StringAt(run, "message"),
+                     kube::BoolAt(run, "statusLost"),
+                     StringAt(run, "clusterID")};
   }
   return job;
 }
 
-bool Job::HasChangedNothing() const {
+bool Job::WasCreatedBefore(WallMicros time) const { return created && *created + kApiClockOffsetMax < time; }
+
+bool Job::IsCopy() const {
+  if (run && run->uid != id) return true;
+  const std::optional<WallMicros> ended = kube::ParseTime(ended_at);
+  return ended && created && *ended + kApiClockOffsetMax < *created;
+}
+
+std::string Job::Reason() const {
   const kube::Condition* ready = conditions.Get("Ready");
+  return ready == nullptr ? "" : ready->reason;
+}
+
+bool Job::IsComplete() const { return state == "Complete" && (conditions.IsTrue("Ready") || Reason() == kNotChecked); }
+
+std::string Job::ChosenBackup() const {
+  if (!asks.backup.empty()) return asks.backup;
+  return run && !run->backup.empty() ? run->backup : backup;
+}
+
+bool Job::HasChangedNothing() const {
+  if (Reason() == "NothingRestored") return true;
   // What an interrupted attempt has done is unknown.
-  const bool interrupted = attempts > 1 || (ready != nullptr && ready->reason == "NodeDown");
-  return state == "Failed" && objects == 0 && parts_done == 0 && !interrupted;
+  const bool interrupted = attempts > 1 || Reason() == "NodeDown";
+  // Once there are parts, objects are written before they are counted.
+  return state == "Failed" && objects == 0 && parts == 0 && !interrupted;
 }
 
 bool Job::WasOnlyTurnedAway() const {
@@ -123,6 +168,7 @@ std::string Job::Fingerprint() const {
 
 std::string EncodeRun(const Job& job, const JobRun& run) {
   kube::Object out{{"of", job.Fingerprint()}, {"uid", run.uid}, {"backup", run.backup}, {"at", run.at}};
+  if (!run.cluster_id.empty()) out["clusterID"] = run.cluster_id;
   if (run.status_lost) out["statusLost"] = true;
   if (run.state.empty()) return kube::json::serialize(out);
   out["state"] = run.state;
@@ -177,26 +223,39 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
   if (progress.state != "done") {
     // The node names the option of dynamoctl.
     constexpr std::string_view kOption = "(--share)";
+    // Nodes of earlier releases may name no error after a cancellation.
+    if (progress.error.empty() || progress.error == "cancelled") {
+      return {
+          "Failed", "JobFailed",
+          job.restores ? "it was cancelled on its node; what it has restored stays" : "it was cancelled on its node"};
+    }
     std::string error = progress.error;
     if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
     return {"Failed", "JobFailed", std::move(error)};
   }
-  if (job.restores && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress) && progress.expired == 0) {
+  if (job.restores && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress)) {
     std::string names = job.asks.bucket_type;
     for (const std::string& name : {job.asks.bucket, job.asks.key}) names += name.empty() ? "" : "/" + name;
-    return {"Failed", "NothingRestored", fmt::format("backup {} has no objects under {}", progress.backup, names)};
+    const std::string has =
+        progress.expired == 0 ? "no objects" : fmt::format("only {} expired keys of Redis", progress.expired);
+    return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
-  if (progress.gaps.empty()) return {"Complete", "Complete", fmt::format("{} objects", progress.objects)};
+  if (progress.gaps.empty()) return {"Complete", "Complete", FiguresOf(progress)};
   return {"Partial", "Incomplete", fmt::format("objects may be missing: {}", progress.gaps.front())};
 }
 
 kube::Object ReportJob(const Job& job, const JobState& state, const std::optional<admin::Backup>& progress,
                        const std::string& now) {
   kube::Conditions conditions = job.conditions;
-  const bool complete =
-      state.state == "Complete" && state.reason != kBackupDeleted && state.reason != kBackupsUnreadable;
+  const bool unknown = state.reason == kNotChecked;
+  const bool complete = state.state == "Complete" && state.reason != kBackupDeleted &&
+                        state.reason != kBackupsUnreadable && state.reason != kOtherData;
   const bool ended = state.state == "Complete" || state.state == "Partial" || state.state == "Failed";
-  conditions.Set("Ready", complete ? "True" : "False", state.reason, state.message, job.generation, now);
+  conditions.Set("Ready",
+                 unknown    ? "Unknown"
+                 : complete ? "True"
+                            : "False",
+                 state.reason, state.message, job.generation, now);
   // Waiting does not help: tools stop to wait.
   conditions.Set("Stalled", ended && !complete ? "True" : "False", state.reason, ended ? state.message : "",
                  job.generation, now);
@@ -215,6 +274,7 @@ kube::Object ReportJob(const Job& job, const JobState& state, const std::optiona
   out["bytesWritten"] = progress->bytes_written;
   out["kept"] = progress->kept;
   out["younger"] = progress->younger;
+  if (job.restores) out["expired"] = progress->expired;
   out["gaps"] = kube::json::array(gaps.begin(), gaps.end());
   return out;
 }

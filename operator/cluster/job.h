@@ -21,6 +21,10 @@ inline constexpr char kCancelFinalizer[] = "dynamo.internal/cancel";
 inline constexpr char kManagedByLabel[] = "app.kubernetes.io/managed-by", kOperatorName[] = "dynamo-operator";
 // The reasons of a backup that was complete: it is no longer in its folder, or the folder cannot be read.
 inline constexpr char kBackupDeleted[] = "BackupDeleted", kBackupsUnreadable[] = "BackupsUnreadable";
+// The reason of Ready=Unknown: the job was complete, and its cluster cannot tell whether that still holds.
+inline constexpr char kNotChecked[] = "NotChecked";
+// The reason of a restore that was complete for other data than its cluster has now.
+inline constexpr char kOtherData[] = "OtherData";
 // The reasons of a job that waits for the first restore of its cluster, and of a restore that is older than its end.
 inline constexpr char kClusterRestoring[] = "ClusterRestoring", kOlderThanData[] = "OlderThanData";
 
@@ -37,6 +41,7 @@ struct JobRun {
   std::string at;                                     // RFC 3339: its beginning, and later its end.
   std::string state = {}, reason = {}, message = {};  // Of its end; empty until then.
   bool status_lost = false;                           // So the status may not count all attempts.
+  std::string cluster_id = {};                        // Of the data that it has run on; empty: unknown.
 };
 
 struct Job {
@@ -44,8 +49,11 @@ struct Job {
   std::string name, cluster;
   std::string id;  // UID of the resource, also used in the admin API: a repeated request starts no second job.
   int64_t generation = 0;
+  std::optional<WallMicros> created;
   admin::BackupOperation asks;
-  std::string schedule;      // That has made it; empty: none.
+  std::string empty_name;  // The field type, bucket or key of a restore that is there without a value.
+  std::string schedule;    // That owns it, and whose label it has; empty: none.
+  std::string schedule_uid;
   bool of_operator = false;  // The first restore of a cluster.
   bool being_deleted = false;
   std::optional<JobRun> run;  // nullopt: it has not begun. An annotation that was copied from another job is ignored.
@@ -56,10 +64,20 @@ struct Job {
   std::string silent_since;  // RFC 3339; empty: the node answers.
   std::string backup;
   std::string ended_at;  // RFC 3339.
-  int64_t objects = 0, parts_done = 0;
+  int64_t objects = 0, parts = 0;
   kube::Conditions conditions;
 
   bool HasEnded() const { return state == "Complete" || state == "Partial" || state == "Failed"; }
+  // Its resource is older than this time of the operator's clock, by more than clocks differ.
+  bool WasCreatedBefore(WallMicros time) const;
+  // It has the result of an earlier resource.
+  bool IsCopy() const;
+  // Of the condition Ready; empty: there is none.
+  std::string Reason() const;
+  // It was complete, and nothing says that its files are gone.
+  bool IsComplete() const;
+  // The backup that a restore uses; empty: it has not chosen the latest yet.
+  std::string ChosenBackup() const;
   // It has failed before it restored an object.
   bool HasChangedNothing() const;
   // Nodes were asked, and all of them were busy each time.

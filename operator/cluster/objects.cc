@@ -106,6 +106,15 @@ Object RenderConfigMap(const ClusterSpec& spec) {
           {"data", std::move(data)}};
 }
 
+std::string UnfilledMarkOf(const FirstRestore& restore) {
+  return restore.IsPending() ? restore.url + " " + restore.backup : "";
+}
+
+FirstRestore ParseUnfilledMark(const std::string& mark) {
+  const size_t blank = mark.rfind(' ');
+  return {"Pending", mark.substr(0, blank), blank == std::string::npos ? "" : mark.substr(blank + 1)};
+}
+
 Object RenderFirstRestore(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
   Object metadata = Metadata(spec, FirstRestoreName(spec.name));
@@ -170,10 +179,12 @@ std::vector<ObjectName> ObsoleteObjects(const ClusterSpec& spec, bool pod_monito
 
 std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
+  Object client_service = RenderClientService(spec);
+  if (input.closed) client_service["spec"].get_object()["selector"].get_object()[kClosedLabel] = "true";
   std::vector<RenderedObject> all = {
       {kube::ServiceAccounts(), RenderServiceAccount(spec)}, {kube::Roles(), RenderRole(spec)},
       {kube::RoleBindings(), RenderRoleBinding(spec)},       {kube::ConfigMaps(), RenderConfigMap(spec)},
-      {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), RenderClientService(spec)}};
+      {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), std::move(client_service)}};
   if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(spec, input.admin_namespaces)});
   if (WantsDisruptionBudget(spec)) {
     all.push_back({kube::PodDisruptionBudgets(), RenderDisruptionBudget(spec, input.allows_disruption, input.members)});

@@ -33,6 +33,7 @@ struct RenderInput {
   bool ring_formed = false;   // The binding Secret is rendered.
   std::vector<int> replicas;  // Of each rack's StatefulSet.
   FirstRestore restore;       // Rendered as a DynamoRestore while it is pending.
+  bool closed = false;        // The client Service selects no pod.
   // Size in each StatefulSet's claim template, which cannot be changed. Empty: as in the spec.
   std::vector<std::string> volume_sizes;
   std::string client_authorities;  // CA certificates (PEM) that clients need; empty: unknown.
@@ -87,6 +88,13 @@ kube::Object RenderPodMonitor(const ClusterSpec& spec);
 // Certificates of cert-manager: one for all nodes, and one for the client ports.
 kube::Object RenderPeerCertificate(const ClusterSpec& spec, const std::string& cluster_id);
 kube::Object RenderClientCertificate(const ClusterSpec& spec);
+// No pod has this label. The client Service selects it until the first restore has ended.
+inline constexpr char kClosedLabel[] = "dynamo.internal/closed-for-restore";
+// Of the volumes until the first restore has ended: its url, a blank, and its backup. It outlives the DynamoCluster.
+inline constexpr char kUnfilledAnnotation[] = "dynamo.internal/first-restore";
+// Its value; empty: the volumes have none.
+std::string UnfilledMarkOf(const FirstRestore& restore);
+FirstRestore ParseUnfilledMark(const std::string& mark);
 kube::Object RenderFirstRestore(const RenderInput& input);
 kube::Object RenderAdminToken(const ClusterSpec& spec, const std::string& token);
 // Secret with the client address, in the format of the Service Binding specification.

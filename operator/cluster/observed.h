@@ -47,7 +47,8 @@ struct NodeView {
   // Requested and actual size of the claim, its storage class, and whether the class allows
   // expansion. Empty or nullopt: unknown, or not checked.
   std::string volume_requested, volume_size, volume_class;
-  std::string volume_asked = {};  // Size that the operator requested for the last expansion; empty: none.
+  std::string volume_asked = {};     // Size that the operator requested for the last expansion; empty: none.
+  std::string volume_unfilled = {};  // The value of kUnfilledAnnotation.
   std::optional<bool> volume_can_grow;
   std::string volume_trouble;           // Why the volume does not grow, as reported by Kubernetes.
   WallMicros volume_pending_since = 0;  // Start of the pending expansion of the file system.
@@ -95,6 +96,7 @@ struct Observed {
   // What that DynamoRestore restores, or will restore when it is created. An empty url: none is pending.
   std::string restore_url, restore_backup;
   std::string restore_ended_at;  // RFC 3339.
+  bool closed = false;           // Clients are kept away until that restore has ended.
   // Its name is held by a DynamoRestore that the operator has made for other data, or that is being deleted.
   bool restore_name_in_use = false;
   std::string stale_restore_uid;     // Of that one, until its deletion has begun.

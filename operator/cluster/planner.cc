@@ -175,13 +175,15 @@ std::optional<Wait> WaitForNode(const Observed& observed) {
 std::optional<Wait> WaitForRestore(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   if (!status.restore.IsPending()) return std::nullopt;
   const std::string& state = observed.restore_state;
-  if (EndsFirstRestore(spec, state)) return std::nullopt;
+  // The status notes the end first, and the Service follows it.
+  if (EndsFirstRestore(spec, state)) return Wait{"Restored", "the first restore has ended"};
+  const char* closed = observed.closed ? "; the Service admits no clients yet" : "";
   if (state != "Partial" && state != "Failed")
-    return Wait{"Restoring", fmt::format("from {}: {}", observed.restore_url, observed.restore_message)};
+    return Wait{"Restoring", fmt::format("from {}: {}{}", observed.restore_url, observed.restore_message, closed)};
   return Wait{state == "Partial" ? "RestoreIncomplete" : "RestoreFailed",
               fmt::format("{}; to try again with what spec.restoreFrom says now: kubectl delete dynamorestore {} "
-                          "--namespace {}; to go on with what was restored, remove spec.restoreFrom",
-                          observed.restore_message, FirstRestoreName(spec.name), spec.namespace_),
+                          "--namespace {}; to go on with what was restored, remove spec.restoreFrom{}",
+                          observed.restore_message, FirstRestoreName(spec.name), spec.namespace_, closed),
               true};
 }
 

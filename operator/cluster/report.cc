@@ -399,7 +399,8 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
 
   int ready = 0, updated = 0;
   for (const RackView& rack : observed.racks) ready += rack.ready, updated += rack.updated;
-  const bool settled = std::holds_alternative<Settled>(action) || IsBackground(status, action);
+  const bool settled =
+      std::holds_alternative<Settled>(action) || (IsBackground(status, action) && !status.restore.IsPending());
   const bool all_ready = settled && converged && ready >= spec.replicas && !spec.hibernated;
   set("Ready", all_ready ? "True" : "False",
       all_ready                    ? "Ready"

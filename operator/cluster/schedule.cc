@@ -36,10 +36,23 @@ const Job* NewestThat(const std::vector<Job>& backups, bool (*is)(const Job&)) {
 
 BackupSchedule::BackupSchedule(kube::Object object, const CronSchedule& cron, std::vector<Job> backups, WallMicros now)
     : object_(std::move(object)), cron_(cron), backups_(std::move(backups)), now_(now) {
-  // Anyone may put the schedule's label on a backup.
-  std::erase_if(backups_,
-                [this](const Job& job) { return job.name != BackupNameAt(DueTimeOf(job)) || DueTimeOf(job) > now_; });
+  std::erase_if(backups_, [this](const Job& job) { return !IsOwn(job); });
   std::ranges::sort(backups_, {}, [](const Job& job) { return std::pair(DueTimeOf(job), job.name); });
+}
+
+// Anyone who may create a DynamoBackup can give it the schedule's label, and also its owner reference.
+bool BackupSchedule::IsOwn(const Job& backup) const {
+  const WallMicros due = DueTimeOf(backup);
+  if (backup.name != BackupNameAt(due) || due > now_) return false;
+  // Of an earlier schedule with this name, as after an export. It takes the place of no backup of this one.
+  if (due < Created()) return true;
+  if (backup.schedule_uid != kube::UidOf(object_) || backup.WasCreatedBefore(due)) return false;
+  return due <= DueTimeOf(kube::StringAt(object_, "status.lastBackup")) || FollowsSpec(backup);
+}
+
+bool BackupSchedule::FollowsSpec(const Job& backup) const {
+  return backup.cluster == kube::StringAt(object_, "spec.cluster") &&
+         backup.asks.url == kube::StringAt(object_, "spec.url");
 }
 
 const Job* BackupSchedule::Named(const std::string& name) const {
@@ -56,7 +69,7 @@ const Job* BackupSchedule::NewestEnded() const {
 }
 
 const Job* BackupSchedule::NewestComplete() const {
-  return NewestThat(backups_, [](const Job& job) { return job.state == "Complete" && job.conditions.IsTrue("Ready"); });
+  return NewestThat(backups_, [](const Job& job) { return job.IsComplete(); });
 }
 
 WallMicros BackupSchedule::Created() const {
@@ -75,9 +88,7 @@ std::string BackupSchedule::BackupNameAt(WallMicros due) const {
 const Job* BackupSchedule::Obsolete() const {
   for (const Job& backup : backups_) {
     if (backup.state != "Pending" || backup.being_deleted) continue;
-    const bool changed = backup.cluster != kube::StringAt(object_, "spec.cluster") ||
-                         backup.asks.url != kube::StringAt(object_, "spec.url");
-    if (changed || suspended() || Due() > DueTimeOf(backup)) return &backup;
+    if (!FollowsSpec(backup) || suspended() || Due() > DueTimeOf(backup)) return &backup;
   }
   return nullptr;
 }
@@ -99,7 +110,7 @@ std::string BackupSchedule::LastFailed() const {
   const std::string last = kube::StringAt(object_, "status.lastBackup");
   const bool scheduled = kube::ParseTime(kube::StringAt(object_, "status.lastScheduled")).has_value();
   if (scheduled && Named(last) == nullptr && last != LastComplete()) consider(last);
-  if (const Job* ended = NewestEnded(); ended != nullptr && !ended->conditions.IsTrue("Ready")) consider(ended->name);
+  if (const Job* ended = NewestEnded(); ended != nullptr && !ended->IsComplete()) consider(ended->name);
   return DueTimeOf(failed) < DueTimeOf(LastComplete()) ? "" : failed;
 }
 

@@ -13,7 +13,7 @@ namespace dynamo::op {
 
 class BackupSchedule {
  public:
-  // `backups`: the DynamoBackups with its label, in any order.
+  // `backups`: the DynamoBackups with its label, in any order. Those that it has not made are ignored.
   BackupSchedule(kube::Object object, const CronSchedule& cron, std::vector<Job> backups, WallMicros now);
 
   const std::vector<Job>& backups() const { return backups_; }
@@ -46,6 +46,8 @@ class BackupSchedule {
   std::vector<const Job*> OldFailures() const;
 
  private:
+  bool IsOwn(const Job& backup) const;
+  bool FollowsSpec(const Job& backup) const;
   // Null: its resource is gone.
   const Job* Named(const std::string& name) const;
   const Job* Unended() const;

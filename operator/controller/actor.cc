@@ -102,8 +102,14 @@ struct Actor::Pass {
   Done operator()(const ChooseClusterId& action) const {
     Object fields{{"clusterID", action.adopted.empty() ? actor.generate_id_() : action.adopted}};
     // Only a new cluster is filled, and only once, whatever the spec says later.
+    FirstRestore restore;
     if (action.adopted.empty() && !spec.restore_url.empty())
-      fields["restore"] = Object{{"state", "Pending"}, {"url", spec.restore_url}, {"backup", spec.restore_backup}};
+      restore = {"Pending", spec.restore_url, spec.restore_backup};
+    for (const NodeView& node : observed.nodes) {
+      if (!action.adopted.empty() && !node.volume_unfilled.empty()) restore = ParseUnfilledMark(node.volume_unfilled);
+    }
+    if (restore.IsPending())
+      fields["restore"] = Object{{"state", restore.state}, {"url", restore.url}, {"backup", restore.backup}};
     return WriteStatus(std::move(fields));
   }
 
@@ -150,7 +156,22 @@ struct Actor::Pass {
     return out;
   }
 
+  Done MarkVolumes() const {
+    const std::string mark = UnfilledMarkOf(status.restore);
+    Object annotations;
+    annotations[kUnfilledAnnotation] = mark.empty() ? kube::json::value(nullptr) : kube::json::value(mark);
+    for (const NodeView& node : observed.nodes) {
+      if (!HasWrongMark(node, status)) continue;
+      const auto claim = ReadClaim(node.name, node.volume_uid);
+      if (!claim) return tl::unexpected(claim.error());
+      if (auto done = PatchClaim(*claim, {{"metadata", {{"annotations", annotations}}}}); !done) return done;
+    }
+    return {};
+  }
+
   Done operator()(const ApplyObjects& action) const {
+    // First: the marks are there before the first restore begins, and gone before clients write.
+    if (auto marked = MarkVolumes(); !marked) return marked;
     const kube::LiveReader reader(actor.client_);
     auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
     if (!leftovers) return Fails(leftovers.error());

@@ -28,6 +28,20 @@ std::string WhyPaused(const kube::Object& cluster) {
   return fmt::format("spec.paused of the cluster {} is true", kube::NameOf(cluster));
 }
 
+kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, const std::string& namespace_) {
+  std::vector<Job> restores;
+  const auto all = reader.List(DynamoRestores(), namespace_, "");
+  // The API server may lack the definition.
+  if (!all && all.error().kind == kube::ApiError::Kind::kNotFound) return restores;
+  if (!all) return tl::unexpected(all.error());
+  for (const kube::Object& object : all->items) {
+    Job job = ParseJob(object);
+    const bool ended = job.HasEnded() || (job.run && !job.run->state.empty());
+    if (!ended && !job.being_deleted) restores.push_back(std::move(job));
+  }
+  return restores;
+}
+
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster) {
   JobNodes out;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/kube/live_reader.h"
+#include "operator/cluster/job.h"
 #include "operator/controller/node_requests.h"
 
 namespace dynamo::op {
@@ -26,6 +27,9 @@ std::string NoSuchCluster(const std::string& name);
 inline constexpr char kClusterPaused[] = "ClusterPaused";
 // Its message; empty: the DynamoCluster is not paused.
 std::string WhyPaused(const kube::Object& cluster);
+
+// The DynamoRestores of all clusters of the namespace that wait or run.
+kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, const std::string& namespace_);
 
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster);

@@ -60,6 +60,10 @@ JobState RanBefore(const std::string& when) {
 std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const JobNodes& nodes) {
   const Object& cluster = nodes.cluster;
   const bool awaits_restore = kube::StringAt(cluster, "status.restore.state") == "Pending";
+  if (job.restores && !job.empty_name.empty()) {
+    return JobState{"Failed", "SpecInvalid",
+                    fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
+  }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
   if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores); !allowed)
     return JobState{"Failed", "UrlNotAllowed", allowed.error().message};
@@ -84,16 +88,42 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
                     "Remove it from your manifests; to restore now, choose another name",
                     job.cluster)};
   }
-  if (std::string paused = WhyPaused(cluster); !paused.empty())
-    return JobState{"Pending", kClusterPaused, std::move(paused)};
   return std::nullopt;
 }
 
 // Whether a restore with its name and spec may run later.
 bool MayBeCreatedAgain(const Job& job) {
-  const kube::Condition* ready = job.conditions.Get("Ready");
-  if (ready != nullptr && ready->reason == kOlderThanData) return false;
-  return job.HasChangedNothing() || job.WasOnlyTurnedAway();
+  return job.Reason() != kOlderThanData && (job.HasChangedNothing() || job.WasOnlyTurnedAway());
+}
+
+JobState OtherBackup(const Job& job, const RestoreLog::Source& source) {
+  return {"Failed", "OtherBackup",
+          fmt::format("the cluster {} may have objects of backup {} in {} already, which would stay among those of "
+                      "another one. Name that backup in spec.restoreFrom, or delete the cluster and its volumes, and "
+                      "create it again",
+                      job.cluster, source.backup, source.url)};
+}
+
+// What the result of a restore says about the data that `cluster` has now.
+JobState StateForData(const Job& job, const JobRun& run, const Object& cluster) {
+  const std::string id = kube::StringAt(cluster, "status.clusterID");
+  if (run.state != "Complete" || (run.cluster_id.empty() ? !job.IsCopy() : run.cluster_id == id))
+    return {run.state, run.reason, run.message};
+  if (run.cluster_id.empty()) {
+    return {run.state, kNotChecked,
+            "it comes from an export that does not say for which cluster id it was complete, and does not run again. "
+            "Remove it from your manifests; to restore now, choose another name"};
+  }
+  if (id.empty()) {
+    return {run.state, kNotChecked,
+            fmt::format("it was complete for the cluster with the id {}; no DynamoCluster {} has an id now",
+                        run.cluster_id, job.cluster)};
+  }
+  return {
+      run.state, kOtherData,
+      fmt::format("it was complete for the cluster with the id {}, has restored nothing into this one, and does not "
+                  "run again. Remove it from your manifests; to restore now, choose another name",
+                  run.cluster_id)};
 }
 
 }  // namespace
@@ -117,11 +147,7 @@ NextPass JobReconciler::Pass(Subject* subject) {
   if (kube::IsBeingDeleted(subject->object())) return Cancel(subject);
   const Job job = JobOf(*subject);
   if (job.HasEnded()) return Close(subject);
-  if (job.run && !job.run->state.empty()) {
-    Object fields = ReportJob(job, {job.run->state, job.run->reason, job.run->message}, std::nullopt, job.run->at);
-    fields["backup"] = job.run->backup;
-    return After(subject->WriteStatus(fields), kPollJob);
-  }
+  if (job.run && !job.run->state.empty()) return Recall(subject, *job.run);
   if (job.run && job.run->uid != job.id && job.restores && !job.of_operator)
     return Report(subject, RanBefore(job.run->at));
   const auto nodes = NodesOf(*subject);
@@ -139,7 +165,8 @@ NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
                                         : nodes_.connect(*node, nodes_.timeout).GetOperation<admin::Backup>(job.id);
   if (progress) {
     // An earlier release has begun the job, or a tool has replaced the metadata.
-    const JobRun run = job.run.value_or(JobRun{job.id, progress->backup, kube::Time(Now())});
+    JobRun run = job.run.value_or(JobRun{job.id, progress->backup, kube::Time(Now())});
+    run.cluster_id = kube::StringAt(nodes.cluster, "status.clusterID");
     if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
     return Report(subject, StateOf(job, *progress), *progress);
   }
@@ -168,9 +195,7 @@ NextPass JobReconciler::Search(Subject* subject, const JobNodes& nodes) {
 }
 
 tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, const JobNodes& nodes) const {
-  for (const std::string& known : {job.asks.backup, job.run ? job.run->backup : "", job.backup}) {
-    if (!known.empty()) return known;
-  }
+  if (std::string chosen = job.ChosenBackup(); !chosen.empty()) return chosen;
   Error error;
   for (size_t i = 0; i < std::min<size_t>(nodes.ready.size(), kJobAttemptsMax); ++i) {
     const auto stored = nodes_.connect(nodes.ready[i], nodes_.operation_timeout).GetBackups(job.asks.url);
@@ -189,19 +214,56 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
 NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
   if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes)) return Report(subject, *obstacle);
-  JobRun run{job.id, "", job.run ? job.run->at : kube::Time(Now())};
-  run.status_lost = job.run && (job.run->status_lost || job.node.empty());
-  if (job.restores) {
-    auto backup = ChooseBackup(job, nodes);
-    if (!backup) return Report(subject, backup.error());
-    run.backup = std::move(*backup);
+  return job.restores ? BeginRestore(subject, nodes) : BeginBackup(subject, nodes);
+}
+
+NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
+  const Job job = JobOf(*subject);
+  const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(subject->object()));
+  if (!restores) return tl::unexpected(restores.error());
+  // This backup would become the latest, with the mistake that the restore is to take back.
+  for (const Job& restore : *restores) {
+    const bool chooses = restore.ChosenBackup().empty() && restore.Reason() != kBackupsUnreadable;
+    if (!chooses || restore.cluster != job.cluster || restore.asks.url != job.asks.url) continue;
+    return Report(subject,
+                  {"Pending", "NodesBusy", fmt::format("the restore {} chooses its backup first", restore.name)});
   }
+  return Launch(subject, nodes, "");
+}
+
+NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes) {
+  Job job = JobOf(*subject);
+  RestoreLog restores(client(), nodes.cluster);
+  const auto first = job.of_operator ? restores.FirstSource() : std::nullopt;
+  if (!first) return tl::unexpected(first.error());
+  const std::optional<RestoreLog::Source>& source = *first;
+  if (source) {
+    if (job.asks.backup.empty()) job.asks.backup = source->backup;
+    if (job.asks.url != source->url || job.asks.backup != source->backup)
+      return Report(subject, OtherBackup(job, *source));
+  }
+  const auto backup = ChooseBackup(job, nodes);
+  if (!backup) return Report(subject, backup.error());
+  // The choice holds while the restore waits.
+  if (const auto chosen = subject->WriteStatus({{"backup", *backup}}); !chosen) return tl::unexpected(chosen.error());
+  if (std::string paused = WhyPaused(nodes.cluster); !paused.empty())
+    return Report(subject, {"Pending", kClusterPaused, std::move(paused)});
   // The status of its cluster says whether the first restore has run.
-  if (job.restores && !job.of_operator) {
-    const auto earlier = RestoreLog(client(), nodes.cluster).Claim(job);
+  if (!job.of_operator) {
+    const auto earlier = restores.Claim(job);
     if (!earlier) return tl::unexpected(earlier.error());
     if (const std::optional<std::string>& when = *earlier) return Report(subject, RanBefore(*when));
+  } else if (!source) {
+    if (const auto noted = restores.ClaimFirst(job, *backup); !noted) return tl::unexpected(noted.error());
   }
+  return Launch(subject, nodes, *backup);
+}
+
+NextPass JobReconciler::Launch(Subject* subject, const JobNodes& nodes, const std::string& backup) {
+  const Job job = JobOf(*subject);
+  JobRun run{job.id, backup, job.run ? job.run->at : kube::Time(Now())};
+  run.status_lost = job.run && (job.run->status_lost || job.node.empty());
+  run.cluster_id = kube::StringAt(nodes.cluster, "status.clusterID");
   if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
   return AskNodes(subject, nodes);
 }
@@ -286,35 +348,60 @@ NextPass JobReconciler::Report(Subject* subject, const JobState& state, const st
 NextPass JobReconciler::Close(Subject* subject) {
   const Job job = JobOf(*subject);
   const bool noted = job.run && !job.run->state.empty();
-  if (!noted && job.restores && !job.of_operator) {
+  const kube::Condition* ready = job.conditions.Get("Ready");
+  const kube::Condition why = ready == nullptr ? kube::Condition() : *ready;
+  JobRun ended{job.id, job.backup, job.ended_at, job.state, why.reason, why.message};
+  if (job.run) ended.cluster_id = job.run->cluster_id;
+  if (!noted && job.restores) {
     auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
     if (!cluster) return tl::unexpected(cluster.error());
-    if (!cluster->empty()) {
+    // A restore of an earlier release is noted only now.
+    if (ended.cluster_id.empty() && !job.IsCopy()) ended.cluster_id = kube::StringAt(*cluster, "status.clusterID");
+    if (!cluster->empty() && (!job.of_operator || MayBeCreatedAgain(job))) {
       RestoreLog restores(client(), std::move(*cluster));
-      // A restore of an earlier release is noted only now.
       const auto logged =
           MayBeCreatedAgain(job) ? restores.Release(job) : restores.Claim(job).map([](const auto& /*earlier*/) {});
       if (!logged) return tl::unexpected(logged.error());
     }
   }
-  const kube::Condition* ready = job.conditions.Get("Ready");
-  const kube::Condition why = ready == nullptr ? kube::Condition() : *ready;
-  const JobRun ended{job.id, job.backup, job.ended_at, job.state, why.reason, why.message};
-  const auto written = WriteRun(subject, job, noted ? job.run.value_or(ended) : ended);
-  if (!written || job.restores || job.state != "Complete") return After(written, std::nullopt);
-  return CheckFiles(subject);
+  const JobRun run = noted ? job.run.value_or(ended) : ended;
+  const auto written = WriteRun(subject, job, run);
+  if (!written || job.state != "Complete") return After(written, std::nullopt);
+  return job.restores ? CheckData(subject, run) : CheckFiles(subject);
 }
 
-std::optional<JobReconciler::Listing> JobReconciler::ListingOf(const Job& job, const JobNodes& nodes) {
+NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
+  const Job job = JobOf(*subject);
+  const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
+  if (!cluster) return tl::unexpected(cluster.error());
+  const JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
+  Object fields = ReportJob(job, state, std::nullopt, run.at);
+  fields["backup"] = run.backup;
+  return After(subject->WriteStatus(fields), kPollJob);
+}
+
+NextPass JobReconciler::CheckData(Subject* subject, const JobRun& run) {
+  const Job job = JobOf(*subject);
+  const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
+  if (!cluster) return tl::unexpected(cluster.error());
+  const JobState state = StateForData(job, run, *cluster);
+  if (state.reason == job.Reason()) return std::nullopt;
+  return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), std::nullopt);
+}
+
+tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const Job& job, const JobNodes& nodes) {
   const std::string key = kube::UidOf(nodes.cluster) + " " + job.asks.url;
   const WallMicros now = Now();
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(listings_, [now](const auto& listing) { return listing.second.at + kListingAgeMax < now; });
+    // A cluster that serves again is asked anew.
+    if (!nodes.unavailable.empty()) listings_.erase(key);
     if (const auto known = listings_.find(key); known != listings_.end()) return known->second;
   }
+  if (!nodes.unavailable.empty()) return tl::unexpected(nodes.unavailable);
   const auto stored = nodes_.connect(nodes.ready.front(), nodes_.operation_timeout).GetBackups(job.asks.url);
-  if (!stored && MayPass(stored.error())) return std::nullopt;
+  if (!stored && MayPass(stored.error())) return tl::unexpected(stored.error().message);
   Listing listing{now, {}, stored ? "" : stored.error().message};
   if (stored) {
     for (const admin::Backups::Summary& backup : stored->backups) listing.ids.insert(backup.id);
@@ -325,22 +412,26 @@ std::optional<JobReconciler::Listing> JobReconciler::ListingOf(const Job& job, c
 
 NextPass JobReconciler::CheckFiles(Subject* subject) {
   const Job job = JobOf(*subject);
-  const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + kBackupSeenAfter;
-  if (Now() < seen) return kPollFiles;
   const auto nodes = NodesOf(*subject);
   if (!nodes) return tl::unexpected(nodes.error());
-  if (!nodes->unavailable.empty() || !CheckUrlAllowed(nodes->cluster, job.asks.url, job.restores)) return kPollFiles;
-  const std::optional<Listing> listing = ListingOf(job, *nodes);
-  if (!listing || listing->at < seen) return kPollFilesAgain;
+  const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + kBackupSeenAfter;
+  const bool unchecked = job.Reason() == kNotChecked;
+  if (Now() < seen && nodes->unavailable.empty()) return unchecked ? Duration(seen - Now()) : kPollFiles;
+  const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, job.restores);
+  tl::expected<Listing, std::string> listing = tl::unexpected(allowed ? "" : allowed.error().message);
+  if (allowed) listing = ListingOf(job, *nodes);
+  // What is known against the backup stays.
+  if (listing ? listing->at < seen : !job.IsComplete()) return kPollFilesAgain;
   JobState state{"Complete", "Complete", job.run ? job.run->message : ""};
-  if (!listing->error.empty()) {
+  if (!listing) {
+    state = {"Complete", kNotChecked, "it was complete, and its files cannot be checked now: " + listing.error()};
+  } else if (!listing->error.empty()) {
     state = {"Complete", kBackupsUnreadable, listing->error};
   } else if (!listing->ids.contains(job.backup)) {
     state = {"Complete", kBackupDeleted, fmt::format("{} is no longer in {}", job.backup, job.asks.url)};
   }
-  const Duration wait = listing->error.empty() ? kPollFiles : kPollFilesAgain;
-  const kube::Condition* ready = job.conditions.Get("Ready");
-  if (ready != nullptr && ready->reason == state.reason) return wait;
+  const Duration wait = listing && listing->error.empty() ? kPollFiles : kPollFilesAgain;
+  if (job.Reason() == state.reason && !unchecked) return wait;
   return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), wait);
 }
 

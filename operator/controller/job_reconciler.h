@@ -40,6 +40,10 @@ class JobReconciler final : public ResourceReconciler {
   // Finds the node of a job whose status was lost.
   NextPass Search(Subject* subject, const JobNodes& nodes);
   NextPass Begin(Subject* subject, const JobNodes& nodes);
+  NextPass BeginBackup(Subject* subject, const JobNodes& nodes);
+  NextPass BeginRestore(Subject* subject, const JobNodes& nodes);
+  // Notes the run, and asks the nodes. `backup`: of a restore.
+  NextPass Launch(Subject* subject, const JobNodes& nodes, const std::string& backup);
   // The backup that a restore is to use, or the state that the restore gets instead.
   tl::expected<std::string, JobState> ChooseBackup(const Job& job, const JobNodes& nodes) const;
   NextPass AskNodes(Subject* subject, const JobNodes& nodes);
@@ -48,10 +52,14 @@ class JobReconciler final : public ResourceReconciler {
   // Writes the state, and after an end also what outlives the status.
   NextPass Report(Subject* subject, const JobState& state, const std::optional<admin::Backup>& progress = std::nullopt);
   NextPass Close(Subject* subject);
+  // Gives a job that has lost its status the result in its annotation.
+  NextPass Recall(Subject* subject, const JobRun& run);
+  // A restore is Ready only while its cluster has the data that it has run on.
+  NextPass CheckData(Subject* subject, const JobRun& run);
   // A backup is Ready only while its folder has it.
   NextPass CheckFiles(Subject* subject);
-  // nullopt: the nodes do not tell.
-  std::optional<Listing> ListingOf(const Job& job, const JobNodes& nodes);
+  // An error: the nodes do not tell.
+  tl::expected<Listing, std::string> ListingOf(const Job& job, const JobNodes& nodes);
 
   kube::EventRecorder* const events_;
   const NodeAdminOptions nodes_;

@@ -263,7 +263,21 @@ Answer<void> ReadFirstRestore(const kube::LiveReader& reader, const ClusterSpec&
   return {};
 }
 
+// A cluster that an earlier release has opened during its first restore keeps its clients.
+Answer<bool> IsClosed(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status) {
+  if (!status.restore.IsPending() || status.ring_epoch == 0) return status.restore.IsPending();
+  const auto found = reader.Get(kube::Services(), spec.namespace_, spec.name);
+  if (!found) return tl::unexpected(found.error());
+  const Object service = found->value_or(Object{});
+  const json::value* selector = kube::Find(service, "spec.selector");
+  return selector == nullptr || !selector->is_object() || selector->get_object().contains(kClosedLabel);
+}
+
 }  // namespace
+
+bool HasWrongMark(const NodeView& node, const ClusterStatus& status) {
+  return !node.volume_uid.empty() && !node.volume_deleting && node.volume_unfilled != UnfilledMarkOf(status.restore);
+}
 
 RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const OperatorOptions& options,
                     const Observed& observed, std::vector<int> replicas) {
@@ -287,6 +301,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.replicas = std::move(replicas);
   if (!observed.restore_name_in_use)
     input.restore = {status.restore.state, observed.restore_url, observed.restore_backup};
+  input.closed = observed.closed;
   input.backup_authority = observed.backup_authority;
   input.pod_monitors = observed.pod_monitors;
   input.cert_manager = observed.cert_manager;
@@ -368,6 +383,9 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     if (const auto looked = ReadFirstRestore(reader, spec, status, &observed); !looked)
       return tl::unexpected(looked.error());
   }
+  const auto closed = IsClosed(reader, spec, status);
+  if (!closed) return tl::unexpected(closed.error());
+  observed.closed = *closed;
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
   if (status.ring_epoch > 0) {
@@ -376,7 +394,9 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
 
   const auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
   if (!leftovers) return tl::unexpected(leftovers.error());
-  observed.objects_current = leftovers->empty() && observed.stale_restore_uid.empty();
+  observed.objects_current =
+      leftovers->empty() && observed.stale_restore_uid.empty() &&
+      std::ranges::none_of(observed.nodes, [&status](const NodeView& node) { return HasWrongMark(node, status); });
   const std::vector<int> replicas(spec.racks.size(), 0);  // Ignored by the comparison.
   for (const RenderedObject& rendered : RenderAll(InputOf(spec, status, options, observed, replicas))) {
     const auto state = CompareObject(reader, spec, rendered);

@@ -22,8 +22,12 @@ kube::Object EntryIn(const kube::json::value* text) {
   return kube::ParseObject(text->get_string()).value_or(kube::Object{});
 }
 
+constexpr char kFirstRestoreKey[] = "first";
+
+std::string LogKeyOf(const Job& job) { return job.of_operator ? kFirstRestoreKey : job.Fingerprint(); }
+
 kube::Object EntryOf(const kube::Object& log, const Job& job) {
-  return EntryIn(kube::Find(log, "data." + job.Fingerprint()));
+  return EntryIn(kube::Find(log, "data." + LogKeyOf(job)));
 }
 
 // It lives as long as the volumes.
@@ -68,12 +72,39 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   const kube::Object entry{
       {"name", job.name}, {"uid", job.id}, {"clusterID", data_id}, {"at", kube::Time(client_->clock()->Wall())}};
   data[job.Fingerprint()] = kube::json::serialize(entry);
-  const auto written = log->empty()
+  if (const auto written = Write(*log, std::move(data)); !written) return tl::unexpected(written.error());
+  return std::nullopt;
+}
+
+kube::Answer<std::optional<RestoreLog::Source>> RestoreLog::FirstSource() {
+  const auto log = Read();
+  if (!log) return tl::unexpected(log.error());
+  const kube::Object first = EntryIn(kube::Find(*log, std::string("data.") + kFirstRestoreKey));
+  if (first.empty() || kube::StringAt(first, "clusterID") != kube::StringAt(cluster_, "status.clusterID"))
+    return std::nullopt;
+  return Source{kube::StringAt(first, "url"), kube::StringAt(first, "backup")};
+}
+
+kube::Answer<void> RestoreLog::ClaimFirst(const Job& job, const std::string& backup) {
+  const auto log = Read();
+  if (!log) return tl::unexpected(log.error());
+  kube::Object data;
+  data[kFirstRestoreKey] =
+      kube::json::serialize(kube::Object{{"uid", job.id},
+                                         {"clusterID", kube::StringAt(cluster_, "status.clusterID")},
+                                         {"at", kube::Time(client_->clock()->Wall())},
+                                         {"url", job.asks.url},
+                                         {"backup", backup}});
+  return Write(*log, std::move(data));
+}
+
+kube::Answer<void> RestoreLog::Write(const kube::Object& log, kube::Object data) {
+  const auto written = log.empty()
                            ? client_->Create(kube::ConfigMaps(), NewRestoreLog(cluster_, std::move(data)))
                            : client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_),
                                                  RestoreLogName(kube::NameOf(cluster_)), {{"data", std::move(data)}});
   if (!written) return tl::unexpected(written.error());
-  return std::nullopt;
+  return {};
 }
 
 kube::Answer<void> RestoreLog::Release(const Job& job) {
@@ -81,11 +112,8 @@ kube::Answer<void> RestoreLog::Release(const Job& job) {
   if (!log) return tl::unexpected(log.error());
   if (kube::StringAt(EntryOf(*log, job), "uid") != job.id) return {};
   kube::Object data;
-  data[job.Fingerprint()] = nullptr;
-  const auto written = client_->MergePatch(kube::ConfigMaps(), kube::NamespaceOf(cluster_),
-                                           RestoreLogName(kube::NameOf(cluster_)), {{"data", std::move(data)}});
-  if (!written) return tl::unexpected(written.error());
-  return {};
+  data[LogKeyOf(job)] = nullptr;
+  return Write(*log, std::move(data));
 }
 
 kube::Answer<void> SetOwnersOfRestoreLog(kube::RestClient* client, const std::string& namespace_,

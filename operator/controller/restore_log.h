@@ -19,12 +19,21 @@ class RestoreLog {
   // time of that one. A cluster with spec.restoreFrom goes on with the data of the earlier ones. kInvalid: the
   // ConfigMap belongs to something else.
   kube::Answer<std::optional<std::string>> Claim(const Job& job);
+  struct Source {
+    std::string url, backup;
+  };
+  // The backup of which a first restore may have written objects to this data; nullopt: none has.
+  kube::Answer<std::optional<Source>> FirstSource();
+  // Notes that the first restore `job` is about to write objects of this backup.
+  kube::Answer<void> ClaimFirst(const Job& job, const std::string& backup);
   // Forgets the restore, which has changed nothing.
   kube::Answer<void> Release(const Job& job);
 
  private:
   // Empty: there is none yet.
   kube::Answer<kube::Object> Read();
+  // Merges `data` into `log`, which Read has returned.
+  kube::Answer<void> Write(const kube::Object& log, kube::Object data);
 
   kube::RestClient* const client_;
   const kube::Object cluster_;

@@ -181,6 +181,16 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     const auto ready = [](const kube::ObjectRef& object) {
       return object && kube::Conditions::FromStatus(*object).IsTrue("Ready");
     };
+    // Whether a job can begin, and whether its result can be checked, depends on these.
+    const auto seen_by_jobs = [](const kube::ObjectRef& object) {
+      if (!object) return std::pair(false, std::string());
+      return std::pair(kube::Conditions::FromStatus(*object).IsTrue("Available"),
+                       kube::StringAt(*object, "status.clusterID"));
+    };
+    if (NeedsReconcile(before, after) || seen_by_jobs(before) != seen_by_jobs(after)) {
+      restores.WakeAllOf(key);
+      backups.WakeAllOf(key);
+    }
     if (!NeedsReconcile(before, after) && ready(before) == ready(after)) return;
     users.Wake(key);
     types.WakeAllOf(key);

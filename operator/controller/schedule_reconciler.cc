@@ -115,9 +115,13 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   admin::Client node = nodes_.connect(nodes->ready.front(), nodes_.operation_timeout);
   const auto stored = node.GetBackups(newest.asks.url);
   if (!stored) return Deletion{.error = stored.error().message};
+  const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(object));
+  if (!restores) return tl::unexpected(restores.error());
   // Each is deleted by its id, since others may add backups to the folder at any time.
   for (const std::string& id :
        schedule.Expired(stored->backups, newest, StringAt(nodes->cluster, "status.clusterID"))) {
+    // Nodes protect only the backup of a restore that runs. This one stays until the next backup.
+    if (std::ranges::count(*restores, id, &Job::ChosenBackup) > 0) continue;
     admin::BackupOperation asks;
     asks.url = newest.asks.url;
     asks.backup = id;
@@ -133,7 +137,7 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   for (const Job& backup : schedule.backups()) {
     if (&backup == &newest) break;
     const bool there = std::ranges::count(stored->backups, backup.backup, &admin::Backups::Summary::id) > 0;
-    const bool elsewhere = backup.asks.url != newest.asks.url && backup.conditions.IsTrue("Ready");
+    const bool elsewhere = backup.asks.url != newest.asks.url && backup.IsComplete();
     if (!backup.HasEnded() || there || elsewhere) continue;
     if (const auto deleted = DeleteResource(object, backup); !deleted) return tl::unexpected(deleted.error());
   }
@@ -196,7 +200,7 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
     active = true;
   }
   if (!trouble) trouble = schedule.Trouble();
-  if (schedule.suspended()) trouble.reset();
+  if (schedule.suspended() && trouble && trouble->reason == "BackupLate") trouble.reset();
 
   if (const Job* newest = schedule.NewestComplete()) {
     if (kube::IntAt(object, "spec.keep") > 0 && StringAt(object, "status.lastCleaned") != newest->name) {

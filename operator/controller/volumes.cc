@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "operator/cluster/objects.h"
 #include "operator/cluster/quantity.h"
 
 namespace dynamo::op {
@@ -34,6 +35,7 @@ void ReadVolume(const Object& claim, const std::string& cluster_uid, NodeView* n
   node->volume_requested = StringAt(claim, "spec.resources.requests.storage");
   node->volume_size = StringAt(claim, "status.capacity.storage");
   node->volume_asked = kube::AnnotationOf(claim, kAskedSizeAnnotation);
+  node->volume_unfilled = kube::AnnotationOf(claim, kUnfilledAnnotation);
   node->volume_class = StringAt(claim, "spec.storageClassName");
   node->volume_owned = OwnedBy(claim, cluster_uid);
   for (const json::value& item : ArrayAt(claim, "status.conditions")) {

@@ -48,6 +48,8 @@ def run_schedule(kube: Kubernetes) -> None:
     kube.kubectl("wait", "--for=condition=Ready", "dyn/copy", "--timeout=240s")
     if not int(kube.kubectl("get", "dynamorestore/copy-initial", "--output=jsonpath={.status.objects}") or 0):
         raise Failed("the new cluster has no objects")
+    if "closed-for-restore" in kube.kubectl("get", "service/copy", "--output=jsonpath={.spec.selector}"):
+        raise Failed("the new cluster is Ready, and admits no clients")
     kube.kubectl("delete", "dyn/copy", "dynbs/demo-nightly", "dynamorestore/carts")
 
 

@@ -44,7 +44,9 @@ def refusals(kube: Kubernetes) -> str:
             raise Failed(f"a wrong {field} was accepted")
     kube.apply(resource("DynamoBackup", "elsewhere", url="file:///var/lib/dynamo"))
     await_reason(kube, "dynb/elsewhere", "UrlNotAllowed")
-    return f"{len(wrong)} fields and a url are refused"
+    kube.apply(resource("DynamoRestore", "unset", url=URL, type="default", bucket="carts", key=""))
+    await_reason(kube, "dynr/unset", "SpecInvalid")
+    return f"{len(wrong)} fields, a url and an empty key are refused"
 
 
 def schedule(kube: Kubernetes) -> str:

@@ -45,9 +45,10 @@ spec:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
                 url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder that all nodes share, as in file:///backups, or S3, as in s3://BUCKET/PREFIX."}
                 backup: {type: string, maxLength: 253, default: "", description: ID of the backup. Defaults to the latest.}
-                type: {type: string, maxLength: 1000, description: Restore only this bucket type.}
-                bucket: {type: string, maxLength: 10000, description: Restore only this bucket.}
-                key: {type: string, maxLength: 10000, description: Restore only this key.}
+                # Without nullable the API server would drop a field that has no value, and all would be restored.
+                type: {type: string, nullable: true, maxLength: 1000, description: Restore only this bucket type. An empty value fails the restore.}
+                bucket: {type: string, nullable: true, maxLength: 10000, description: Restore only this bucket. An empty value fails the restore.}
+                key: {type: string, nullable: true, maxLength: 10000, description: Restore only this key. An empty value fails the restore.}
                 replace: {type: boolean, default: false, description: "If true, objects return to their state in the backup. Otherwise those that exist stay as they are."}
             status:
               type: object
@@ -66,6 +67,7 @@ spec:
                 bytesWritten: {type: integer, format: int64, description: Bytes that were written to the backup.}
                 kept: {type: integer, format: int64, description: Objects that a restore left as they were.}
                 younger: {type: integer, format: int64, description: Objects among them that were written since it began.}
+                expired: {type: integer, format: int64, description: Keys of Redis that were left out because they have expired since the backup.}
                 gaps: {type: array, maxItems: 20, items: {type: string}, description: What may be missing or is damaged.}
                 startedAt: {type: string, format: date-time, description: Time when the first node was asked.}
                 endedAt: {type: string, format: date-time, description: Time when it ended.}

@@ -159,7 +159,15 @@ FakeAnswer FakeObjects::Create(const ObjectPath& path, Object object) {
 
 FakeAnswer FakeObjects::Apply(const ObjectPath& path, Object object) {
   if (kube::NameOf(object) != path.name) return FakeStatus(400, "BadRequest", "the name differs from that in the path");
-  return Get(path).status == 200 ? Merge(path, object) : Create(path, std::move(object));
+  const FakeAnswer now = Get(path);
+  if (now.status != 200) return Create(path, std::move(object));
+  // The selector of a Service is atomic: it is replaced as a whole.
+  const json::value* selector = kube::Find(now.body, "spec.selector");
+  if (path.plural == "services" && selector != nullptr && kube::Find(object, "spec.selector") != nullptr) {
+    Object& wanted = object["spec"].as_object()["selector"].as_object();
+    for (const auto& label : selector->as_object()) wanted.emplace(label.key(), nullptr);
+  }
+  return Merge(path, object);
 }
 
 FakeAnswer FakeObjects::MergePatch(const ObjectPath& path, const Object& patch) {

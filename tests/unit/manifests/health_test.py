@@ -77,6 +77,7 @@ class HealthTest(unittest.TestCase):
         for condition in ("Paused True Paused", "Hibernated True Hibernated"):
             self.assertEqual(health("DynamoCluster", "Ready False Progressing", condition), "Suspended: Ready")
         self.assertEqual(health("DynamoBackupSchedule", "Ready True Suspended"), "Suspended: Ready")
+        self.assertEqual(health("DynamoBackup", "Ready Unknown NotChecked"), "Suspended: Ready")
         for kind in ("DynamoRestore", "DynamoBucketType"):
             self.assertEqual(health(kind, "Ready False ClusterPaused"), "Suspended: Ready")
 

@@ -10,6 +10,7 @@
 
 #include "common/admin/metrics_text.h"
 #include "operator/cluster/cron.h"
+#include "operator/cluster/objects.h"
 #include "operator/cluster/spec.h"
 #include "tests/unit/operator/resource_world.h"
 #include "tests/unit/operator/world.h"
@@ -475,6 +476,31 @@ TEST_F(JobTest, BackupsThatOnlyCarryTheLabelOfAScheduleDoNotHideItsFailures) {
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
 }
 
+TEST_F(JobTest, BackupsOfOthersDoNotTakeThePlaceOfThoseOfASchedule) {
+  constexpr WallMicros kMinute = 60'000'000;
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  const Object labelled{{"labels", {{kScheduleLabel, "hourly"}}}};
+  Object owned = labelled;
+  owned["ownerReferences"] = OwnedBy(Get("backupschedules", "hourly"), DynamoBackupSchedules());
+  // Without the owner, into another folder, and too early.
+  for (const auto& [metadata, url, minutes_early] : std::vector<std::tuple<Object, const char*, WallMicros>>{
+           {labelled, kUrl, 1}, {owned, "s3://b/mine", 1}, {owned, kUrl, 30}}) {
+    const WallMicros due = (clock.Wall() / (60 * kMinute) + 1) * 60 * kMinute;
+    const std::string name = "hourly-" + std::to_string(due / kMinute);
+    clock.Advance(Duration(due - minutes_early * kMinute - clock.Wall()));
+    Add("backups", name, {{"url", url}}, metadata);
+    RunFor({});
+    EXPECT_EQ(StringAt(Get("backups", name), "status.backup").find("_hourly_") == std::string::npos,
+              metadata == labelled);
+    RunFor(Duration(due - clock.Wall()));
+    EXPECT_EQ(Said("backupschedules", "hourly"),
+              "False ObjectRefused: the DynamoBackup " + name + " already exists and belongs to something else");
+    EXPECT_NE(StringAt(Get("backupschedules", "hourly"), "status.lastComplete"), name);
+    RunFor(std::chrono::hours(1));
+    EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
+  }
+}
+
 TEST_F(JobTest, ScheduleRemembersAFailureUntilABackupIsComplete) {
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
   RunFor(std::chrono::hours(1));
@@ -517,6 +543,221 @@ TEST_F(JobTest, ScheduleReplacesABackupThatWaitsForAMistypedCluster) {
   SetAvailable(true);
   RunFor({});
   EXPECT_EQ(StoredIds().size(), 1u);
+}
+
+TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
+  StoreBackup("good");
+  for (const char* field : {"type", "bucket", "key"}) {
+    Object spec{{"type", "default"}, {"bucket", "carts"}, {"key", "ann"}};
+    spec[field] = "";
+    Add("restores", field, spec);
+    RunFor({});
+    EXPECT_THAT(Said("restores", field), StartsWith(std::string("False SpecInvalid: spec.") + field + " is empty"));
+  }
+  EXPECT_THAT(Asked(), IsEmpty());
+  EXPECT_EQ(ParseJob({{"spec", {{"key", nullptr}}}}).empty_name, "spec.key");
+}
+
+TEST_F(JobTest, RestoreIsReadyOnlyForTheDataThatItHasRunOn) {
+  StoreBackup("good");
+  Add("restores", "back");
+  RunFor({});
+  const Object exported{{"annotations", *kube::Find(Get("restores", "back"), "metadata.annotations")}};
+  SetClusterStatus({{"clusterID", "other"}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False OtherData"));
+  Delete("restores", "back");
+  Add("restores", "back", {}, exported);
+  Restore();
+  EXPECT_THAT(Said("restores", "back", "Stalled"), StartsWith("True OtherData"));
+  SetClusterStatus({{"clusterID", nullptr}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("Unknown NotChecked"));
+  SetAvailable(true);
+  RunFor({});
+  EXPECT_EQ(Said("restores", "back"), "True Complete: 7 objects") << "its volumes were adopted";
+  EXPECT_EQ(begun.size(), 1u);
+}
+
+TEST_F(JobTest, RestoreWithOnlyAStatusIsReadyUnlessThatIsOlderThanTheResource) {
+  const std::string yesterday = kube::Time(clock.Wall());
+  clock.Advance(std::chrono::hours(24));
+  for (const std::string name : {"upgraded", "exported"}) {
+    Add("restores", name);
+    const Object ready{{"type", "Ready"}, {"status", "True"}, {"reason", "Complete"}};
+    api.Do("PATCH", PathOf("restores", name) + "/status",
+           {{"status",
+             {{"state", "Complete"},
+              {"endedAt", name == "exported" ? yesterday : kube::Time(clock.Wall())},
+              {"conditions", json::array{ready}}}}});
+  }
+  RunFor({});
+  EXPECT_THAT(Said("restores", "upgraded"), StartsWith("True Complete"));
+  EXPECT_THAT(Said("restores", "exported"), StartsWith("Unknown NotChecked"));
+  EXPECT_THAT(Asked(), IsEmpty());
+}
+
+TEST_F(JobTest, BackupThatCannotBeCheckedIsNeitherReadyNorFailed) {
+  Add("backupschedules", "daily", {{"schedule", "@daily"}, {"keep", 1}});
+  RunFor(std::chrono::hours(2));
+  const std::string name = Names("backups").at(0);
+  SetAvailable(false);
+  RunFor(std::chrono::hours(1));
+  EXPECT_THAT(Said("backups", name), StartsWith("Unknown NotChecked"));
+  EXPECT_THAT(Said("backups", name, "Stalled"), StartsWith("False"));
+  EXPECT_EQ(Said("backupschedules", "daily"), "True Scheduled: ");
+  SetAvailable(true);
+  RunFor({});
+  EXPECT_EQ(Said("backups", name), "True Complete: 7 objects");
+  DeleteStored(StoredIds().at(0));
+  RunFor({});
+  SetAvailable(false);
+  RunFor({});
+  EXPECT_THAT(Said("backups", name), StartsWith("False BackupDeleted"));
+}
+
+TEST_F(JobTest, RestoreSaysWhatItHasLeftOut) {
+  StoreBackup("b1");
+  Add("restores", "back");
+  Restore(), EndJobs();
+  jobs.back().progress.kept = 1, jobs.back().progress.younger = 2, jobs.back().progress.expired = 3;
+  Restore();
+  EXPECT_EQ(Said("restores", "back"),
+            "True Complete: 7 objects; 1 were there already, and keep their values; 2 stay as clients have written or "
+            "deleted them meanwhile; 3 keys of Redis have expired since the backup");
+  EXPECT_EQ(kube::IntAt(Get("restores", "back"), "status.expired"), 3);
+}
+
+TEST_F(JobTest, RestoreThatFoundNothingMayBeCreatedAgain) {
+  StoreBackup("b1");
+  for (int time = 0; time < 2; ++time) {
+    Add("restores", "back", {{"type", "redis"}, {"bucket", "none"}});
+    Restore(), EndJobs();
+    jobs.back().progress.parts = jobs.back().progress.parts_done = 16, jobs.back().progress.expired = 1;
+    Restore();
+    EXPECT_EQ(Said("restores", "back"),
+              "False NothingRestored: backup b1 has only 1 expired keys of Redis under redis/none");
+    Delete("restores", "back");
+  }
+}
+
+TEST_F(JobTest, RestoreThatWasCancelledOnItsNodeSaysSoAndDoesNotRunAgain) {
+  StoreBackup("b1");
+  Add("restores", "back");
+  Restore();
+  jobs.back().progress.state = "failed", jobs.back().progress.parts = 16;
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), HasSubstr("cancelled"));
+  Delete("restores", "back");
+  Add("restores", "back");
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
+}
+
+TEST_F(JobTest, SuspendedScheduleStillReportsTrouble) {
+  Add("backupschedules", "lost", {{"schedule", "@hourly"}, {"cluster", "dmeo"}, {"suspend", true}});
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  clock.Advance(std::chrono::hours(1));
+  PassAll(), EndJobs("failed"), PassAll();
+  Patch("backupschedules", "hourly", {{"spec", {{"suspend", true}}}});
+  PassAll();
+  EXPECT_THAT(Said("backupschedules", "lost"), StartsWith("False ClusterMissing"));
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
+}
+
+TEST_F(JobTest, RestoreThatWaitsKeepsTheBackupThatWasTheLatest) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  const std::string latest = StoredIds().at(0);
+  Patch("clusters", "demo", {{"spec", {{"paused", true}}}});
+  SetAvailable(false);
+  Add("restores", "back");
+  RunFor(std::chrono::hours(1));
+  SetAvailable(true);
+  Pass("backups", Names("backups").back()), EndJobs();
+  for (int hour = 0; hour < 2; ++hour) RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre(latest, ::testing::_));
+  Patch("clusters", "demo", {{"spec", {{"paused", false}}}});
+  Restore();
+  EXPECT_EQ(begun.back().type + " " + begun.back().asks.backup, "restore " + latest);
+}
+
+TEST_F(JobTest, FirstRestoresOfAClusterWriteOneBackup) {
+  const auto again = [this](const char* url) {
+    Delete("restores", "demo-initial");
+    PassAll(), PassAll();
+    Add("restores", "demo-initial", {{"url", url}},
+        {{"labels", {{kManagedByLabel, kOperatorName}, {kClusterIdLabel, "0123abcd-4567"}}}});
+    PassAll();
+    return Said("restores", "demo-initial");
+  };
+  SetClusterStatus({{"restore", {{"state", "Pending"}}}});
+  StoreBackup("good");
+  EXPECT_THAT(again("s3://b/typo"), StartsWith("False Running"));
+  jobs.back().progress.state = "failed";
+  PassAll();
+  EXPECT_THAT(again(kUrl), StartsWith("False Running")) << "the first one has written nothing";
+  for (int time = 0; time < 2; ++time) EXPECT_THAT(again("s3://b/other"), StartsWith("False OtherBackup"));
+  StoreBackup("newer");
+  EXPECT_THAT(again(kUrl), StartsWith("False Running"));
+  EXPECT_EQ(begun.back().asks.backup, "good");
+}
+
+bool AdmitsClients(World* world) {
+  const Object service = world->api.Get("/api/v1/namespaces/shop/services/demo");
+  return !kube::Find(service, "spec.selector")->as_object().contains(kClosedLabel);
+}
+
+void CompleteFirstRestore(World* world) {
+  world->api.Do("PATCH", ResourceWorld::PathOf("restores", "demo-initial") + "/status",
+                {{"status", {{"state", "Complete"}}}});
+}
+
+TEST(FirstRestore, KeepsClientsAwayUntilItHasEnded) {
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  for (int turn = 0; turn < 20; ++turn) {
+    world.Turn(1);
+    ASSERT_FALSE(AdmitsClients(&world)) << turn;
+  }
+  const int pods = world.pods_made();
+  CompleteFirstRestore(&world);
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_TRUE(AdmitsClients(&world));
+  EXPECT_EQ(world.pods_made(), pods);
+}
+
+TEST(FirstRestore, OfAnEarlierReleaseKeepsItsClients) {
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/services/demo", {{"spec", {{"selector", {{kClosedLabel, nullptr}}}}}});
+  world.Turn(3);
+  EXPECT_TRUE(AdmitsClients(&world));
+}
+
+TEST(FirstRestore, GoesOnWhenItsVolumesAreAdopted) {
+  const std::string cluster = ResourceWorld::PathOf("clusters", "demo");
+  const std::string restore = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}, {"backup", "monday"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  const std::string id = StringAt(world.Cluster(), "status.clusterID");
+  const auto adopt = [&] {
+    world.api.Do("DELETE", cluster);
+    world.Act();
+    world.Apply({{"restoreFrom", nullptr}});
+    world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, id}}}}}});
+  };
+  adopt();
+  EXPECT_FALSE(world.RunUntilReady(20));
+  EXPECT_FALSE(AdmitsClients(&world));
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.url"), "s3://backups/old");
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.backup"), "monday");
+  CompleteFirstRestore(&world);
+  ASSERT_TRUE(world.RunUntilReady());
+  adopt();
+  EXPECT_TRUE(world.RunUntilReady()) << "filled volumes are not filled again";
 }
 
 TEST(FirstRestore, FillsANewClusterOnce) {
