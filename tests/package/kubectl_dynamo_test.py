@@ -26,6 +26,8 @@ elif "dyn" in arguments and "name" in arguments:
     print("dynamocluster.dynamo.internal/demo\\ndynamocluster.dynamo.internal/shop")
 elif "deployments" in arguments:
     print("dynamo-system")
+elif "--stdin" in arguments:
+    print("read " + sys.stdin.read())
 elif "dmeo" in arguments:
     sys.exit("dynamoclusters dmeo not found")
 elif "--previous" in arguments:
@@ -45,9 +47,10 @@ class Plugin(unittest.TestCase):
         (self.directory / "kubectl").chmod(0o755)
         (self.directory / "kubectl_complete-dynamo").symlink_to(PLUGIN)
 
-    def run_plugin(self, *arguments, program=PLUGIN, pods="False demo-default-0\nTrue demo-default-1"):
+    def run_plugin(self, *arguments, program=PLUGIN, pods="False demo-default-0\nTrue demo-default-1", typed=""):
         environment = {**os.environ, "PATH": f"{self.directory}:{os.environ['PATH']}", "PODS": pods}
-        return subprocess.run([program, *arguments], cwd=self.directory, env=environment, capture_output=True, text=True, timeout=60)
+        return subprocess.run([program, *arguments], cwd=self.directory, env=environment, input=typed, capture_output=True,
+                              text=True, timeout=60)
 
     def calls(self, *arguments, **options):
         """The arguments of each kubectl that the plugin runs; it must succeed."""
@@ -95,6 +98,13 @@ class Plugin(unittest.TestCase):
         self.assertEqual(self.calls("ctl", "demo", "--", "get", "-n")[-1][-3:], ["dynamoctl", "get", "-n"])
         logs = self.calls("logs", "demo", "--follow")[-1]
         self.assertEqual((logs[:3], logs[-1]), (["logs", "--selector", NODES], "--follow"))
+
+    def test_passes_standard_input_to_the_commands_that_read_it(self) -> None:
+        for arguments in (["put", "a/b/c", "-"], ["import", "-"], ["import", "/dev/stdin"], ["hash-password"],
+                          ["--password-file=/dev/stdin", "get", "a/b/c"]):
+            with self.subTest(arguments):
+                self.assertEqual(self.run_plugin("ctl", "demo", *arguments, typed="milk").stdout, "read milk\n")
+        self.assertNotIn("--stdin", self.calls("ctl", "demo", "put", "a/b/c", "value")[-1])
 
     def test_report_has_what_failed_and_no_secret(self):
         calls = self.calls("report", "demo")
