@@ -331,6 +331,31 @@ test('takes no error for a missing key', async () => {
   await page.locator('.object > .problem', { hasText: 'Unknown bucket type' }).waitFor();
 });
 
+test('takes no answer of a proxy for one of the node', async () => {
+  await write(1, 'proxied', 'milk');
+  const tab = await open(cluster.admin(1, '/console'));
+  await see(tab, 'The cluster is well');
+  const answerAs = (address, status, contentType, body) =>
+    tab.route(address, (route) => route.fulfill({ status, contentType, body }));
+  await answerAs(/by-name\/keys.*key=proxied/, 200, 'text/html', '<h1>Sign in</h1>');
+  await tab.goto(cluster.admin(1, '/console#keys/siblings/carts/proxied'));
+  await see(tab, 'a proxy answers 200 in place of the node');
+  await answerAs(/topology$/, 503, 'text/plain', 'no healthy upstream');
+  await see(tab, 'no healthy upstream');
+  assert.equal(await tab.getByText('No cluster yet').count(), 0);
+  await tab.context().close();
+});
+
+test('says how much of a binary value it leaves out, and shows an empty element', async () => {
+  await write(1, 'binary', Buffer.alloc(600, 0xff));
+  await page.goto(`${kPrefixed}#keys/siblings/carts/binary`);
+  await see(page, '88 B more');
+  const options = { method: 'POST', body: '{"add": ""}', headers: { 'Content-Type': 'application/json' } };
+  assert((await fetch(cluster.store(1, '/types/sets/buckets/empty/datatypes/one?w=3'), options)).ok);
+  await page.goto(`${kPrefixed}#keys/sets/empty/one`);
+  await page.locator('.elements li', { hasText: 'the empty string' }).waitFor();
+});
+
 test('shows a long text as text, wherever it is cut', async () => {
   await write(1, 'long', `x${'\u00e4'.repeat(40_000)}`);
   await page.goto(`${kPrefixed}#keys/siblings/carts/long`);
@@ -390,7 +415,7 @@ test('shows metadata as UTF-8, and writes the same bytes again', async () => {
   const author = Buffer.from('Zo\u00eb \u674e').toString('latin1');
   const headers = { 'X-Riak-Meta-Author': author, 'X-Riak-Meta-*a%20b': '%20%C3%BC' };
   const showsAll = async () => {
-    await see(page, 'x-riak-meta-author: Zo\u00eb \u674e');
+    await see(page, /x-riak-meta-author: Zo\u00eb \u674e/);
     await see(page, 'x-riak-meta-a b: \\x20\u00fc');
   };
   for (const value of ['one', 'two']) await write(1, 'authors', value, null, headers);

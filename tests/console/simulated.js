@@ -180,7 +180,8 @@ export function serve(answers) {
         incoming.pipe(passed);
       } else {
         const answer = answers[pathname];
-        const body = answer ? await answer(searchParams) : { error: 'not simulated', code: 'not_found' };
+        const error = pathname.includes('/operations/') ? 'unknown operation' : 'not simulated';
+        const body = answer ? await answer(searchParams) : { error, code: 'not_found' };
         response.writeHead(answer ? 200 : 404, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
       }
     } catch (error) {

@@ -48,6 +48,9 @@ async function refusalOf(response) {
   return new Refusal(status, message || `HTTP status ${status}`, headers.get('Dynamo-Sign-In'));
 }
 
+/** For a success that no node has sent, such as the page on which a proxy asks for a password. */
+export const notOfNode = ({ status }) => new Refusal(status, `a proxy answers ${status} in place of the node`, null);
+
 /** The response, if its status is one of `accept` or a success; otherwise throws a Refusal. */
 export async function request(path, { accept = [], headers = {}, ...options } = {}) {
   const token = sessionStorage.getItem(kToken);
@@ -63,8 +66,17 @@ export async function request(path, { accept = [], headers = {}, ...options } = 
     headers: { ...headers, ...own },
     ...options,
   });
-  const accepted = accept.includes(response.status) && !response.headers.get('Content-Type')?.startsWith('text/html');
-  if (!response.ok && !accepted) throw await refusalOf(response);
+  if (response.redirected) throw new Refusal(response.status, 'a proxy redirects to another page', null);
+  if (!response.ok && !accept.includes(response.status)) throw await refusalOf(response);
+  return response;
+}
+
+/** Like request, but `status` is an answer too if its error matches `words`: a proxy can send any status. */
+export async function requestOr(status, words, path, { accept = [], ...options } = {}) {
+  const response = await request(path, { accept: [status, ...accept], ...options });
+  if (response.status !== status) return response;
+  const refusal = await refusalOf(response);
+  if (!words.test(refusal.message)) throw refusal;
   return response;
 }
 
@@ -76,20 +88,31 @@ export const byName = (resource, parameters) =>
     .join('&')}`;
 
 /** Like request, for a key: the status 404 means that it has no value, since any other 404 is thrown. */
-export async function requestKey(path, { accept = [], ...options } = {}) {
-  const response = await request(path, { accept: [404, ...accept], ...options });
-  if (response.status !== 404) return response;
-  const refusal = await refusalOf(response);
-  if (!/^not ?found$/.test(refusal.message)) throw refusal;
-  return response;
+export const requestKey = (path, options) => requestOr(404, /^not ?found$/, path, options);
+
+/** The body of a response that a node sends as JSON. */
+export async function jsonOf(response) {
+  const text = await response.text();
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw notOfNode(response);
+  }
 }
 
-export const get = async (path) => (await request(path)).json();
+/** The body of a resource that is text, and no page. */
+export async function getText(path) {
+  const response = await request(path);
+  if (response.headers.get('Content-Type')?.startsWith('text/html')) throw notOfNode(response);
+  return response.text();
+}
+
+export const get = async (path) => jsonOf(await request(path));
 
 export const put = async (path, body) =>
-  (
-    await request(path, { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
-  ).json();
+  jsonOf(
+    await request(path, { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) }),
+  );
 
 /** Starts an operation of the admin API under a new id. */
 export const start = (operation, nodeID) => {

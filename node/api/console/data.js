@@ -1,5 +1,5 @@
 // What the page knows of the cluster, and keeps up to date while it is visible.
-import { get, request } from './api.js';
+import { get, getText, jsonOf, requestOr } from './api.js';
 
 const kHourMs = 3_600_000;
 export const kSlotMs = 10_000; // Members record one interval in each slot.
@@ -41,18 +41,18 @@ async function readMembers() {
 
 let topologyTag = null;
 async function readTopology() {
-  const response = await request('topology', { accept: [503] });
+  const response = await requestOr(503, /^this node has not joined a cluster/, 'topology');
   known.hasNoCluster = response.status === 503;
   const tag = response.headers.get('ETag');
   if (known.hasNoCluster || (known.topology && tag !== null && tag === topologyTag)) return;
-  known.topology = await response.json();
+  known.topology = await jsonOf(response);
   topologyTag = tag;
 }
 
 async function readChange() {
   const id = known.topology?.changeID;
-  const response = id ? await request(`operations/${encodeURIComponent(id)}`, { accept: [404] }) : null;
-  known.change = response?.ok ? await response.json() : null; // It may have ended meanwhile.
+  const response = id ? await requestOr(404, /^unknown operation/, `operations/${encodeURIComponent(id)}`) : null;
+  known.change = response?.ok ? await jsonOf(response) : null; // It may have ended meanwhile.
 }
 
 /** The members' answers to `path`; those that do not answer have an `error`. */
@@ -147,10 +147,7 @@ async function readMetrics() {
   if (!known.self) await readMembers();
   const read = async (id) => {
     const path = id === known.self.id ? 'metrics' : `nodes/${id}/metrics`;
-    const text = await request(path).then(
-      (response) => response.text(),
-      () => null,
-    );
+    const text = await getText(path).catch(() => null);
     return [id, text && parseMetrics(text)];
   };
   const ids = known.members.map((m) => m.id).filter((id) => id === known.self.id || id === shownMember);

@@ -2,11 +2,11 @@
 // Names are percent-encoded everywhere but on the screen, so that any bytes pass.
 import { h, s, lazily, link } from './dom.js';
 import { known } from './data.js';
-import { byName, forgetUser, get, request, requestKey, setUser, userName } from './api.js';
+import { byName, forgetUser, get, notOfNode, request, requestKey, setUser, userName } from './api.js';
 import { confirmed } from './dialog.js';
 import { parseMultipart } from './multipart.js';
 import { mark } from './overview.js';
-import { givenBucket, isDatabase, isLiteral, nextKeys, readRedisKey, redisKeyView } from './redis.js';
+import { givenBucket, isDatabase, isLiteral, itemLabel, nextKeys, readRedisKey, redisKeyView } from './redis.js';
 import {
   bytes,
   bytesOf,
@@ -84,6 +84,7 @@ async function readObject(type, bucket, key) {
   });
   const context = response.headers.get('X-Riak-Vclock');
   if (response.status === 404) return { missing: true, context };
+  if (context === null) throw notOfNode(response);
   const body = new Uint8Array(await response.arrayBuffer());
   const siblings =
     response.status === 300
@@ -129,8 +130,12 @@ const isPassedOn = ([name]) => /^(link|content-encoding)$/i.test(name);
 /** A header's value as text. */
 const headerText = (value) => visible(encodeBytes(value));
 
-/** [name, value] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'. */
-function metadataText([name, value]) {
+/**
+ * [name, value] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'.
+ * Names are in lower case, since a browser tells no other for a single value.
+ */
+function metadataText([written, value]) {
+  const name = written.toLowerCase();
   const [, prefix, encoded] = name.match(/^(x-riak-(?:meta|index)-)\*(.*)$/i) ?? [];
   if (!prefix) return [name, headerText(value)];
   return [prefix + visible(encoded), value.split(', ').map(visible).join(', ')];
@@ -150,7 +155,8 @@ async function write([type, bucket, key], question, { body, contentType, fields 
       .join('&'),
   };
   try {
-    await request(byName('keys', { type, bucket, key }), { method: 'PUT', headers, body });
+    const response = await request(byName('keys', { type, bucket, key }), { method: 'PUT', headers, body });
+    if (response.status !== 204) throw notOfNode(response);
     if (seen.path === path) readKey(type, bucket, key, changed);
   } catch (problem) {
     object.refused = `The value may not have been written: ${problem.message}`;
@@ -458,7 +464,7 @@ function dataView({ type, value }) {
       ? h(
           'ul',
           { class: 'elements' },
-          items.slice(0, 1000).map((item) => h('li', null, h('bdi', null, visible(encode(item))))),
+          items.slice(0, 1000).map((item) => h('li', null, itemLabel(item))),
         )
       : h('p', { class: 'counter' }, whole(value)),
     items?.length > 1000 && h('p', { class: 'soft' }, `and ${whole(items.length - 1000)} more`),

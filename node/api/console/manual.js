@@ -1,6 +1,6 @@
 // The manual: pages in Markdown, as far as they use it.
 import { h } from './dom.js';
-import { request } from './api.js';
+import { getText } from './api.js';
 
 export const kPages = {
   monitoring: 'Monitoring',
@@ -125,8 +125,7 @@ const texts = new Map();
 export function textOfPage(page, changed) {
   if (!texts.has(page)) {
     texts.set(page, undefined);
-    request(`console/manual/${page}.md`)
-      .then((response) => response.text())
+    getText(`console/manual/${page}.md`)
       .then((text) => {
         texts.set(page, text);
         changed();

@@ -1,7 +1,7 @@
 // Databases and keys of Redis, by the names that its clients know. In the address, as in dynamoctl, a bucket that begins
 // with '%' is a stored name: see node/core/redis/key_name.h.
 import { h, lazily } from './dom.js';
-import { byName, get, requestKey } from './api.js';
+import { byName, get, jsonOf, requestKey } from './api.js';
 import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, visibleText, whole } from './text.js';
 
 const kItemsMost = 1000; // Fields or members, on the screen.
@@ -36,12 +36,14 @@ const dataOf = (text) =>
 export async function readRedisKey(database, name) {
   const response = await requestKey(byName('redis', { bucket: database, key: name, limit: kItemsMost }));
   if (!response.ok) return { missing: true };
-  const { value, ...redis } = await response.json();
+  const { value, ...redis } = await jsonOf(response);
   return { redis, string: value === undefined ? null : dataOf(value), readAt: Date.now() };
 }
 
-function itemLabel(text, print = visible) {
+/** An element of a set, or a field or value of a hash. */
+export function itemLabel(text, print = visible) {
   const data = dataOf(text);
+  if (data.length === 0) return h('i', null, 'the empty string');
   let end = Math.min(data.length, kItemBytesMost);
   if (typeof text === 'string') while ((data[end] & 0xc0) === 0x80) ++end; // Not within a character.
   const shown = [...data.slice(0, end)].map((byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');

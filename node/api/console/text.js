@@ -109,10 +109,9 @@ export const encodeBytes = (text) => text.replace(/[^\w.~-]/g, (c) => `%${hex(c.
 /** A name from the address as the node encodes it: people type '+' and '&' as they are. */
 export const canonical = (typed) => typed.replace(/%(?![\da-f]{2})|[^%\w.~-]/giu, encode);
 
-/** A dump of the first bytes. */
-export function dump(data, most = 512) {
+function dump(data) {
   const lines = [];
-  for (let at = 0; at < Math.min(data.length, most); at += 16) {
+  for (let at = 0; at < data.length; at += 16) {
     const row = [...data.slice(at, at + 16)];
     const codes = row
       .map((b) => hex(b, 2))
@@ -126,10 +125,11 @@ export function dump(data, most = 512) {
 }
 
 const kTextMost = 64 << 10; // Of a value, on the screen.
+const kDumpMost = 512;
 
 /** A value as text, or as a dump if it is none. */
 export function valueText(body) {
   const text = textOf(body.slice(0, kTextMost), body.length > kTextMost);
-  const cut = body.length > kTextMost ? `\n… ${bytes(body.length - kTextMost)} more` : '';
-  return text === null && body.length <= kTextMost ? dump(body) : (text ?? dump(body)) + cut;
+  const rest = body.length - (text === null ? kDumpMost : kTextMost);
+  return (text ?? dump(body.slice(0, kDumpMost))) + (rest > 0 ? `\n… ${bytes(rest)} more` : '');
 }
