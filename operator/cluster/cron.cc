@@ -7,6 +7,7 @@
 #include <cctype>
 #include <charconv>
 #include <chrono>
+#include <cmath>
 #include <sstream>
 #include <utility>
 
@@ -70,19 +71,23 @@ std::optional<uint64_t> BitsOf(std::string_view part, const CronField& field) {
 
 bool Has(uint64_t bits, int number) { return (bits >> number & 1) != 0; }
 
-// Such as 6h or 1h30m. nullopt: it is no whole number of minutes.
+// Such as 6h, 1.5h or 1h30m. nullopt: it is no whole number of minutes.
 std::optional<WallMicros> IntervalIn(std::string_view text) {
-  uint64_t seconds = 0;
+  constexpr WallMicros kMinuteMicros = 60 * kSecondMicros;
+  double seconds = 0;
   while (!text.empty()) {
-    uint32_t number = 0;
-    const auto [unit, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || unit == text.data() + text.size()) return std::nullopt;
-    const uint64_t factor = *unit == 'h' ? 3600 : *unit == 'm' ? 60 : *unit == 's' ? 1 : 0;
+    const size_t unit = text.find_first_not_of("0123456789.");
+    if (unit == std::string_view::npos) return std::nullopt;
+    double number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + unit, number);
+    const int factor = text[unit] == 'h' ? 3600 : text[unit] == 'm' ? 60 : text[unit] == 's' ? 1 : 0;
     seconds += factor * number;
-    if (factor == 0 || seconds > uint64_t{kDaysMax} * 86'400) return std::nullopt;
-    text.remove_prefix(static_cast<size_t>(unit + 1 - text.data()));
+    if (error != std::errc() || end != text.data() + unit || factor == 0 || seconds > kDaysMax * 86'400.0)
+      return std::nullopt;
+    text.remove_prefix(unit + 1);
   }
-  return seconds == 0 || seconds % 60 != 0 ? std::nullopt : std::optional(seconds * kSecondMicros);
+  const auto micros = static_cast<WallMicros>(std::llround(seconds * kSecondMicros));
+  return micros == 0 || micros % kMinuteMicros != 0 ? std::nullopt : std::optional(micros);
 }
 
 }  // namespace

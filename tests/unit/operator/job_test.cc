@@ -65,7 +65,10 @@ TEST(Cron, TakesWhatACronJobTakes) {
   EXPECT_EQ(CronTimeAfter("0 2 ? * SAT", kThursday), "2026-12-26T02:00:00Z");
   EXPECT_EQ(CronTimeAfter("0 2 * Jan mon-wed", kThursday), "2027-01-04T02:00:00Z");
   EXPECT_EQ(CronTimeAfter("0 2 */2 * 1", kThursday), "2026-12-25T02:00:00Z") << "either day, since a step restricts";
-  for (const char* wrong : {"@often", "@every 10s", "@every 1d", "@daily 2", "CRON_TZ=UTC 0 2 * * *", "0 2 * sun *"})
+  EXPECT_EQ(CronTimeAfter("@every 1.5h", kThursday), "2026-12-24T04:30:00Z");
+  EXPECT_EQ(CronTimeAfter("@every 1.1h", kThursday), CronTimeAfter("@every 66m", kThursday));
+  for (const char* wrong : {"@every 1.5m", "@every 1.5.0h", "@every .h", "@every -1h", "@every 60", "@often",
+                            "@every 10s", "@every 1d", "@daily 2", "CRON_TZ=UTC 0 2 * * *", "0 2 * sun *"})
     EXPECT_EQ(CronTimeAfter(wrong, kThursday), "refused") << wrong;
 }
 
