@@ -21,6 +21,13 @@ using kube::Object;
 using kube::StringAt;
 namespace json = kube::json;
 
+// In a pod. The only list that merging multiplies.
+constexpr std::string_view kRequiredTerms =
+    "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
+
+// `removes`: a null removes the field. `to_terms`: the rest of kRequiredTerms; empty: they are elsewhere.
+void MergeFields(const Object& over, bool removes, std::string_view to_terms, Object* rendered);
+
 // The field that tells the items of a list apart; null: the list is a single value.
 const char* ItemKeyOf(std::string_view list) {
   static const std::map<std::string_view, const char*> keys = {
@@ -43,7 +50,7 @@ void MergeItems(const json::array& over, const char* key, json::array* items) {
     if (name.empty() || same == items->end()) {
       items->push_back(item);
     } else {
-      MergeTemplate(item.get_object(), &same->get_object());
+      MergeFields(item.get_object(), /*removes=*/false, "", &same->get_object());
     }
   }
 }
@@ -64,7 +71,7 @@ json::array TermsOfBoth(const json::array& some, const json::array& others) {
   for (const json::value& one : some) {
     for (const json::value& other : others) {
       Object term = one.get_object();
-      MergeTemplate(other.get_object(), &term);
+      MergeFields(other.get_object(), /*removes=*/false, "", &term);
       both.push_back(std::move(term));
     }
   }
@@ -72,13 +79,13 @@ json::array TermsOfBoth(const json::array& some, const json::array& others) {
 }
 
 // Both lists have objects only.
-void MergeLists(std::string_view name, const json::array& over, json::array* items) {
+void MergeLists(std::string_view name, bool are_terms, const json::array& over, json::array* items) {
   static const std::set<std::string_view> added = {"tolerations", "matchExpressions", "matchFields",
                                                    "requiredDuringSchedulingIgnoredDuringExecution",
                                                    "preferredDuringSchedulingIgnoredDuringExecution"};
   if (const char* key = ItemKeyOf(name)) {
     MergeItems(over, key, items);
-  } else if (name == "nodeSelectorTerms") {
+  } else if (are_terms) {
     *items = TermsOfBoth(*items, over);
   } else if (name == "topologySpreadConstraints") {
     for (const json::value& item : over) {
@@ -93,8 +100,8 @@ void MergeLists(std::string_view name, const json::array& over, json::array* ite
   }
 }
 
-// `removes`: a null removes the field.
-void MergeFields(const Object& over, bool removes, Object* rendered) {
+void MergeFields(const Object& over, bool removes, std::string_view to_terms, Object* rendered) {
+  const size_t dot = to_terms.find('.');
   for (const auto& [name, value] : over) {
     const bool removable = removes || name == "securityContext" || name == "resources";
     if (value.is_null()) {
@@ -103,9 +110,11 @@ void MergeFields(const Object& over, bool removes, Object* rendered) {
     }
     json::value& there = (*rendered)[name];
     if (there.is_object() && value.is_object()) {
-      MergeFields(value.get_object(), removable, &there.get_object());
+      const bool on_path = dot != std::string_view::npos && std::string_view(name) == to_terms.substr(0, dot);
+      MergeFields(value.get_object(), removable, on_path ? to_terms.substr(dot + 1) : "", &there.get_object());
     } else if (there.is_array() && value.is_array() && AreObjects(there.get_array()) && AreObjects(value.get_array())) {
-      MergeLists(name, value.get_array(), &there.get_array());
+      MergeLists(name, name == "nodeSelectorTerms" && to_terms == "nodeSelectorTerms", value.get_array(),
+                 &there.get_array());
     } else {
       there = value;
     }
@@ -158,18 +167,6 @@ Status CheckListSizes(const json::value& value, const std::string& where) {
     }
   }
   return {};
-}
-
-// TermsOfBoth copies each term once for each term of the other affinity. A term is an object, so braces bound them.
-Status CheckCombinedAffinity(const Object& of_pod, const json::value* of_template) {
-  constexpr size_t kCombinedBytesMax = size_t{1} << 20;
-  if (of_template == nullptr || of_pod.empty()) return {};
-  const std::string one = json::serialize(of_pod), other = json::serialize(*of_template);
-  const auto objects_in = [](const std::string& text) { return static_cast<size_t>(std::ranges::count(text, '{')); };
-  if (one.size() * objects_in(other) + other.size() * objects_in(one) <= kCombinedBytesMax) return {};
-  return Fail(
-      Errc::kInvalidArgument,
-      "spec.podTemplate.spec.affinity: is too large to be combined with spec.pod.affinity; use only one of them");
 }
 
 struct Decided {
@@ -307,7 +304,24 @@ Status CheckVolumes(const Object& pod, const std::string& where, const ClusterSp
 
 }  // namespace
 
-void MergeTemplate(const Object& over, Object* rendered) { MergeFields(over, /*removes=*/false, rendered); }
+void MergeTemplate(const Object& over, Object* rendered) {
+  MergeFields(over, /*removes=*/false, kRequiredTerms, rendered);
+}
+
+size_t BytesAddedToTerms(const Object& pods, const ClusterSpec& spec) {
+  constexpr size_t kZoneExpressionBytes = 90;  // Without the name of the zone.
+  const json::array& some = kube::ArrayAt(spec.affinity, kRequiredTerms.substr(kRequiredTerms.find("nodeAffinity")));
+  const json::array& others = kube::ArrayAt(pods, kRequiredTerms);
+  size_t terms = std::max(some.size(), others.size()), combined = 0, zone = 0;
+  if (!some.empty() && !others.empty() && some != others) {
+    terms = some.size() * others.size();
+    combined = json::serialize(some).size() * (others.size() - 1) + json::serialize(others).size() * (some.size() - 1);
+  }
+  for (const RackSpec& rack : spec.racks) {
+    if (!rack.zone.empty()) zone = std::max(zone, kZoneExpressionBytes + rack.zone.size());
+  }
+  return combined + terms * zone;
+}
 
 std::vector<std::string> IgnoredConstraints(const Object& pods, const json::array& rendered) {
   std::vector<std::string> ignored;
@@ -343,7 +357,6 @@ Status CheckPodTemplate(const Object& pods, const ClusterSpec& spec) {
       !shapes)
     return shapes;
   if (auto affinity = CheckAffinity(pod, field); !affinity) return affinity;
-  if (auto both = CheckCombinedAffinity(spec.affinity, pod.if_contains("affinity")); !both) return both;
   if (auto sizes = CheckListSizes(*body, field); !sizes) return sizes;
   if (auto volumes = CheckVolumes(pod, field, spec); !volumes) return volumes;
   return CheckContainers(pod, field, spec);

@@ -16,6 +16,10 @@ namespace dynamo::op {
 // removes a field of a securityContext or of resources.
 void MergeTemplate(const kube::Object& over, kube::Object* rendered);
 
+// An upper bound of what a pod's required terms grow by as JSON, when those of the template `pods` are combined with
+// those of `spec` and get the rack's zone. Builds none of them. Nothing else of a spec occurs in a pod many times.
+size_t BytesAddedToTerms(const kube::Object& pods, const ClusterSpec& spec);
+
 // kInvalidArgument: the template changes what the operator decides for `spec`, or is malformed. The message names the
 // field.
 Status CheckPodTemplate(const kube::Object& pods, const ClusterSpec& spec);

@@ -38,9 +38,10 @@ int SmallAt(const Object& object, std::string_view path, int otherwise) {
   return number >= 0 && number <= 1'000'000 ? static_cast<int>(number) : -1;
 }
 
-Object ObjectAt(const Object& object, std::string_view path) {
+const Object& ObjectAt(const Object& object, std::string_view path) {
+  static const Object none;
   const json::value* value = Find(object, path);
-  return value != nullptr && value->is_object() ? value->get_object() : Object{};
+  return value != nullptr && value->is_object() ? value->get_object() : none;
 }
 
 // YAML may hold a quantity as a number.
@@ -310,7 +311,7 @@ Status ReadPod(const Object& object, ClusterSpec* spec) {
 
 // Every StatefulSet and every pod has a copy of nearly any field, and the operator reads them all. Parsed, and with the
 // managedFields of Kubernetes, a copy takes about 40 times the bytes of its text.
-Status CheckSpecSize(const Object& object, size_t racks) {
+Status CheckSpecSize(const Object& object, const ClusterSpec& spec) {
   size_t bytes = 0;
   std::pair<size_t, std::string> largest;
   for (const auto& [name, value] : ObjectAt(object, "spec")) {
@@ -319,18 +320,39 @@ Status CheckSpecSize(const Object& object, size_t racks) {
     bytes += size;
     largest = std::max(largest, std::pair(size, std::string(name)));
   }
-  const size_t bytes_max = std::min(kSpecBytesMax, kSpecBytesMaxOfAllRacks / racks);
-  if (bytes <= bytes_max) return {};
+  const size_t bytes_max = std::min(kSpecBytesMax, kSpecBytesMaxOfAllRacks / spec.racks.size());
+  if (bytes <= bytes_max) {
+    const size_t rendered = bytes + BytesAddedToTerms(ObjectAt(object, "spec.podTemplate"), spec);
+    if (rendered <= bytes_max) return {};
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("spec.pod.affinity or spec.podTemplate.spec.affinity: too many nodeSelectorTerms; combined "
+                            "with each other and with a rack's zone, they give the spec {} bytes as JSON, and this "
+                            "cluster's may have {}. Use only one of the two fields, and fewer terms with more values",
+                            rendered, bytes_max));
+  }
   return Fail(Errc::kInvalidArgument,
               fmt::format("spec.{}: too large; the spec has {} bytes as JSON, and this cluster's may have {}. Move "
                           "scripts and variables into a ConfigMap, and name that in a volume or in envFrom",
                           largest.second, bytes, bytes_max));
 }
 
+// There is one Service, so this limit is the same for any number of racks.
+Status CheckServiceSize(const Object& service) {
+  const size_t bytes = json::serialize(service).size();
+  if (bytes <= kSpecBytesMax) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("spec.serviceTemplate: too large; it has {} bytes as JSON, and may have {}. Create a Service "
+                          "of your own with the same selector",
+                          bytes, kSpecBytesMax));
+}
+
 // Must follow ReadConfig, ReadPod and ReadAdmin.
 Status ReadTemplates(const Object& object, ClusterSpec* spec) {
-  const Object pods = ObjectAt(object, "spec.podTemplate"), service = ObjectAt(object, "spec.serviceTemplate");
-  if (const Status checked = CheckServiceTemplate(service, *spec)) {
+  const Object& pods = ObjectAt(object, "spec.podTemplate");
+  const Object& service = ObjectAt(object, "spec.serviceTemplate");
+  Status checked = CheckServiceSize(service);
+  if (checked) checked = CheckServiceTemplate(service, *spec);
+  if (checked) {
     spec->service_template = service;
   } else {
     spec->service_refused = Trouble{"SpecInvalid", checked.error().message, /*of_service=*/true};
@@ -341,7 +363,7 @@ Status ReadTemplates(const Object& object, ClusterSpec* spec) {
                   fmt::format("spec.serviceAccount.annotations.{}: must be a string", std::string_view(name)));
     spec->service_account_annotations[name] = value;
   }
-  if (auto fits = CheckSpecSize(object, spec->racks.size()); !fits) return fits;
+  if (auto fits = CheckSpecSize(object, *spec); !fits) return fits;
   if (auto valid = CheckPodTemplate(pods, *spec); !valid) return valid;
   for (const char* list : {"spec.containers", "spec.initContainers"}) {
     for (const json::value& item : ArrayAt(pods, list)) {

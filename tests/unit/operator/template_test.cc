@@ -146,7 +146,7 @@ TEST(PodTemplate, CannotReplaceHandlersVolumesOrTheNode) {
       {pods(R"("initContainers": [{"name": "node", "image": "x"}])"), "initContainers[node]: cannot be set"},
       {pods(R"("containers": {"name": "node"})"), "spec.containers: must be a list of objects"},
       {pods(R"("affinity": {"nodeAffinity": []})"), "spec.affinity.nodeAffinity: must be an object"},
-      {pods(wide_affinity) + R"(, "pod": {)" + wide_affinity + "}", "too large to be combined with spec.pod.affinity"},
+      {pods(wide_affinity) + R"(, "pod": {)" + wide_affinity + "}", "accepted"},  // Equal terms are not combined.
       {pods(wide_affinity), "accepted"},
       {pods(R"("tolerations": )" + json::serialize(json::array(2001, Object{}))), "may have at most 2000 items"},
       {pods(R"("nodeName": "n1")"), "spec.nodeName: cannot be set"},
@@ -162,6 +162,48 @@ TEST(PodTemplate, CannotReplaceHandlersVolumesOrTheNode) {
                 HasSubstr(expected))
         << fields;
   }
+}
+
+TEST(PodTemplate, CountsTermsAsTheyAreRendered) {
+  const auto affinity = [](size_t terms) {
+    return R"({"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": )" +
+           json::serialize(json::array(terms, Object{})) + "}}}}";
+  };
+  const auto refusal = [&affinity](size_t of_pod, size_t of_template, int racks, const char* zone) {
+    json::array all;
+    for (int i = 0; i < racks; ++i) all.push_back(Object{{"name", "r" + std::to_string(i)}, {"zone", zone}});
+    const ClusterSpec spec =
+        SpecOfText(R"({"replicas": 32, "racks": )" + json::serialize(all) + R"(, "pod": )" + affinity(of_pod) +
+                   R"(, "podTemplate": {"spec": )" + affinity(of_template) + "}}");
+    return spec.refused.value_or(Trouble{}).message;
+  };
+  const auto too_many = HasSubstr("too many nodeSelectorTerms");
+  EXPECT_EQ(refusal(20, 21, 1, "z"), "");
+  EXPECT_EQ(refusal(20, 21, 32, ""), "");
+  EXPECT_THAT(refusal(20, 21, 32, "z"), too_many);
+  EXPECT_THAT(refusal(200, 201, 1, ""), too_many);
+  EXPECT_EQ(refusal(200, 200, 1, "z"), "") << "equal terms are not combined";
+  EXPECT_THAT(refusal(1000, 0, 1, "z"), too_many);
+  EXPECT_THAT(refusal(0, 1000, 1, "z"), too_many);
+}
+
+TEST(PodTemplate, MultipliesNoOtherList) {
+  const std::string sidecar = R"({"name": "logs", "image": "x", "nodeSelectorTerms": [{}, {"a": )";
+  const Object pods = PodsOfText(R"({"podTemplate": {"spec": {"containers": [)" + sidecar + "1}]}," + sidecar +
+                                 "2}]}," + sidecar + "3}]}]}}}");
+  EXPECT_EQ(kube::ArrayAt(kube::ArrayAt(pods, "containers").at(1).as_object(), "nodeSelectorTerms").size(), 2u);
+}
+
+TEST(ServiceTemplate, ThatIsTooLargeLeavesOnlyTheServiceAsItIs) {
+  const auto annotated = [](size_t kib) {
+    return SpecOfText(R"({"serviceTemplate": {"metadata": {"annotations": {"a": ")" + std::string(kib << 10, 'x') +
+                      R"("}}}})");
+  };
+  EXPECT_FALSE(annotated(63).service_refused);
+  const ClusterSpec spec = annotated(64);
+  EXPECT_THAT(spec.service_refused.value_or(Trouble{}).message, HasSubstr("spec.serviceTemplate: too large"));
+  EXPECT_TRUE(spec.service_template.empty());
+  EXPECT_FALSE(spec.refused);
 }
 
 TEST(PodTemplate, KeepsTheZoneAndTheTermsOfThePodInEachTerm) {
