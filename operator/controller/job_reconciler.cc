@@ -21,6 +21,8 @@ constexpr Duration kPollFilesAgain = std::chrono::minutes(10);  // After the fol
 constexpr WallMicros kSilenceMax = 5 * WallMicros{60'000'000};
 // The backups of one folder share a listing for so long. A node may see a new backup in a shared folder that late.
 constexpr WallMicros kListingAgeMax = 10 * WallMicros{60'000'000}, kBackupSeenAfter = 2 * WallMicros{60'000'000};
+// Of all listings together. One that does not fit is not shared.
+constexpr size_t kListingsBytesMax = size_t{8} << 20, kListedItemBytes = 100;
 
 const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
   const auto found = std::ranges::find(nodes.ready, name, &NodeView::name);
@@ -406,8 +408,13 @@ tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const
   if (stored) {
     for (const admin::Backups::Summary& backup : stored->backups) listing.ids.insert(backup.id);
   }
+  listing.bytes = kListedItemBytes + key.size() + listing.error.size();
+  for (const std::string& id : listing.ids) listing.bytes += kListedItemBytes + id.size();
   const std::lock_guard lock(mutex_);
-  return listings_[key] = std::move(listing);
+  size_t bytes = listing.bytes;
+  for (const auto& kept : listings_) bytes += kept.second.bytes;
+  if (bytes <= kListingsBytesMax) listings_[key] = listing;
+  return listing;
 }
 
 NextPass JobReconciler::CheckFiles(Subject* subject) {

@@ -30,6 +30,7 @@ class JobReconciler final : public ResourceReconciler {
     WallMicros at = 0;
     std::set<std::string> ids;
     std::string error;  // Why the node could not list the folder.
+    size_t bytes = 0;   // Roughly, in memory.
   };
 
   NextPass Pass(Subject* subject) override;

@@ -140,6 +140,19 @@ TEST_F(JobTest, RunsOnOneNodeAndIsReadyWhileItsFolderHasIt) {
   EXPECT_THAT(Asked(), ElementsAre("demo-a-0 backup"));
 }
 
+TEST_F(JobTest, KeepsAListingUnlessItIsTooLarge) {
+  Add("backups", "monday");
+  Backup(), EndJobs(), Backup();
+  RunFor(std::chrono::hours(1));
+  const auto lose = [this] { DeleteStored("b1"); };
+  Pass("backups", "monday", lose);
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+  StoreBackup("b1");
+  StoreBackup(std::string(size_t{8} << 20, 'x'));
+  Pass("backups", "monday", lose);
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("False BackupDeleted"));
+}
+
 TEST_F(JobTest, ReportsGapsAndFailures) {
   for (const auto& [state, gaps, expected] :
        std::vector<std::tuple<const char*, std::vector<std::string>, const char*>>{

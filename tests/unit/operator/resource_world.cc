@@ -136,7 +136,7 @@ http::Answer ResourceWorld::AnswerAsApiServer(const http::Request& request) {
   return {500, {}, kube::json::serialize(testing::FakeStatus(500, "InternalError", "etcd is away").body)};
 }
 
-bool ResourceWorld::Pass(const std::string& plural, const std::string& name) {
+bool ResourceWorld::Pass(const std::string& plural, const std::string& name, const std::function<void()>& between) {
   dead_ = false;
   api.set_time(kube::Time(clock.Wall()));
   kube::EventRecorder events(client_.get(), Logger(), "test");
@@ -151,6 +151,10 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name) {
   } else {
     const kube::Resource* resource = plural == "backups" ? &DynamoBackups() : &DynamoRestores();
     reconciler = std::make_unique<JobReconciler>(client_.get(), &events, Logger(), resource, nodes_);
+  }
+  if (between) {
+    reconciler->Reconcile("shop/" + name);
+    between();
   }
   return !reconciler->Reconcile("shop/" + name).failed;
 }

@@ -55,7 +55,8 @@ class ResourceWorld {
   // ---- The operator. Each pass is that of a new process.
 
   // `name`: of the resource; for users, of the cluster. Returns whether it has succeeded.
-  bool Pass(const std::string& plural, const std::string& name);
+  // With `between`, the same reconciler passes twice.
+  bool Pass(const std::string& plural, const std::string& name, const std::function<void()>& between = nullptr);
   void PassAll();
 
   // ---- The nodes
