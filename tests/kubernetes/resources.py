@@ -33,6 +33,7 @@ def value(kube: Kubernetes) -> str:
 def refusals(kube: Kubernetes) -> str:
     wrong = [("spec.cluster", resource("DynamoBackup", "x", cluster="?watch=true", url=URL)),
              ("spec.grants[0].permissions[0]", resource("DynamoUser", "x", grants=[{"permissions": ["riak_kv.listkeys"]}])),
+             ("spec.typeName", resource("DynamoBucketType", "x", typeName="t" * 65)),
              ("spec.passwordSecret.name", resource("DynamoUser", "x", passwordSecret={"name": ".."}))]
     for field, text in wrong:
         try:

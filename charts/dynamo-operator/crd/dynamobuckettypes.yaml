@@ -40,7 +40,7 @@ spec:
                 - {rule: "self.cluster == oldSelf.cluster && self.typeName == oldSelf.typeName && self.policy == oldSelf.policy && self.durability == oldSelf.durability && has(self.datatype) == has(oldSelf.datatype) && (!has(self.datatype) || self.datatype == oldSelf.datatype)", message: only replicas can be changed}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
-                typeName: {type: string, minLength: 1, maxLength: 100, pattern: "^[-_A-Za-z0-9]+$", description: Name of the bucket type.}
+                typeName: {type: string, minLength: 1, maxLength: 64, pattern: "^[-_A-Za-z0-9]+$", description: Name of the bucket type.}
                 datatype: {type: string, enum: [counter, set, gset], description: "What the buckets hold. If not set, objects."}
                 policy: {type: string, enum: [siblings, lww], default: siblings, description: "What becomes of concurrent writes: both stay (siblings), or the last one (lww)."}
                 durability: {type: string, enum: [sync, interval, memory], default: sync, description: "When a write is acknowledged: once it is on disk (sync), or before."}

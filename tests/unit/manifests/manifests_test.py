@@ -49,6 +49,11 @@ class ManifestsTest(unittest.TestCase):
         for field, words in ignored:
             self.assertTrue(re.search(rf' {field}: \{{.*message: "{re.escape(words)}"', definition), field)
 
+    def test_the_definition_takes_no_longer_name_of_a_type_than_the_nodes(self) -> None:
+        most = re.findall(r"kTypeNameBytesMax = (\d+);", text("node", "core", "ring", "type_change.cc"))[0]
+        self.assertIn(f"typeName: {{type: string, minLength: 1, maxLength: {most},",
+                      text("charts", "dynamo-operator", "crd", "dynamobuckettypes.yaml"))
+
     def test_the_values_of_the_chart_are_texts_where_kubernetes_wants_texts(self) -> None:
         values = json.loads(text("charts", "dynamo-operator", "values.schema.json"))["properties"]
         for texts in (values["podAnnotations"], values["nodeSelector"], values["serviceAccount"]["properties"]["annotations"]):
