@@ -17,7 +17,7 @@ data:
 
     local failed = holds.Degraded or holds.Stalled
     if failed then return health("Degraded", failed) end
-    local stopped = {Suspended = true, ClusterPaused = true, NotChecked = true}
+    local stopped = {Suspended = true, ClusterPaused = true, NotChecked = true, Hibernated = true}
     if holds.Paused or holds.Hibernated or stopped[ready.reason] then return health("Suspended", ready) end
     if holds.Ready then return health("Healthy", ready) end
     -- Clusters and jobs report above that they need a person. The other kinds tell it by their reason.

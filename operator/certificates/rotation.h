@@ -69,9 +69,6 @@ struct CertificatesView {
   std::vector<ExternalCertificate> external;
   // The spec requests certificates from cert-manager, but the nodes still use the operator's.
   bool moves_to_cert_manager = false;
-  std::string client_authorities;  // CA certificates (PEM) that clients need; empty: unknown.
-  // Login for clients, if the Secret of users has one; otherwise empty.
-  std::string username = {}, password = {};
 };
 
 struct CertificateStep {

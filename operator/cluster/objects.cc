@@ -26,10 +26,20 @@ Object Port(const char* name, int port) {
 }
 
 // A field that is refused could change all other objects.
-bool IsAlwaysKnown(const RenderedObject& rendered) {
+bool IsAlwaysKnown(const RenderInput& input, const RenderedObject& rendered) {
+  if (input.encrypted && IsBinding(*input.spec, rendered)) return true;
   static const std::set<std::string> kinds = {
       "ServiceAccount", "Role", "RoleBinding", "Service", "NetworkPolicy", "PodDisruptionBudget", "DynamoRestore"};
   return kinds.contains(rendered.resource.kind);
+}
+
+// The port for Redis stays open as it is until a pod has another one. nullopt: the spec has that port.
+std::optional<ClusterSpec> WithPortInUse(const RenderInput& input) {
+  const int port = input.redis_port.value_or(0);
+  if (port == 0 || port == input.spec->RedisPort()) return std::nullopt;
+  ClusterSpec spec = *input.spec;
+  spec.config["redis-port"] = std::to_string(port);
+  return spec;
 }
 
 bool WantsDisruptionBudget(const ClusterSpec& spec) { return spec.disruption_budget && spec.replicas > 1; }
@@ -128,13 +138,15 @@ Object RenderFirstRestore(const RenderInput& input) {
 Object RenderBinding(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
   // Nodes take no password in plaintext.
-  const bool encrypted = spec.tls_clients == ClusterSpec::ClientTls::kRequired || !spec.auth_users_secret.empty();
+  const bool encrypted = input.encrypted.value_or(spec.tls_clients == ClusterSpec::ClientTls::kRequired ||
+                                                  !spec.auth_users_secret.empty());
   Object data{{"type", "dynamo"},
               {"host", spec.Endpoint()},
               {"port", std::to_string(kHttpPort)},
               {"pbPort", std::to_string(kPbPort)},
               {"uri", fmt::format("{}://{}:{}", encrypted ? "https" : "http", spec.Endpoint(), kHttpPort)}};
-  if (const int redis = spec.RedisPort(); redis != 0) data["redisPort"] = std::to_string(redis);
+  if (const int redis = input.redis_port.value_or(spec.RedisPort()); redis != 0)
+    data["redisPort"] = std::to_string(redis);
   for (const auto& [name, value] :
        {std::pair("ca.crt", &input.client_authorities), {"username", &input.username}, {"password", &input.password}}) {
     if (!value->empty()) data[name] = *value;
@@ -145,6 +157,10 @@ Object RenderBinding(const RenderInput& input) {
           {"metadata", Metadata(spec, spec.BindingName())},
           {"type", "servicebinding.io/dynamo"},
           {"data", std::move(data)}};
+}
+
+bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered) {
+  return rendered.resource.kind == "Secret" && kube::NameOf(rendered.object) == spec.BindingName();
 }
 
 Object RenderAdminToken(const ClusterSpec& spec, const std::string& token) {
@@ -179,13 +195,15 @@ std::vector<ObjectName> ObsoleteObjects(const ClusterSpec& spec, bool pod_monito
 
 std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
-  Object client_service = RenderClientService(spec);
+  const std::optional<ClusterSpec> in_use = WithPortInUse(input);
+  const ClusterSpec& ports = in_use ? *in_use : spec;
+  Object client_service = RenderClientService(ports);
   if (input.closed) client_service["spec"].get_object()["selector"].get_object()[kClosedLabel] = "true";
   std::vector<RenderedObject> all = {
       {kube::ServiceAccounts(), RenderServiceAccount(spec)}, {kube::Roles(), RenderRole(spec)},
       {kube::RoleBindings(), RenderRoleBinding(spec)},       {kube::ConfigMaps(), RenderConfigMap(spec)},
       {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), std::move(client_service)}};
-  if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(spec, input.admin_namespaces)});
+  if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(ports, input.admin_namespaces)});
   if (WantsDisruptionBudget(spec)) {
     all.push_back({kube::PodDisruptionBudgets(), RenderDisruptionBudget(spec, input.allows_disruption, input.members)});
   }
@@ -201,7 +219,8 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   if (spec.pod_monitor && input.pod_monitors) all.push_back({PodMonitors(), RenderPodMonitor(spec)});
   if (input.ring_formed) all.push_back({kube::Secrets(), RenderBinding(input)});
   if (input.ring_formed && input.restore.IsPending()) all.push_back({DynamoRestores(), RenderFirstRestore(input)});
-  if (spec.refused) std::erase_if(all, [](const RenderedObject& rendered) { return !IsAlwaysKnown(rendered); });
+  if (spec.refused)
+    std::erase_if(all, [&input](const RenderedObject& rendered) { return !IsAlwaysKnown(input, rendered); });
   if (spec.service_refused) {
     std::erase_if(all, [&spec](const RenderedObject& rendered) { return IsClientService(spec, rendered.object); });
   }

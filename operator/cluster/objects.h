@@ -15,6 +15,8 @@ namespace dynamo::op {
 inline constexpr int kHttpPort = 8098, kPbPort = 8087, kPeerPort = 8099, kAdminPort = 8091;
 inline constexpr char kPeerTlsVolume[] = "peer-tls";  // The pods' volume with the nodes' certificates.
 inline constexpr char kAdminTokenVariable[] = "DYNAMO_ADMIN_TOKEN_FILE";  // For the node and dynamoctl.
+inline constexpr char kClientTlsVolume[] = "client-tls", kUsersVolume[] = "users";
+inline constexpr char kUsersFileVariable[] = "DYNAMO_AUTH_USERS_FILE";
 inline constexpr char kAppliedAnnotation[] = "dynamo.internal/applied";
 
 inline constexpr char kAdminTokenVolume[] = "admin-token";
@@ -38,6 +40,8 @@ struct RenderInput {
   std::vector<std::string> volume_sizes;
   std::string client_authorities;  // CA certificates (PEM) that clients need; empty: unknown.
   std::string username, password;  // Login for clients; empty: unknown.
+  std::optional<bool> encrypted;   // Clients of the running nodes need TLS. nullopt: as in the spec.
+  std::optional<int> redis_port;   // Of the running nodes; 0: none. nullopt: as in the spec.
   std::string admin_token;         // For the Secret that has it.
   bool backup_authority = false;   // The Secret with the credentials for backups has the CA certificate of S3.
   bool pod_monitors = false;       // The API server supports PodMonitors.
@@ -99,6 +103,7 @@ kube::Object RenderFirstRestore(const RenderInput& input);
 kube::Object RenderAdminToken(const ClusterSpec& spec, const std::string& token);
 // Secret with the client address, in the format of the Service Binding specification.
 kube::Object RenderBinding(const RenderInput& input);
+bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered);
 
 // The pods' topologySpreadConstraints before the template is merged.
 kube::json::array TopologySpread(const ClusterSpec& spec);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,24 @@ struct KubeNodeView {
   State state = State::kUnknown;
   WallMicros unavailable_since = 0;  // 0: unknown.
   std::string id = {};  // /etc/machine-id, which changes when a machine is reinstalled under the same name.
+};
+
+// What a pod, or the template of a StatefulSet, offers to clients and demands of them.
+struct ClientAccess {
+  std::string tls_secret;    // Empty: plaintext only.
+  std::string users_secret;  // Empty: no login.
+  bool needs_tls = false;
+  int redis_port = 0;  // 0: none.
+};
+
+// How clients reach the nodes as they run. The spec may be far ahead: it can be refused, paused, or half rolled out.
+struct ClientsView {
+  bool known = false;  // There is a pod or a StatefulSet. Otherwise the spec says what the first ones will be.
+  bool encrypted = false;
+  std::optional<int> redis_port;      // That all pods agree on; 0: none. nullopt: that of the spec.
+  std::set<std::string> tls_secrets;  // That pods mount, or will when they start again.
+  std::string authorities;            // CA certificates (PEM) of those.
+  std::string username, password;     // If the Secret of users has a login.
 };
 
 // One ordinal of a StatefulSet with its pod, its volume and the Dynamo node that runs there.
@@ -59,6 +78,7 @@ struct NodeView {
   std::optional<uint64_t> hints;              // Number of hints that it stores for other nodes; nullopt: unknown.
   std::map<std::string, uint64_t> hints_for;  // The same by target node, for those that have responded.
   std::optional<admin::Disk> disk;            // nullopt: unknown.
+  ClientAccess clients = {};                  // Of its pod.
 
   bool Serves() const { return identity && pod_ready && !pod_deleting; }
 };
@@ -73,13 +93,17 @@ struct RackView {
   std::string volume_size = {};  // Size that new claims request.
   std::string peer_secret = {};  // Secret with the nodes' certificates that the pods mount; empty: none.
   int created = 0;               // Number of pods that exist.
+  ClientAccess clients = {};     // Of its template.
 };
 
 struct Observed {
-  std::vector<RackView> racks;   // In the order of the spec.
-  std::vector<NodeView> nodes;   // Sorted by name.
-  bool objects_current = false;  // All rendered objects were applied in their current form.
-  bool objects_changed = false;  // One of them was modified by another client since.
+  std::vector<RackView> racks;    // In the order of the spec.
+  std::vector<NodeView> nodes;    // Sorted by name.
+  bool objects_current = false;   // All rendered objects were applied in their current form.
+  bool objects_changed = false;   // One of them was modified by another client since.
+  bool binding_outdated = false;  // The binding Secret exists, and differs from `clients`.
+  ClientsView clients;
+  std::string backup_secret_fault;  // Why spec.backup.credentialsSecret is of no use; empty: no reason is known.
   // Ready owners of each partition, with and without the nodes that are about to leave or restart.
   // nullopt: unknown.
   std::optional<admin::Safety> safety, safety_without;

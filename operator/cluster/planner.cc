@@ -83,12 +83,14 @@ std::optional<Action> MaintainCertificates(const ClusterSpec& spec, const Cluste
   return BeginPeerMode(spec, status, observed);
 }
 
-// The only step of a paused cluster: certificates expire all the same, and new ones restart no node.
+// The only steps of a paused cluster: certificates expire all the same, and new ones restart no node. Clients need
+// their authority.
 std::optional<Action> RenewCertificates(const ClusterSpec& spec, const ClusterStatus& status,
                                         const Observed& observed) {
-  if (!observed.certificates || ForeignVolume(status, observed) != nullptr || ForeignNode(status, observed) != nullptr)
-    return std::nullopt;
+  if (ForeignVolume(status, observed) != nullptr || ForeignNode(status, observed) != nullptr) return std::nullopt;
   if (WhyNotOtherCertificates(spec, status, observed)) return std::nullopt;
+  if (observed.binding_outdated) return ApplyObjects{ReplicasNow(status, observed), /*binding_only=*/true};
+  if (!observed.certificates) return std::nullopt;
   return NextCertificateStep(*observed.certificates, spec.tls_rotate_token, observed.now);
 }
 

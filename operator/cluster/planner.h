@@ -57,6 +57,7 @@ struct Finish {
 // Applies all objects. `replicas` are those of the StatefulSets, in the order of the racks.
 struct ApplyObjects {
   std::vector<int> replicas;
+  bool binding_only = false;
   friend bool operator==(const ApplyObjects&, const ApplyObjects&) = default;
 };
 // Requests `node` to form the ring of `members`.

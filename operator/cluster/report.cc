@@ -211,6 +211,13 @@ std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status
   return ignored.empty() ? "" : fmt::format("ignored: {}", fmt::join(ignored, "; "));
 }
 
+// What is wrong with a cluster that is Ready all the same.
+std::string RemarksOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
+  std::vector<std::string> remarks = {observed.backup_secret_fault, IgnoredFieldsOf(spec, status)};
+  std::erase(remarks, "");
+  return fmt::format("{}", fmt::join(remarks, "; "));
+}
+
 void SetProgress(const ClusterSpec& spec, const ClusterStatus& status, const Action& action, const Setter& set) {
   const Wait* wait = std::get_if<Wait>(&action);
   const bool paused = spec.paused;
@@ -407,7 +414,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
       : settled && spec.hibernated ? "Hibernated"
       : settled                    ? "NodesNotReady"
                                    : "Progressing",
-      all_ready                    ? IgnoredFieldsOf(spec, status)
+      all_ready                    ? RemarksOf(spec, status, observed)
       : settled && spec.hibernated ? "the cluster is hibernated"
       : settled                    ? "not all nodes are ready and agree on one ring"
                                    : MessageOf(action));

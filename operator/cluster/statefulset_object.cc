@@ -55,11 +55,11 @@ std::vector<MountedSecret> MountedSecrets(const ClusterSpec& spec) {
     add_tls("PEER", kPeerTlsVolume, "/etc/dynamo/tls/peer", spec.tls_peer_mode, spec.PeerSecretName());
   if (spec.tls_clients != ClusterSpec::ClientTls::kDisabled) {
     const bool required = spec.tls_clients == ClusterSpec::ClientTls::kRequired;
-    add_tls("CLIENT", "client-tls", "/etc/dynamo/tls/client", required ? "required" : "optional",
+    add_tls("CLIENT", kClientTlsVolume, "/etc/dynamo/tls/client", required ? "required" : "optional",
             spec.ClientSecretName());
   }
   if (const std::string& users = spec.auth_users_secret; !users.empty())
-    out.push_back({"users", users, "/etc/dynamo/users", {{"DYNAMO_AUTH_USERS_FILE", "/etc/dynamo/users/users.yaml"}}});
+    out.push_back({kUsersVolume, users, "/etc/dynamo/users", {{kUsersFileVariable, "/etc/dynamo/users/users.yaml"}}});
   if (spec.admin_token)
     out.push_back({kAdminTokenVolume,
                    spec.AdminSecretName(),

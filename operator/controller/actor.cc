@@ -171,12 +171,13 @@ struct Actor::Pass {
 
   Done operator()(const ApplyObjects& action) const {
     // First: the marks are there before the first restore begins, and gone before clients write.
-    if (auto marked = MarkVolumes(); !marked) return marked;
+    if (auto marked = action.binding_only ? Done() : MarkVolumes(); !marked) return marked;
     const kube::LiveReader reader(actor.client_);
-    auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
+    auto leftovers = FindLeftovers(reader, spec, observed);
     if (!leftovers) return Fails(leftovers.error());
     if (!observed.stale_restore_uid.empty())
       leftovers->push_back({DynamoRestores(), FirstRestoreName(spec.name), observed.stale_restore_uid});
+    if (action.binding_only) leftovers->clear();
     for (const Leftover& leftover : *leftovers) {
       const auto deleted =
           actor.client_->Delete(leftover.resource, spec.namespace_, leftover.name, {.uid = leftover.uid});
@@ -186,6 +187,7 @@ struct Actor::Pass {
     RenderInput input = InputOf(spec, status, actor.options_, observed, action.replicas);
     if (input.admin_token.empty()) input.admin_token = actor.generate_id_();
     for (const RenderedObject& rendered : RenderAll(input)) {
+      if (action.binding_only && !IsBinding(spec, rendered)) continue;
       const auto state = CompareObject(reader, spec, rendered);
       if (!state) return Fails(state.error());
       if (*state == ObjectState::kCurrent) continue;

@@ -295,17 +295,6 @@ Answer<std::optional<CertificatesView>> ReadCertificates(const kube::LiveReader&
   auto missing = FindMissingSecret(reader, spec, cluster_id, observed.cert_manager, view.moves_to_cert_manager);
   if (!missing) return tl::unexpected(missing.error());
   view.missing = std::move(*missing);
-  if (clients) {
-    const auto client_secret = reader.Get(kube::Secrets(), spec.namespace_, spec.ClientSecretName());
-    if (!client_secret) return tl::unexpected(client_secret.error());
-    view.client_authorities = Held(client_secret->value_or(Object{}), "ca.crt");
-  }
-  if (!spec.auth_users_secret.empty()) {
-    const auto users = reader.Get(kube::Secrets(), spec.namespace_, spec.auth_users_secret);
-    if (!users) return tl::unexpected(users.error());
-    view.username = Held(users->value_or(Object{}), "username");
-    view.password = Held(users->value_or(Object{}), "password");
-  }
   return std::optional<CertificatesView>(std::move(view));
 }
 

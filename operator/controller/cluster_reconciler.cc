@@ -1,5 +1,6 @@
 #include "operator/controller/cluster_reconciler.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/text.h"
@@ -32,6 +33,13 @@ bool SaysTheSame(const NodeView& before, const NodeView& now) {
   if (before.identity && before.identity->node_id != now.identity->node_id) return false;
   return !before.topology ||
          (before.topology->hash == now.topology->hash && before.topology->change == now.topology->change);
+}
+
+bool ReadySays(const kube::json::array& conditions, const std::string& words) {
+  return std::ranges::any_of(conditions, [&words](const kube::json::value& each) {
+    return kube::StringAt(each.get_object(), "type") == "Ready" &&
+           kube::StringAt(each.get_object(), "message").find(words) != std::string::npos;
+  });
 }
 
 // `there` already contains all values of the merge patch `fields`.
@@ -144,7 +152,7 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
   auto observed = Observe(kube::LiveReader(client_), spec, status, options_);
   if (!observed) return Stuck(object, status, TroubleOf(observed.error()));
   observed->now = client_->clock()->Wall();
-  if (once->refused) observed->objects_current = true, observed->objects_changed = false;
+  if (once->refused) observed->objects_current = true, observed->objects_changed = observed->binding_outdated = false;
   if (observed->objects_changed) observed->objects_changed = !std::exchange(once->reapplied, true);
   const Action action = planner_(spec, status, *observed);
   log_.Debug("planned cluster={} action={}", kube::KeyOf(object), Quoted(ToString(action)));
@@ -155,6 +163,12 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     const auto done = actor_.Act(action, object, spec, status, *observed);
     if (!done && std::holds_alternative<ApplyObjects>(action) && !once->refused && IsRefusal(done.error())) {
       (done.error().of_service ? once->service_refused : once->refused) = done.error();
+      // The binding comes after the refused object, and clients may need a new authority or login.
+      if (once->refused && observed->binding_outdated) {
+        const ApplyObjects binding{std::get<ApplyObjects>(action).replicas, /*binding_only=*/true};
+        if (const auto written = actor_.Act(binding, object, spec, status, *observed); !written)
+          log_.Warn("binding_update_failed cluster={} error={}", kube::KeyOf(object), Quoted(written.error().message));
+      }
       return std::nullopt;
     }
     if (!done) return Stuck(object, status, done.error());
@@ -167,13 +181,18 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
   if (const Wait* wait = std::get_if<Wait>(&action); wait != nullptr && wait->degraded) {
     Warn(object, status, wait->reason, wait->message);
   }
-  if (!WriteStatus(object, Report(spec, status, *observed, action, now))) return ReconcileResult{true, std::nullopt};
+  const Object report = Report(spec, status, *observed, action, now);
+  if (!WriteStatus(object, report)) return ReconcileResult{true, std::nullopt};
+  const std::string& fault = observed->backup_secret_fault;
+  if (!fault.empty() && ReadySays(kube::ArrayAt(report, "conditions"), fault) &&
+      !ReadySays(kube::ArrayAt(object, "status.conditions"), fault))
+    events_->Record(object, kube::EventType::kWarning, "BackupCredentialsMissing", fault);
   if (std::holds_alternative<Settled>(action)) {
     const std::lock_guard lock(mutex_);
     Calm& calm = calm_[kube::KeyOf(object)];
     const bool awaits_nodes = observed->certificates && AwaitsNodes(*observed->certificates);
-    // What has changed since the beginning may not have been seen.
-    if (calm.changes == once->changes && !awaits_nodes) {
+    // What has changed since the beginning may not have been seen. Secrets are not watched.
+    if (calm.changes == once->changes && !awaits_nodes && fault.empty()) {
       calm.until = client_->clock()->Now() + kCalm;
       calm.nodes = std::move(observed->nodes);
       for (NodeView& node : calm.nodes) KeepOwnPart(&node);

@@ -74,6 +74,7 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
     node.name = kube::NameOf(pod);
     node.pod_address = kube::StringAt(pod, "status.podIP");
     node.admin_token = token;
+    node.clients = ClientAccessOf(pod);
     out.pods.insert(node.name);
     if (!kube::Conditions::FromStatus(pod).IsTrue("Ready") || kube::IsBeingDeleted(pod) || node.pod_address.empty())
       continue;

@@ -26,9 +26,13 @@ bool BelongsTo(const kube::Object& object, const ClusterSpec& spec) {
 }
 
 kube::Answer<std::vector<Leftover>> FindLeftovers(const kube::LiveReader& reader, const ClusterSpec& spec,
-                                                  bool pod_monitors, bool cert_manager) {
+                                                  const Observed& observed) {
   std::vector<Leftover> leftovers;
-  for (ObjectName& obsolete : ObsoleteObjects(spec, pod_monitors, cert_manager)) {
+  for (ObjectName& obsolete : ObsoleteObjects(spec, observed.pod_monitors, observed.cert_manager)) {
+    // cert-manager may delete the Secret with its Certificate, and pods do not start without it.
+    const bool mounted =
+        obsolete.resource.kind == Certificates().kind && observed.clients.tls_secrets.contains(obsolete.name);
+    if (mounted && !(spec.OwnsClientSecret() && obsolete.name == spec.ClientSecretName())) continue;
     const auto there = reader.Get(obsolete.resource, spec.namespace_, obsolete.name);
     if (!there) return tl::unexpected(there.error());
     if (!*there || !IsOwnedBy(**there, spec) || kube::IsBeingDeleted(**there)) continue;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/kube/live_reader.h"
+#include "operator/cluster/observed.h"
 #include "operator/cluster/spec.h"
 
 namespace dynamo::op {
@@ -19,9 +20,9 @@ struct Leftover {
   std::string name, uid;
 };
 
-// Only objects that the cluster owns and that are not being deleted yet. `pod_monitors` and
-// `cert_manager`: the API server supports these resources.
+// Only objects that the cluster owns and that are not being deleted yet. A Certificate stays while pods mount its
+// Secret.
 kube::Answer<std::vector<Leftover>> FindLeftovers(const kube::LiveReader& reader, const ClusterSpec& spec,
-                                                  bool pod_monitors, bool cert_manager);
+                                                  const Observed& observed);
 
 }  // namespace dynamo::op

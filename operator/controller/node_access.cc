@@ -1,9 +1,43 @@
 #include "operator/controller/node_access.h"
 
+#include <algorithm>
+#include <map>
+#include <vector>
+
 #include "common/base/text.h"
+#include "operator/cluster/objects.h"
 #include "operator/controller/certificate_secrets.h"
 
 namespace dynamo::op {
+namespace {
+
+std::string SecretOfVolume(const kube::Object& pod, std::string_view name) {
+  for (const kube::json::value& volume : kube::ArrayAt(pod, "spec.volumes")) {
+    if (kube::StringAt(volume.get_object(), "name") == name)
+      return kube::StringAt(volume.get_object(), "secret.secretName");
+  }
+  return "";
+}
+
+bool NeedsEncryption(const std::vector<ClientAccess>& pods, const std::vector<ClientAccess>& templates) {
+  const auto plain = std::ranges::count(pods, "", &ClientAccess::tls_secret);
+  const auto strict = std::ranges::count(pods, true, &ClientAccess::needs_tls);
+  if (plain > 0) return strict >= plain;
+  // Clients can go first if every pod has a certificate.
+  return strict > 0 || std::ranges::any_of(templates, &ClientAccess::needs_tls);
+}
+
+// Empty: none has one.
+std::string CommonUsersSecret(const std::vector<ClientAccess>& all) {
+  std::map<std::string, int> counts;
+  for (const ClientAccess& each : all) {
+    if (!each.users_secret.empty()) ++counts[each.users_secret];
+  }
+  if (counts.empty()) return "";
+  return std::ranges::max_element(counts, {}, [](const auto& count) { return count.second; })->first;
+}
+
+}  // namespace
 
 std::string VariableOf(const kube::Object& pod, std::string_view name) {
   for (const kube::json::value& container : kube::ArrayAt(pod, "spec.containers")) {
@@ -12,6 +46,70 @@ std::string VariableOf(const kube::Object& pod, std::string_view name) {
     }
   }
   return "";
+}
+
+ClientAccess ClientAccessOf(const kube::Object& pod) {
+  ClientAccess out;
+  const std::string tls = VariableOf(pod, "DYNAMO_TLS_CLIENT");
+  if (tls == "optional" || tls == "required") out.tls_secret = SecretOfVolume(pod, kClientTlsVolume);
+  if (!VariableOf(pod, kUsersFileVariable).empty()) out.users_secret = SecretOfVolume(pod, kUsersVolume);
+  out.needs_tls = tls == "required" || !out.users_secret.empty();  // Nodes take no password in plaintext.
+  for (const kube::json::value& container : kube::ArrayAt(pod, "spec.containers")) {
+    if (kube::StringAt(container.get_object(), "name") != "node") continue;
+    for (const kube::json::value& port : kube::ArrayAt(container.get_object(), "ports")) {
+      if (kube::StringAt(port.get_object(), "name") == "redis")
+        out.redis_port = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
+    }
+  }
+  return out;
+}
+
+ClientAccess ClientAccessOfTemplate(const kube::Object& stateful_set) {
+  const kube::json::value* pod = kube::Find(stateful_set, "spec.template");
+  return pod != nullptr && pod->is_object() ? ClientAccessOf(pod->get_object()) : ClientAccess{};
+}
+
+kube::Answer<ClientsView> ReadClients(const kube::LiveReader& reader, const ClusterSpec& spec,
+                                      const Observed& observed) {
+  std::vector<ClientAccess> pods, templates;
+  for (const NodeView& node : observed.nodes) {
+    if (node.pod_exists) pods.push_back(node.clients);
+  }
+  for (const RackView& rack : observed.racks) {
+    if (rack.replicas) templates.push_back(rack.clients);
+  }
+  if (pods.empty()) pods = templates;
+  ClientsView view;
+  view.known = !pods.empty();
+  if (!view.known) {
+    const bool tls = spec.tls_clients != ClusterSpec::ClientTls::kDisabled;
+    pods.push_back({tls ? spec.ClientSecretName() : "", spec.auth_users_secret, !spec.auth_users_secret.empty(),
+                    spec.RedisPort()});
+  }
+  view.encrypted = NeedsEncryption(pods, templates);
+  const int port = pods.front().redis_port;
+  if (std::ranges::all_of(pods, [port](const ClientAccess& pod) { return pod.redis_port == port; }))
+    view.redis_port = port;
+  for (const auto* all : {&pods, &templates}) {
+    for (const ClientAccess& each : *all) view.tls_secrets.insert(each.tls_secret);
+  }
+  view.tls_secrets.erase("");
+  for (const std::string& name : view.tls_secrets) {
+    const auto secret = reader.Get(kube::Secrets(), spec.namespace_, name);
+    if (!secret) return tl::unexpected(secret.error());
+    const std::string more = Held(secret->value_or(kube::Object{}), "ca.crt");
+    if (view.authorities.find(more) != std::string::npos) continue;
+    if (!view.authorities.empty() && !view.authorities.ends_with('\n')) view.authorities += '\n';
+    view.authorities += more;
+  }
+  std::string users = CommonUsersSecret(pods);
+  if (users.empty()) users = CommonUsersSecret(templates);
+  if (users.empty() || !view.encrypted) return view;
+  const auto secret = reader.Get(kube::Secrets(), spec.namespace_, users);
+  if (!secret) return tl::unexpected(secret.error());
+  view.username = Held(secret->value_or(kube::Object{}), "username");
+  view.password = Held(secret->value_or(kube::Object{}), "password");
+  return view;
 }
 
 kube::Answer<std::string> ReadAdminToken(const kube::LiveReader& reader, const std::string& namespace_,

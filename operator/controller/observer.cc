@@ -125,6 +125,7 @@ void ReadPod(const Object& pod, NodeView* node) {
   }
   node->pod_capacity = ParseBytes(VariableOf(pod, "DYNAMO_CAPACITY")).value_or(0);  // 0: unknown.
   node->asks_for_token = !VariableOf(pod, kAdminTokenVariable).empty();
+  node->clients = ClientAccessOf(pod);
   node->trouble = TroubleOf(pod);
   node->pod_kube_node = StringAt(pod, "spec.nodeName");
   const std::string phase = StringAt(pod, "status.phase");
@@ -148,6 +149,7 @@ RackView ReadRack(const std::string& name, const Object& set) {
       rack.peer_secret = StringAt(volume.get_object(), "secret.secretName");
     }
   }
+  rack.clients = ClientAccessOfTemplate(set);
   rack.template_current = kube::IntAt(set, "status.observedGeneration") >= kube::IntAt(set, "metadata.generation");
   return rack;
 }
@@ -195,6 +197,15 @@ void ReadCreateFailures(const kube::LiveReader& reader, const ClusterSpec& spec,
         reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=StatefulSet,involvedObject.name=" + set);
     for (NodeView* node : missing) node->trouble = events ? CreateFailureOf(node->name, rack.uid, events->items) : "";
   }
+}
+
+// A Secret may have the CA certificate alone, for nodes that have a role of their cloud.
+std::string FaultOfBackupSecret(const std::string& name, const Object& secret) {
+  const bool id = !Held(secret, "access-key-id").empty(), key = !Held(secret, "secret-access-key").empty();
+  if (id == key && (id || !Held(secret, "ca.crt").empty())) return "";
+  const char* lacks = id ? "has no secret-access-key" : "has no access-key-id";
+  return fmt::format("spec.backup.credentialsSecret: the Secret {} {}", name,
+                     secret.empty() ? "does not exist" : lacks);
 }
 
 // Detects optional resources of the API server.
@@ -306,11 +317,11 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.pod_monitors = observed.pod_monitors;
   input.cert_manager = observed.cert_manager;
   input.openshift = observed.openshift;
-  if (observed.certificates) {
-    input.client_authorities = observed.certificates->client_authorities;
-    input.username = observed.certificates->username;
-    input.password = observed.certificates->password;
-  }
+  input.client_authorities = observed.clients.authorities;
+  input.username = observed.clients.username;
+  input.password = observed.clients.password;
+  if (observed.clients.known) input.encrypted = observed.clients.encrypted;
+  input.redis_port = observed.clients.redis_port;
   for (const RackView& rack : observed.racks) {
     // An equal size in another notation is no change.
     const bool same = ParseBytes(rack.volume_size) == ParseBytes(spec.storage_size);
@@ -374,10 +385,14 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   auto certificates = ReadCertificates(reader, spec, status.cluster_id, options.nodes, observed);
   if (!certificates) return tl::unexpected(certificates.error());
   observed.certificates = std::move(*certificates);
+  auto clients = ReadClients(reader, spec, observed);
+  if (!clients) return tl::unexpected(clients.error());
+  observed.clients = std::move(*clients);
   if (!spec.backup_credentials_secret.empty()) {
     const auto secret = reader.Get(kube::Secrets(), spec.namespace_, spec.backup_credentials_secret);
     if (!secret) return tl::unexpected(secret.error());
     observed.backup_authority = !Held(secret->value_or(Object{}), "ca.crt").empty();
+    observed.backup_secret_fault = FaultOfBackupSecret(spec.backup_credentials_secret, secret->value_or(Object{}));
   }
   if (status.ring_epoch > 0 && status.restore.IsPending()) {
     if (const auto looked = ReadFirstRestore(reader, spec, status, &observed); !looked)
@@ -392,7 +407,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     if (const auto looked = ReadKubeNodes(reader, status, &observed); !looked) return tl::unexpected(looked.error());
   }
 
-  const auto leftovers = FindLeftovers(reader, spec, observed.pod_monitors, observed.cert_manager);
+  const auto leftovers = FindLeftovers(reader, spec, observed);
   if (!leftovers) return tl::unexpected(leftovers.error());
   observed.objects_current =
       leftovers->empty() && observed.stale_restore_uid.empty() &&
@@ -401,6 +416,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   for (const RenderedObject& rendered : RenderAll(InputOf(spec, status, options, observed, replicas))) {
     const auto state = CompareObject(reader, spec, rendered);
     if (!state) return tl::unexpected(state.error());
+    if (IsBinding(spec, rendered)) observed.binding_outdated = *state == ObjectState::kOutdated;
     observed.objects_changed = observed.objects_changed || *state == ObjectState::kChanged;
     observed.objects_current =
         observed.objects_current && (*state == ObjectState::kCurrent || *state == ObjectState::kChanged);

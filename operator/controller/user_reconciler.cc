@@ -15,6 +15,7 @@
 #include "operator/cluster/spec.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/job_nodes.h"
+#include "operator/controller/node_access.h"
 
 namespace dynamo::op {
 namespace {
@@ -49,10 +50,9 @@ bool IsOwner(const Object& owner, const Object& object) {
 
 // Why the cluster does not take its users from resources; empty: it does.
 std::string WhyUsersAreElsewhere(const Object& cluster) {
-  if (!kube::BoolAt(cluster, "spec.auth.enabled"))
-    return "spec.auth.enabled of the cluster is false: everyone may use it";
+  if (!kube::BoolAt(cluster, "spec.auth.enabled")) return "spec.auth.enabled of the cluster is false";
   if (StringAt(cluster, "spec.auth.usersSecret").empty()) return "";
-  return "the cluster reads its users from the Secret that spec.auth.usersSecret names";
+  return "spec.auth.usersSecret of the cluster names a Secret with other users";
 }
 
 bool IsReadyAsItIs(const Object& user) {
@@ -160,12 +160,61 @@ Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& bef
   return written ? Answer<void>() : tl::unexpected(written.error());
 }
 
-// The kubelet takes up to a minute or two to bring a changed Secret into a pod. Earlier releases lack the gauge.
-UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const std::string& file) {
-  const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), kube::NameOf(cluster));
+Answer<bool> UserReconciler::AreUsersMounted(const Object& cluster) {
+  const std::string name = kube::NameOf(cluster), secret = UsersSecretName(name);
+  if (kube::BoolAt(cluster, "spec.auth.enabled") && StringAt(cluster, "spec.auth.usersSecret") == secret) return false;
+  const auto own = OwnSecret(cluster, secret, kHashesField);
+  if (!own && own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
+  if (!own || own->empty()) return false;
+  const std::string selector =
+      fmt::format("app.kubernetes.io/name=dynamo,app.kubernetes.io/instance={},app.kubernetes.io/component=node", name);
+  const auto mounts = [&](const kube::Resource& resource, ClientAccess (*access_of)(const Object&)) -> Answer<bool> {
+    const auto all = kube::LiveReader(client_).List(resource, kube::NamespaceOf(cluster), selector);
+    if (!all) return tl::unexpected(all.error());
+    return std::ranges::any_of(all->items, [&](const Object& each) { return access_of(each).users_secret == secret; });
+  };
+  auto by_template = mounts(kube::StatefulSets(), ClientAccessOfTemplate);
+  if (!by_template || *by_template) return by_template;
+  return mounts(kube::Pods(), ClientAccessOf);
+}
+
+Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const Object& cluster) {
+  const auto found =
+      kube::LiveReader(client_).Get(kube::Secrets(), kube::NamespaceOf(cluster), kube::NameOf(cluster) + "-binding");
+  if (!found) return tl::unexpected(found.error());
+  const Object binding = found->value_or(Object{});
+  bool any = false;
+  for (const Object& user : users) {
+    const auto before = OwnSecret(user, LoginSecretName(kube::NameOf(user)), "username");
+    if (!before && !IsRefused(before.error())) return tl::unexpected(before.error());
+    if (!before || before->empty()) continue;
+    any = true;
+    if (binding.empty()) continue;
+    const auto written = WriteLogin(user, *before, binding, Held(*before, "password"));
+    if (!written && !IsRefused(written.error())) return tl::unexpected(written.error());
+  }
+  return any;
+}
+
+// The kubelet takes up to a minute or two to bring a changed Secret into a pod. A node that has the file and lacks the
+// gauge is of an earlier release.
+UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const std::string& file, bool ask) {
+  const std::string name = kube::NameOf(cluster);
+  const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), name);
   // The condition alone remembers that a password has changed, so it is written after an error, too.
   if (!nodes) return {"the nodes are unknown: " + nodes.error().message, kPollNodesForUsers};
-  if (nodes->ready.empty()) return {fmt::format("no node of {} is ready", kube::NameOf(cluster)), kPollMissing};
+  if (kube::BoolAt(cluster, "spec.hibernated") && (nodes->ready.empty() || WhyPaused(cluster).empty()))
+    return {fmt::format("spec.hibernated of the cluster {} is true", name), kPollUsers, true, "Hibernated"};
+  if (nodes->ready.empty()) return {fmt::format("no node of {} is ready", name), kPollMissing, true};
+  for (const NodeView& node : nodes->ready) {
+    const std::string& users = node.clients.users_secret;
+    if (users == UsersSecretName(name)) continue;
+    const std::string does = users.empty() ? "asks for no login" : "has the users of the Secret " + users;
+    return {fmt::format("{} {} until the operator restarts it: see the conditions of the cluster {}", node.name, does,
+                        name),
+            kPollMissing, true};
+  }
+  if (!ask) return {"", kPollMissing};
   const std::string sample = fmt::format("\n{} ", kUsersFileHashGauge);
   const auto wanted = static_cast<double>(UsersFileHash(file));
   for (const NodeView& node : nodes->ready) {
@@ -189,19 +238,26 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       users, [&](const Object& user) { return StringAt(user, "spec.cluster") != name || kube::IsBeingDeleted(user); });
   // Older users get the room in the file first.
   std::ranges::sort(users, kube::IsOlder);
-  const auto tell_all = [&](const Verdict& verdict, Answer<void> result) {
+  const auto tell_all = [&](const Verdict& verdict, Answer<void> result, std::optional<Duration> poll = std::nullopt) {
     for (const Object& user : users) {
       if (auto told = Report(user, verdict); !told) result = std::move(told);
     }
-    return After(result, std::nullopt);
+    return After(result, poll);
   };
   const auto fail_all = [&](const kube::ApiError& error) -> NextPass {
     if (!IsRefused(error)) return tl::unexpected(error);
     return tell_all({"UsersNotWritten", error.message}, tl::unexpected(error));
   };
   if (cluster->empty()) return tell_all({"ClusterMissing", NoSuchCluster(name)}, {});
-  if (const std::string why = WhyUsersAreElsewhere(*cluster); !why.empty())
-    return tell_all({"UsersElsewhere", why}, {});
+  const std::string elsewhere = WhyUsersAreElsewhere(*cluster);
+  const Answer<bool> in_use = elsewhere.empty() ? Answer<bool>(true) : AreUsersMounted(*cluster);
+  if (!in_use) return fail_all(in_use.error());
+  if (!*in_use) {
+    if (users.empty()) return After({}, std::nullopt);
+    const auto any = Readdress(users, *cluster);
+    if (!any) return fail_all(any.error());
+    return tell_all({"UsersElsewhere", elsewhere}, {}, *any ? std::optional(kPollUsers) : std::nullopt);
+  }
 
   const auto before = OwnSecret(*cluster, UsersSecretName(name), kHashesField);
   if (!before) return fail_all(before.error());
@@ -217,7 +273,13 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));
   };
   const bool any_new = std::ranges::any_of(std::views::iota(size_t{0}, users.size()), is_new);
-  const Lag lag = any_new ? LagOfNodes(*cluster, table.File()) : Lag{"", kPollMissing};
+  Lag lag{"", kPollMissing};
+  if (!elsewhere.empty()) {
+    lag = {elsewhere + ", but pods that have not restarted since still admit this user", kPollMissing, true,
+           "UsersElsewhere"};
+  } else if (!users.empty()) {
+    lag = LagOfNodes(*cluster, table.File(), any_new);
+  }
 
   Answer<void> result;
   bool all_ready = true;
@@ -227,7 +289,8 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       continue;
     }
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
-    if (!lag.message.empty() && is_new(i)) verdict = {"NodesPending", lag.message};
+    if (!lag.message.empty() && (is_new(i) || (lag.of_all && verdict.reason == "Ready")))
+      verdict = {lag.reason, lag.message};
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }

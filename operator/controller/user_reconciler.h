@@ -1,11 +1,14 @@
 // Writes the users of a cluster from its DynamoUsers, and for each user a Secret to log in with.
 //
 // A user leaves the nodes' file only when its resource is deleted. After any fault it keeps what it had, and no fault
-// of one user holds up another. A new or changed user is Ready once the nodes have read the file.
+// of one user holds up another. A new or changed user is Ready once the nodes have read the file, and no user is
+// Ready while no node runs or one runs without that file. The file is kept up to date as long as a pod mounts it,
+// whatever the spec says.
 #pragma once
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "common/users/password.h"
 #include "operator/cluster/user_spec.h"
@@ -38,6 +41,8 @@ class UserReconciler final : public kube::Reconciler {
   struct Lag {
     std::string message;  // Empty: some nodes are ready, and all of them have the users.
     Duration poll;
+    bool of_all = false;  // Also of the users that were Ready and have not changed.
+    const char* reason = "NodesPending";
   };
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
@@ -51,7 +56,12 @@ class UserReconciler final : public kube::Reconciler {
   kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table);
   // The Secret, or an empty object. kInvalid: it is not the owner's.
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);
-  Lag LagOfNodes(const kube::Object& cluster, const std::string& file);
+  // Whether a pod has the users of this reconciler, or will have them when it starts again.
+  kube::Answer<bool> AreUsersMounted(const kube::Object& cluster);
+  // Keeps the address up to date in the Secrets that users have already. Returns whether there are any.
+  kube::Answer<bool> Readdress(const std::vector<kube::Object>& users, const kube::Object& cluster);
+  // `ask`: also asks the nodes which file they have read.
+  Lag LagOfNodes(const kube::Object& cluster, const std::string& file, bool ask);
   kube::Answer<void> Report(const kube::Object& user, const Verdict& verdict);
 
   kube::RestClient* const client_;

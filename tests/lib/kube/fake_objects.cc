@@ -167,6 +167,11 @@ FakeAnswer FakeObjects::Apply(const ObjectPath& path, Object object) {
     Object& wanted = object["spec"].as_object()["selector"].as_object();
     for (const auto& label : selector->as_object()) wanted.emplace(label.key(), nullptr);
   }
+  // Keys that their manager no longer applies are removed. Here a Secret has only one manager.
+  const json::value* data = now.body.if_contains("data");
+  if (path.plural == "secrets" && data != nullptr && object.contains("data")) {
+    for (const auto& field : data->as_object()) object["data"].as_object().emplace(field.key(), nullptr);
+  }
   return Merge(path, object);
 }
 

@@ -80,6 +80,7 @@ class HealthTest(unittest.TestCase):
         self.assertEqual(health("DynamoBackup", "Ready Unknown NotChecked"), "Suspended: Ready")
         for kind in ("DynamoRestore", "DynamoBucketType"):
             self.assertEqual(health(kind, "Ready False ClusterPaused"), "Suspended: Ready")
+        self.assertEqual(health("DynamoUser", "Ready False Hibernated"), "Suspended: Ready")
 
 
 if __name__ == "__main__":

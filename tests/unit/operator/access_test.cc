@@ -104,6 +104,60 @@ TEST_F(AccessTest, UserIsNotReadyWithoutTheWordOfTheReadyNodes) {
   EXPECT_EQ(Said("users", "shop"), "False NodesPending: no node of demo is ready");
 }
 
+TEST_F(AccessTest, NoUserIsReadyWhileANodeRunsWithoutTheUsers) {
+  AddUser("old");
+  PassUsers();
+  MountUsers("demo-a-1", "");
+  AddUser("new");
+  PassUsers();
+  for (const char* name : {"old", "new"})
+    EXPECT_THAT(Said("users", name), StartsWith("False NodesPending: demo-a-1 asks for no login"));
+  MountUsers("demo-a-1", "theirs");
+  PassUsers();
+  EXPECT_THAT(Said("users", "old"), StartsWith("False NodesPending: demo-a-1 has the users of the Secret theirs"));
+  MountUsers("demo-a-1", "demo-users");
+  PassUsers();
+  for (const char* name : {"old", "new"}) EXPECT_EQ(Said("users", name), "True Ready: ");
+}
+
+TEST_F(AccessTest, NoUserIsReadyWithoutNodes) {
+  AddUser("shop");
+  PassUsers();
+  for (const bool hibernated : {true, false}) {
+    Patch("clusters", "demo", {{"spec", {{"hibernated", hibernated}}}});
+    PassUsers();
+    EXPECT_THAT(Said("users", "shop"), StartsWith(hibernated ? "False Hibernated" : "True Ready"));
+  }
+  for (const std::string pod : {"demo-a-0", "demo-a-1"}) api.Do("DELETE", "/api/v1/namespaces/shop/pods/" + pod);
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "False NodesPending: no node of demo is ready");
+}
+
+TEST_F(AccessTest, UsersAreWrittenAsLongAsAPodHasThem) {
+  AddUser("shop");
+  for (const Object& auth : {Object{{"enabled", false}}, Object{{"enabled", true}, {"usersSecret", "theirs"}}}) {
+    AddUser("gone");
+    PassUsers();
+    ASSERT_NE(WrittenUsers().Find("gone"), nullptr);
+    Patch("clusters", "demo", {{"spec", {{"auth", auth}}}});
+    Delete("users", "gone");
+    PassUsers();
+    EXPECT_EQ(WrittenUsers().Find("gone"), nullptr);
+    EXPECT_THAT(Said("users", "shop"), HasSubstr("still admit this user"));
+  }
+  const std::string password = SecretField("shop-dynamo", "password");
+  ASSERT_NE(password, "");
+  for (const char* pod : {"demo-a-0", "demo-a-1"}) MountUsers(pod, "theirs");
+  Patch("secrets", "demo-binding", {{"data", {{"uri", Base64Encode("http://demo.shop.svc:8098")}}}});
+  AddUser("late");
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"),
+            "False UsersElsewhere: spec.auth.usersSecret of the cluster names a Secret with other users");
+  EXPECT_TRUE(Get("secrets", "late-dynamo").empty());
+  EXPECT_EQ(SecretField("shop-dynamo", "uri"), "http://demo.shop.svc:8098");
+  EXPECT_EQ(SecretField("shop-dynamo", "password"), password);
+}
+
 TEST_F(AccessTest, LineEndIsNoPartOfANewPassword) {
   AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
   for (const char* end : {"\n", "\r\n"}) {

@@ -107,6 +107,113 @@ TEST(Create, DoesNotWaitForTheSecretOfBackups) {
   World world;
   world.Apply({{"backup", {{"credentialsSecret", "missing"}}}});
   EXPECT_TRUE(world.RunUntilReady());
+  world.Turn(2);
+  EXPECT_EQ(ConditionOf(world, "Ready").message, "spec.backup.credentialsSecret: the Secret missing does not exist");
+  EXPECT_EQ(world.EventsOf("BackupCredentialsMissing"), 1);
+  world.api.Do("POST", "/api/v1/namespaces/shop/secrets",
+               {{"metadata", {{"name", "missing"}}}, {"data", {{"access-key-id", Base64Encode("me")}}}});
+  world.PassUndisturbed();
+  EXPECT_THAT(ConditionOf(world, "Ready").message, HasSubstr("has no secret-access-key"));
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/missing",
+               {{"data", {{"secret-access-key", Base64Encode("key")}}}});
+  world.PassUndisturbed();
+  EXPECT_EQ(ConditionOf(world, "Ready").message, "");
+}
+
+// From now on the API server refuses, or accepts, changes of StatefulSets.
+void RefuseTemplates(World& world, bool refuse) {
+  world.api.set_intercept([refuse](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (!refuse || request.method != "PATCH" || request.path.find("/statefulsets/") == std::string::npos)
+      return std::nullopt;
+    return testing::FakeReply{
+        422, R"({"kind": "Status", "code": 422, "reason": "Invalid", "message": "no such field"})", {}};
+  });
+}
+
+TEST(Binding, FollowsThePodsAndNotARefusedSpec) {
+  World world;
+  world.api.Do("POST", "/api/v1/namespaces/shop/secrets",
+               {{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode("ann")}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  const auto expect = [&world](bool secured) {
+    EXPECT_EQ(world.SecretText("demo-binding", "uri"),
+              secured ? "https://demo.shop.svc:8098" : "http://demo.shop.svc:8098");
+    EXPECT_EQ(world.SecretText("demo-binding", "ca.crt").empty(), !secured);
+    EXPECT_EQ(world.SecretText("demo-binding", "username"), secured ? "ann" : "");
+    EXPECT_EQ(world.SecretText("demo-binding", "redisPort"), secured ? "6379" : "");
+  };
+  for (const bool secured : {true, false}) {
+    SCOPED_TRACE(secured);
+    world.Apply({{"tls", {{"clients", secured ? "Optional" : "Disabled"}}},
+                 {"auth", {{"enabled", secured}, {"usersSecret", "theirs"}}},
+                 {"config", {{"redis-port", secured ? 6379 : 0}}}});
+    RefuseTemplates(world, true);
+    world.Turn(3);
+    EXPECT_EQ(ConditionOf(world, "Degraded").status, "True");
+    expect(!secured);
+    EXPECT_EQ(kube::ArrayAt(world.api.Get("/api/v1/namespaces/shop/services/demo"), "spec.ports").size(), 3u);
+    RefuseTemplates(world, false);
+    ASSERT_TRUE(world.RunUntilReady(200));
+    expect(secured);
+  }
+}
+
+TEST(Binding, GetsANewLoginWhileAChangeIsRefused) {
+  World world;
+  const auto login = [](const char* name) {
+    return Object{{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode(name)}}}};
+  };
+  world.api.Do("POST", "/api/v1/namespaces/shop/secrets", login("ann"));
+  Object spec{{"tls", {{"clients", "Required"}}}, {"auth", {{"enabled", true}, {"usersSecret", "theirs"}}}};
+  world.Apply(spec);
+  ASSERT_TRUE(world.RunUntilReady());
+  spec["restartToken"] = "again";
+  world.Apply(spec);
+  RefuseTemplates(world, true);
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/theirs", login("bob"));
+  world.Turn(3);
+  EXPECT_EQ(ConditionOf(world, "Degraded").status, "True");
+  EXPECT_EQ(world.SecretText("demo-binding", "username"), "bob");
+}
+
+TEST(Binding, HasTheAddressThatMostPodsTake) {
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  for (const int partition : {2, 1}) {
+    world.Apply({{"tls", {{"clients", "Required"}}}, {"update", {{"partition", partition}}}});
+    world.Turn(1);
+    ASSERT_TRUE(world.RunUntilReady(200));
+    EXPECT_EQ(world.SecretText("demo-binding", "uri").starts_with("https"), partition == 1);
+  }
+}
+
+TEST(Binding, GetsANewAuthorityInAPausedCluster) {
+  World world;
+  world.Apply({{"tls", {{"clients", "Required"}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  const std::string before = world.SecretText("demo-binding", "ca.crt");
+  world.Apply({{"paused", true}, {"tls", {{"clients", "Required"}, {"rotateToken", "new"}}}});
+  world.Turn(5);
+  EXPECT_NE(world.SecretText("demo-binding", "ca.crt"), before);
+  EXPECT_EQ(world.SecretText("demo-binding", "ca.crt"), world.SecretText("demo-client-tls", "ca.crt"));
+}
+
+TEST(Binding, KeepsTheCertificateThatPodsMount) {
+  World world;
+  world.InstallCertManager();
+  const auto ask = [&world](const char* clients) {
+    world.Apply({{"tls", {{"peers", "CertManager"}, {"clients", clients}, {"issuerRef", {{"name", "ours"}}}}}});
+  };
+  const char* certificate = "/apis/cert-manager.io/v1/namespaces/shop/certificates/demo-client-tls";
+  ask("Required");
+  ASSERT_TRUE(world.RunUntilReady());
+  ask("Disabled");
+  RefuseTemplates(world, true);
+  world.Turn(3);
+  EXPECT_FALSE(world.api.Get(certificate).empty());
+  RefuseTemplates(world, false);
+  ASSERT_TRUE(world.RunUntilReady(200));
+  EXPECT_TRUE(world.api.Get(certificate).empty());
 }
 
 TEST(Create, PassesThePrivateAuthorityOfS3ToNodes) {

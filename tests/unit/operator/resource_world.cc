@@ -11,6 +11,7 @@
 #include "common/admin/metrics_text.h"
 #include "common/base/text.h"
 #include "common/users/users_reloader.h"
+#include "operator/cluster/objects.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/job_reconciler.h"
@@ -52,6 +53,7 @@ ResourceWorld::ResourceWorld() {
                 {"app.kubernetes.io/instance", "demo"},
                 {"app.kubernetes.io/component", "node"}}}}},
             {"status", {{"podIP", "10.0.0.1"}, {"conditions", kube::json::array{ready}}}}});
+    MountUsers(pod, "demo-users");
   }
   api.Do("POST", PathOf("secrets"),
          {{"metadata", {{"name", "demo-binding"}}},
@@ -157,6 +159,14 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     between();
   }
   return !reconciler->Reconcile("shop/" + name).failed;
+}
+
+void ResourceWorld::MountUsers(const std::string& pod, const std::string& secret) {
+  const kube::Object variable{{"name", kUsersFileVariable}, {"value", secret.empty() ? "" : "users.yaml"}};
+  const kube::Object container{{"name", "node"}, {"env", kube::json::array{variable}}};
+  const kube::Object volume{{"name", kUsersVolume}, {"secret", {{"secretName", secret}}}};
+  api.Do("PATCH", "/api/v1/namespaces/shop/pods/" + pod,
+         {{"spec", {{"containers", kube::json::array{container}}, {"volumes", kube::json::array{volume}}}}});
 }
 
 void ResourceWorld::PassAll() {

@@ -47,6 +47,8 @@ class ResourceWorld {
   // Such as "False SecretMissing: there is no Secret mine".
   std::string Said(const std::string& plural, const std::string& name, const char* condition = "Ready");
   void SetAvailable(bool available);
+  // The Secret of users that the pod has started with; empty: none.
+  void MountUsers(const std::string& pod, const std::string& secret);
   void AddPasswordSecret(const std::string& name, const std::string& password, bool labelled = true);
   std::string SecretField(const std::string& name, const char* field);
   // The users that the nodes read.

@@ -114,10 +114,20 @@ void World::MakePlace(const Object& set, const std::string& name) {
   if (const json::value* annotations = kube::Find(made_of, "metadata.annotations"))
     metadata["annotations"] = *annotations;
   metadata["labels"].get_object()["test/tls"] = PeerModeOf(made_of);
-  Object container{{"image", ImageOf(made_of)}};
-  const std::string token = VariableOf(made_of, kAdminTokenVariable);
-  if (!token.empty()) container["env"] = json::array{Object{{"name", kAdminTokenVariable}, {"value", token}}};
-  Object spec{{"containers", json::array{std::move(container)}}};
+  // Only what the operator reads: whole pods slow every test down.
+  json::array variables, ports, volumes;
+  for (const char* variable : {kAdminTokenVariable, kUsersFileVariable, "DYNAMO_TLS_CLIENT"}) {
+    const std::string value = VariableOf(made_of, variable);
+    if (!value.empty()) variables.push_back(Object{{"name", variable}, {"value", value}});
+  }
+  if (const int redis = ClientAccessOf(made_of).redis_port; redis != 0)
+    ports.push_back(Object{{"name", "redis"}, {"containerPort", redis}});
+  for (const json::value& volume : kube::ArrayAt(made_of, "spec.volumes")) {
+    if (volume.get_object().contains("secret")) volumes.push_back(volume);
+  }
+  Object container{
+      {"name", "node"}, {"image", ImageOf(made_of)}, {"env", std::move(variables)}, {"ports", std::move(ports)}};
+  Object spec{{"containers", json::array{std::move(container)}}, {"volumes", std::move(volumes)}};
   // The pod can only run on the Kubernetes node of its volume.
   if (!IsOff(name)) spec["nodeName"] = KubeNodeAt(name);
   api.Do("POST", kActedPods, {{"metadata", metadata}, {"spec", spec}});
