@@ -165,6 +165,14 @@ def keys_in_pieces(trial: Trial) -> None:
     check("as a whole", [name for name in there if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2], [])
     trial.expect("and only once", 0, "Imported 0 objects; 2 were there already")
 
+    def no_whole_reads(command: Command) -> bytes | None:
+        return b"-ERR the commands of one key need more memory" if command[0] in (b"HGETALL", b"SMEMBERS") else None
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], no_whole_reads):
+        trial.expect("also if they cannot be read whole", 0, "Imported 0 objects; 2 were there already", options=TO_STAND_IN)
+        trial.ours.run([[b"HSET", b"hash", b"11999", b"mine"], [b"SREM", b"set", b"24999"], [b"SADD", b"set", b"mine"]])
+        trial.expect("unless they differ", 0, "Imported 2 objects", options=(*TO_STAND_IN, "--existing", "replace"))
+
 
 def clients_in_between(trial: Trial) -> None:
     """A client writes each key just before the first of the import's commands that is named here."""

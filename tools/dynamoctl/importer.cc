@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ostream>
 #include <utility>
 
@@ -23,6 +24,12 @@ std::string CommandFor(const StoredType& type) {
   if (type.datatype.empty() && type.last_write_wins) command += " --policy lww";
   if (type.n_val != 0 && type.n_val != kUsualCopies) command += fmt::format(" --n {}", type.n_val);
   return command;
+}
+
+bool HasSeveralValues(const std::vector<Value>& siblings) {
+  const auto first = std::ranges::find(siblings, false, &Value::deleted);
+  return std::any_of(first, siblings.end(),
+                     [&](const Value& other) { return !other.deleted && other.data != first->data; });
 }
 
 }  // namespace
@@ -63,12 +70,21 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
     name->bucket = before.bucket;
   if (database && !redis::DatabaseIn(redis::kBucketType, before.bucket))
     name->key = redis::ObjectOf(*database, before.key).key;
-  if (!redis::DatabaseIn(before.type, before.bucket) || redis::DatabaseIn(name->type, name->bucket)) return true;
+  const bool was_key = NamesRedisKey(before), is_key = NamesRedisKey(*name);
+  if (is_key && !redis::DatabaseIn(redis::kBucketType, before.bucket) && HasSeveralValues(object->siblings)) {
+    return Fail(Errc::kUnsupported,
+                fmt::format("not imported: {} has siblings, but a key of Redis has one value; resolve them first",
+                            LineText(before)));
+  }
+  if (!was_key || is_key) return true;
   name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
   const redis::KeyState key = RedisKeyOf(object->siblings, WallTimeHere());
   if (!key.exists()) return false;
   const redis::Kind kind = key.kind();
-  if (kind == redis::Kind::kString) return true;
+  if (kind == redis::Kind::kString) {
+    object->siblings = {AsOrdinaryValue(key, std::move(object->siblings))};
+    return true;
+  }
   return Fail(Errc::kUnsupported, fmt::format("not imported: {} is a {}, which only a database of Redis can hold",
                                               LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
@@ -128,7 +144,10 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
 
 Status Importer::Add(StoredBucket bucket) {
   if (Status checked = CheckOnce(bucket.type, ""); !checked) return checked;
+  const bool was_database = redis::DatabaseIn(bucket.type, bucket.bucket).has_value();
   MoveTo(&bucket.type, &bucket.bucket);
+  // The properties of a database follow from its commands, and those of an ordinary bucket from its applications.
+  if (was_database != redis::DatabaseIn(bucket.type, bucket.bucket).has_value()) return state_;
   const auto written = retries_.Run([&] { return buckets_.Write(bucket); });
   const std::string name =
       fmt::format("{}/{}", LineText(bucket.type), LineText(redis::GivenBucketName(bucket.type, bucket.bucket)));

@@ -77,6 +77,12 @@ std::optional<json::object> ObjectIn(std::string_view text, const json::parse_op
   return std::move(parsed.get_object());
 }
 
+// The name is in the query, since a proxy may decode and normalize a path.
+std::string RedisKeyTarget(const std::string& database, const std::string& name, ObjectClient::Query query) {
+  query["name"] = name;
+  return WithQuery(fmt::format("/redis/{}/keys", PercentEncode(database)), query);
+}
+
 }  // namespace
 
 Result<ObjectName> ParseObjectName(std::string_view text) {
@@ -151,8 +157,7 @@ Status ObjectClient::Delete(const ObjectName& name, const std::string& context, 
 }
 
 Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Query& query) {
-  const std::string path = fmt::format("/redis/{}/keys/{}", PercentEncode(given.bucket), PercentEncode(given.key));
-  const auto reply = Check(http_.Send({"GET", WithQuery(path, query), {}, ""}), {200, 404});
+  const auto reply = Check(http_.Send({"GET", RedisKeyTarget(given.bucket, given.key, query), {}, ""}), {200, 404});
   if (!reply) return Fail(reply.error());
   FoundRedisKey found;
   found.context = reply->header("X-Riak-Vclock");
@@ -174,9 +179,7 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
   const ObjectKey given = redis::GivenName({name.type, name.bucket, name.key});
   if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is no key of Redis");
   if (changes_redis_keys_) {
-    Query named = query;
-    named["name"] = given.key;
-    const std::string target = WithQuery(fmt::format("/redis/{}/keys", given.bucket), named);
+    const std::string target = RedisKeyTarget(given.bucket, given.key, query);
     const bool adds = change == RedisChange::kAdd || change == RedisChange::kAddMissing;
     const char* method = change == RedisChange::kDelete ? "DELETE" : adds ? "POST" : "PUT";
     http::Headers headers = change == RedisChange::kDelete ? http::Headers() : HeadersOf(value);

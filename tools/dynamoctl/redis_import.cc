@@ -407,18 +407,50 @@ class KeyCopier {
       const RedisReply& lives = *next++;
       const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
       key->lacks = unfinished && !replaces() ? Key::Lacks::kPieces : Key::Lacks::kAll;
-      if (!Absent(value) && !unfinished) CompareWith(value, lives, key);
+      if (Absent(value) || unfinished) continue;
+      const bool other_kind = value.kind == Kind::kError && value.text.starts_with("WRONGTYPE");
+      Result<std::optional<bool>> same = std::nullopt;
+      if (other_kind || IsValue(*key->kind, value)) {
+        same = SameValue(*key->kind, key->value, value);
+      } else if (!key->kind->has.empty() && lives.kind == Kind::kNumber && lives.number != -2) {
+        same = HasSamePieces(*key);
+      }
+      if (!same) return Fail(same.error());
+      CompareWith(*same, value, lives, key);
     }
     return {};
   }
 
-  void CompareWith(const RedisReply& value, const RedisReply& lives, Key* key) const {
-    const bool other_kind = value.kind == Kind::kError && value.text.starts_with("WRONGTYPE");
-    const bool readable = IsValue(*key->kind, value);
-    const bool known = other_kind || (readable && lives.kind == Kind::kNumber);
+  // For a hash or set that the store does not read in one step. nullopt: it has refused a piece, too.
+  Result<std::optional<bool>> HasSamePieces(const Key& key) {
+    const KindOfValue& kind = *key.kind;
+    const auto count = target_.Run(database_, {{kind.count, key.name}});
+    if (!count) return Fail(count.error());
+    if (count->front().kind != Kind::kNumber) return std::nullopt;
+    if (static_cast<size_t>(count->front().number) != key.value.items.size() / kind.words) return false;
+    const bool hash = kind.words == 2;
+    for (const Piece piece : PiecesOf(kind, key.value.items)) {
+      RedisCommand ask{hash ? "HMGET" : "SMISMEMBER", key.name};
+      for (size_t at = 0; at < piece.size(); at += kind.words) ask.push_back(piece[at].text);
+      const auto replies = target_.Run(database_, {ask});
+      if (!replies) return Fail(replies.error());
+      const std::vector<RedisReply>& found = replies->front().items;
+      if (found.size() != piece.size() / kind.words) return std::nullopt;
+      for (size_t i = 0; i < found.size(); ++i) {
+        const RedisReply& one = found[i];
+        if (hash ? one.kind != Kind::kText || one.text != piece[2 * i + 1].text : one.number != 1) return false;
+      }
+    }
+    return true;
+  }
+
+  // `same_value`: nullopt if the store has refused `value`.
+  void CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& lives, Key* key) const {
+    const bool readable = same_value.has_value();
+    const bool known = readable && lives.kind == Kind::kNumber;
     const bool same_expiry =
         key->expiry ? lives.number >= 0 && std::abs(lives.number - key->LivesMs()) <= kSameExpiryMs : lives.number < 0;
-    const bool same = known && SameValue(*key->kind, key->value, value);
+    const bool same = known && same_value == true;
     if (same && same_expiry) return key->End(key->sent ? Fate::kWritten : Fate::kUnchanged);
     if (replaces()) return;
     if (same && key->IsHeldUp(lives.number)) {

@@ -128,7 +128,7 @@ Status PrintRedisKey(const Settings& settings, const ObjectName& given, const Ob
     *settings.out << json::serialize(out) << '\n';
   } else if (exists) {
     PrintRedisText(*settings.out, found->key);
-    *settings.out << "context: " << found->context << '\n';
+    if (!found->context.empty()) *settings.out << "context: " << found->context << '\n';
   }
   if (exists) return {};
   const auto ordinary = client.Get(given, query);
@@ -262,6 +262,12 @@ Value ValueOfRedisKey(const redis::KeyState& key) {
   value.data = std::move(content.value);
   value.content_type = kTypeOfRedisValues;
   value.metadata = std::move(content.user_metadata);
+  return value;
+}
+
+Value AsOrdinaryValue(const redis::KeyState& key, std::vector<Value> siblings) {
+  Value value = siblings.size() == 1 ? std::move(siblings.front()) : ValueOfRedisKey(key);
+  std::erase_if(value.metadata, IsRedisEntry);
   return value;
 }
 

@@ -46,6 +46,8 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
 // The fields of a hash or set that `other` lacks or has with another value, as a key with this expiry.
 redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState& key, uint64_t expires_at_ms);
 Value ValueOfRedisKey(const redis::KeyState& key);
+// The string that the siblings give, without the stamps and the expiry that only a database reads.
+Value AsOrdinaryValue(const redis::KeyState& key, std::vector<Value> siblings);
 // For a write as an object, which an earlier release stores as it is: in the format that all releases read.
 Value InFirstRedisFormat(Value value);
 // The same for a key that seems absent, with stamps that are earlier than those of a client's write at the same time.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/text.h"
 #include "node/core/datatype/data_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
@@ -49,8 +50,10 @@ Status CheckHoldsDatatype(const ObjectKey& key, const BucketProperties& properti
 
 Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const BucketProperties& properties) {
   if (properties.datatype || !properties.conflicts().is_default() || properties.policy != ConflictPolicy::kSiblings) {
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("the bucket type '{}' must have the policy siblings and allow_mult", key.type));
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("the bucket type '{}' must have the policy siblings and allow_mult, and so must its bucket {}",
+                    key.type, PercentEncode(key.bucket)));
   }
   // Older releases keep these objects as they are.
   return CheckMembersSpeak(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
 #include "node/env/shard_call.h"
 #include "node/protocol/spoken_versions.h"
@@ -158,6 +159,9 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
     if (used && !UsesAllowMult(others)) change.allow_mult = AllowMultOf(*here.TypeOf({type, bucket, {}}));
   }
   if (Status allowed = CheckAllowMult(here, *here.TypeOf({type, bucket, {}}), change); !allowed) co_return allowed;
+  if (change.allow_mult == false && now->allow_mult && redis::DatabaseIn(type, bucket)) {
+    co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a database of Redis needs allow_mult");
+  }
   BucketProperties wanted = *now;
   Apply(change, &wanted);
   // Validated as reads, writes and deletes (which use `rw` for both) will resolve them.

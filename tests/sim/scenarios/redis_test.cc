@@ -113,6 +113,14 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   EXPECT_LE(cluster.Sample("dynamo_reap_stale_refused_total"), 3u);
 }
 
+TEST(Redis, ADatabaseKeepsAllowMult) {
+  RedisCluster cluster;
+  SimCluster::BucketChange last_value{"redis", redis::BucketOf(0), {}};
+  last_value.change.allow_mult = false;
+  EXPECT_FALSE(cluster.Await(cluster.SetProperties(0, last_value, std::chrono::seconds(10))));
+  EXPECT_EQ(cluster.Do(0, kKeyName, {{"incr", ""}}), ":1\r\n");
+}
+
 TEST(Redis, ADeletionLeavesItsStampAlsoAfterAStartWithoutOneMember) {
   RedisCluster cluster;
   const ObjectKey key = redis::ObjectOf(0, kKeyName);

@@ -159,6 +159,28 @@ TEST_F(RedisKeysTest, ImportsNoHashOrSetIntoAnOrdinaryBucket) {
   EXPECT_EQ(store_.objects.size(), 2u);
 }
 
+TEST_F(RedisKeysTest, ImportsNoExpiryIntoAnOrdinaryBucket) {
+  const std::string line = ExportLineOf("token", {"set", "", "v", "pxat", "99999999999999"});
+  EXPECT_EQ(Run({"import", "-", "--into", "default/copy"}, line).code, 0);
+  EXPECT_THAT(Run({"export", "-", "--bucket", "copy"}).out,
+              ::testing::AllOf(HasSubstr("token"), ::testing::Not(HasSubstr(std::string(redis::kMetadataName)))));
+}
+
+TEST_F(RedisKeysTest, ImportsNoPropertiesAndNoSiblingsOfAnOrdinaryBucketIntoADatabase) {
+  std::vector<Value> both(2);
+  both[0].data = "milk";
+  both[1].data = "eggs";
+  const std::string lines = ToJson(StoredBucket{"default", "carts", {{"allow_mult", false}}}) + "\n" +
+                            ToJson(StoredObject{{"default", "carts", "ann"}, both, "", {}}) + "\n" +
+                            ToJson(StoredObject{{"default", "carts", "bob"}, {both[0]}, "", {}}) + "\n";
+  store_.allow_mult["redis/" + redis::BucketOf(0)] = true;
+  const Outcome imported = Run({"import", "-", "--into", "redis/0", "--existing", "replace"}, lines);
+  EXPECT_EQ(imported.code, 1);
+  EXPECT_EQ(imported.out, "Imported 1 objects; 1 failed\n");
+  EXPECT_THAT(imported.err, HasSubstr("default/carts/ann has siblings"));
+  EXPECT_TRUE(store_.allow_mult["redis/" + redis::BucketOf(0)]);
+}
+
 TEST_F(RedisKeysTest, ImportsNoExpiredKeyIntoAnOrdinaryBucket) {
   const Outcome imported =
       Run({"import", "-", "--into", "default/copy"}, ExportLineOf("token", {"set", "", "v", "px", "1"}));
@@ -241,12 +263,13 @@ TEST_F(RedisKeysTest, ExportsNamesAndLosesNothing) {
 
 TEST(RedisKeyText, HasFieldsKindAndTimeToLive) {
   ScriptedNode node;
-  node.server.Get("/redis/1/keys/ann", [](const httplib::Request&, httplib::Response& response) {
+  node.server.Get("/redis/1/keys", [](const httplib::Request& request, httplib::Response& response) {
+    EXPECT_EQ(request.get_param_value("name"), "ann+tag/..");
     response.set_content(R"({"kind":"hash","fields":[{"name":"a","value":{"base64":"/w=="}}],"ttlMs":61000})",
                          "application/json");
   });
-  EXPECT_EQ(Ctl({"--http", node.endpoint(), "get", "redis/1/ann"}).out,
-            "a\t\\xff\nkind: hash\ntime to live: 1m01s\ncontext: \n");
+  EXPECT_EQ(Ctl({"--http", node.endpoint(), "get", "redis/1/ann+tag/.."}).out,
+            "a\t\\xff\nkind: hash\ntime to live: 1m01s\n");
 }
 
 }  // namespace
