@@ -43,6 +43,7 @@ constexpr size_t kMatchBytesMax = 256;
 constexpr size_t kScannedFieldsMax = 1000;
 // A read of an object has a context and quorums, but takes no room of the memory budget.
 constexpr size_t kBytesReadAsAnObjectMax = 128u << 10;
+constexpr Duration kWaitBesideAQuorum{1'000'000};
 
 Status CheckParameters(const HttpRoute& route, std::initializer_list<std::string_view> known) {
   for (const auto& [name, value] : route.query) {
@@ -120,12 +121,19 @@ Async<Result<ShownRedisKey>> ShowByCommands(const ApiEnv* env, ObjectKey key, si
   co_return Fail(Errc::kUnavailable, "clients keep changing the kind of the key; try again");
 }
 
-Result<ShownRedisKey> ShowObject(const Object& object, size_t limit) {
+// By the clock that commands have used, since this node's may be wrong.
+WallMicros TimeOfReading(const Result<ShownRedisKey>& shown) {
+  if (shown && shown->expires_at_ms > 0) return static_cast<WallMicros>(shown->expires_at_ms - shown->ttl_ms) * 1000;
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+}
+
+// `now` only gives the time to live: a read returns no value that has expired.
+Result<ShownRedisKey> ShowObject(const Object& object, size_t limit, WallMicros now) {
+  redis::KeyState key(object, /*now=*/0);
   redis::Terms terms;
-  terms.now = static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  terms.now = key.expires_at() != 0 && key.expires_at() <= now / 1000 ? key.expires_at() * 1000 - 1 : now;
   terms.value_bytes_max = std::numeric_limits<uint32_t>::max();
-  redis::KeyState key(object, terms.now);
   const char* kind = key.kind() == redis::Kind::kString ? "string" : key.kind() == redis::Kind::kHash ? "hash" : "set";
   auto results = redis::Run(CommandsThatShow(kind, limit), terms, &key);
   if (!results) return Fail(results.error());
@@ -172,10 +180,10 @@ HttpResponse ResponseWithRedisKey(const ShownRedisKey& key, size_t limit) {
                       : TextResponse(HttpStatus::not_found, "not found");
 }
 
-Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit) {
+Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit, WallMicros now) {
   const auto reply = co_await env->handler->Get(std::move(request));
   if (!reply) co_return ErrorResponse(reply.error());
-  const auto shown = ShowObject(reply->object, limit);
+  const auto shown = ShowObject(reply->object, limit, now);
   if (!shown) co_return ErrorResponse(shown.error());
   HttpResponse response = ResponseWithRedisKey(*shown, limit);
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
@@ -328,11 +336,15 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
   const auto options = ReadOptionsFrom(route);
   if (!options) co_return ErrorResponse(options.error());
   const bool has_quorum = route.Parameter("r") || route.Parameter("pr");
-  const auto shown = co_await ShowByCommands(env, route.key, *limit, options->timeout);
+  std::optional<Duration> timeout = options->timeout;
+  // Commands may wait for replicas that the request does not need.
+  if (has_quorum) timeout = std::min(kWaitBesideAQuorum, timeout.value_or(Duration::max()) / 2);
+  const auto shown = co_await ShowByCommands(env, route.key, *limit, timeout);
   if (!shown) {
     // A member has no commands, or the request may need fewer replicas than they do.
     const Errc code = shown.error().code;
-    if (code != Errc::kConflict && (code != Errc::kQuorumUnmet || !has_quorum)) co_return ErrorResponse(shown.error());
+    const bool lacks_replicas = code == Errc::kQuorumUnmet || code == Errc::kTimeout;
+    if (code != Errc::kConflict && !(lacks_replicas && has_quorum)) co_return ErrorResponse(shown.error());
   } else if (!shown->exists()) {
     // The object may hold a large value that has expired.
     if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
@@ -343,7 +355,7 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
                              "this one is read with the properties of its database"});
   }
   GetRequest request{std::move(route.key), *options};
-  co_return co_await AnswerRedisObject(env, std::move(request), *limit);
+  co_return co_await AnswerRedisObject(env, std::move(request), *limit, TimeOfReading(shown));
 }
 
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request) {

@@ -77,6 +77,10 @@ Status Backups::Check(const BackupJob& job) const {
   if (job.kind == BackupJob::Kind::kDelete && job.backup.empty() == (job.keep == 0)) {
     return Fail(Errc::kInvalidArgument, "either the backup to delete or the number to keep is needed");
   }
+  // Times decide which backup is the latest, and whether another one is still being made.
+  if (job.kind == BackupJob::Kind::kCreate || job.kind == BackupJob::Kind::kDelete) {
+    if (Status right = shard.CheckClock(); !right) return right;
+  }
   if (IsRunning()) {
     return Fail(Errc::kOverloaded, fmt::format("operation {} is running here: wait for its end, or ask another node",
                                                jobs_.back()->operation_id));

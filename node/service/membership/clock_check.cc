@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <limits>
+#include <vector>
 
 namespace dynamo {
 namespace {
@@ -28,7 +29,32 @@ void ClockCheck::OnResponse(NodeId from, WallMicros shown, TimePoint sent) {
   const bool uncertain = now - sent > context_->config.clock_ahead_max / 2;
   if (shown == 0 || uncertain || !context_->IsMember(from)) return;
   clocks_.OnHeard(from, shown, sent, now);
+  const Duration ahead = clocks_.Farthest({from}, context_->env.clock->WallNow(), now).ahead;
+  if (std::chrono::abs(ahead) > context_->config.clock_ahead_max) {
+    differed_.insert(from);
+  } else {
+    differed_.erase(from);
+  }
   if (context_->clocks.clocks < kManyClocks) Compare();
+}
+
+void ClockCheck::Forget(NodeId node) {
+  clocks_.Forget(node);
+  differed_.erase(node);
+}
+
+// Members that are down count with the clocks that they had, so that a failure does not make a wrong clock right.
+ClockRange ClockCheck::RangeOfMembers(WallMicros wall, TimePoint steady) const {
+  if (context_->topology == nullptr) return clocks_.RangeOf(context_->up_peers());
+  const Duration ahead_max = context_->config.clock_ahead_max;
+  const std::vector<NodeId> members = context_->topology->MemberIds();
+  const ClockRange of_all = clocks_.RangeOf(members);
+  if (std::chrono::abs(of_all.Off(wall, steady)) <= ahead_max) return of_all;
+  // All clocks that can be compared have changed together, as when the source of their time is corrected.
+  const PeerClocks::Difference farthest = clocks_.Farthest(context_->up_peers(), wall, steady);
+  const bool together = farthest.peer && std::chrono::abs(farthest.ahead) <= ahead_max &&
+                        std::ranges::none_of(members, [this](NodeId node) { return differed_.contains(node); });
+  return together ? clocks_.RangeOf(context_->up_peers()) : of_all;
 }
 
 void ClockCheck::Compare() {
@@ -36,7 +62,7 @@ void ClockCheck::Compare() {
   const Duration ahead_max = context_->config.clock_ahead_max;
   const TimePoint steady = env.clock->Now();
   const WallMicros wall = env.clock->WallNow();
-  const ClockRange range = clocks_.RangeOf(context_->up_peers());
+  const ClockRange range = RangeOfMembers(wall, steady);
   const ClockRange& published = context_->clocks;
   if ((range.clocks == 0) != (published.clocks == 0) || IsSignificant(published.low, range.low, ahead_max) ||
       IsSignificant(published.high, range.high, ahead_max)) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "common/base/ids.h"
 #include "common/base/time.h"
 #include "node/core/membership/peer_clocks.h"
@@ -18,11 +20,14 @@ class ClockCheck {
   void OnResponse(NodeId from, WallMicros shown, TimePoint sent);
   // Publishes the range of the other clocks, and logs a wrong clock.
   void Compare();
-  void Forget(NodeId node) { clocks_.Forget(node); }
+  void Forget(NodeId node);
 
  private:
+  ClockRange RangeOfMembers(WallMicros wall, TimePoint steady) const;
+
   MembershipContext* context_;
   PeerClocks clocks_;
+  std::set<NodeId> differed_;  // Members whose clock was far from this node's when they last answered.
   // What was logged last.
   bool wrong_ = false;
   bool apart_ = false;

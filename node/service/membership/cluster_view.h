@@ -24,7 +24,7 @@ struct ClusterView {
   std::set<NodeId> refuse_writes;            // Other nodes whose storage accepts no writes. They still serve reads.
   std::set<NodeId> full_disks;               // Other nodes that have no space for new values.
   std::set<NodeId> wrong_clocks;             // Other nodes that have found their clock wrong.
-  ClockRange clocks;                         // Of the other members that are up.
+  ClockRange clocks;                         // Of the other members.
 
   bool IsUp(NodeId node) const { return up.contains(node); }
   bool TakesWrites(NodeId node) const { return IsUp(node) && !refuse_writes.contains(node); }

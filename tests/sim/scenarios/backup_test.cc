@@ -77,6 +77,17 @@ TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
   EXPECT_FALSE(FilesOf(cluster).contains("running/" + made.job.backup));
 }
 
+TEST(Backup, ANodeWithAWrongClockMakesAndDeletesNone) {
+  TestCluster cluster;
+  cluster.node(1).SetSkew(std::chrono::hours(2));
+  cluster.RunFor(std::chrono::seconds(30));
+  for (const auto kind : {BackupJob::Kind::kCreate, BackupJob::Kind::kDelete}) {
+    const auto begun = cluster.node(1).service().backups().StartJob(cluster.NewOperation(), JobOf(kind, "one"));
+    ASSERT_FALSE(begun);
+    EXPECT_THAT(begun.error().message, ::testing::HasSubstr("clock"));
+  }
+}
+
 TEST(Backup, HasAllElementsOfLargeSets) {
   TestCluster cluster(SlowlyMoving(4));
   Must(cluster.Change(1, CreateBucketType{"sets", {.datatype = DataType::kSet}}));

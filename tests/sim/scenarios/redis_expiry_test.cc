@@ -58,6 +58,39 @@ TEST(Redis, AnOwnerWithAWrongClockCountsAsAReplica) {
   EXPECT_EQ(NodesThatWriteBesideAWrongClock("wrong-clock-untold"), 1u);
 }
 
+// Of three nodes one has a wrong clock. It is cut off, or another one fails. Returns which nodes find their clock
+// right.
+std::vector<bool> RightClocksAfterAFailure(std::string_view bug, int hours, size_t away) {
+  SimClusterConfig config = FiveNodes(bug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  cluster.node(0).SetSkew(std::chrono::hours(hours));
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.CutOff({away});
+  cluster.RunFor(std::chrono::seconds(30));
+  std::vector<bool> right(cluster.size());
+  for (size_t i = 0; i < right.size(); ++i)
+    right[i] = cluster.node(i).service().shard(0).context().CheckClock().has_value();
+  return right;
+}
+
+TEST(Redis, AWrongClockStaysWrongWhileMembersAreDown) {
+  const std::vector<bool> all_but_the_first{false, true, true};
+  for (const auto& [hours, away] : {std::pair(2, 0), std::pair(-2, 0), std::pair(-2, 2)}) {
+    EXPECT_EQ(RightClocksAfterAFailure(kNoBug, hours, away), all_but_the_first);
+    EXPECT_NE(RightClocksAfterAFailure("clocks-of-down-members-forgotten", hours, away), all_but_the_first);
+  }
+}
+
+TEST(Redis, ClocksThatAreCorrectedTogetherOutvoteMembersThatAreDown) {
+  RedisCluster cluster;
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Crash({2, 3, 4});
+  for (const size_t node : {0, 1}) cluster.node(node).SetSkew(std::chrono::hours(2));
+  cluster.RunFor(std::chrono::seconds(30));
+  for (const size_t node : {0, 1}) EXPECT_TRUE(cluster.node(node).service().shard(0).context().CheckClock());
+}
+
 size_t ExpiredValuesBesideAWrongClock(std::string_view bug, std::chrono::hours off) {
   RedisCluster cluster(bug);
   const ObjectKey key = redis::ObjectOf(0, kKeyName);

@@ -50,6 +50,19 @@ TEST_F(HttpRedisTest, ReadsWithALowerQuorumThanCommandsHave) {
   HandlerHas({MakeSibling(1, "text")});
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k").result_int(), 503u);
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").body(), R"({"kind":"string","value":"text"})");
+  redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kTimeout, "timeout: 1 of 2"); };
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").body(), R"({"kind":"string","value":"text"})");
+}
+
+// The clock of the commands is decades behind that of this machine.
+TEST_F(HttpRedisTest, JudgesExpiryByTheClockOfCommands) {
+  redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(0, "k"));
+  stored.now = 1'000'000'000'000'000;
+  stored.Do({{"set", "", "text", "ex", "3600"}});
+  HandlerHas(stored.object.siblings);
+  const std::string shown = Ask(verb::get, "/redis/0/keys/k").body();
+  EXPECT_NE(shown.find(R"("value":"text","expiresAtMs":10000036)"), std::string::npos) << shown;
+  EXPECT_NE(shown.find(R"("ttlMs":3)"), std::string::npos) << shown;
 }
 
 TEST(RedisKeyAsAnObject, MayHaveANameOfTheFullLength) {
