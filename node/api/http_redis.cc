@@ -43,6 +43,8 @@ constexpr size_t kMatchBytesMax = 256;
 constexpr size_t kScannedFieldsMax = 1000;
 // A read of an object has a context and quorums, but takes no room of the memory budget.
 constexpr size_t kBytesReadAsAnObjectMax = 128u << 10;
+// With stamps and siblings.
+constexpr size_t kObjectOfASmallKeyBytesMax = 4 * kBytesReadAsAnObjectMax;
 constexpr Duration kWaitBesideAQuorum{1'000'000};
 
 Status CheckParameters(const HttpRoute& route, std::initializer_list<std::string_view> known) {
@@ -180,10 +182,16 @@ HttpResponse ResponseWithRedisKey(const ShownRedisKey& key, size_t limit) {
                       : TextResponse(HttpStatus::not_found, "not found");
 }
 
-Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit, WallMicros now) {
+// `by_commands` also answers if the object is too large, as one that has expired or has just been written may be.
+Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit,
+                                      Result<ShownRedisKey> by_commands) {
+  const bool only_way = !by_commands && by_commands.error().code != Errc::kTimeout;
+  if (!only_way) request.options.bytes_max = kObjectOfASmallKeyBytesMax;
   const auto reply = co_await env->handler->Get(std::move(request));
+  if (!reply && reply.error().code == Errc::kTooLarge && !only_way)
+    co_return by_commands ? ResponseWithRedisKey(*by_commands, limit) : ErrorResponse(by_commands.error());
   if (!reply) co_return ErrorResponse(reply.error());
-  const auto shown = ShowObject(reply->object, limit, now);
+  const auto shown = ShowObject(reply->object, limit, TimeOfReading(by_commands));
   if (!shown) co_return ErrorResponse(shown.error());
   HttpResponse response = ResponseWithRedisKey(*shown, limit);
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
@@ -339,14 +347,13 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
   std::optional<Duration> timeout = options->timeout;
   // Commands may wait for replicas that the request does not need.
   if (has_quorum) timeout = std::min(kWaitBesideAQuorum, timeout.value_or(Duration::max()) / 2);
-  const auto shown = co_await ShowByCommands(env, route.key, *limit, timeout);
+  auto shown = co_await ShowByCommands(env, route.key, *limit, timeout);
   if (!shown) {
     // A member has no commands, or the request may need fewer replicas than they do.
     const Errc code = shown.error().code;
     const bool lacks_replicas = code == Errc::kQuorumUnmet || code == Errc::kTimeout;
     if (code != Errc::kConflict && !(lacks_replicas && has_quorum)) co_return ErrorResponse(shown.error());
   } else if (!shown->exists()) {
-    // The object may hold a large value that has expired.
     if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
   } else if (!shown->is_small()) {
     if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
@@ -355,7 +362,7 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
                              "this one is read with the properties of its database"});
   }
   GetRequest request{std::move(route.key), *options};
-  co_return co_await AnswerRedisObject(env, std::move(request), *limit, TimeOfReading(shown));
+  co_return co_await AnswerRedisObject(env, std::move(request), *limit, std::move(shown));
 }
 
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request) {

@@ -30,6 +30,7 @@ struct ReadOptions {
   std::optional<bool> sloppy_quorum;
   std::optional<uint32_t> n_val;  // May only reduce N.
   std::optional<Duration> timeout;
+  size_t bytes_max = 0;  // Of an object: a larger one is not read, and the error is kTooLarge. 0: no limit.
 };
 
 struct WriteOptions {

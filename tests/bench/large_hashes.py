@@ -16,7 +16,6 @@ from __future__ import annotations
 import os
 import pathlib
 import random
-import re
 import signal
 import statistics
 import sys
@@ -126,10 +125,6 @@ def join(cluster: Cluster, owner: Node) -> None:
     cluster.administer("cluster", "commit", "--join", f"node-{JOINING_ADDRESS}", "--leave", f"node-{owner.address}")
 
 
-def peak_mib(node: Node) -> int:
-    return int(re.findall(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text())[0]) // 1024
-
-
 def coordinator_of_busy(cluster: Cluster) -> Node:
     for node in cluster.nodes:
         forwards = node.metric("dynamo_forwards_total")
@@ -152,7 +147,7 @@ def measure_faults(cluster: Cluster) -> bool:
             event(cluster, owner)
             time.sleep(RECOVERY_SECONDS)
             rate, busy = writers.watch(cluster)
-            peak = max(map(peak_mib, cluster.nodes))
+            peak = max(map(Node.peak_mib, cluster.nodes))
             print(f"{event.__name__:7}: {rate_before:5.0f} HSET/s before, {rate:5.0f} after", end="; ")
             print(f"{busy_before:4.0f} and {busy:4.0f} µs of processor time each; at most {peak} MiB of {BUDGET_MIB}")
             good = good and rate >= RATE_RATIO_MIN * rate_before and peak <= BUDGET_RATIO_MAX * BUDGET_MIB

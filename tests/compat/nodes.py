@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -51,6 +52,10 @@ class Node:
         with urllib.request.urlopen(f"http://{self.address}:{ADMIN_PORT}/metrics", timeout=60) as answer:
             lines = answer.read().decode().splitlines()
         return sum(float(line.split()[-1]) for line in lines if line.startswith((name + " ", name + "{")))
+
+    def peak_mib(self) -> int:
+        """The most resident memory since the start."""
+        return int(re.findall(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.pid}/status").read_text())[0]) // 1024
 
     def table_bytes(self) -> int:
         total = 0

@@ -242,6 +242,12 @@ size_t BytesForManyFields(const std::vector<Command>& commands) {
   return BytesForFields(words);
 }
 
+uint64_t MemoryToReadAtMost(uint64_t bytes) {
+  // Shorter names are too few to matter.
+  constexpr uint64_t kBytesOfAShortField = 3;
+  return kMemoryOfAByte * bytes + kMemoryOfAFieldRead * (bytes / kBytesOfAShortField);
+}
+
 Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max) {
   uint64_t bytes = kMemoryOfAByte * whole.bytes;
   bool writes = false;

@@ -177,6 +177,8 @@ constexpr size_t BytesForFields(size_t count) { return 400 * count; }
 // kTooLarge: a node would take more memory for the step, as far as that is known before it runs. Run checks what
 // scripts and RESTORE add, and how strings grow. `whole`: of the key, if the commands read all its fields.
 Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max);
+// The memory to read all fields of a key, if only their bytes are known and not their number.
+uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
 // Whether the replies do not depend on what is there: the only command replaces it.

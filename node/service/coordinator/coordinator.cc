@@ -73,6 +73,10 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
 }
 
+Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
+  return {Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, options.bytes_max)};
+}
+
 // Before anything is read or copied for them.
 Status CheckWordsOf(const ShardContext& shard, const CommandsRequest& request) {
   return redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard.config->step_memory_bytes_max);
@@ -103,11 +107,16 @@ bool IsOutOfReach(ShardContext& shard, const WritePlan& plan, const std::set<Nod
 }
 
 // An owner that is up, other than this node; none: there is none.
-NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key) {
+NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {}) {
   for (const NodeId owner : shard.ListOf(key).owners) {
-    if (owner != shard.self && shard.TakesWrites(owner)) return owner;
+    if (owner != shard.self && owner != except && shard.TakesWrites(owner)) return owner;
   }
   return {};
+}
+
+// Members of the first release with Redis commands take only forwarded writes.
+bool MayPassReads(const DataPath& parts) {
+  return parts.replica->redis_format().Current() != redis::MetadataFormat::kFirst;
 }
 
 // The owner that runs the commands of a key; none: no owner is among the targets. A node with a full disk could run
@@ -183,8 +192,14 @@ Async<Result<GetReply>> Coordinator::Read(KeyPtr key, ReadOptions options, Origi
 Async<Result<GetReply>> Coordinator::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
                                                 TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
-  Result<ReadState> state = co_await ReadReplicas(parts_, key, properties, options, deadline);
+  if (options.bytes_max != 0) {
+    const std::optional<CachedState> own = co_await parts_.replica->ReadKnown(key);
+    if (own && own->bytes > options.bytes_max) co_return Fail(AboveLimitOfRead(own->bytes, options));
+  }
+  const ReadLimits limits{.bytes_max = options.bytes_max};
+  Result<ReadState> state = co_await ReadReplicas(parts_, key, properties, options, deadline, limits);
   if (!state) co_return Fail(std::move(state.error()));
+  if (state->withheld_bytes != 0) co_return Fail(AboveLimitOfRead(state->withheld_bytes, options));
   GetReply reply;
   reply.participants = std::move(state->participants);
   if (state->joined.empty()) co_return reply;
@@ -481,7 +496,9 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (!needed || needed->random != 0) expired = co_await HasExpiredFields(parts_, key, now);
   if (expired) needed.emplace();
   if (needed) {
-    auto some = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
+    auto read = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
+    if (!read) co_return Fail(std::move(read.error()));
+    std::optional<Replica::SomeFields>& some = *read;
     // Another owner may have renewed it.
     if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
@@ -501,8 +518,16 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (found && found->large_at) {
     // That owner may wait for room of its own, which a read that it has passed to this node holds.
     *room = {};
-    if (auto reply = co_await PassRead(found->large_at, request, found->withheld_bytes, deadline))
-      co_return *std::move(reply);
+    const size_t key_bytes = found->withheld_bytes;
+    if (auto reply = co_await PassRead(found->large_at, request, key_bytes, deadline)) co_return *std::move(reply);
+    const size_t memory = redis::MemoryToReadAtMost(key_bytes);
+    if (memory > shard.config->step_memory_bytes_max && MayPassReads(parts_)) {
+      const NodeId other = AnotherOwnerOf(*parts_.shard, *key, /*except=*/found->large_at);
+      auto reply = co_await PassRead(other, request, key_bytes, deadline);
+      co_return reply ? *std::move(reply) : Fail(Errc::kTimeout, "timeout: no owner of this large key has answered");
+    }
+    room = co_await room_.Await(memory, deadline);
+    if (!room) co_return Fail(room.error());
     found = co_await ReadInRoom(key, *properties, /*unless_large=*/false, &*room, deadline);
   }
   if (!found) co_return Fail(found.error());
@@ -531,8 +556,7 @@ Async<Result<ReadState>> Coordinator::ReadInRoom(KeyPtr key, BucketProperties pr
 Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, CommandsRequest request,
                                                                   size_t key_bytes, TimePoint deadline) {
   ShardContext& shard = *parts_.shard;
-  if (!owner || owner == shard.self) co_return std::nullopt;
-  if (parts_.replica->redis_format().Current() == redis::MetadataFormat::kFirst) co_return std::nullopt;
+  if (!owner || owner == shard.self || !MayPassReads(parts_)) co_return std::nullopt;
   shard.metrics->forwards.Add();
   // To read all fields here would take no less time.
   const bool whole = !redis::FieldsNeededBy(request.commands);

@@ -214,6 +214,7 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   }
   Result<Replica::LockedState> state = co_await parts.replica->ReadLocked(key, std::move(needed), now);
   if (state && state->joined.empty()) co_return StateBefore{};
+  if (!state && state.error().code == Errc::kTooLarge) co_return Fail(std::move(state.error()));
   Result<Object> object = state ? redis::DecodeStored(state->joined) : Fail(std::move(state.error()));
   if (!object) {
     parts.replica->actors().Invalidate(key->partition);

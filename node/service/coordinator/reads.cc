@@ -214,8 +214,9 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
   co_return merged.has_value();
 }
 
-Async<std::optional<Replica::SomeFields>> ReadSomeFields(DataPath parts, KeyPtr key, BucketProperties properties,
-                                                         redis::FieldsNeeded needed, TimePoint deadline) {
+Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
+                                                                 BucketProperties properties,
+                                                                 redis::FieldsNeeded needed, TimePoint deadline) {
   if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (!own || !own->has_records) co_return std::nullopt;

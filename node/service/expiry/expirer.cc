@@ -87,7 +87,7 @@ Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
   const WallMicros now = shard.env.clock->WallNow();
   const bool leads = self->coordinator_->RunsCommandsOf(*key);
   if (!leads && now < due + kLeaderTakes) co_return false;
-  const Result<Bytes> stored = co_await self->parts_.replica->ReadForDigest(key);
+  Result<Bytes> stored = co_await self->parts_.replica->ReadForDigest(key);
   // A clock that has jumped ahead would delete keys that live.
   if (!stored || !shard.IsClockCompared() || !shard.CheckClock()) co_return false;
   const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
@@ -101,6 +101,8 @@ Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
     self->expired_keys_ += self->expired_[tree].emplace(key->storage_key, DigestOf(*stored)).second ? 1 : 0;
     co_return false;
   }
+  // The removals of a page of notes take turns in the room of commands.
+  Bytes().swap(*stored);
   const Origin origin{shard.Now() + shard.config->request_timeout, /*forwarded=*/true};
   CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
   removal.key = key->key;

@@ -20,6 +20,8 @@ constexpr Duration kReadingMax{20'000};
 constexpr size_t kReadsPerPage = 32;
 // Of the objects that are read for a page of keys. The first ones tell how large they are.
 constexpr size_t kLookedAtBytesMax = 8u << 20, kLookedAtFirst = 8;
+// Listings that read objects at the same time. Any object may be as large as the limit of values.
+constexpr size_t kLookingAtOnce = 2;
 // How often a page is read if the topology changes meanwhile.
 constexpr int kPageAttempts = 5;
 // For a topology that the asking node has. It brings this one up to date.
@@ -66,7 +68,9 @@ class NamesServer::InPartitions {
 };
 
 NamesServer::NamesServer(DataPath parts, PeerHandlers* handlers, OfShard of_shard)
-    : parts_(parts), of_shard_(std::move(of_shard)) {
+    : parts_(parts),
+      of_shard_(std::move(of_shard)),
+      looking_(parts.shard->env.scope, parts.shard->env.clock, kLookingAtOnce * kLookedAtBytesMax) {
   handlers->Add(this, &NamesServer::OnGet);
 }
 
@@ -207,6 +211,8 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
     // A damaged object may have a value.
     if (!stored || (*stored && ShowsValue(shard, bucket, **stored))) shown->push_back(bucket.key);
   };
+  const auto turn = co_await looking_.Await(kLookedAtBytesMax, shard.Now() + shard.config->request_timeout);
+  if (!turn) co_return Fail(turn.error());
   const Status read = co_await ReadSorted(shard.env.storage, ColumnFamily::kObjects, std::move(keys),
                                           shard.config->background_page_bytes, look);
   if (!read) co_return Fail(read.error());

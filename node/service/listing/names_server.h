@@ -10,6 +10,7 @@
 #include "node/core/listing/names_page.h"
 #include "node/core/ring/topology.h"
 #include "node/service/base/typed_call.h"
+#include "node/service/base/value_room.h"
 #include "node/service/replica/data_path.h"
 
 namespace dynamo {
@@ -51,6 +52,7 @@ class NamesServer {
 
   DataPath parts_;
   OfShard of_shard_;
+  ValueRoom looking_;  // For the objects that listings read.
 };
 
 }  // namespace dynamo

@@ -1,5 +1,7 @@
 #include "node/service/replica/field_places.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <iterator>
@@ -43,8 +45,8 @@ Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::F
     if (!DrawsFew(*needed, count)) co_return false;
     Spans spans = TakeSpans(key->position, count);
     Result<bool> drawn = co_await Draw(key, &spans, needed, some);
+    if (drawn ? *drawn : drawn.error().code == Errc::kTooLarge) KeepSpans(key->position, std::move(spans));
     if (!drawn || !*drawn) co_return drawn;
-    KeepSpans(key->position, std::move(spans));
   }
   if (!needed->page) co_return true;
   const Status read = co_await ReadPage(key, *needed->page, some);
@@ -133,7 +135,14 @@ Async<Result<std::optional<KeyValue>>> FieldPlaces::DrawOne(KeyPtr key, Spans* s
 Async<Result<bool>> FieldPlaces::Draw(KeyPtr key, Spans* spans, const redis::FieldsNeeded* needed,
                                       redis::SomeFields* some) {
   const uint64_t fields_min = 2 * (needed->random + needed->names.size());
+  // Before the timeout, which would not tell the client that nothing has changed.
+  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout * 4 / 5;
   for (uint64_t missing = needed->random; missing > 0;) {
+    if (some->drawn.size() >= kDrawsOfAnyKey && shard_->Now() >= deadline) {
+      co_return Fail(Errc::kTooLarge,
+                     fmt::format("only {} of {} random fields were found in the time of a request: ask for fewer",
+                                 needed->random - missing, needed->random));
+    }
     // Records are lost.
     if (spans->places < fields_min) co_return false;
     const auto record = co_await DrawOne(key, spans);

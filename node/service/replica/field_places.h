@@ -19,7 +19,8 @@
 
 namespace dynamo {
 
-// Of one shard. For each call the caller holds the key's lock. Errors are those of Storage.
+// Of one shard. For each call the caller holds the key's lock. Errors are those of Storage, and kTooLarge: the draws
+// have taken the time of a request.
 class FieldPlaces {
  public:
   explicit FieldPlaces(ShardContext* shard) : shard_(shard) {}

@@ -129,7 +129,7 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   co_return state;
 }
 
-Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed) {
+Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed) {
   // Named fields wait for writers only after one has come between.
   for (bool locks = !needed.only_named();; locks = true) {
     Result<KeyLocks::Guard> guard;
@@ -139,6 +139,7 @@ Async<std::optional<Replica::SomeFields>> Replica::ReadSomeFields(KeyPtr key, re
     if (!head || !redis::IsHead(*head)) co_return std::nullopt;
     auto fields = co_await ReadNeeded(key, *head, &needed);
     if (fields && *fields) co_return SomeFields{std::move(*head), std::move(**fields)};
+    if (!fields && fields.error().code == Errc::kTooLarge) co_return Fail(std::move(fields.error()));
     if (!fields || locks) co_return std::nullopt;
   }
 }
@@ -528,7 +529,10 @@ Async<Status> Replica::RemoveLocked(KeyPtr key, Bytes stored) {
   }
   if (!ops) co_return Fail(ops.error());
   AddRemoval(*key, stored, &*ops);
-  const auto written = co_await Write(key, std::move(*ops), ValueChange{HasValue(stored), false});
+  const ValueChange change{HasValue(stored), false};
+  // Many large values that have expired may wait for one write.
+  Bytes().swap(stored);
+  const auto written = co_await Write(key, std::move(*ops), change);
   co_return written ? Status{} : Fail(written.error());
 }
 
@@ -652,13 +656,13 @@ Async<Status> Replica::DropHint(KeyPtr key, NodeId owner, Hash128 digest) {
 Async<Result<bool>> Replica::Reap(KeyPtr key, Hash128 digest) {
   Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
   if (!guard) co_return Fail(std::move(guard.error()));
-  const Result<Bytes> stored = co_await ReadStored(key);
+  Result<Bytes> stored = co_await ReadStored(key);
   if (!stored) co_return Fail(stored.error());
   if (stored->empty() || DigestOf(*stored) != digest) co_return false;
   const Result<bool> whole = BeginReap(*key, *stored);
   if (!whole) co_return Fail(whole.error());
   if (*whole) {
-    const Status removed = co_await RemoveLocked(key, *stored);
+    const Status removed = co_await RemoveLocked(key, *std::move(stored));
     if (!removed) co_return Fail(removed.error());
     shard_->metrics->tombstones_reaped.Add();
     co_return true;
@@ -739,7 +743,7 @@ Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optiona
   if (state.has_records && only && !ReadsHints(*key)) {
     auto fields = co_await ReadNeeded(key, *stored, &*only);
     if (!fields) {
-      ReadFailed(*key, fields.error());
+      if (fields.error().code != Errc::kTooLarge) ReadFailed(*key, fields.error());
       co_return Fail(std::move(fields.error()));
     }
     state.fields = std::move(*fields);

@@ -98,12 +98,12 @@ class Replica {
   std::optional<ObjectCache::Found> InMemory(const PlacedKey& key);
   // As Known, but also from the disk. nullopt: the key has hints, is a counter or set, or cannot be read.
   Async<std::optional<CachedState>> ReadKnown(KeyPtr key);
-  // Some fields of a large hash or set. nullopt: it is none, or all have to be read.
+  // Some fields of a large hash or set. nullopt: it is none, or all have to be read. kTooLarge: see FieldPlaces.
   struct SomeFields {
     Bytes head;
     redis::SomeFields fields;
   };
-  Async<std::optional<SomeFields>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed);
+  Async<Result<std::optional<SomeFields>>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed);
   // Whether this object is stored under the position, as far as memory shows.
   bool IsKnownToHave(const Hash128& position, const Hash128& digest) const {
     return !hints_.Has(position) && cache_.Has(position, digest);

@@ -63,14 +63,22 @@ std::vector<std::string> WriteOnBothSides(TestCluster& cluster) {
   return cluster.Read(1, LwwKey("split"), WithR(QuorumValue::All()));
 }
 
-// A node without peers cannot detect that its clock is wrong.
+// A node that has heard no peer since its start cannot detect that its clock is wrong.
+void StartNode0AloneInTheFuture(TestCluster& cluster) {
+  cluster.Crash({0});
+  cluster.CutOff({0});
+  cluster.node(0).SetSkew(kTenYears);
+  cluster.StartAll();
+  cluster.RunFor(seconds(30));
+}
+
 std::vector<std::string> SplitAfterOneTimestampFromTheFuture(std::string_view planted) {
   TestCluster cluster(WithBug(planted));
-  CutOffNode0(cluster);
-  cluster.node(0).SetSkew(kTenYears);
+  StartNode0AloneInTheFuture(cluster);
   PutLww(cluster, 0, "future", "x");
   cluster.node(0).SetSkew(Duration(0));
   HealAndDeliver(cluster);
+  cluster.RunFor(seconds(5));  // Time for the nodes to compare their clocks.
   return WriteOnBothSides(cluster);
 }
 
@@ -122,8 +130,7 @@ TEST(WrongClocks, NodeWithWrongClockReportsItAndAssignsNoTimestamps) {
 
 TEST(WrongClocks, KeyWithFutureTimestampKeepsWriteOrder) {
   TestCluster cluster;
-  CutOffNode0(cluster);
-  cluster.node(0).SetSkew(kTenYears);
+  StartNode0AloneInTheFuture(cluster);
   PutLww(cluster, 0, "future", "first");
   cluster.node(0).SetSkew(Duration(0));
   HealAndDeliver(cluster);

@@ -111,6 +111,23 @@ TEST_P(KeyAboveTheLimitOfAStep, CanBeReplacedAndReadInOneStep) {
             ":2000\r\n:1\r\n:1\r\n*1\r\n$3\r\nnew\r\n$3\r\nnew\r\n");
 }
 
+TEST_P(KeyAboveTheLimitOfAStep, IsNotSentWholeWhenOwnersAreSlow) {
+  cluster_.RunFor(std::chrono::seconds(5));
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.node(i).disk().SetSlowness(40);
+  const uint64_t before = cluster_.network().counts().bytes;
+  static_cast<void>(cluster_.Await(cluster_.Send(at_, kKeyName, {{"srandmember", "", "60"}})));
+  EXPECT_LT(cluster_.network().counts().bytes - before, 15'000u);
+}
+
+TEST_P(KeyAboveTheLimitOfAStep, IsNotReadAsAnObjectByAReadWithALimit) {
+  ReadOptions options;
+  options.bytes_max = 1000;
+  const auto read =
+      cluster_.Await(cluster_.node(at_).service().requests(0).Get({redis::ObjectOf(0, kKeyName), options}));
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, Errc::kTooLarge);
+}
+
 // At the first owner, another owner, and a node without a copy.
 INSTANTIATE_TEST_SUITE_P(RedisMemory, KeyAboveTheLimitOfAStep, testing::Values(0, 1, 4));
 

@@ -122,6 +122,19 @@ TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
   EXPECT_LT(chi_squared, kMembers + 550);
 }
 
+TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
+  for (const char* command : {"srandmember", "spop"}) {
+    NodeAt(0).disk().SetSlowness(50);
+    const TimePoint began = cluster_.now();
+    const auto drawn = cluster_.Await(Send(0, {command, "", "180"}));
+    ASSERT_FALSE(drawn);
+    EXPECT_EQ(drawn.error().code, Errc::kTooLarge) << drawn.error().message;
+    EXPECT_LT(cluster_.now() - began, std::chrono::seconds(6));
+    NodeAt(0).disk().SetSlowness(1);
+    EXPECT_EQ(Do(0, {"scard", ""}).number(), kMembers);
+  }
+}
+
 TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
   for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
   EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);

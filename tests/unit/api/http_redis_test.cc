@@ -45,6 +45,12 @@ TEST_F(HttpRedisTest, ReadsALargeKeyOnlyByCommands) {
   EXPECT_TRUE(handler_.gets.empty());
 }
 
+TEST_F(HttpRedisTest, DoesNotReadALargeValueThatHasExpired) {
+  handler_.get_reply = Fail(Errc::kTooLarge, "the object has too many bytes");
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").result_int(), 404u);
+  EXPECT_NE(handler_.gets.at(0).options.bytes_max, 0u);
+}
+
 TEST_F(HttpRedisTest, ReadsWithALowerQuorumThanCommandsHave) {
   redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kQuorumUnmet, "1 of 2"); };
   HandlerHas({MakeSibling(1, "text")});
