@@ -17,7 +17,7 @@ from redis_server import Client, Command
 
 ADDRESS = "127.0.23.1"
 BUDGET_MIB, BUDGET_RATIO_MAX = 256, 1.5
-CLIENTS = 30
+CLIENTS = 60
 
 
 def fill(client: Client, count: int, size: int) -> list[bytes]:
@@ -37,7 +37,7 @@ def at_once(commands: list[Command]) -> None:
 
 
 def read_and_list(_: Node) -> None:
-    names = fill(Client(ADDRESS), count=16, size=20 << 20)
+    names = fill(Client(ADDRESS), count=16, size=10 << 20)
     at_once([[b"STRLEN", names[number % len(names)]] for number in range(CLIENTS)])
     at_once([[b"RANDOMKEY"]] * CLIENTS)
 
