@@ -235,8 +235,10 @@ def metrics(kube: Kubernetes) -> str:
     kube.apply(json.dumps({"apiVersion": "dynamo.internal/v1alpha1", "kind": "DynamoBackupSchedule", "metadata": {"name": "nightly"},
                            "spec": {"cluster": "demo", "url": "file:///backups", "schedule": "@daily", "suspend": True}}))
     kube.kubectl("wait", "--for=condition=Ready", "dynbs/nightly", "--timeout=30s")
+    wait_for("the schedule's metrics", 30, lambda: "dynamo_operator_schedule_ready{" in metrics_of_operator(kube))
+    operator = monitoring.check_metrics("operator", metrics_of_operator(kube))
     kube.kubectl("delete", "dynbs/nightly")
-    return f"{nodes} metrics of nodes and {monitoring.check_metrics('operator', metrics_of_operator(kube))} of the operator, all exported"
+    return f"{nodes} metrics of nodes and {operator} of the operator, all exported"
 
 
 STEPS = [("operator: install", install), ("operator: create", create), ("operator: metrics", metrics), ("operator: cart", cart),
