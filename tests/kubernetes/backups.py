@@ -76,6 +76,7 @@ def back_up(kube: Kubernetes, pod: str, directory: pathlib.Path, name_secret: Ca
         more = {"backup": {"volumeClaim": "shared"}, "config": {"backup-s3-endpoint": service.url}}
         kube.kubectl("patch", "dyn/demo", "--type=merge", "--patch", json.dumps({"spec": more}))
         clusters.wait_until_ready(kube, "demo", 180)
+        kube.ctl(pod, "put", "siblings/carts/backed-up", "milk")  # The restore of the page names this bucket.
         run_schedule(kube)
         in_s3 = objects_in(kube, pod, "s3://backups/demo")
     kube.ctl(pod, "backup", "create", "file:///backups")
