@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/http_date.h"
 #include "common/base/result.h"
 #include "node/api/http_server.h"
 #include "node/core/version/object.h"
@@ -26,11 +27,6 @@ HeaderList HeadersOf(const Sibling& sibling, const ObjectKey& key);
 // Parses `Link: </buckets/b/keys/k>; riaktag="t", ...`. The link to the bucket (rel="up"), which the server
 // adds itself, is skipped. kInvalidArgument: any other link.
 Result<std::vector<Content::Link>> ParseLinks(std::string_view header);
-
-// "Tue, 15 Nov 1994 12:45:26 GMT".
-std::string HttpDate(WallMicros at);
-// Parses a date of that form; nullopt: invalid date.
-std::optional<WallMicros> ParseHttpDate(std::string_view date);
 
 // A body of type multipart/mixed. `boundary` must not occur in any value.
 std::string MultipartBody(const std::vector<const Sibling*>& siblings, const ObjectKey& key, std::string_view boundary);

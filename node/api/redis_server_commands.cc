@@ -111,6 +111,7 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client) {
     calls += fmt::format("cmdstat_{}:calls={},usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls={}\r\n", name,
                          counts.first, counts.second);
   }
+  // dynamoctl import takes a server with a run_id for Redis itself.
   return {
       {"Server", fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
                              "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",

@@ -73,10 +73,13 @@ class Trial:
         self._cluster.ctl("export", file, "--type", "redis", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").check_returncode()
         return file
 
+    def run(self, url: str, options: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
+        target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
+        return self._cluster.ctl("import", url, *target, *options)
+
     def expect(self, what: str, code: int, counts: str, *said: str, url: str = f"redis://{REDIS_ADDRESS}", options: Sequence[str] = ()) -> None:
         """Imports, and looks for each of `said` in the messages."""
-        target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
-        done = self._cluster.ctl("import", url, *target, *options)
+        done = self.run(url, options)
         missing = [text for text in said if text not in done.stderr]
         check(what, (done.returncode, done.stdout.strip(), done.stderr if missing or not said else ""), (code, counts, ""))
 
@@ -125,6 +128,36 @@ def users_with_few_rights(trial: Trial) -> None:
     trial.redis.run([[b"SELECT", b"20"], [b"SET", b"far", b"1"]])
     counts = "Imported 1 objects; 1 were there already; 1 failed"
     trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
+
+
+def a_source_that_restarts(trial: Trial) -> None:
+    """The connection ends at the second page. The next process takes the old cursor for the end of the listing."""
+    trial.redis.run([[b"SET", b"%d" % number, b"v"] for number in range(2500)])
+    stale: list[bytes] = []
+    listed_again = threading.Event()
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] == b"INFO" and stale:
+            return b"$18\r\n# Server\r\nrun_id:2\n"
+        if command[0] != b"SCAN" or listed_again.is_set():
+            return None
+        if command[1] == b"0":
+            if stale:
+                listed_again.set()
+            return None
+        stale.append(command[1])
+        return b"" if len(stale) == 1 else b"*2\r\n$1\r\n0\r\n*0"
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        done = trial.run(FROM_STAND_IN + "/0")
+    check("a source that restarts", (done.returncode, "is listed again" in done.stderr), (0, True))
+    check("loses no key", len(trial.ours.call(b"KEYS", b"*")), 2500)
+
+
+def redis_at_the_port_of_the_node(trial: Trial) -> None:
+    trial.redis.call(b"SET", b"one", b"1")
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
+        trial.expect("Redis at the port of the node", 2, "", "not of the node", options=TO_STAND_IN)
 
 
 def one_keyspace(trial: Trial) -> None:
@@ -307,7 +340,7 @@ def addresses(trial: Trial) -> None:
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
-CASES += [an_export_at_an_earlier_release, addresses]
+CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 
 
 def main() -> int:

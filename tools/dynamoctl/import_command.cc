@@ -305,7 +305,8 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
 // Finds out what the rows become: objects, counters or sets.
 Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportOptions* options) {
   if (arguments->table.key.empty()) return {};
-  arguments->table.siblings = options->existing == Existing::kAdd;
+  arguments->table.of_redis = redis::DatabaseNamed(options->type, options->bucket).has_value();
+  arguments->table.siblings = options->existing == Existing::kAdd && !arguments->table.of_redis;
   ObjectClient client(settings.http);
   const auto type = Retries(options->retry).Run([&] { return ReadType(client, options->type); });
   if (!type && type.error().code == Errc::kNotFound) {
@@ -337,7 +338,9 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (*redis) return ImportFromRedis(settings, arguments, *std::move(*redis));
   auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
-  if (Status up = ObjectClient(settings.http).Ping(); !up) return up;
+  const auto clock_ahead = ObjectClient(settings.http).ClockAhead();
+  if (!clock_ahead) return Fail(clock_ahead.error());
+  options->clock_ahead = *clock_ahead;
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
   arguments.table.as_redis_strings =
       !arguments.has_content_type && NamesRedisKey(StoredName({options->type, options->bucket, {}}));

@@ -40,11 +40,11 @@ Importer::Importer(const Settings& settings, ImportOptions options, std::optiona
       retries_(options_.retry),
       progress_(settings.terminal, "objects"),
       client_(settings.http),
-      buckets_(settings.http, options_.existing),
+      buckets_(settings.http, options_.existing, options_.clock_ahead),
       writes_(
           kWritesAtOnce,
-          [&settings, source, existing = options_.existing] {
-            Connections connections{std::nullopt, ObjectWriter(settings.http, existing)};
+          [&settings, source, existing = options_.existing, ahead = options_.clock_ahead] {
+            Connections connections{std::nullopt, ObjectWriter(settings.http, existing, ahead)};
             if (source) connections.source.emplace(*source);
             return connections;
           },
@@ -78,7 +78,7 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
   }
   if (!was_key || is_key) return true;
   name->key = redis::GivenName({before.type, before.bucket, before.key}).key;
-  const redis::KeyState key = RedisKeyOf(object->siblings, WallTimeHere());
+  const redis::KeyState key = RedisKeyOf(object->siblings, WallTimeHere(options_.clock_ahead));
   if (!key.exists()) return false;
   const redis::Kind kind = key.kind();
   if (kind == redis::Kind::kString) {

@@ -25,6 +25,7 @@ struct ImportOptions {
   Existing existing = Existing::kKeep;
   std::string type, bucket;  // Where to write; empty: as in the source.
   std::chrono::seconds retry{60};
+  Duration clock_ahead{0};  // Of the node; see ObjectClient::ClockAhead.
 };
 
 struct ImportCounts {

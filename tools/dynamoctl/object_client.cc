@@ -10,9 +10,11 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/http_date.h"
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/listing_parser.h"
+#include "tools/dynamoctl/redis_keys.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -104,6 +106,17 @@ Result<ObjectName> ParseObjectName(std::string_view text) {
 
 Status ObjectClient::Ping() { return WithoutReply(Check(http_.Send({"GET", "/ping", {}, ""}), {200})); }
 
+Result<Duration> ObjectClient::ClockAhead() {
+  constexpr WallMicros kPrecisionOfADate = 1'000'000;
+  const WallMicros before = WallTimeHere();
+  const auto reply = Check(http_.Send({"GET", "/ping", {}, ""}), {200});
+  if (!reply) return Fail(reply.error());
+  const WallMicros after = WallTimeHere();
+  const std::optional<WallMicros> date = ParseHttpDate(reply->header("Date"));
+  if (!date || (*date <= after && *date + kPrecisionOfADate >= before)) return Duration(0);
+  return Duration(static_cast<int64_t>(*date + kPrecisionOfADate / 2) - static_cast<int64_t>(after));
+}
+
 Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
   auto reply = Check(http_.Send({"GET", PathOf(name, "keys", query), {{"Accept", "multipart/mixed, */*"}}, ""}),
                      {200, 300, 404});
@@ -189,7 +202,9 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
     auto reply = http_.Send({method, target, std::move(headers), value.data});
     if (!reply) return Fail(reply.error());
     // A hash or set can grow beyond what one command may write. As an object it has no such limit.
-    if (reply->status == 413) return Fail(Errc::kUnsupported, "the value is too large for a command of Redis");
+    // A page of HTML is a proxy's refusal, which an object would meet as well.
+    if (reply->status == 413 && !reply->header("Content-Type").starts_with("text/html"))
+      return Fail(Errc::kUnsupported, "the value is too large for a command of Redis");
     changes_redis_keys_ =
         reply->status != 405 && !(reply->status == 404 && reply->body.starts_with("no such resource"));
     if (changes_redis_keys_) {

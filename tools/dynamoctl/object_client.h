@@ -11,6 +11,7 @@
 
 #include "common/admin/http_client.h"
 #include "common/base/result.h"
+#include "common/base/time.h"
 #include "tools/dynamoctl/object_value.h"
 
 namespace dynamo::ctl {
@@ -46,6 +47,8 @@ class ObjectClient {
 
   // Whether the node responds.
   Status Ping();
+  // How far the node's clock is ahead of this machine's. 0: too little to tell from the date of a response.
+  Result<Duration> ClockAhead();
 
   using Query = std::map<std::string, std::string>;  // Quorum parameters: r, pr, w, ...
   Result<Found> Get(const ObjectName& name, const Query& query = {});

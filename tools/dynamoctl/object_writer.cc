@@ -88,7 +88,7 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
 // The node gives the value new stamps, so values are compared as clients of Redis see them, and siblings are merged
 // here.
 Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
-  const WallMicros now = WallTimeHere();
+  const WallMicros now = WallTimeHere(clock_ahead_);
   const redis::KeyState wanted = RedisKeyOf(object.siblings, now);
   if (!wanted.exists()) return Written::kExpired;
   const Value value = object.siblings.size() == 1 ? object.siblings.front() : ValueOfRedisKey(wanted);
@@ -120,7 +120,7 @@ Status ObjectWriter::CreateRedisKey(const ObjectName& name, const Value& value, 
     if (created) return {};
     if (created.error().code != Errc::kUnsupported) return Fail(created.error());
   }
-  const Value earlier = AsEarlierWrite(value, WallTimeHere());
+  const Value earlier = AsEarlierWrite(value, WallTimeHere(clock_ahead_));
   return absent == nullptr ? client_.Create(name, earlier) : client_.Put(name, earlier, absent->context);
 }
 

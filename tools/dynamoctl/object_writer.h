@@ -26,7 +26,9 @@ enum class Written {
 // missing. An object of which only some siblings are there gets the others, with any `existing`.
 class ObjectWriter {
  public:
-  ObjectWriter(const admin::Endpoint& endpoint, Existing existing) : client_(endpoint), existing_(existing) {}
+  // `clock_ahead`: of the node, whose time decides which keys have expired.
+  ObjectWriter(const admin::Endpoint& endpoint, Existing existing, Duration clock_ahead)
+      : client_(endpoint), existing_(existing), clock_ahead_(clock_ahead) {}
 
   // Errors are those of ObjectClient; kConflict: the bucket does not keep siblings, and the object would have some,
   // or clients write a key of Redis during each attempt to add to it.
@@ -54,6 +56,7 @@ class ObjectWriter {
 
   ObjectClient client_;
   Existing existing_;
+  Duration clock_ahead_;
 };
 
 }  // namespace dynamo::ctl

@@ -226,6 +226,7 @@ Status RedisClient::Connect() {
   }
   if (connection_->Connected()) return {};
   if (const error_code error = connection_->Connect()) return Failed(Errc::kUnavailable, error.message());
+  ++connections_;
   database_ = 0;
   if (address_.password.empty() && (address_.user.empty() || address_.user == "default")) return {};
   RedisCommand login{"AUTH", address_.password};

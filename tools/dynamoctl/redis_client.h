@@ -56,6 +56,8 @@ class RedisClient {
   Result<std::optional<std::string>> Select(int database);
 
   const RedisAddress& address() const { return address_; }
+  // How often it has connected.
+  uint64_t connections() const { return connections_; }
 
  private:
   using error_code = boost::system::error_code;
@@ -71,6 +73,7 @@ class RedisClient {
   RedisAddress address_;
   std::unique_ptr<admin::Connection> connection_;
   int database_ = 0;  // Of the connection.
+  uint64_t connections_ = 0;
 };
 
 }  // namespace dynamo::ctl

@@ -43,6 +43,8 @@ constexpr size_t kKeysAtOnce = 10;
 constexpr size_t kBytesOfAConnection = size_t{1} << 20, kBytesOfAll = size_t{32} << 20;
 constexpr size_t kBytesBesideAnElement = 128;
 constexpr const char* kNamesAtOnce = "1000";
+// Listings that begin again because the source may be another process.
+constexpr int kListingRestartsMax = 10;
 constexpr uint64_t kFailedKeysMax = 100;
 // Two servers say a little later or earlier how long a key has to live.
 constexpr int64_t kSameExpiryMs = 2000;
@@ -632,6 +634,15 @@ std::optional<uint64_t> KeysInInfo(std::string_view info, int first) {
   return all;
 }
 
+// The value of a line of INFO; empty: there is none.
+std::string FieldOfInfo(std::string_view info, std::string_view name) {
+  const std::string start = fmt::format("\n{}:", name);
+  const size_t at = info.find(start);
+  if (at == std::string_view::npos) return {};
+  info.remove_prefix(at + start.size());
+  return std::string(info.substr(0, info.find('\r')));
+}
+
 // Whether this reply to SELECT says that there is no such database, and so none with a higher number.
 bool IsNoSuchDatabase(std::string_view refusal) {
   return refusal.starts_with("ERR DB index is out of range") || refusal.starts_with("ERR invalid DB index") ||
@@ -700,10 +711,11 @@ class RedisImporter {
 
   Status CheckTarget() {
     RedisClient target(import_.target);
-    const auto reply = Ask(target, std::min(import_.source.database.value_or(0), kDatabases - 1), {"EXISTS", "0"});
-    if (reply && reply->kind == Kind::kNumber) return {};
+    const int database = std::min(import_.source.database.value_or(0), kDatabases - 1);
+    const auto reply = Ask(target, database, {"EXISTS", "0"});
+    if (reply && reply->kind == Kind::kNumber) return CheckIsNode(target, database);
     // The source may have no keys in database 0.
-    if (reply && !import_.source.database && reply->text.starts_with("NOPERM")) return {};
+    if (reply && !import_.source.database && reply->text.starts_with("NOPERM")) return CheckIsNode(target, database);
     if (reply) {
       return Fail(Errc::kInvalidArgument,
                   fmt::format("{}: {}", import_.target.server.host, Unexpected("EXISTS", *reply)));
@@ -712,9 +724,46 @@ class RedisImporter {
     return Fail(reply.error().code, reply.error().message + (silent ? " with --redis-port" : ""));
   }
 
+  // The source often has the usual port on the node's machine. No node has a run_id.
+  Status CheckIsNode(RedisClient& target, int database) {
+    const auto info = Ask(target, database, {"INFO", "server"});
+    if (!info) return Fail(info.error());
+    if (FieldOfInfo(info->text, "run_id").empty()) return {};
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("the port {} at {} is that of a Redis server, not of the node: name the node's with "
+                            "--redis-port",
+                            import_.target.server.port, import_.target.server.host));
+  }
+
+  // Whether the source is known to be the process that it was at the last call.
+  Result<bool> IsSameSource(int database) {
+    const auto info = Ask(source_, database, {"INFO", "server"});
+    if (!info) return Fail(info.error());
+    source_connection_ = source_.connections();
+    const std::string before = std::exchange(source_run_, FieldOfInfo(info->text, "run_id"));
+    return !before.empty() && before == source_run_;
+  }
+
+  // A cursor is valid only in the process that has given it: after a restart or a failover it would skip keys.
+  Result<RedisReply> AskForPage(int database, std::string cursor) {
+    for (;;) {
+      auto reply = Ask(source_, database, {"SCAN", cursor, "COUNT", kNamesAtOnce});
+      if (!reply || source_.connections() == source_connection_) return reply;
+      const uint64_t of_reply = source_.connections();
+      const auto same = IsSameSource(database);
+      if (!same) return Fail(same.error());
+      if (*same || (cursor == "0" && of_reply == source_connection_)) return reply;
+      if (++listing_restarts_ > kListingRestartsMax)
+        return Fail(Errc::kCorrupt, "the source keeps ending the connection that lists its keys");
+      Report(fmt::format("The source may have restarted, so database {} is listed again; keys may be counted twice.",
+                         database));
+      cursor = "0";
+    }
+  }
+
   // kCorrupt: the source does not list the database.
   Result<Page> Scan(int database, const std::string& cursor) {
-    auto reply = Ask(source_, database, {"SCAN", cursor, "COUNT", kNamesAtOnce});
+    auto reply = AskForPage(database, cursor);
     if (!reply) return Fail(reply.error());
     if (reply->items.size() != 2 || reply->items[0].kind != Kind::kText ||
         !IsValue(*KindNamed("set"), reply->items[1])) {
@@ -883,6 +932,9 @@ class RedisImporter {
   // Keys in a row that failed for all the time of retries. Many of them mean that a server is at fault.
   std::atomic<size_t> stalled_keys_ = 0;
   RedisClient source_;
+  uint64_t source_connection_ = 0;  // The one on which `source_run_` was read.
+  std::string source_run_;          // Its run_id; empty: unknown.
+  int listing_restarts_ = 0;
   ByteGate gate_{kBytesOfAll};
   std::deque<SharedClient> sources_;
   size_t copiers_ = 0;

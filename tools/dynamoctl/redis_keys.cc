@@ -251,8 +251,8 @@ std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::stri
   return std::move(redis::Run({{"dump", ""}}, {}, &key).value().replies.front()).TakeText();
 }
 
-WallMicros WallTimeHere() {
-  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+WallMicros WallTimeHere(Duration ahead) {
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch() + ahead;
   return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
 }
 

@@ -59,8 +59,8 @@ bool HasAttributes(const Value& value);
 bool SameWithoutStamps(Value a, Value b);
 // The payload of RESTORE for a hash or set with these fields.
 std::string DumpOfFields(redis::Kind kind, const std::vector<std::pair<std::string_view, std::string_view>>& fields);
-// By this machine's clock, to tell whether a key has expired.
-WallMicros WallTimeHere();
+// By this machine's clock, corrected by `ahead`.
+WallMicros WallTimeHere(Duration ahead = {});
 
 struct RedisKeySummary {
   std::string database, name, kind;

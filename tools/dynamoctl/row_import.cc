@@ -36,12 +36,12 @@ class RepeatedKeys {
     if (is_new || earlier->second.value_hash == hash(value)) return;
     if (count_++ == 0) first_ = fmt::format("line {} that of line {}", line, earlier->second.line);
   }
-  void ReportTo(Importer& importer, bool counters) const {
+  void ReportTo(Importer& importer, bool may_have_siblings) const {
     if (count_ == 0) return;
     importer.Report(
         fmt::format("{} rows have the key of an earlier row, first {}. Only one row of each key is kept: "
                     "name another column with --key{}.",
-                    count_, first_, counters ? "" : ", or keep all as siblings with --existing add"));
+                    count_, first_, may_have_siblings ? ", or keep all as siblings with --existing add" : ""));
   }
 
  private:
@@ -124,7 +124,7 @@ class RowImport {
 
   Status Finish() {
     Status state = AddSet();
-    repeated_.ReportTo(importer_, !arguments_.datatype.empty());
+    repeated_.ReportTo(importer_, arguments_.datatype.empty() && !arguments_.of_redis);
     if (has_unnamed_) importer_.Report("Texts in columns without a name were left out.");
     if (table_.short_rows() > 0) {
       importer_.Report(

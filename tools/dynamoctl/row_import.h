@@ -16,6 +16,7 @@ struct TableArguments {
   std::string content_type = "text/plain";
   std::string datatype;           // Of the type that is written to: see StoredObject.
   bool siblings = false;          // Whether all rows of a key are kept.
+  bool of_redis = false;          // The rows become keys of Redis, which have no siblings.
   bool as_redis_strings = false;  // Without a content type, so that commands of Redis can write them.
   CsvOptions csv;
 };

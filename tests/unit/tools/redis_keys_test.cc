@@ -215,6 +215,35 @@ TEST(RedisKeyBeyondTheLimitOfACommand, IsImportedAsAnObject) {
   EXPECT_EQ(imported.code, 0) << imported.err;
 }
 
+TEST(RedisKeyBeyondTheLimitOfAProxy, IsRefusedWithTheProxysStatus) {
+  ScriptedNode node;
+  node.server.Put("/redis/0/keys", [](const httplib::Request&, httplib::Response& answer) {
+    answer.status = 413;
+    answer.set_content("<html>413 Request Entity Too Large</html>", "text/html");
+  });
+  const Outcome put = Ctl({"--http", node.endpoint(), "put", "redis/0/k", "v"});
+  EXPECT_THAT(put.err, HasSubstr("413"));
+}
+
+TEST(RedisKeyOfAnExport, HasExpiredByTheClockOfTheNode) {
+  ScriptedNode node;
+  node.server.Get("/ping|/types/redis/props", [](const httplib::Request&, httplib::Response& answer) {
+    answer.set_header("Date", "Tue, 01 Jan 2222 00:00:00 GMT");
+    answer.set_content(R"({"props":{"allow_mult":true}})", "application/json");
+  });
+  const Outcome imported = Ctl({"--http", node.endpoint(), "import", "-", "--existing", "replace"},
+                               ExportLineOf("k", {"set", "", "v", "exat", "7000000000"}));
+  EXPECT_EQ(imported.code, 0) << imported.err;
+  EXPECT_THAT(imported.out, HasSubstr("expired"));
+}
+
+TEST_F(RedisKeysTest, NamesRepeatedRowsThatCannotBecomeSiblings) {
+  const Outcome rows = Run({"import", "-", "--into", "redis/0", "--key", "id", "--value", "name", "--existing", "add",
+                            "--retry-seconds", "0"},
+                           "id,name\n1,Ann\n1,Bob\n");
+  EXPECT_THAT(rows.err, HasSubstr("name another column with --key.\n"));
+}
+
 TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {
   store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};
   const Outcome exported = Run({"export", "-", "--type", "redis"});
