@@ -9,8 +9,18 @@ namespace dynamo::redis::scripting {
 namespace {
 
 constexpr int kResultDepthMax = 100;
-constexpr const char* kResultFields[] = {"err", "ok", "double", "map", "set"};
-enum ResultField : uint8_t { kErrorField, kStatusField, kDoubleField, kMapField, kSetField };
+constexpr const char* kResultFields[] = {"err", "ok",         "double",          "map",
+                                         "set", "big_number", "verbatim_string", "string"};
+enum ResultField : uint8_t {
+  kErrorField,
+  kStatusField,
+  kDoubleField,
+  kMapField,
+  kSetField,
+  kBigNumberField,
+  kVerbatimField,
+  kStringField
+};
 
 // Calls nothing of Lua that allocates, so no error jumps over its replies. For that the stack has room for the greatest
 // depth, and holds kResultFields from `first_field` on.
@@ -56,6 +66,10 @@ struct ResultReader {
     if (PushField(table, kErrorField, LUA_TSTRING)) return Reply::Error(TextAtTop());
     if (PushField(table, kStatusField, LUA_TSTRING)) return Reply::Status(TextAtTop());
     if (PushField(table, kDoubleField, LUA_TNUMBER)) return Reply::Double(ExactText(lua_tonumber(lua, -1)));
+    // Both are strings in RESP3 as well.
+    if (PushField(table, kBigNumberField, LUA_TSTRING)) return Reply::Bulk(TextAtTop());
+    if (PushField(table, kVerbatimField, LUA_TTABLE) && PushField(lua_gettop(lua), kStringField, LUA_TSTRING))
+      return Reply::Bulk(TextAtTop());
     if (depth == kResultDepthMax) {
       too_deep = true;
       return {};
