@@ -3,10 +3,15 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include <chrono>
+
 #include "common/base/check.h"
 
 namespace dynamo {
 namespace {
+
+// The hooks commit writes, which must not wait for a long row of slow handlers, such as scripts.
+constexpr std::chrono::milliseconds kReadyWorkMax{10};
 
 // Signals are handled by the main thread.
 void BlockSignals() {
@@ -53,8 +58,12 @@ void ShardLoop::Run() {
 }
 
 int ShardLoop::RunReady() {
+  const auto until = std::chrono::steady_clock::now() + kReadyWorkMax;
   int handled = 0;
-  while (handled < kHandlersMax && io_.poll_one() > 0) ++handled;
+  while (handled < kHandlersMax && io_.poll_one() > 0) {
+    ++handled;
+    if (std::chrono::steady_clock::now() >= until) break;
+  }
   return handled;
 }
 

@@ -75,6 +75,21 @@ TEST(ShardLoop, ConstantWorkDoesNotDelayTheHooks) {
   loop.Stop();
 }
 
+TEST(ShardLoop, SlowHandlersDoNotDelayTheHooks) {
+  ShardLoop loop;
+  std::string order;
+  loop.AtEndOfWakeUp([&order] { order += 'h'; });
+  for (int i = 0; i < 2; ++i) {
+    loop.Post([&order] {
+      const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(15);
+      while (std::chrono::steady_clock::now() < until) continue;
+      order += 's';
+    });
+  }
+  loop.Drain();
+  EXPECT_EQ(order, "hshsh");
+}
+
 TEST(ShardLoop, CallerDrainsTheRestAfterStop) {
   ShardLoop loop;
   loop.Start("shard");
