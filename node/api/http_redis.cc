@@ -182,14 +182,22 @@ HttpResponse ResponseWithRedisKey(const ShownRedisKey& key, size_t limit) {
                       : TextResponse(HttpStatus::not_found, "not found");
 }
 
-// `by_commands` also answers if the object is too large, as one that has expired or has just been written may be.
-Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit,
+HttpResponse TooLargeForAQuorum() {
+  return ErrorResponse({Errc::kInvalidArgument,
+                        "r and pr apply only to a key that is read whole and has at most 128 KiB; "
+                        "this one is read with the properties of its database"});
+}
+
+// The object may be too large although commands have shown a small key or none: it has expired, or was just written.
+Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, size_t limit, bool has_quorum,
                                       Result<ShownRedisKey> by_commands) {
   const bool only_way = !by_commands && by_commands.error().code != Errc::kTimeout;
   if (!only_way) request.options.bytes_max = kObjectOfASmallKeyBytesMax;
   const auto reply = co_await env->handler->Get(std::move(request));
-  if (!reply && reply.error().code == Errc::kTooLarge && !only_way)
-    co_return by_commands ? ResponseWithRedisKey(*by_commands, limit) : ErrorResponse(by_commands.error());
+  if (!reply && reply.error().code == Errc::kTooLarge && !only_way) {
+    if (!by_commands) co_return ErrorResponse(by_commands.error());
+    co_return has_quorum ? TooLargeForAQuorum() : ResponseWithRedisKey(*by_commands, limit);
+  }
   if (!reply) co_return ErrorResponse(reply.error());
   const auto shown = ShowObject(reply->object, limit, TimeOfReading(by_commands));
   if (!shown) co_return ErrorResponse(shown.error());
@@ -357,12 +365,10 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
     if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
   } else if (!shown->is_small()) {
     if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
-    co_return ErrorResponse({Errc::kInvalidArgument,
-                             "r and pr apply only to a key that is read whole and has at most 128 KiB; "
-                             "this one is read with the properties of its database"});
+    co_return TooLargeForAQuorum();
   }
   GetRequest request{std::move(route.key), *options};
-  co_return co_await AnswerRedisObject(env, std::move(request), *limit, std::move(shown));
+  co_return co_await AnswerRedisObject(env, std::move(request), *limit, has_quorum, std::move(shown));
 }
 
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request) {

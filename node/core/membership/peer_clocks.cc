@@ -40,6 +40,14 @@ ClockRange PeerClocks::RangeOf(const std::vector<NodeId>& peers) const {
   return range;
 }
 
+size_t PeerClocks::CountNear(const std::vector<NodeId>& peers, WallMicros wall, TimePoint steady,
+                             Duration within) const {
+  return static_cast<size_t>(std::ranges::count_if(peers, [&](NodeId peer) {
+    const auto known = distances_.find(peer);
+    return known != distances_.end() && std::abs(known->second - Distance(wall, steady)) <= within.count();
+  }));
+}
+
 PeerClocks::Difference PeerClocks::Farthest(const std::vector<NodeId>& peers, WallMicros wall, TimePoint steady) const {
   Difference farthest;
   for (const NodeId peer : peers) {

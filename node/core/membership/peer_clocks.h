@@ -22,7 +22,8 @@ namespace dynamo {
 struct ClockRange {
   int64_t low = std::numeric_limits<int64_t>::min();
   int64_t high = std::numeric_limits<int64_t>::max();
-  size_t clocks = 0;  // Number of other members' clocks that the range is based on.
+  size_t clocks = 0;       // Number of other members' clocks that the range is based on.
+  bool confirmed = false;  // More than half of all members, with those of unknown clocks, have the own time.
 
   // How far the wall clock is ahead of the range, or behind it (negative).
   Duration Off(WallMicros wall, TimePoint steady) const;
@@ -37,6 +38,8 @@ class PeerClocks {
 
   // Based on those of the peers whose clocks are known.
   ClockRange RangeOf(const std::vector<NodeId>& peers) const;
+  // How many of the peers are known to have the time of the wall clock.
+  size_t CountNear(const std::vector<NodeId>& peers, WallMicros wall, TimePoint steady, Duration within) const;
   struct Difference {
     NodeId peer;        // None if no clock is known.
     Duration ahead{0};  // Negative: behind.

@@ -17,8 +17,9 @@ Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write, Me
 
 }  // namespace
 
-RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format) {
-  const KeyState wanted(backed_up, terms.wall_us);
+RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
+                          WallMicros now) {
+  const KeyState wanted(backed_up, std::max(terms.wall_us, now));
   if (!wanted.exists())
     return {KeyState(backed_up, /*now=*/0).exists() ? RestoreOutcome::kExpired : RestoreOutcome::kNoValue, {}};
   KeyState existing(there, terms.wall_us);

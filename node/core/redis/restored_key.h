@@ -10,8 +10,10 @@
 namespace dynamo::redis {
 
 // The value is written as if a client had set it when the restore began. With the stamps of the backup, any removal
-// since then would apply to it. A value that had expired when the restore began counts as deleted.
-RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format);
+// since then would apply to it. A value that has expired by `now` is not written. One that `there` has, and that
+// had expired when the restore began, counts as deleted.
+RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
+                          WallMicros now);
 
 // The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`. False:
 // no Redis command has made the content, which stays as it is.

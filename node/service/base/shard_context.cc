@@ -18,10 +18,19 @@ Error ShardContext::WhyNotServing() const {
           "this node's volume was restored from an old snapshot: empty the volume and replace the node"};
 }
 
-Duration ShardContext::ClockOff() const {
+Duration ShardContext::OffAt(WallMicros wall) const {
   if (view_ == nullptr) return Duration(0);
-  const Duration off = view_->clocks.Off(env.clock->WallNow(), Now());
+  const Duration off = view_->clocks.Off(wall, Now());
   return std::chrono::abs(off) > config->membership.clock_ahead_max ? off : Duration(0);
+}
+
+WallMicros ShardContext::TrueTime() const {
+  const WallMicros wall = env.clock->WallNow();
+  return wall - static_cast<WallMicros>(OffAt(wall).count());
+}
+
+bool ShardContext::IsClockConfirmed() const {
+  return view_->clocks.confirmed || topology().MemberIds() == std::vector{self};
 }
 
 bool ShardContext::IsClockCompared() const {

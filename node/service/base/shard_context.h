@@ -52,11 +52,14 @@ class ShardContext {
   bool removed() const { return view_ != nullptr && view_->removed; }
   // How far this node's wall clock is ahead of the clocks of the other members (negative: behind).
   // Zero if the difference is within clock_ahead_max, or if no other clock is known.
-  Duration ClockOff() const;
+  Duration ClockOff() const { return OffAt(env.clock->WallNow()); }
   // The wall clock, or that of the other members if this node's is wrong.
-  WallMicros TrueTime() const { return env.clock->WallNow() - static_cast<WallMicros>(ClockOff().count()); }
+  // Whatever judges expiry uses this: WallNow and CheckClock are two readings, between which a clock may jump.
+  WallMicros TrueTime() const;
   // The clock of another member is known, or there is no other member.
   bool IsClockCompared() const;
+  // More than half of all members are known to have this node's time.
+  bool IsClockConfirmed() const;
   // kUnavailable: the clock is wrong, and this node must not assign timestamps.
   Status CheckClock() const;
 
@@ -127,6 +130,8 @@ class ShardContext {
   }
 
  private:
+  Duration OffAt(WallMicros wall) const;
+
   ClusterViewPtr view_;
   std::optional<PreferenceLists> lists_;
   std::optional<ContextSigner> signer_;

@@ -151,7 +151,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   if (Status room = GrowRoom(run, BytesOfFieldsRead(state)); !room) return Fail(std::move(room.error()));
   Replica& replica = *parts.replica;
   // A key that had expired when it was read is here without its fields, also if the clock was set back since.
-  const WallMicros now = std::max(parts.shard->env.clock->WallNow(), run->read_at);
+  const WallMicros now = std::max(parts.shard->TrueTime(), run->read_at);
   redis::KeyState value =
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = replica.Timestamp(now, value.latest());
@@ -210,7 +210,7 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   std::optional<WallMicros> now;
   if (run != nullptr) {
     needed = redis::FieldsNeededBy((*run)->commands);
-    now = (*run)->read_at = parts.shard->env.clock->WallNow();
+    now = (*run)->read_at = parts.shard->TrueTime();
   }
   Result<Replica::LockedState> state = co_await parts.replica->ReadLocked(key, std::move(needed), now);
   if (state && state->joined.empty()) co_return StateBefore{};
@@ -244,14 +244,15 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
   if (!tombstone && redis::IsRedisKey(key.key)) {
-    const Result<uint64_t> now = replica.Timestamp(shard.env.clock->WallNow(), /*at_least=*/0);
+    const Result<uint64_t> now = replica.Timestamp(shard.TrueTime(), /*at_least=*/0);
     if (!now) return Fail(now.error());
     const auto in_flight = static_cast<WallMicros>(shard.config->request_timeout.count());
     const std::optional<WallMicros> time = redis::TimeOfCopy(before, context.vclock, *now, in_flight);
     if (time && redis::StampCopy(before, {*time, actor}, replica.redis_format().Current(), &content))
       context.vclock.Join(before.vclock);
   }
-  Write write{actor, tombstone, std::move(content), shard.env.clock->WallNow(), 0};
+  Write write{actor, tombstone, std::move(content),
+              conflicts.by_clock() ? shard.TrueTime() : shard.env.clock->WallNow(), 0};
   if (conflicts.by_clock()) {
     Result<uint64_t> timestamp = replica.Timestamp(write.now_us, LatestTimestamp(before, context));
     if (!timestamp) return Fail(std::move(timestamp.error()));

@@ -222,9 +222,12 @@ Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts,
   if (!own || !own->has_records) co_return std::nullopt;
   if (!co_await IsCurrent(parts, key, properties, deadline)) {
     const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
+    const bool busy =
+        !caught_up && (caught_up.error().code == Errc::kOverloaded || caught_up.error().code == Errc::kTimeout);
+    if (busy) co_return Fail(caught_up.error());
     if (!caught_up || !*caught_up) co_return std::nullopt;
   }
-  co_return co_await parts.replica->ReadSomeFields(key, std::move(needed));
+  co_return co_await parts.replica->ReadSomeFields(key, std::move(needed), deadline);
 }
 
 Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,

@@ -30,8 +30,8 @@ Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, T
 // wait for the same changes fetch them once. False: it is none, or was not merged. Errors as for ReadReplicas, and
 // kReadOnly: this node is behind and its disk is full, so that nothing was fetched.
 Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
-// Some fields of a large hash or set, if this node owns it. nullopt: read the whole object. kTooLarge: see
-// FieldPlaces.
+// Some fields of a large hash or set, if this node owns it. nullopt: read the whole object. The errors are those of
+// Replica::ReadSomeFields.
 Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
                                                                  BucketProperties properties,
                                                                  redis::FieldsNeeded needed, TimePoint deadline);

@@ -28,14 +28,15 @@ struct Decision {
   decltype(WritePlan::value) value;  // For kRestored.
 };
 
-Result<Decision> DecideObject(redis::MetadataFormat format, const ObjectKey& key, const Bytes& there,
-                              const Bytes& backed_up, const ConflictRule& conflicts, const RestoreTerms& terms) {
+Result<Decision> DecideObject(const DataPath& parts, const ObjectKey& key, const Bytes& there, const Bytes& backed_up,
+                              const ConflictRule& conflicts, const RestoreTerms& terms) {
   Result<Object> wanted = DecodeObject(backed_up);
   if (!wanted) return Fail(wanted.error());
   Result<Object> existing = there.empty() ? Object() : DecodeObject(there);
   if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
   RestoredObject restored = redis::IsRedisKey(key) && conflicts == ConflictRule()
-                                ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms, format)
+                                ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms,
+                                                    parts.replica->redis_format().Current(), parts.shard->TrueTime())
                                 : RestoreObject(*existing, *wanted, conflicts, terms);
   return Decision{restored.outcome, RestoredWrite{terms.actor, std::move(restored.object)}};
 }
@@ -54,11 +55,11 @@ Result<Decision> DecideData(const Bytes& there, const Bytes& backed_up, DataType
   return Decision{restored.outcome, std::move(restored.operation)};
 }
 
-Result<Decision> Decide(redis::MetadataFormat format, const ObjectKey& key, const Bytes& there, const Bytes& backed_up,
+Result<Decision> Decide(const DataPath& parts, const ObjectKey& key, const Bytes& there, const Bytes& backed_up,
                         const BucketProperties& properties, const RestoreTerms& terms) {
   const std::optional<DataType>& type = properties.datatype;
   if (type && IsData(backed_up)) return DecideData(there, backed_up, *type, terms);
-  if (!type && !IsData(backed_up)) return DecideObject(format, key, there, backed_up, properties.conflicts(), terms);
+  if (!type && !IsData(backed_up)) return DecideObject(parts, key, there, backed_up, properties.conflicts(), terms);
   return Fail(Errc::kInvalidArgument, type ? "the backup has an object, but the bucket type holds counters or sets"
                                            : "the backup has a counter or set, but the bucket type holds objects");
 }
@@ -88,8 +89,7 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
     if (!there) co_return Fail(there.error());
     const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
-    Result<Decision> decision =
-        Decide(parts_.replica->redis_format().Current(), key->key, *there, backed_up, *properties, terms);
+    Result<Decision> decision = Decide(parts_, key->key, *there, backed_up, *properties, terms);
     if (!decision) co_return Fail(std::move(decision.error()));
     if (decision->outcome == RestoreOutcome::kDone && !dry_run) {
       const Status written = co_await WriteAgain(key, {*there, reap_generation}, deadline);
@@ -156,8 +156,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
     if (!is_new[i]) continue;
     const Result<BucketProperties> properties = coordinator_->PropertiesOf(one.key->key.type, one.key->key.bucket);
     const auto decision =
-        properties ? Decide(parts_.replica->redis_format().Current(), one.key->key, {}, one.object, *properties, terms)
-                   : Fail(properties.error());
+        properties ? Decide(parts_, one.key->key, {}, one.object, *properties, terms) : Fail(properties.error());
     if (decision && decision->outcome == RestoreOutcome::kRestored) messages[i] = MessageOf(decision->value);
   }
   std::vector<Async<std::vector<Status>>> writes;

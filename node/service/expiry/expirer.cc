@@ -84,12 +84,12 @@ Async<> Expirer::RemoveDue(NotesPlace place) {
 // Whether the note has served: the key is gone, or was renewed and has another note.
 Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
   const ShardContext& shard = *self->parts_.shard;
-  const WallMicros now = shard.env.clock->WallNow();
+  const WallMicros now = shard.TrueTime();
   const bool leads = self->coordinator_->RunsCommandsOf(*key);
   if (!leads && now < due + kLeaderTakes) co_return false;
   Result<Bytes> stored = co_await self->parts_.replica->ReadForDigest(key);
-  // A clock that has jumped ahead would delete keys that live.
-  if (!stored || !shard.IsClockCompared() || !shard.CheckClock()) co_return false;
+  // A clock that is ahead would delete keys that live.
+  if (!stored || !shard.IsClockConfirmed() || !shard.CheckClock()) co_return false;
   const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
   if (!work) co_return true;
   if (!leads) co_return false;

@@ -48,7 +48,11 @@ ClockRange ClockCheck::RangeOfMembers(WallMicros wall, TimePoint steady) const {
   if (context_->topology == nullptr) return clocks_.RangeOf(context_->up_peers());
   const Duration ahead_max = context_->config.clock_ahead_max;
   const std::vector<NodeId> members = context_->topology->MemberIds();
-  const ClockRange of_all = clocks_.RangeOf(members);
+  ClockRange of_all = clocks_.RangeOf(members);
+  // The only clock that this node has heard since its start is one that its node, which knows more, finds wrong.
+  const std::vector<NodeId> wrong(context_->wrong_clocks.begin(), context_->wrong_clocks.end());
+  if (of_all.clocks == 1 && members.size() > 2 && clocks_.RangeOf(wrong).clocks == 1) return {};
+  of_all.confirmed = 2 * (1 + clocks_.CountNear(members, wall, steady, ahead_max)) > members.size();
   if (std::chrono::abs(of_all.Off(wall, steady)) <= ahead_max) return of_all;
   // All clocks that can be compared have changed together, as when the source of their time is corrected.
   const PeerClocks::Difference farthest = clocks_.Farthest(context_->up_peers(), wall, steady);
@@ -64,8 +68,8 @@ void ClockCheck::Compare() {
   const WallMicros wall = env.clock->WallNow();
   const ClockRange range = RangeOfMembers(wall, steady);
   const ClockRange& published = context_->clocks;
-  if ((range.clocks == 0) != (published.clocks == 0) || IsSignificant(published.low, range.low, ahead_max) ||
-      IsSignificant(published.high, range.high, ahead_max)) {
+  if ((range.clocks == 0) != (published.clocks == 0) || range.confirmed != published.confirmed ||
+      IsSignificant(published.low, range.low, ahead_max) || IsSignificant(published.high, range.high, ahead_max)) {
     context_->clocks = range;
     context_->Refresh();
   }

@@ -165,7 +165,7 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
   ShardContext& shard = *parts_.shard;
   const KeyRange range = LeafKeyRange(tree.partition, shard.topology().partitions, 0, kTreeLeaves - 1);
   const Duration age = shard.config->reap_age_min;
-  const WallMicros now = shard.env.clock->WallNow();
+  const WallMicros now = shard.TrueTime();
   const ReapLimits old{shard.config->reap_vclock_entries_max, now - age.count(), now};
   const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
   Found found;

@@ -19,6 +19,7 @@ constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
 constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
+constexpr size_t kUsersOfASearchedCursor = 1000;
 // A draw takes as long as this many fields do if all are read.
 constexpr uint64_t kFieldsOfADraw = 32, kDrawsOfAnyKey = 16;
 
@@ -172,14 +173,18 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
                                                          items, kFieldBytesAtOnce);
     if (!page) co_return Fail(page.error());
     for (const KeyValue& record : *page) {
-      if (redis::CursorOfField(NameInRecord(record.key)) == cursor) co_return Bytes(NameInRecord(record.key));
+      Bytes name(NameInRecord(record.key));
+      if (redis::CursorOfField(name) != cursor) continue;
+      // For a client that sends it again.
+      KeepCursor(key->position, name, kUsersOfASearchedCursor);
+      co_return name;
     }
     if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Bytes();
     begin = page->back().key + '\0';
   }
 }
 
-void FieldPlaces::KeepCursor(const Hash128& position, const Bytes& name) {
+void FieldPlaces::KeepCursor(const Hash128& position, const Bytes& name, size_t users) {
   const size_t bytes = kBytesOfAMapEntry + name.size();
   if (bytes > kCursorMemoryBytesMax) return;
   // Most are of scans that were given up.
@@ -188,7 +193,7 @@ void FieldPlaces::KeepCursor(const Hash128& position, const Bytes& name) {
     cursor_bytes_ = 0;
   }
   const auto [cursor, is_new] = cursors_.try_emplace({position, redis::CursorOfField(name)}, Cursor{name});
-  ++cursor->second.users;
+  cursor->second.users += users;
   if (is_new) cursor_bytes_ += bytes;
 }
 
@@ -212,7 +217,7 @@ Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted
   if (!next) co_return Fail(next.error());
   if (next->empty()) co_return Status{};
   some->page->next = NameInRecord(next->front().key);
-  KeepCursor(key->position, *some->page->next);
+  KeepCursor(key->position, *some->page->next, /*users=*/1);
   co_return Status{};
 }
 

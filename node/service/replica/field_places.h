@@ -62,7 +62,7 @@ class FieldPlaces {
 
   // The name to go on with.
   Async<Result<Bytes>> FindCursor(KeyPtr key, uint64_t cursor);
-  void KeepCursor(const Hash128& position, const Bytes& name);
+  void KeepCursor(const Hash128& position, const Bytes& name, size_t users);
   Async<Status> ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
 
   ShardContext* shard_;

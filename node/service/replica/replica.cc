@@ -36,6 +36,9 @@ size_t RoomToRead(const redis::FieldsNeeded& needed, const redis::FieldsSummary&
   return std::min<uint64_t>(all.bytes, std::max<uint64_t>(usual, room_bytes / kReadsAtOnce));
 }
 
+// Nothing is damaged, and a read of all fields would cost still more.
+bool IsOfLoad(const Error& error) { return error.code == Errc::kTooLarge || error.code == Errc::kOverloaded; }
+
 }  // namespace
 
 Replica::Replica(ShardContext* shard)
@@ -129,17 +132,20 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   co_return state;
 }
 
-Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed) {
+Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed,
+                                                                          TimePoint deadline) {
   // Named fields wait for writers only after one has come between.
   for (bool locks = !needed.only_named();; locks = true) {
     Result<KeyLocks::Guard> guard;
     if (locks) guard = co_await locks_.Acquire(key->position);
-    if (!guard) co_return std::nullopt;
+    if (!guard) co_return Fail(std::move(guard.error()));
+    if (locks && shard_->Now() >= deadline)
+      co_return Fail(Errc::kTimeout, "timeout: the key was busy until the deadline");
     Result<Bytes> head = co_await ReadStored(key);
     if (!head || !redis::IsHead(*head)) co_return std::nullopt;
     auto fields = co_await ReadNeeded(key, *head, &needed);
     if (fields && *fields) co_return SomeFields{std::move(*head), std::move(**fields)};
-    if (!fields && fields.error().code == Errc::kTooLarge) co_return Fail(std::move(fields.error()));
+    if (!fields && IsOfLoad(fields.error())) co_return Fail(std::move(fields.error()));
     if (!fields || locks) co_return std::nullopt;
   }
 }
@@ -743,7 +749,7 @@ Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optiona
   if (state.has_records && only && !ReadsHints(*key)) {
     auto fields = co_await ReadNeeded(key, *stored, &*only);
     if (!fields) {
-      if (fields.error().code != Errc::kTooLarge) ReadFailed(*key, fields.error());
+      if (!IsOfLoad(fields.error())) ReadFailed(*key, fields.error());
       co_return Fail(std::move(fields.error()));
     }
     state.fields = std::move(*fields);

@@ -99,11 +99,12 @@ class Replica {
   // As Known, but also from the disk. nullopt: the key has hints, is a counter or set, or cannot be read.
   Async<std::optional<CachedState>> ReadKnown(KeyPtr key);
   // Some fields of a large hash or set. nullopt: it is none, or all have to be read. kTooLarge: see FieldPlaces.
+  // kOverloaded, kTimeout: the key is busy.
   struct SomeFields {
     Bytes head;
     redis::SomeFields fields;
   };
-  Async<Result<std::optional<SomeFields>>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed);
+  Async<Result<std::optional<SomeFields>>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed, TimePoint deadline);
   // Whether this object is stored under the position, as far as memory shows.
   bool IsKnownToHave(const Hash128& position, const Hash128& digest) const {
     return !hints_.Has(position) && cache_.Has(position, digest);

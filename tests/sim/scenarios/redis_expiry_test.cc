@@ -34,7 +34,7 @@ TEST(Redis, AWrongClockDeletesNoKey) {
   for (const bool ahead : {true, false}) {
     const std::chrono::hours off(ahead ? 2 : -2);
     EXPECT_EQ(ValueAfterAWrongClock(kNoBug, off, ahead), "$1\r\nv\r\n$1\r\nv\r\n");
-    EXPECT_EQ(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead), "$-1\r\n$-1\r\n");
+    EXPECT_TRUE(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead).ends_with("$-1\r\n"));
   }
 }
 
@@ -89,6 +89,63 @@ TEST(Redis, ClocksThatAreCorrectedTogetherOutvoteMembersThatAreDown) {
   for (const size_t node : {0, 1}) cluster.node(node).SetSkew(std::chrono::hours(2));
   cluster.RunFor(std::chrono::seconds(30));
   for (const size_t node : {0, 1}) EXPECT_TRUE(cluster.node(node).service().shard(0).context().CheckClock());
+}
+
+std::string FieldsAfterAClockHasJumpedToAndFro(std::string_view bug) {
+  RedisCluster cluster(bug);
+  const size_t first = cluster.WalkOf(redis::ObjectOf(0, kKeyName))[0];
+  cluster.Do(first, kKeyName, {ManyFields("0"), {"expire", "", "3600"}});
+  cluster.RunFor(std::chrono::seconds(30));
+  for (int jump = 0; jump < 200; ++jump) {
+    cluster.Begin(cluster.Send(first, kKeyName, {{"hincrby", "", "count", "1"}}));
+    cluster.RunFor(std::chrono::microseconds(100));
+    cluster.node(first).SetSkew(std::chrono::hours(2));
+    cluster.RunFor(std::chrono::microseconds(50 * jump));
+    cluster.node(first).SetSkew(Duration(0));
+    cluster.RunFor(std::chrono::milliseconds(100));
+  }
+  cluster.RunFor(std::chrono::seconds(30));
+  return cluster.Do(first, kKeyName, {{"hlen", ""}});
+}
+
+TEST(Redis, AClockThatJumpsDuringACommandEndsNoKey) {
+  EXPECT_EQ(FieldsAfterAClockHasJumpedToAndFro(kNoBug), ":2001\r\n");
+  EXPECT_NE(FieldsAfterAClockHasJumpedToAndFro("redis-reads-unchecked-clock"), ":2001\r\n");
+}
+
+bool KeyOutlivesAStartOfTwoFastClocks(std::string_view bug) {
+  RedisCluster cluster(bug);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.Do(0, kKeyName, {{"set", "", "v", "ex", "3600"}});
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Crash(walk);
+  for (const size_t node : {walk[0], walk[1]}) {
+    cluster.node(node).SetSkew(std::chrono::hours(2));
+    cluster.node(node).Start();
+  }
+  cluster.RunFor(std::chrono::seconds(60));
+  for (const size_t node : {walk[0], walk[1]}) cluster.node(node).SetSkew(Duration(0));
+  cluster.StartAll();
+  cluster.RunFor(std::chrono::seconds(60));
+  return cluster.Do(walk[0], kKeyName, {{"exists", ""}}) == ":1\r\n";
+}
+
+TEST(Redis, AMinorityOfClocksRemovesNoKeys) {
+  EXPECT_TRUE(KeyOutlivesAStartOfTwoFastClocks(kNoBug));
+  EXPECT_FALSE(KeyOutlivesAStartOfTwoFastClocks("minority-of-clocks-expires"));
+}
+
+TEST(Redis, ANodeThatRestartsBesideAClockThatIsKnownToBeSlowKeepsItsTime) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  cluster.node(1).SetSkew(-std::chrono::hours(2));
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.Crash({0, 2});
+  cluster.node(0).Start();
+  cluster.RunFor(std::chrono::seconds(30));
+  EXPECT_TRUE(cluster.node(0).service().shard(0).context().CheckClock());
+  EXPECT_FALSE(cluster.node(1).service().shard(0).context().CheckClock());
 }
 
 size_t ExpiredValuesBesideAWrongClock(std::string_view bug, std::chrono::hours off) {

@@ -135,6 +135,27 @@ TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
   }
 }
 
+TEST_F(RedisParts, ReadersBeyondTheQueueOfAKeyAreRefusedAndDoNotReadItWhole) {
+  constexpr size_t kReaders = 1100;
+  std::vector<Answer<Result<CommandsReply>>> answers(kReaders);
+  for (auto& answer : answers) answer = cluster_.Begin(Send(0, {"srandmember", ""}));
+  ASSERT_TRUE(
+      cluster_.RunUntil([&] { return std::ranges::all_of(answers, [](const auto& a) { return a->has_value(); }); }));
+  EXPECT_TRUE(std::ranges::any_of(answers, [](const auto& a) { return !a->value(); }));
+  EXPECT_LT(TakeScanned(), 30);
+}
+
+TEST_F(RedisParts, ACursorThatIsSentAgainIsSearchedForOnce) {
+  Bytes late = "0";
+  for (int page = 0; page < 50; ++page) Page(0, &late);
+  TakeScanned();
+  for (int again = 0; again < 10; ++again) {
+    Bytes cursor = late;
+    Page(0, &cursor);
+  }
+  EXPECT_LT(TakeScanned(), 2);
+}
+
 TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
   for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
   EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);

@@ -47,7 +47,7 @@ TEST_F(HttpRedisTest, ReadsALargeKeyOnlyByCommands) {
 
 TEST_F(HttpRedisTest, DoesNotReadALargeValueThatHasExpired) {
   handler_.get_reply = Fail(Errc::kTooLarge, "the object has too many bytes");
-  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").result_int(), 404u);
+  EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").result_int(), 400u);
   EXPECT_NE(handler_.gets.at(0).options.bytes_max, 0u);
 }
 

@@ -167,22 +167,28 @@ TEST_F(RedisMerge, ARestoreKeepsWhatClientsWriteMeanwhileAndOutlivesEarlierDelet
   const Object backed_up = a_.object;
   a_.Do({{"del", "k"}});
   RestoreTerms terms{{9}, a_.now + kOneSecond, a_.now + kOneSecond};
-  const RestoredObject restored = RestoreKey({}, backed_up, terms, MetadataFormat::kLives);
+  const RestoredObject restored = RestoreKey({}, backed_up, terms, MetadataFormat::kLives, /*now=*/0);
   ASSERT_EQ(restored.outcome, RestoreOutcome::kRestored);
   b_.now = terms.timestamp + 2;
   b_.Do({{"sadd", "k", "b"}});
   b_.object = Join(b_.object, restored.object);
   EXPECT_EQ(MergedNames(), "ab");
   terms.actor = {10};
-  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, MetadataFormat::kLives).outcome, RestoreOutcome::kKept);
+  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0).outcome,
+            RestoreOutcome::kKept);
 }
 
 TEST_F(RedisMerge, ARestoreTakesAnExpiredKeyForDeleted) {
   a_.Do({{"set", "k", "backed up"}});
   b_.Do({{"set", "k", "expired", "px", "5"}});
-  const RestoreTerms terms{{9}, b_.now + kOneSecond, b_.now + kOneSecond};
-  EXPECT_EQ(RestoreKey(b_.object, a_.object, terms, MetadataFormat::kLives).outcome, RestoreOutcome::kRestored);
-  EXPECT_EQ(RestoreKey({}, b_.object, terms, MetadataFormat::kLives).outcome, RestoreOutcome::kExpired);
+  RestoreTerms terms{{9}, b_.now + kOneSecond, b_.now + kOneSecond};
+  EXPECT_EQ(RestoreKey(b_.object, a_.object, terms, MetadataFormat::kLives, /*now=*/0).outcome,
+            RestoreOutcome::kRestored);
+  EXPECT_EQ(RestoreKey({}, b_.object, terms, MetadataFormat::kLives, /*now=*/0).outcome, RestoreOutcome::kExpired);
+  // While a member is down, a restore counts as begun earlier.
+  const WallMicros now = std::exchange(terms.wall_us, 1);
+  terms.replace = true;
+  EXPECT_EQ(RestoreKey(a_.object, b_.object, terms, MetadataFormat::kLives, now).outcome, RestoreOutcome::kExpired);
 }
 
 // ---- The first format
