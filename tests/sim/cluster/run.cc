@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "node/service/shard/shard.h"
 #include "tests/oracle/sessions.h"
 #include "tests/sim/cluster/availability.h"
 #include "tests/sim/cluster/backup_jobs.h"
@@ -34,6 +35,17 @@ constexpr Duration kReapedMax = std::chrono::minutes(2);
 // Read and write quorums of owners overlap.
 bool PromisesSessions(const Plan& plan) {
   return plan.workload.pr.value_or(0) + plan.workload.pw.value_or(0) > plan.cluster.n_val;
+}
+
+bool AreNamesCollected(SimCluster& cluster) {
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (cluster.IsOut(i) || !cluster.node(i).running()) continue;
+    NodeService& service = cluster.node(i).service();
+    for (ShardIndex shard = 0; shard < service.shard(0).context().env.link->count(); ++shard) {
+      if (service.shard(shard).names().incomplete() > 0) return false;
+    }
+  }
+  return true;
 }
 
 // A run in progress.
@@ -236,6 +248,8 @@ class Run {
     for (const std::string& what : wrong) Report({"P6", "", what});
     CheckDisks(cluster);
     if (broken()) return;
+    // The disks do not show that a partition without objects is still to be collected.
+    PollTo(healed_ + kNamesCollectedMax, [&] { return AreNamesCollected(cluster); });
     for (std::string& failure : world_.Await(cluster.clients(), listings.ListAll())) Report({"P15", "", failure});
     for (std::string& failure : world_.Await(cluster.clients(), commands.ScanAll())) Report({"P15", "", failure});
     const Duration ahead_max = service.membership.clock_ahead_max;
