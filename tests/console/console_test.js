@@ -411,6 +411,17 @@ test('reads keys and listings each time they are opened', async () => {
   await shows('no text');
 });
 
+test('withdraws a question when the browser goes back', async () => {
+  for (const value of ['one', 'two']) await write(1, 'left-behind', value);
+  await page.goto(`${kPrefixed}#overview`);
+  await page.goto(`${kPrefixed}#keys/siblings/carts/left-behind`);
+  await page.getByRole('button', { name: 'Keep this value' }).first().click();
+  await page.getByRole('dialog').waitFor();
+  await page.goBack();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.equal((await fetch(cluster.store(1, `${bucket}left-behind?r=3`))).status, 300);
+});
+
 test('shows metadata as UTF-8, and writes the same bytes again', async () => {
   const author = Buffer.from('Zo\u00eb \u674e').toString('latin1');
   const headers = { 'X-Riak-Meta-Author': author, 'X-Riak-Meta-*a%20b': '%20%C3%BC' };
@@ -603,8 +614,14 @@ test('offers every page of the manual', async () => {
 
 test('plans a join, and shows partitions that move', async () => {
   await Promise.all(Array.from({ length: 100 }, (_, i) => write((i % 3) + 1, `large${i}`, 'x'.repeat(8000))));
-  await cluster.start(4, ...kSlowly);
+  await cluster.start(6);
   await page.goto(`${kPrefixed}#ring`);
+  const joining = page.getByRole('group', { name: 'Join' });
+  await joining.getByLabel('node6').check();
+  await cluster.start(4, ...kSlowly);
+  assert(!(await joining.getByLabel('node4').isChecked()), 'a new node takes no tick of another');
+  cluster.kill(6);
+  await joining.getByLabel('node6').waitFor({ state: 'detached' });
   await page.getByRole('group', { name: 'Join' }).getByLabel('node4').check();
   await see(page, 'Nothing has changed yet');
   await page.goto(`${kPrefixed}#overview`);

@@ -17,7 +17,11 @@ export function confirmed({ title, text, action, dismiss }) {
         h('button', { class: 'main', onclick: close('yes') }, action),
       ),
     );
+    // The question is about the view on which it was asked.
+    const withdraw = () => dialog.close('');
+    addEventListener('hashchange', withdraw);
     dialog.addEventListener('close', () => {
+      removeEventListener('hashchange', withdraw);
       dialog.remove();
       resolve(dialog.returnValue === 'yes');
     });

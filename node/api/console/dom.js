@@ -57,6 +57,7 @@ export function morph(old, fresh) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
   for (const name of kHandlers) old[name] = fresh[name];
+  if (old.type === 'checkbox') old.checked = fresh.checked; // After a click the attribute no longer decides.
   if (!fresh.make) morphChildren(old, [...fresh.childNodes]);
   else if (fresh.dataset.version !== version) morphChildren(old, fresh.make());
 }

@@ -209,6 +209,7 @@ async function plan(changed) {
 
 async function commit(changed) {
   const { moves, replicasToCopy, epoch } = planned.plan;
+  const operation = asOperation();
   const answer = await confirmed({
     title: 'Change the members?',
     action: 'Commit the plan',
@@ -217,7 +218,7 @@ async function commit(changed) {
   });
   if (!answer) return;
   await attempt(async () => {
-    await start({ type: 'change', epoch, ...asOperation() });
+    await start({ type: 'change', epoch, ...operation });
     planned.join.clear();
     planned.leave.clear();
     planned.plan = null;
@@ -227,6 +228,13 @@ async function commit(changed) {
 function toggle(set, id, changed) {
   if (!set.delete(id)) set.add(id);
   plan(changed);
+}
+
+/** Takes the nodes out of a plan that have no box any more. Returns whether there were any. */
+function keepOnly(set, offered) {
+  const gone = [...set].filter((id) => !offered.some((m) => m.id === id));
+  for (const id of gone) set.delete(id);
+  return gone.length > 0;
 }
 
 const kChanges = { stays: '', joins: 'joins', leaves: 'leaves', capacity: 'other capacity' };
@@ -274,10 +282,12 @@ function planTable({ members }) {
 
 function planView(changed) {
   const free = known.members.filter((m) => m.state === '' && m.liveness === 'alive');
+  const members = known.members.filter(isMember);
+  if ([keepOnly(planned.join, free), keepOnly(planned.leave, members)].includes(true)) plan(changed);
   const choice = (set, m) =>
     h(
       'label',
-      null,
+      { 'data-key': m.id },
       h('input', { type: 'checkbox', checked: set.has(m.id), onchange: () => toggle(set, m.id, changed) }),
       h('bdi', null, nameOf(m)),
     );
@@ -315,7 +325,7 @@ function planView(changed) {
         'fieldset',
         { class: 'leave' },
         h('legend', null, 'Leave'),
-        known.members.filter(isMember).map((m) => choice(planned.leave, m)),
+        members.map((m) => choice(planned.leave, m)),
       ),
     ),
     problem && h('p', { class: 'problem', role: 'alert' }, problem),
