@@ -406,10 +406,10 @@ tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const
   if (!stored && MayPass(stored.error())) return tl::unexpected(stored.error().message);
   Listing listing{now, {}, stored ? "" : stored.error().message};
   if (stored) {
-    for (const admin::Backups::Summary& backup : stored->backups) listing.ids.insert(backup.id);
+    for (const admin::Backups::Summary& backup : stored->backups) listing.ids.emplace(backup.id, backup.unreadable);
   }
   listing.bytes = kListedItemBytes + key.size() + listing.error.size();
-  for (const std::string& id : listing.ids) listing.bytes += kListedItemBytes + id.size();
+  for (const auto& [id, unreadable] : listing.ids) listing.bytes += kListedItemBytes + id.size() + unreadable.size();
   const std::lock_guard lock(mutex_);
   size_t bytes = listing.bytes;
   for (const auto& kept : listings_) bytes += kept.second.bytes;
@@ -436,6 +436,8 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
     state = {"Complete", kBackupsUnreadable, listing->error};
   } else if (!listing->ids.contains(job.backup)) {
     state = {"Complete", kBackupDeleted, fmt::format("{} is no longer in {}", job.backup, job.asks.url)};
+  } else if (const std::string& unreadable = listing->ids.at(job.backup); !unreadable.empty()) {
+    state = {"Complete", kBackupsUnreadable, unreadable};
   }
   const Duration wait = listing && listing->error.empty() ? kPollFiles : kPollFilesAgain;
   if (job.Reason() == state.reason && !unchecked) return wait;

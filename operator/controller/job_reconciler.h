@@ -8,7 +8,6 @@
 #include <map>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "common/kube/event_recorder.h"
@@ -28,9 +27,9 @@ class JobReconciler final : public ResourceReconciler {
   // The backups in a folder at some time.
   struct Listing {
     WallMicros at = 0;
-    std::set<std::string> ids;
-    std::string error;  // Why the node could not list the folder.
-    size_t bytes = 0;   // Roughly, in memory.
+    std::map<std::string, std::string> ids;  // With the reason why the manifest cannot be read; empty: it can.
+    std::string error;                       // Why the node could not list the folder.
+    size_t bytes = 0;                        // Roughly, in memory.
   };
 
   NextPass Pass(Subject* subject) override;

@@ -34,8 +34,8 @@ BackupSummary SummaryOf(const StoredBackup& backup) {
   return summary;
 }
 
-// The latest that can be read: of this cluster, or of any if it has none, as after a move, or before this node is in a
-// cluster. `backups`: oldest first, at least one.
+// The latest of this cluster, or of any if it has none, as after a move, or before this node is in a cluster. One that
+// cannot be read counts as the latest unless its id shows that it is older. `backups`: oldest first, at least one.
 const StoredBackup& LatestOf(const std::vector<StoredBackup>& backups, const ShardContext& shard) {
   const Bytes cluster = shard.has_topology() ? ToBytes(shard.topology().cluster.value) : Bytes();
   const StoredBackup* latest = nullptr;
@@ -44,7 +44,12 @@ const StoredBackup& LatestOf(const std::vector<StoredBackup>& backups, const Sha
     const bool own = backup.manifest->cluster() == cluster;
     if (latest == nullptr || own || latest->manifest->cluster() != cluster) latest = &backup;
   }
-  return latest == nullptr ? backups.back() : *latest;
+  if (latest == nullptr) return backups.back();
+  const auto may_be_later = [latest](const StoredBackup& backup) {
+    return !backup.manifest && IsBackupId(backup.id) && !IsIdFromBefore(backup.id, latest->manifest->began_us());
+  };
+  const auto unreadable = std::ranges::find_if(backups, may_be_later);
+  return unreadable == backups.end() ? *latest : *unreadable;
 }
 
 // kNotFound: there is none.
@@ -53,7 +58,10 @@ Async<Result<std::string>> LatestBackup(BackupStoragePtr storage, const ShardCon
   if (!backups) co_return Fail(backups.error());
   if (backups->empty()) co_return Fail(Errc::kNotFound, "there is no backup");
   const StoredBackup& latest = LatestOf(*backups, *shard);
-  if (!latest.manifest) co_return Fail(latest.manifest.error());
+  if (!latest.manifest) {
+    const Error& error = latest.manifest.error();
+    co_return Fail(error.code, error.message + "; this backup may be the latest: name another one, or delete it");
+  }
   co_return latest.id;
 }
 

@@ -37,6 +37,15 @@ std::string NewBackupId(WallMicros now, uint64_t random) {
                      random & 0xffff);
 }
 
+bool IsIdFromBefore(std::string_view id, WallMicros time) {
+  std::string then = NewBackupId(time, /*random=*/0);
+  then.resize(then.find('-'));
+  const std::string_view begin = id.substr(0, then.size());
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  const auto alike = [&](char a, char b) { return is_digit(a) ? is_digit(b) : a == b; };
+  return std::ranges::equal(begin, then, alike) && begin < then;
+}
+
 Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
   const auto names = co_await storage->List("manifests");
   if (!names) co_return Fail(names.error());

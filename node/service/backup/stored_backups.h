@@ -33,6 +33,8 @@ inline std::string RunningOf(const std::string& id) { return "running/" + id; }
 bool IsBackupId(std::string_view id);
 // Sorts by time. Nodes that begin in the same second draw different ones.
 std::string NewBackupId(WallMicros now, uint64_t random);
+// Whether the id begins with a time, as those of NewBackupId do, and that is in a second before `time`.
+bool IsIdFromBefore(std::string_view id, WallMicros time);
 
 struct StoredBackup {
   std::string id;

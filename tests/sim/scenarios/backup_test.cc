@@ -254,6 +254,21 @@ TEST(Backup, TheLatestIsThatOfTheSameCluster) {
   EXPECT_EQ(VerifyBackup(cluster, "").job.backup, "other");
 }
 
+TEST(Backup, OneThatCannotBeReadIsTheLatestUnlessItsIdIsOlder) {
+  TestCluster cluster(SlowlyMoving(4));
+  PutBase(cluster, 1);
+  const std::string whole = CreateBackup(cluster).job.backup;
+  for (const char* older : {"manifests/19990101T000000Z-0000", "manifests/.hidden"})
+    FilesOf(cluster)[older] = "damaged";
+  EXPECT_EQ(VerifyBackup(cluster, "").job.backup, whole);
+  for (const std::string id : {"29990101T000000Z-0000", "1st"}) {
+    FilesOf(cluster)["manifests/" + id] = "damaged";
+    EXPECT_THAT(VerifyBackup(cluster, "").error, ::testing::HasSubstr("manifests/" + id));
+    for (const BackupSummary& backup : ListBackups(cluster)) EXPECT_EQ(backup.latest, backup.id == id) << backup.id;
+    FilesOf(cluster).erase("manifests/" + id);
+  }
+}
+
 TEST(Backup, OneJobRunsAtATimeAndRepeatedRequestsStartNoSecondOne) {
   TestCluster cluster(SlowlyMoving(4));
   BackupHandler& backups = cluster.node(0).service().backups();

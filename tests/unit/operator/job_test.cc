@@ -134,6 +134,9 @@ TEST_F(JobTest, RunsOnOneNodeAndIsReadyWhileItsFolderHasIt) {
   folder_is_gone = false;
   Backup();
   EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+  DamageStored("b1");
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "False BackupsUnreadable: cut off");
   DeleteStored("b1");
   Backup();
   EXPECT_EQ(Said("backups", "monday"), "False BackupDeleted: b1 is no longer in s3://b/demo");

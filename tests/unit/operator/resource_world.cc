@@ -233,6 +233,10 @@ void ResourceWorld::DeleteStored(const std::string& id) {
   std::erase_if(folder_.backups, [&id](const admin::Backups::Summary& backup) { return backup.id == id; });
 }
 
+void ResourceWorld::DamageStored(const std::string& id) {
+  std::ranges::find(folder_.backups, id, &admin::Backups::Summary::id)->unreadable = "cut off";
+}
+
 void ResourceWorld::EndJobs(const std::string& state, const std::vector<std::string>& gaps) {
   for (NodeJob& job : jobs) {
     if (!Runs(job)) continue;
