@@ -5,6 +5,7 @@ const browser = [
   'sessionStorage',
   'innerWidth',
   'addEventListener',
+  'removeEventListener',
   'scrollTo',
   'requestAnimationFrame',
   'cancelAnimationFrame',
