@@ -41,6 +41,8 @@ constexpr int kPagesSearchedMax = 20;
 constexpr size_t kMatchBytesMax = 256;
 // Up to this limit a hash or set is shown by one page of a scan.
 constexpr size_t kScannedFieldsMax = 1000;
+// And of a string so many bytes.
+constexpr int64_t kStringBytesOfAPage = 256 << 10;
 // A read of an object has a context and quorums, but takes no room of the memory budget.
 constexpr size_t kBytesReadAsAnObjectMax = 128u << 10;
 // With stamps and siblings.
@@ -76,7 +78,7 @@ struct ShownRedisKey {
 
   std::string kind;                       // As TYPE names it.
   int64_t expires_at_ms = 0, ttl_ms = 0;  // Negative: it does not expire.
-  int64_t count = 0;                      // Of all fields.
+  int64_t count = 0;                      // Of all fields, or of the string's bytes.
   redis::Reply content;                   // The string, or the names and values of some fields.
 };
 
@@ -84,8 +86,10 @@ std::vector<redis::Command> CommandsThatShow(std::string_view kind, size_t limit
   std::vector<redis::Command> commands{{"type", ""}, {"pexpiretime", ""}, {"pttl", ""}};
   const bool string = kind == "string", hash = kind == "hash";
   commands.push_back({string ? "strlen" : hash ? "hlen" : "scard", ""});
-  if (string || limit > kScannedFieldsMax) {
+  if (limit > kScannedFieldsMax) {
     commands.push_back({string ? "get" : hash ? "hgetall" : "smembers", ""});
+  } else if (string) {
+    commands.push_back({"getrange", "", "0", std::to_string(kStringBytesOfAPage - 1)});
   } else {
     commands.push_back({hash ? "hscan" : "sscan", "", "0", "count", std::to_string(std::max<size_t>(limit, 1))});
   }
@@ -158,6 +162,7 @@ std::string RedisKeyToJson(const ShownRedisKey& key, size_t limit) {
   ptrdiff_t controls_left = 64 << 10;
   std::string out = fmt::format(R"({{"kind":"{}",)", key.kind);
   if (key.is_string()) {
+    if (std::ssize(key.content.text()) < key.count) out += fmt::format(R"("bytes":{},)", key.count);
     out += R"("value":)";
     out += TextOrBase64(key.content.text(), &controls_left);
   } else {

@@ -85,7 +85,7 @@ export function redisKeyView({ redis: key, string: data, readAt }) {
   const { fields, members, count } = key;
   const more = data ? 0 : count - (fields ?? members).length;
   const title = data
-    ? `String of ${bytes(data.length)}`
+    ? `String of ${bytes(key.bytes ?? data.length)}`
     : fields
       ? `Hash of ${plural(count, 'field')}`
       : `Set of ${plural(count, 'member')}`;
@@ -94,7 +94,7 @@ export function redisKeyView({ redis: key, string: data, readAt }) {
     { class: 'data' },
     h('h2', null, title),
     h('p', { class: 'soft' }, lifeText(key, readAt)),
-    data && h('article', { class: 'value' }, h('pre', { tabindex: 0, dir: 'auto' }, valueText(data))),
+    data && h('article', { class: 'value' }, h('pre', { tabindex: 0, dir: 'auto' }, valueText(data, key.bytes))),
     !data && lazily(String(readAt), h('div'), () => [fields ? fieldsView(fields) : membersView(members)]),
     more > 0 && h('p', { class: 'soft' }, `and ${whole(more)} more`),
   );

@@ -128,8 +128,8 @@ const kTextMost = 64 << 10; // Of a value, on the screen.
 const kDumpMost = 512;
 
 /** A value as text, or as a dump if it is none. */
-export function valueText(body) {
+export function valueText(body, length = body.length) {
   const text = textOf(body.slice(0, kTextMost), body.length > kTextMost);
-  const rest = body.length - (text === null ? kDumpMost : kTextMost);
+  const rest = length - (text === null ? kDumpMost : kTextMost);
   return (text ?? dump(body.slice(0, kDumpMost))) + (rest > 0 ? `\n… ${bytes(rest)} more` : '');
 }

@@ -45,6 +45,13 @@ TEST_F(HttpRedisTest, ReadsALargeKeyOnlyByCommands) {
   EXPECT_TRUE(handler_.gets.empty());
 }
 
+TEST_F(HttpRedisTest, GivesTheBeginningOfALargeStringAsAPage) {
+  redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"set", "", std::string(900'000, 'v')}});
+  EXPECT_TRUE(Ask(verb::get, "/redis/0/keys/k?limit=1000").body() ==
+              R"({"kind":"string","bytes":900000,"value":")" + std::string(256u << 10, 'v') + "\"}");
+  EXPECT_GT(Ask(verb::get, "/redis/0/keys/k").body().size(), 900'000u);
+}
+
 TEST_F(HttpRedisTest, DoesNotReadALargeValueThatHasExpired) {
   handler_.get_reply = Fail(Errc::kTooLarge, "the object has too many bytes");
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").result_int(), 400u);
