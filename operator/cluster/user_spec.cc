@@ -94,9 +94,14 @@ const UserEntry* UserTable::Find(const std::string& name) const {
   return found == users_.end() ? nullptr : &found->second;
 }
 
-Status UserTable::Set(UserEntry user) {
+size_t UserTable::BytesWith(const UserEntry& user) const {
   const UserEntry* before = Find(user.name);
-  const size_t bytes = bytes_ + BytesOf(user) - (before == nullptr ? 0 : BytesOf(*before));
+  return bytes_ + BytesOf(user) - (before == nullptr ? 0 : BytesOf(*before));
+}
+
+Status UserTable::Check(const UserEntry& user) const {
+  const UserEntry* before = Find(user.name);
+  const size_t bytes = BytesWith(user);
   if (bytes > kUserBytesMax && bytes > bytes_) {
     return Fail(Errc::kTooLarge,
                 fmt::format("the users of the cluster would take {} bytes together; their Secret holds {}", bytes,
@@ -106,7 +111,12 @@ Status UserTable::Set(UserEntry user) {
     if (const auto parsed = Users::Parse(FileOf(json::array(1, LineOf(user))), "grants"); !parsed)
       return Fail(parsed.error());
   }
-  bytes_ = bytes;
+  return {};
+}
+
+Status UserTable::Set(UserEntry user) {
+  if (Status allowed = Check(user); !allowed) return allowed;
+  bytes_ = BytesWith(user);
   UserEntry& entry = users_[user.name];
   entry = std::move(user);
   return {};

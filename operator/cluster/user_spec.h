@@ -42,7 +42,9 @@ class UserTable {
 
   // Null: there is none.
   const UserEntry* Find(const std::string& name) const;
-  // Changes nothing after an error. kInvalidArgument: a grant is invalid; the message says which. kTooLarge.
+  // Whether Set would take the user. kInvalidArgument: a grant is invalid; the message says which. kTooLarge.
+  Status Check(const UserEntry& user) const;
+  // Changes nothing after an error, which is that of Check.
   Status Set(UserEntry user);
 
   // The file auth-users-file. It must have a user, so one without a known password is added if there is none.
@@ -51,6 +53,8 @@ class UserTable {
   std::string Notes() const;
 
  private:
+  size_t BytesWith(const UserEntry& user) const;
+
   std::map<std::string, UserEntry> users_;
   size_t bytes_ = 0;
 };

@@ -63,12 +63,13 @@ bool IsReadyAsItIs(const Object& user) {
 }  // namespace
 
 UserReconciler::UserReconciler(kube::RestClient* client, Logger log, NodeAdminOptions nodes,
-                               GeneratePassword generate_password, uint32_t hash_iterations)
+                               GeneratePassword generate_password, uint32_t hash_iterations, Hash hash)
     : client_(client),
       log_(std::move(log)),
       nodes_(std::move(nodes)),
       generate_password_(std::move(generate_password)),
-      hash_iterations_(hash_iterations) {}
+      hash_iterations_(hash_iterations),
+      hash_(std::move(hash)) {}
 
 Answer<void> UserReconciler::Report(const Object& user, const Verdict& verdict) {
   const std::string secret = LoginSecretName(kube::NameOf(user));
@@ -139,16 +140,24 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   const UserEntry* known = table->Find(name);
   UserEntry entry{name, "", {}, kube::UidOf(user), kube::UidOf(*login) + "/" + kube::ResourceVersionOf(*login)};
   const bool same_login = known != nullptr && known->login_version == entry.login_version;
-  entry.password_hash =
-      same_login ? known->password_hash : ToText(HashPassword(password->text, NewSalt(), hash_iterations_));
+  // Nothing keeps the hash of a refused user, so the checks come first, with a stand-in of the same length.
+  const PasswordHash stand_in{hash_iterations_, NewSalt(), std::string(32, '\0')};
+  entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
   entry.grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
-  const Status taken = table->Set(entry);
-  if (taken) return Verdict{password->verdict.reason, password->verdict.message, !same_login};
-  Verdict refused{taken.error().code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", taken.error().message};
-  if (known == nullptr) return refused;
-  entry.grants = known->grants;
-  if (table->Set(std::move(entry))) refused.message += "; the earlier grants stay";
-  return refused;
+  const auto refusal = [](const Error& error) {
+    return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
+  };
+  Verdict verdict{password->verdict.reason, password->verdict.message, !same_login};
+  if (const Status allowed = table->Check(entry); !allowed) {
+    verdict = refusal(allowed.error());
+    if (known == nullptr) return verdict;
+    entry.grants = known->grants;
+    if (!table->Check(entry)) return verdict;
+    verdict.message += "; the earlier grants stay";
+  }
+  if (!same_login) entry.password_hash = ToText(hash_(password->text, stand_in.salt, hash_iterations_));
+  const Status taken = table->Set(std::move(entry));
+  return taken ? verdict : refusal(taken.error());
 }
 
 Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& before, const UserTable& table) {

@@ -21,9 +21,10 @@ namespace dynamo::op {
 class UserReconciler final : public kube::Reconciler {
  public:
   using GeneratePassword = std::function<std::string()>;
+  using Hash = std::function<decltype(HashPassword)>;
 
   UserReconciler(kube::RestClient* client, Logger log, NodeAdminOptions nodes, GeneratePassword generate_password,
-                 uint32_t hash_iterations = kPasswordIterations);
+                 uint32_t hash_iterations = kPasswordIterations, Hash hash = HashPassword);
 
   kube::ReconcileResult Reconcile(const std::string& key) override;
 
@@ -69,6 +70,7 @@ class UserReconciler final : public kube::Reconciler {
   const NodeAdminOptions nodes_;
   const GeneratePassword generate_password_;
   const uint32_t hash_iterations_;
+  const Hash hash_;
 };
 
 }  // namespace dynamo::op

@@ -239,6 +239,17 @@ TEST_F(AccessTest, InvalidUserKeepsNoOtherOut) {
   EXPECT_EQ(WrittenUsers().Find("shop"), nullptr);
 }
 
+TEST_F(AccessTest, OnlyAPasswordThatGoesIntoTheFileIsHashed) {
+  AddUser("wrong", {{"grants", Grants("riak_kv.fly")}});
+  for (const char* name : {"large", "later"}) AddUser(name, {{"grants", Grants("riak_kv.get", 55, 10'000)}});
+  PassUsers(), PassUsers();
+  EXPECT_EQ(passwords_hashed, 1);
+  Patch("users", "wrong", {{"spec", {{"grants", Grants("riak_kv.get")}}}});
+  PassUsers(), PassUsers();
+  EXPECT_EQ(passwords_hashed, 2);
+  EXPECT_TRUE(LogsIn("wrong", SecretField("wrong-dynamo", "password")));
+}
+
 TEST_F(AccessTest, SecretsThatWereRestoredWithoutOwnersKeepTheirPasswords) {
   AddUser("shop");
   PassUsers();

@@ -145,7 +145,12 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
   std::unique_ptr<kube::Reconciler> reconciler;
   if (plural == "users") {
     const auto password = [this] { return fmt::format("secret-{}", ++passwords_); };
-    reconciler = std::make_unique<UserReconciler>(client_.get(), Logger(), nodes_, password, /*hash_iterations=*/1);
+    const auto hash = [this](std::string_view text, std::string_view salt, uint32_t iterations) {
+      ++passwords_hashed;
+      return HashPassword(text, salt, iterations);
+    };
+    reconciler =
+        std::make_unique<UserReconciler>(client_.get(), Logger(), nodes_, password, /*hash_iterations=*/1, hash);
   } else if (plural == "buckettypes") {
     reconciler = std::make_unique<BucketTypeReconciler>(client_.get(), Logger(), nodes_);
   } else if (plural == "backupschedules") {

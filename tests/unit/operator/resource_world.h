@@ -81,6 +81,7 @@ class ResourceWorld {
   std::string token = "none";          // Of the last node that was asked.
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
+  int passwords_hashed = 0;
   bool folder_is_gone = false;
   std::optional<std::string> users_in_pods;  // nullopt: the file of the Secret.
 
