@@ -19,6 +19,15 @@ std::string SecretOfVolume(const kube::Object& pod, std::string_view name) {
   return "";
 }
 
+// Sidecars may have any variables and ports. Empty: there is no such container.
+const kube::Object& NodeContainerOf(const kube::Object& pod) {
+  static const kube::Object none;
+  for (const kube::json::value& container : kube::ArrayAt(pod, "spec.containers")) {
+    if (kube::StringAt(container.get_object(), "name") == "node") return container.get_object();
+  }
+  return none;
+}
+
 bool NeedsEncryption(const std::vector<ClientAccess>& pods, const std::vector<ClientAccess>& templates) {
   const auto plain = std::ranges::count(pods, "", &ClientAccess::tls_secret);
   const auto strict = std::ranges::count(pods, true, &ClientAccess::needs_tls);
@@ -40,10 +49,8 @@ std::string CommonUsersSecret(const std::vector<ClientAccess>& all) {
 }  // namespace
 
 std::string VariableOf(const kube::Object& pod, std::string_view name) {
-  for (const kube::json::value& container : kube::ArrayAt(pod, "spec.containers")) {
-    for (const kube::json::value& variable : kube::ArrayAt(container.get_object(), "env")) {
-      if (kube::StringAt(variable.get_object(), "name") == name) return kube::StringAt(variable.get_object(), "value");
-    }
+  for (const kube::json::value& variable : kube::ArrayAt(NodeContainerOf(pod), "env")) {
+    if (kube::StringAt(variable.get_object(), "name") == name) return kube::StringAt(variable.get_object(), "value");
   }
   return "";
 }
@@ -54,12 +61,9 @@ ClientAccess ClientAccessOf(const kube::Object& pod) {
   if (tls == "optional" || tls == "required") out.tls_secret = SecretOfVolume(pod, kClientTlsVolume);
   if (!VariableOf(pod, kUsersFileVariable).empty()) out.users_secret = SecretOfVolume(pod, kUsersVolume);
   out.needs_tls = tls == "required" || !out.users_secret.empty();  // Nodes take no password in plaintext.
-  for (const kube::json::value& container : kube::ArrayAt(pod, "spec.containers")) {
-    if (kube::StringAt(container.get_object(), "name") != "node") continue;
-    for (const kube::json::value& port : kube::ArrayAt(container.get_object(), "ports")) {
-      if (kube::StringAt(port.get_object(), "name") == "redis")
-        out.redis_port = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
-    }
+  for (const kube::json::value& port : kube::ArrayAt(NodeContainerOf(pod), "ports")) {
+    if (kube::StringAt(port.get_object(), "name") == "redis")
+      out.redis_port = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
   }
   return out;
 }

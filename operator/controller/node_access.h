@@ -10,7 +10,7 @@
 
 namespace dynamo::op {
 
-// Value of an environment variable of the pod's containers; empty: there is none.
+// Value of an environment variable of the pod's container `node`; empty: there is none.
 std::string VariableOf(const kube::Object& pod, std::string_view name);
 
 ClientAccess ClientAccessOf(const kube::Object& pod);

@@ -113,7 +113,7 @@ TEST_F(JobTest, HasTheTokenOfNodesThatAskForOne) {
   EXPECT_EQ(token, "");
   const Object variable{{"name", "DYNAMO_ADMIN_TOKEN_FILE"}, {"value", "/etc/dynamo/admin/token"}};
   api.Do("PATCH", "/api/v1/namespaces/shop/pods/demo-a-0",
-         {{"spec", {{"containers", json::array{Object{{"env", json::array{variable}}}}}}}});
+         {{"spec", {{"containers", json::array{Object{{"name", "node"}, {"env", json::array{variable}}}}}}}});
   Backup();
   EXPECT_EQ(token, "mine");
 }

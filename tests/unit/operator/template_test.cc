@@ -13,6 +13,7 @@
 #include "operator/cluster/objects.h"
 #include "operator/cluster/refused_field.h"
 #include "operator/cluster/template_hash.h"
+#include "operator/controller/node_access.h"
 #include "tests/unit/operator/spec_of.h"
 #include "tests/unit/operator/world.h"
 
@@ -344,6 +345,19 @@ TEST(PodTemplate, ThatTheApiServerCannotReadHoldsUpNoReplacement) {
   world.Apply({{"podTemplate", nullptr}});
   EXPECT_TRUE(world.RunUntilReady());
   EXPECT_THAT(world.violations(), IsEmpty());
+}
+
+TEST(PodTemplate, SidecarsSayNothingAboutTheNode) {
+  json::array variables;
+  for (const char* name : {"DYNAMO_TLS_CLIENT", kUsersFileVariable, kAdminTokenVariable})
+    variables.push_back(Object{{"name", name}, {"value", "required"}});
+  const Object sidecar{{"name", "side"}, {"image", "x"}, {"env", variables}};
+  const ClusterSpec spec = SpecOf({{"podTemplate", {{"spec", {{"containers", json::array{sidecar}}}}}}});
+  ASSERT_FALSE(spec.refused);
+  const Object set = RenderStatefulSet(InputOfRacks(spec), 0);
+  EXPECT_FALSE(ClientAccessOfTemplate(set).needs_tls);
+  for (const char* name : {kUsersFileVariable, kAdminTokenVariable})
+    EXPECT_EQ(VariableOf(Find(set, "spec.template")->as_object(), name), "");
 }
 
 TEST(ServiceTemplate, ThatIsRefusedHoldsUpNoRollout) {
