@@ -2,7 +2,22 @@
 
 #include <boost/json/array.hpp>
 
+#include "common/base/text.h"
+
 namespace dynamo::kube {
+
+std::string BoundedMessage(std::string_view message, size_t bytes_max) {
+  std::string text = ReplaceInvalidUtf8(std::string(message));
+  if (text.size() <= bytes_max) return text;
+  constexpr std::string_view kCut = " [...] ";
+  const auto within_character = [&text](size_t at) { return (static_cast<unsigned char>(text[at]) & 0xC0) == 0x80; };
+  // The end often says what to do, or what happens meanwhile.
+  const size_t tail_bytes = bytes_max / 4;
+  size_t head_end = bytes_max - tail_bytes - kCut.size(), tail_begin = text.size() - tail_bytes;
+  while (within_character(head_end)) --head_end;
+  while (within_character(tail_begin)) ++tail_begin;
+  return text.substr(0, head_end).append(kCut).append(text, tail_begin);
+}
 
 Conditions Conditions::FromStatus(const Object& object) {
   Conditions out;
@@ -12,8 +27,8 @@ Conditions Conditions::FromStatus(const Object& object) {
     if (!item.is_object()) continue;
     const Object& entry = item.get_object();
     out.by_type_[StringAt(entry, "type")] = {StringAt(entry, "status"), StringAt(entry, "reason"),
-                                             StringAt(entry, "message"), IntAt(entry, "observedGeneration"),
-                                             StringAt(entry, "lastTransitionTime")};
+                                             BoundedMessage(StringAt(entry, "message")),
+                                             IntAt(entry, "observedGeneration"), StringAt(entry, "lastTransitionTime")};
   }
   return out;
 }
@@ -24,7 +39,7 @@ void Conditions::Set(const std::string& type, const std::string& status, const s
   if (condition.status != status || condition.since.empty()) condition.since = now;
   condition.status = status;
   condition.reason = reason;
-  condition.message = message;
+  condition.message = BoundedMessage(message);
   condition.observed_generation = generation;
 }
 

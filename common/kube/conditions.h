@@ -4,10 +4,17 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "common/kube/kube_object.h"
 
 namespace dynamo::kube {
+
+// A status repeats a message in several conditions, and the API server refuses a large object.
+inline constexpr size_t kMessageBytesMax = 4096;
+
+// The message as valid UTF-8 of at most `bytes_max`, which is 100 or more. A longer one loses its middle.
+std::string BoundedMessage(std::string_view message, size_t bytes_max = kMessageBytesMax);
 
 struct Condition {
   std::string status = "Unknown";  // "True", "False" or "Unknown".
@@ -18,6 +25,7 @@ struct Condition {
   friend bool operator==(const Condition&, const Condition&) = default;
 };
 
+// Holds each message as a BoundedMessage.
 class Conditions {
  public:
   static Conditions FromStatus(const Object& object);

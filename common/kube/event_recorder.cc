@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "common/kube/conditions.h"
 
 namespace dynamo::kube {
 namespace {
@@ -18,7 +19,7 @@ EventRecorder::EventRecorder(RestClient* client, Logger log, std::string compone
     : client_(client), log_(std::move(log)), component_(std::move(component)), begun_(client->clock()->Wall()) {}
 
 void EventRecorder::Record(const Object& about, EventType type, const std::string& reason, const std::string& message) {
-  const std::string text = message.substr(0, 1000);  // The API server accepts up to 1024 bytes.
+  const std::string text = BoundedMessage(message, 1000);  // The API server accepts up to 1024 bytes.
   // Events from before a restart have other names, because their counts are unknown.
   const uint64_t digest = Checksum64(fmt::format("{}\n{}\n{}\n{}", UidOf(about), reason, text, begun_));
   const std::string name = fmt::format("{}.{:016x}", NameOf(about), digest);

@@ -173,7 +173,7 @@ std::string EncodeRun(const Job& job, const JobRun& run) {
   if (run.state.empty()) return kube::json::serialize(out);
   out["state"] = run.state;
   out["reason"] = run.reason;
-  out["message"] = run.message;
+  out["message"] = kube::BoundedMessage(run.message);
   return kube::json::serialize(out);
 }
 
@@ -275,7 +275,8 @@ kube::Object ReportJob(const Job& job, const JobState& state, const std::optiona
   out["kept"] = progress->kept;
   out["younger"] = progress->younger;
   if (job.restores) out["expired"] = progress->expired;
-  out["gaps"] = kube::json::array(gaps.begin(), gaps.end());
+  kube::json::array& listed = out["gaps"].emplace_array();
+  for (const std::string& gap : gaps) listed.emplace_back(kube::BoundedMessage(gap));
   return out;
 }
 

@@ -1,14 +1,18 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <filesystem>
 #include <fstream>
+#include <tuple>
 
 #include "common/base/text.h"
 #include "common/kube/conditions.h"
 #include "common/kube/event_recorder.h"
 #include "common/kube/kube_config.h"
 #include "common/kube/token_source.h"
+#include "common/kube/watch_stream.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/kube/manual_clock.h"
 #include "tests/lib/temporary_directory.h"
@@ -25,6 +29,20 @@ const std::string kKubeConfigText =
     Base64Encode("CA") +
     "}}]\n"
     "users: [{name: u, user: {token: secret}}]\n";
+
+TEST(BoundedMessage, KeepsBothEndsAndWholeCharacters) {
+  EXPECT_EQ(BoundedMessage(std::string(100, 'x'), 100), std::string(100, 'x'));
+  EXPECT_EQ(BoundedMessage("a\xff"), "a\uFFFD");
+  std::string message = "field: ";
+  for (int i = 0; i < 100; ++i) message += "\U0001F600";
+  message += "; advice";
+  for (size_t bytes_max = 100; bytes_max < 120; ++bytes_max) {
+    const std::string cut = BoundedMessage(message, bytes_max);
+    EXPECT_LE(cut.size(), bytes_max);
+    EXPECT_EQ(FindInvalidUtf8(cut), std::string::npos);
+    EXPECT_TRUE(cut.starts_with("field: ") && cut.ends_with("; advice")) << cut;
+  }
+}
 
 TEST(ParseObject, ReadsWhatLiesBesideValuesThatAreNestedTooDeeply) {
   const std::string deep = std::string(5000, '[') + R"("]\"]", "\\")" + std::string(5000, ']');

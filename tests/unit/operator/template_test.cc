@@ -347,6 +347,17 @@ TEST(PodTemplate, ThatTheApiServerCannotReadHoldsUpNoReplacement) {
   EXPECT_THAT(world.violations(), IsEmpty());
 }
 
+TEST(PodTemplate, WithThousandsOfErrorsLeavesTheStatusSmall) {
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  RefuseUnknownField(world, "priorityClass", "spec.template.spec.priorityClass: " + std::string(500'000, 'x'));
+  world.Apply({{"podTemplate", {{"spec", {{"priorityClass", "high"}}}}}});
+  world.Turn(3);
+  EXPECT_EQ(world.GetCondition("Stalled").reason, "SpecInvalid");
+  EXPECT_THAT(world.GetCondition("Degraded").message, ::testing::StartsWith("spec.podTemplate.spec.priorityClass: "));
+  EXPECT_LT(json::serialize(world.Cluster()).size(), 40'000u);
+}
+
 TEST(PodTemplate, SidecarsSayNothingAboutTheNode) {
   json::array variables;
   for (const char* name : {"DYNAMO_TLS_CLIENT", kUsersFileVariable, kAdminTokenVariable})
