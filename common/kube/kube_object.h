@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 
@@ -16,10 +17,17 @@ namespace dynamo::kube {
 namespace json = boost::json;
 using Object = json::object;
 
+// Fields of an object, by their paths, that are read only up to a size as JSON; see ParseWithin.
+struct SizeLimit {
+  std::vector<std::string> fields;
+  size_t bytes_max = 0;  // Of all of them together.
+};
+
 // A resource type and its path in the API server.
 struct Resource {
   std::string group;  // Empty: the core group.
   std::string version, kind, plural;
+  std::vector<SizeLimit> limits = {};  // For every response and watch event.
 
   std::string api_version() const { return group.empty() ? version : group + "/" + version; }
   // An empty `namespace_` means all namespaces, or a cluster-scoped object. An empty `name` means

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/kube/size_limits.h"
 #include "common/tls/openssl.h"
 
 namespace dynamo::kube {
@@ -80,7 +81,7 @@ RestClient::RestClient(KubeConfig config, Clock* clock, Metrics* metrics, RestCl
       tokens_(config_, clock) {}
 
 Answer<Object> RestClient::Get(const Resource& resource, const std::string& namespace_, const std::string& name) {
-  return Call({"GET", resource.Path(namespace_, name), {}, ""});
+  return Call({"GET", resource.Path(namespace_, name), {}, ""}, resource.limits);
 }
 
 Answer<ObjectList> RestClient::List(const Resource& resource, const std::string& namespace_,
@@ -90,17 +91,18 @@ Answer<ObjectList> RestClient::List(const Resource& resource, const std::string&
   if (!options.field_selector.empty()) query += "&fieldSelector=" + PercentEncode(options.field_selector);
   Answer<ObjectList> list = Unknown("no list was tried");
   for (int attempt = 0; attempt < kListsMax; ++attempt) {
-    list = ListOnce(resource.Path(namespace_), query);
+    list = ListOnce(resource, resource.Path(namespace_), query);
     if (list || list.error().kind != ApiError::Kind::kGone) return list;
   }
   return list;
 }
 
-Answer<ObjectList> RestClient::ListOnce(const std::string& path, const std::string& query) {
+Answer<ObjectList> RestClient::ListOnce(const Resource& resource, const std::string& path, const std::string& query) {
   ObjectList list;
   std::string token;
   do {
-    auto page = Call({"GET", path + query + (token.empty() ? "" : "&continue=" + PercentEncode(token)), {}, ""});
+    auto page = Call({"GET", path + query + (token.empty() ? "" : "&continue=" + PercentEncode(token)), {}, ""},
+                     resource.limits);
     if (!page) return tl::unexpected(page.error());
     json::value* items = page->if_contains("items");
     // Some servers return null for an empty list.
@@ -121,28 +123,28 @@ Answer<ObjectList> RestClient::ListOnce(const std::string& path, const std::stri
 Answer<Object> RestClient::Apply(const Resource& resource, const Object& object) {
   const std::string path = resource.Path(NamespaceOf(object), NameOf(object)) +
                            fmt::format("?fieldManager={}&force=true", PercentEncode(options_.field_manager));
-  return Call({"PATCH", path, {{kContentType, kApplyPatch}}, json::serialize(object)});
+  return Call({"PATCH", path, {{kContentType, kApplyPatch}}, json::serialize(object)}, resource.limits);
 }
 
 Answer<Object> RestClient::Create(const Resource& resource, const Object& object) {
   const std::string path =
       resource.Path(NamespaceOf(object)) + "?fieldManager=" + PercentEncode(options_.field_manager);
-  return Call({"POST", path, {{kContentType, kJsonBody}}, json::serialize(object)});
+  return Call({"POST", path, {{kContentType, kJsonBody}}, json::serialize(object)}, resource.limits);
 }
 
 Answer<Object> RestClient::MergePatch(const Resource& resource, const std::string& namespace_, const std::string& name,
                                       const Object& patch) {
-  return Patch(resource.Path(namespace_, name), patch);
+  return Patch(resource, resource.Path(namespace_, name), patch);
 }
 
 Answer<Object> RestClient::StatusPatch(const Resource& resource, const std::string& namespace_, const std::string& name,
                                        const Object& patch) {
-  return Patch(resource.Path(namespace_, name, "status"), patch);
+  return Patch(resource, resource.Path(namespace_, name, "status"), patch);
 }
 
-Answer<Object> RestClient::Patch(const std::string& path, const Object& patch) {
+Answer<Object> RestClient::Patch(const Resource& resource, const std::string& path, const Object& patch) {
   const std::string query = "?fieldManager=" + PercentEncode(options_.field_manager);
-  return Call({"PATCH", path + query, {{kContentType, kMergePatch}}, json::serialize(patch)});
+  return Call({"PATCH", path + query, {{kContentType, kMergePatch}}, json::serialize(patch)}, resource.limits);
 }
 
 Answer<void> RestClient::Delete(const Resource& resource, const std::string& namespace_, const std::string& name,
@@ -189,10 +191,10 @@ http::Request RestClient::Complete(http::Request request, const std::string& tok
   return request;
 }
 
-Answer<Object> RestClient::Call(const http::Request& request) {
+Answer<Object> RestClient::Call(const http::Request& request, const std::vector<SizeLimit>& limits) {
   const auto text = Text(request);
   if (!text) return tl::unexpected(text.error());
-  auto object = ParseObject(*text);
+  auto object = ParseWithin(limits, *text);
   if (!object) return Unknown(fmt::format("{} {}: {}", request.method, request.target, object.error().message));
   return std::move(*object);
 }

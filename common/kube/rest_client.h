@@ -82,12 +82,12 @@ class RestClient {
  private:
   RestClient(KubeConfig config, Clock* clock, Metrics* metrics, RestClientOptions options);
 
-  Answer<Object> Call(const http::Request& request);
+  Answer<Object> Call(const http::Request& request, const std::vector<SizeLimit>& limits = {});
   Answer<std::string> Text(const http::Request& request);
-  Answer<Object> Patch(const std::string& path, const Object& patch);
+  Answer<Object> Patch(const Resource& resource, const std::string& path, const Object& patch);
   Result<http::Answer> Once(const http::Request& request);
   void Count(const http::Request& request, const Result<http::Answer>& answer);
-  Answer<ObjectList> ListOnce(const std::string& path, const std::string& query);
+  Answer<ObjectList> ListOnce(const Resource& resource, const std::string& path, const std::string& query);
 
   const KubeConfig config_;
   Clock* const clock_;

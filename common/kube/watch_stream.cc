@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/kube/size_limits.h"
 
 namespace dynamo::kube {
 namespace {
@@ -23,8 +24,8 @@ std::optional<WatchEvent::Type> TypeOf(std::string_view name) {
 }
 
 // Parses one line of the stream.
-Answer<WatchEvent> ParseEvent(std::string_view line) {
-  auto parsed = ParseObject(line);
+Answer<WatchEvent> ParseEvent(const Resource& resource, std::string_view line) {
+  auto parsed = ParseWithin(resource.limits, line);
   if (!parsed) return Unknown("watch: " + parsed.error().message);
   json::value* object = parsed->if_contains("object");
   if (object == nullptr || !object->is_object()) return Unknown("watch: an event without an object");
@@ -55,14 +56,14 @@ Answer<void> WatchStream::Run(const Resource& resource, const std::string& names
     if (stopped_) return Unknown("watch: stopped");
     running_ = &connection;
   }
-  Answer<void> end = Read(connection, path, on_event);
+  Answer<void> end = Read(connection, resource, path, on_event);
   const std::lock_guard lock(mutex_);
   running_ = nullptr;
   ended_.notify_all();
   return end;
 }
 
-Answer<void> WatchStream::Read(http::Client& connection, const std::string& path,
+Answer<void> WatchStream::Read(http::Client& connection, const Resource& resource, const std::string& path,
                                const std::function<void(WatchEvent)>& on_event) {
   std::string rest;
   std::optional<ApiError> error;
@@ -70,7 +71,7 @@ Answer<void> WatchStream::Read(http::Client& connection, const std::string& path
     rest.append(piece);
     size_t begin = 0;
     for (size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n', begin)) {
-      auto event = ParseEvent(std::string_view(rest).substr(begin, end - begin));
+      auto event = ParseEvent(resource, std::string_view(rest).substr(begin, end - begin));
       begin = end + 1;
       if (!event) {
         error = event.error();

@@ -39,7 +39,8 @@ class WatchStream {
   void Stop();
 
  private:
-  Answer<void> Read(http::Client& connection, const std::string& path, const std::function<void(WatchEvent)>& on_event);
+  Answer<void> Read(http::Client& connection, const Resource& resource, const std::string& path,
+                    const std::function<void(WatchEvent)>& on_event);
 
   RestClient* const client_;
   const Options options_;

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <charconv>
+#include <iterator>
 #include <regex>
 #include <set>
 #include <utility>
 
+#include "common/kube/size_limits.h"
 #include "operator/cluster/merge_template.h"
 #include "operator/cluster/node_settings.h"
 #include "operator/cluster/objects.h"
@@ -78,6 +80,14 @@ std::vector<RackSpec> ReadRacks(const Object& object, int64_t capacity) {
 constexpr size_t kStatefulSetNameMax = 52;
 
 constexpr size_t kSpecBytesMax = 64 << 10, kSpecBytesMaxOfAllRacks = 1 << 20;
+
+// With kFreeServiceField, all fields in which the definition allows any JSON.
+constexpr const char* kFreeFields[] = {"spec.antiEntropy.mode", "spec.config",
+                                       "spec.pod.affinity",     "spec.pod.resources",
+                                       "spec.pod.tolerations",  "spec.pod.topologySpreadConstraints",
+                                       "spec.podTemplate.spec"};
+constexpr char kFreeServiceField[] = "spec.serviceTemplate.spec";
+constexpr char kUseConfigMap[] = "Move scripts and variables into a ConfigMap, and name that in a volume or in envFrom";
 
 constexpr int64_t kVolumeLeast = 1 << 20, kBandwidthLeast = 1 << 10;
 constexpr int64_t kDayMs = 24 * 3600 * 1000;
@@ -331,14 +341,30 @@ Status CheckSpecSize(const Object& object, const ClusterSpec& spec) {
                             rendered, bytes_max));
   }
   return Fail(Errc::kInvalidArgument,
-              fmt::format("spec.{}: too large; the spec has {} bytes as JSON, and this cluster's may have {}. Move "
-                          "scripts and variables into a ConfigMap, and name that in a volume or in envFrom",
-                          largest.second, bytes, bytes_max));
+              fmt::format("spec.{}: too large; the spec has {} bytes as JSON, and this cluster's may have {}. {}",
+                          largest.second, bytes, bytes_max, kUseConfigMap));
+}
+
+// A field that was too large to be read looks as if it were not set.
+Status CheckWasRead(const Object& object, const char* field) {
+  const size_t bytes = kube::OmittedBytes(object, field);
+  if (bytes == 0) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("{}: too large; it has {} bytes as JSON, and the whole spec may have at most {}. {}", field,
+                          bytes, kSpecBytesMax, kUseConfigMap));
+}
+
+Status CheckAllWasRead(const Object& object, ClusterSpec* /*spec*/) {
+  for (const char* field : kFreeFields) {
+    if (auto read = CheckWasRead(object, field); !read) return read;
+  }
+  return {};
 }
 
 // There is one Service, so this limit is the same for any number of racks.
-Status CheckServiceSize(const Object& service) {
-  const size_t bytes = json::serialize(service).size();
+Status CheckServiceSize(const Object& object) {
+  const size_t bytes =
+      json::serialize(ObjectAt(object, "spec.serviceTemplate")).size() + kube::OmittedBytes(object, kFreeServiceField);
   if (bytes <= kSpecBytesMax) return {};
   return Fail(Errc::kInvalidArgument,
               fmt::format("spec.serviceTemplate: too large; it has {} bytes as JSON, and may have {}. Create a Service "
@@ -350,7 +376,7 @@ Status CheckServiceSize(const Object& service) {
 Status ReadTemplates(const Object& object, ClusterSpec* spec) {
   const Object& pods = ObjectAt(object, "spec.podTemplate");
   const Object& service = ObjectAt(object, "spec.serviceTemplate");
-  Status checked = CheckServiceSize(service);
+  Status checked = CheckServiceSize(object);
   if (checked) checked = CheckServiceTemplate(service, *spec);
   if (checked) {
     spec->service_template = service;
@@ -424,7 +450,12 @@ Status ReadMonitoring(const Object& object, ClusterSpec* spec) {
 }  // namespace
 
 const kube::Resource& DynamoClusters() {
-  static const kube::Resource resource{"dynamo.internal", "v1alpha1", "DynamoCluster", "dynamoclusters"};
+  static const kube::Resource resource{
+      "dynamo.internal",
+      "v1alpha1",
+      "DynamoCluster",
+      "dynamoclusters",
+      {{{std::begin(kFreeFields), std::end(kFreeFields)}, kSpecBytesMax}, {{kFreeServiceField}, kSpecBytesMax}}};
   return resource;
 }
 
@@ -448,6 +479,8 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.read_quorum = spec.write_quorum = spec.factor / 2 + 1;
   spec.racks = ReadRacks(object, IntAt(object, "spec.capacity", 1));
   if (auto checked = CheckNodes(spec); !checked) return Fail(checked.error());
+  // The Service and the NetworkPolicy, which are written for a refused spec too, take a port from there.
+  if (auto read = CheckWasRead(object, "spec.config"); !read) return Fail(read.error());
   spec.disruption_budget = BoolAt(object, "spec.disruptionBudget.enabled", true);
   spec.network_policy = BoolAt(object, "spec.networkPolicy.enabled", true);
   if (const std::string type = StringAt(object, "spec.service.type"); !type.empty()) spec.service_type = type;
@@ -456,8 +489,8 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.restore_url = StringAt(object, "spec.restoreFrom.url");
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.ignored = IgnoredFields(object, spec.read_quorum);
-  for (const auto read : {ReadStorage, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, ReadMonitoring, ReadBackground,
-                          ReadReplacement, ReadUpdate, ReadTls, ReadAuth}) {
+  for (const auto read : {CheckAllWasRead, ReadStorage, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, ReadMonitoring,
+                          ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth}) {
     const Status status = read(object, &spec);
     if (!status && !spec.refused) spec.refused = Trouble{"SpecInvalid", status.error().message};
   }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/kube/size_limits.h"
 #include "operator/cluster/objects.h"
 #include "operator/cluster/refused_field.h"
 #include "operator/cluster/template_hash.h"
@@ -369,6 +370,40 @@ TEST(PodTemplate, SidecarsSayNothingAboutTheNode) {
   EXPECT_FALSE(ClientAccessOfTemplate(set).needs_tls);
   for (const char* name : {kUsersFileVariable, kAdminTokenVariable})
     EXPECT_EQ(VariableOf(Find(set, "spec.template")->as_object(), name), "");
+}
+
+TEST(OversizedField, IsRefusedUnreadAndChangesNothing) {
+  const Object junk{{"x", json::array(20'000, json::parse("[[]]"))}};
+  const std::vector<std::pair<std::string, Object>> table = {
+      {"spec.antiEntropy.mode", {{"antiEntropy", {{"mode", junk}}}}},
+      {"spec.config", {{"config", junk}}},
+      {"spec.pod.affinity", {{"pod", {{"affinity", junk}}}}},
+      {"spec.pod.resources", {{"pod", {{"resources", junk}}}}},
+      {"spec.pod.tolerations", {{"pod", {{"tolerations", json::array{junk}}}}}},
+      {"spec.pod.topologySpreadConstraints", {{"pod", {{"topologySpreadConstraints", json::array{junk}}}}}},
+      {"spec.podTemplate.spec", {{"podTemplate", {{"spec", junk}}}}},
+      {"spec.serviceTemplate", {{"serviceTemplate", {{"spec", junk}}}}}};
+  World ready;
+  ASSERT_TRUE(ready.RunUntilReady());
+  for (const auto& [field, spec] : table) {
+    SCOPED_TRACE(field);
+    World world(ready);
+    const auto objects = [&world] {
+      return std::pair(world.api.List("/apis/apps/v1/namespaces/shop/statefulsets"),
+                       world.api.List("/api/v1/namespaces/shop/services"));
+    };
+    const auto before = objects();
+    world.Apply(spec);
+    const Object stored = world.Cluster();
+    const auto read = kube::ParseWithin(DynamoClusters().limits, json::serialize(stored));
+    ASSERT_TRUE(read);
+    EXPECT_LT(json::serialize(*read).size(), 20'000u);
+    world.Turn(2);
+    EXPECT_EQ(world.GetCondition("Stalled").reason, "SpecInvalid");
+    EXPECT_THAT(world.GetCondition("Degraded").message, ::testing::StartsWith(field + ": too large"));
+    EXPECT_TRUE(world.Cluster().at("spec") == stored.at("spec"));
+    EXPECT_TRUE(objects() == before);
+  }
 }
 
 TEST(ServiceTemplate, ThatIsRefusedHoldsUpNoRollout) {
