@@ -32,9 +32,14 @@ bool LeadsUp(std::string_view path) {
   return false;
 }
 
+std::string_view WithoutEndSlashes(std::string_view url) {
+  while (url.ends_with('/')) url.remove_suffix(1);
+  return url;
+}
+
 // By whole parts of the path.
 bool IsBelow(std::string_view url, std::string_view prefix) {
-  while (prefix.ends_with('/')) prefix.remove_suffix(1);
+  prefix = WithoutEndSlashes(prefix);
   if (!url.starts_with(prefix)) return false;
   const std::string_view rest = url.substr(prefix.size());
   return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
@@ -114,8 +119,12 @@ Job ParseJob(const kube::Object& object) {
   job.of_operator =
       kube::LabelOf(object, kManagedByLabel) == kOperatorName && job.name == FirstRestoreName(job.cluster);
   job.being_deleted = kube::IsBeingDeleted(object);
+  job.released =
+      job.being_deleted && std::ranges::none_of(kube::ArrayAt(object, "metadata.finalizers"),
+                                                [](const kube::json::value& name) { return name == kCancelFinalizer; });
   const kube::Object run = kube::ParseObject(kube::AnnotationOf(object, kRunAnnotation)).value_or(kube::Object{});
-  if (StringAt(run, "of") == job.Fingerprint()) {
+  const std::string end = StringAt(run, "state");
+  if (StringAt(run, "of") == job.Fingerprint() && (end.empty() || IsEndOfJob(end))) {
     job.run = JobRun{StringAt(run, "uid"),
                      StringAt(run, "backup"),
                      StringAt(run, "at"),
@@ -188,6 +197,10 @@ std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, 
   return fmt::format("{}-{}{}", time, attempt, ScheduledBackupSuffix(job.schedule, cluster_id));
 }
 
+bool IsSameFolder(std::string_view url, std::string_view other) {
+  return WithoutEndSlashes(url) == WithoutEndSlashes(other);
+}
+
 Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool restores) {
   if (kube::Find(cluster, "spec.backup.allowedUrls") == nullptr) return {};
   if (restores && url == StringAt(cluster, "spec.restoreFrom.url")) return {};
@@ -250,7 +263,7 @@ kube::Object ReportJob(const Job& job, const JobState& state, const std::optiona
   const bool unknown = state.reason == kNotChecked;
   const bool complete = state.state == "Complete" && state.reason != kBackupDeleted &&
                         state.reason != kBackupsUnreadable && state.reason != kOtherData;
-  const bool ended = state.state == "Complete" || state.state == "Partial" || state.state == "Failed";
+  const bool ended = IsEndOfJob(state.state);
   conditions.Set("Ready",
                  unknown    ? "Unknown"
                  : complete ? "True"

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/admin/types.h"
 #include "common/base/time.h"
@@ -34,6 +35,10 @@ std::string FirstRestoreName(const std::string& cluster);
 // The owner references of an object that is deleted together with `owner`.
 kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resource);
 
+inline bool IsEndOfJob(const std::string& state) {
+  return state == "Complete" || state == "Partial" || state == "Failed";
+}
+
 // What is known of a job without its status: tools that save and restore resources keep only their annotations.
 struct JobRun {
   std::string uid;                                    // Of the resource that has run.
@@ -56,7 +61,9 @@ struct Job {
   std::string schedule_uid;
   bool of_operator = false;  // The first restore of a cluster.
   bool being_deleted = false;
-  std::optional<JobRun> run;  // nullopt: it has not begun. An annotation that was copied from another job is ignored.
+  bool released = false;  // It is being deleted and runs no more. Only finalizers of others hold it.
+  // nullopt: it has not begun. An annotation that was copied from another job, or whose state is no end, is ignored.
+  std::optional<JobRun> run;
   // From the status.
   std::string state;  // "Pending", "Running", "Complete", "Partial" or "Failed"; empty: it is new.
   std::string node;   // The pod that runs it.
@@ -67,7 +74,7 @@ struct Job {
   int64_t objects = 0, parts = 0;
   kube::Conditions conditions;
 
-  bool HasEnded() const { return state == "Complete" || state == "Partial" || state == "Failed"; }
+  bool HasEnded() const { return IsEndOfJob(state); }
   // Its resource is older than this time of the operator's clock, by more than clocks differ.
   bool WasCreatedBefore(WallMicros time) const;
   // It has the result of an earlier resource.
@@ -95,6 +102,8 @@ std::string EncodeRun(const Job& job, const JobRun& run);
 std::string ScheduledBackupSuffix(const std::string& schedule, const std::string& cluster_id);
 std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, WallMicros now);
 
+// Nodes ignore slashes at the end of a url.
+bool IsSameFolder(std::string_view url, std::string_view other);
 // kInvalidArgument: spec.backup.allowedUrls of the DynamoCluster does not cover the url.
 Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool restores);
 

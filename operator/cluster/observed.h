@@ -121,6 +121,7 @@ struct Observed {
   std::string restore_url, restore_backup;
   std::string restore_ended_at;  // RFC 3339.
   bool closed = false;           // Clients are kept away until that restore has ended.
+  bool still_closed = false;     // It has ended, and the Service has not been applied since.
   // Its name is held by a DynamoRestore that the operator has made for other data, or that is being deleted.
   bool restore_name_in_use = false;
   std::string stale_restore_uid;     // Of that one, until its deletion has begun.

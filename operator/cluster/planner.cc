@@ -7,6 +7,7 @@
 
 #include "operator/cluster/detect_lost_volume.h"
 #include "operator/cluster/job.h"
+#include "operator/cluster/objects.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/precedence.h"
 
@@ -83,7 +84,7 @@ std::optional<Action> MaintainCertificates(const ClusterSpec& spec, const Cluste
   return BeginPeerMode(spec, status, observed);
 }
 
-// The only steps of a paused cluster: certificates expire all the same, and new ones restart no node. Clients need
+// Also in a paused cluster: certificates expire all the same, and new ones restart no node. Clients need
 // their authority.
 std::optional<Action> RenewCertificates(const ClusterSpec& spec, const ClusterStatus& status,
                                         const Observed& observed) {
@@ -92,6 +93,13 @@ std::optional<Action> RenewCertificates(const ClusterSpec& spec, const ClusterSt
   if (observed.binding_outdated) return ApplyObjects{ReplicasNow(status, observed), /*binding_only=*/true};
   if (!observed.certificates) return std::nullopt;
   return NextCertificateStep(*observed.certificates, spec.tls_rotate_token, observed.now);
+}
+
+// The first restore goes on while no objects are applied. A mark that outlasts it would let a cluster that adopts the
+// volumes run it again.
+bool NeedsMarks(const ClusterStatus& status, const Observed& observed) {
+  if (status.restore.state.empty() || ForeignVolume(status, observed) != nullptr) return false;
+  return std::ranges::any_of(observed.nodes, [&status](const NodeView& node) { return HasWrongMark(node, status); });
 }
 
 bool AnyVolumeOwned(const Observed& observed, bool owned) {
@@ -283,6 +291,10 @@ bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state) {
   return state == "Complete" || ((state == "Partial" || state == "Failed") && spec.restore_url.empty());
 }
 
+bool HasWrongMark(const NodeView& node, const ClusterStatus& status) {
+  return !node.volume_uid.empty() && !node.volume_deleting && node.volume_unfilled != UnfilledMarkOf(status.restore);
+}
+
 std::optional<Wait> WaitForExternalCertificate(const Observed& observed) {
   if (!observed.certificates) return std::nullopt;
   for (const ExternalCertificate& external : observed.certificates->external) {
@@ -325,14 +337,15 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   // kept.
   if (!spec.delete_volumes_with_cluster && AnyVolumeOwned(observed, true)) return OwnVolumes{false};
   if (spec.paused) {
-    return RenewCertificates(spec, status, observed)
-        .value_or(
-            Wait{"Paused", "spec.paused is true: the operator only observes the cluster and renews certificates"});
+    if (auto renewal = RenewCertificates(spec, status, observed)) return *renewal;
+    if (NeedsMarks(status, observed)) return MarkVolumes{};
+    return Wait{"Paused", "spec.paused is true: the operator only observes the cluster and renews certificates"};
   }
   if (auto first = CheckIdentity(spec, status, observed)) return *first;
   if (spec.delete_volumes_with_cluster && AnyVolumeOwned(observed, false)) return OwnVolumes{true};
   const bool trusted = !WhyNotOtherCertificates(spec, status, observed);
   if (auto certificates = trusted ? MaintainCertificates(spec, status, observed) : std::nullopt) return *certificates;
+  if (!trusted && NeedsMarks(status, observed)) return MarkVolumes{};
   for (const RackView& rack : observed.racks) {
     if (rack.deleting) return Wait{"StatefulSetMissing", "the StatefulSet of rack " + rack.name + " is being deleted"};
   }
@@ -412,6 +425,8 @@ Action Plan(const ClusterSpec& spec, const ClusterStatus& status, const Observed
   Action action = DegradeIfEndless(rest, status, observed, PlanNext(rest, status, observed));
   if (refused) action = WithRefusal(*refused, std::move(action));
   if (spec.service_refused) action = WithRefusal(*spec.service_refused, std::move(action));
+  if (Wait* wait = std::get_if<Wait>(&action); wait != nullptr && observed.still_closed)
+    wait->message += "; until that changes, the Service admits no clients, although the first restore has ended";
   return action;
 }
 
@@ -428,6 +443,7 @@ struct Describe {
   std::string operator()(const ApplyObjects& a) const {
     return fmt::format("ApplyObjects({})", fmt::join(a.replicas, ","));
   }
+  std::string operator()(const MarkVolumes&) const { return "MarkVolumes"; }
   std::string operator()(const FormRing& a) const {
     return fmt::format("FormRing({}: {})", a.node, fmt::join(a.members, ","));
   }

@@ -60,6 +60,10 @@ struct ApplyObjects {
   bool binding_only = false;
   friend bool operator==(const ApplyObjects&, const ApplyObjects&) = default;
 };
+// Makes kUnfilledAnnotation of the volumes agree with the status. ApplyObjects does so too.
+struct MarkVolumes {
+  friend bool operator==(const MarkVolumes&, const MarkVolumes&) = default;
+};
 // Requests `node` to form the ring of `members`.
 struct FormRing {
   std::string node;
@@ -129,7 +133,7 @@ struct SetPeerMode {
 
 using Action = std::variant<Wait, Settled, ChooseClusterId, Record, Finish, ApplyObjects, FormRing, AskNode, ScaleRack,
                             RemoveVolume, Suspect, DropVolume, RestartPod, GrowVolume, OwnVolumes, OrphanPods,
-                            CertificateStep, SetPeerMode>;
+                            CertificateStep, SetPeerMode, MarkVolumes>;
 
 // While a part of the spec is refused, the objects and the pods' template stay as they are. Nodes still join, leave and
 // are replaced, and certificates are renewed.
@@ -165,6 +169,8 @@ std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const Clust
 // The cluster waits no longer for its first restore, which has this state. The user accepts a partial or failed one by
 // removing spec.restoreFrom.
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state);
+// Whether kUnfilledAnnotation of the node's volume disagrees with the status.
+bool HasWrongMark(const NodeView& node, const ClusterStatus& status);
 // nullopt: no certificate that others provide has expired.
 std::optional<Wait> WaitForExternalCertificate(const Observed& observed);
 // nullopt: all Secrets that pods mount exist, and nodes can start with them.

@@ -441,6 +441,9 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
                             {"url", observed.restore_url},
                             {"backup", observed.restore_backup},
                             {"endedAt", observed.restore_ended_at.empty() ? now : observed.restore_ended_at}};
+  } else if (status.restore.IsPending() && !observed.restore_url.empty()) {
+    // spec.restoreFrom may have been corrected. The marks of the volumes follow the status.
+    out["restore"] = Object{{"url", observed.restore_url}, {"backup", observed.restore_backup}};
   }
   out["progress"] = nullptr;
   if (const Wait* wait = std::get_if<Wait>(&action); wait != nullptr && !status.operation && !spec.paused) {

@@ -60,8 +60,10 @@ const Job* BackupSchedule::Named(const std::string& name) const {
   return found == backups_.end() ? nullptr : &*found;
 }
 
+// Anyone can create one of an earlier schedule, so none of those holds up a backup.
 const Job* BackupSchedule::Unended() const {
-  return NewestThat(backups_, [](const Job& job) { return !job.HasEnded(); });
+  const Job* newest = NewestThat(backups_, [](const Job& job) { return !job.HasEnded() && !job.released; });
+  return newest != nullptr && DueTimeOf(*newest) >= Created() ? newest : nullptr;
 }
 
 const Job* BackupSchedule::NewestEnded() const {
@@ -158,7 +160,9 @@ std::set<std::string> BackupSchedule::Expired(const std::vector<admin::Backups::
   const int64_t keep = kube::IntAt(object_, "spec.keep");
   std::set<std::string> expired;
   int64_t complete = 0;
-  for (size_t i = stored.size(); i-- > 0;) {
+  // A later backup counts only when its resource is complete: results of deletions are looked up by way of `newest`.
+  const auto last = std::ranges::find(stored, newest.backup, &admin::Backups::Summary::id);
+  for (size_t i = last == stored.end() ? stored.size() : static_cast<size_t>(last - stored.begin()) + 1; i-- > 0;) {
     const admin::Backups::Summary& backup = stored[i];
     if (!backup.unreadable.empty() || (!backup.id.ends_with(suffix) && !made.contains(backup.id))) continue;
     if (keep > 0 && complete >= keep) expired.insert(backup.id);

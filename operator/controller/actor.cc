@@ -156,7 +156,7 @@ struct Actor::Pass {
     return out;
   }
 
-  Done MarkVolumes() const {
+  Done operator()(const MarkVolumes&) const {
     const std::string mark = UnfilledMarkOf(status.restore);
     Object annotations;
     annotations[kUnfilledAnnotation] = mark.empty() ? kube::json::value(nullptr) : kube::json::value(mark);
@@ -169,9 +169,20 @@ struct Actor::Pass {
     return {};
   }
 
+  // The user changes spec.restoreFrom and then deletes the first restore. Both may have happened since the spec or the
+  // restore was read, so this is called after the restore was found missing.
+  Done CheckRestoreFrom() const {
+    const auto cluster = actor.client_->Get(DynamoClusters(), spec.namespace_, spec.name);
+    if (!cluster) return Fails(cluster.error());
+    const bool follows_spec = spec.restore_url.empty() || (spec.restore_url == observed.restore_url &&
+                                                           spec.restore_backup == observed.restore_backup);
+    if (follows_spec && kube::IntAt(*cluster, "metadata.generation") == spec.generation) return {};
+    return tl::unexpected(Trouble{"Overtaken", "spec.restoreFrom may have changed"});
+  }
+
   Done operator()(const ApplyObjects& action) const {
     // First: the marks are there before the first restore begins, and gone before clients write.
-    if (auto marked = action.binding_only ? Done() : MarkVolumes(); !marked) return marked;
+    if (auto marked = action.binding_only ? Done() : (*this)(MarkVolumes{}); !marked) return marked;
     const kube::LiveReader reader(actor.client_);
     auto leftovers = FindLeftovers(reader, spec, observed);
     if (!leftovers) return Fails(leftovers.error());
@@ -191,6 +202,9 @@ struct Actor::Pass {
       const auto state = CompareObject(reader, spec, rendered);
       if (!state) return Fails(state.error());
       if (*state == ObjectState::kCurrent) continue;
+      if (*state == ObjectState::kMissing && rendered.resource.kind == DynamoRestores().kind) {
+        if (auto checked = CheckRestoreFrom(); !checked) return checked;
+      }
       Done applied;
       if (*state == ObjectState::kForeign) {
         applied = tl::unexpected(NameTaken(rendered));

@@ -226,7 +226,7 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
   // This backup would become the latest, with the mistake that the restore is to take back.
   for (const Job& restore : *restores) {
     const bool chooses = restore.ChosenBackup().empty() && restore.Reason() != kBackupsUnreadable;
-    if (!chooses || restore.cluster != job.cluster || restore.asks.url != job.asks.url) continue;
+    if (!chooses || restore.cluster != job.cluster || !IsSameFolder(restore.asks.url, job.asks.url)) continue;
     return Report(subject,
                   {"Pending", "NodesBusy", fmt::format("the restore {} chooses its backup first", restore.name)});
   }
@@ -241,7 +241,7 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes) {
   const std::optional<RestoreLog::Source>& source = *first;
   if (source) {
     if (job.asks.backup.empty()) job.asks.backup = source->backup;
-    if (job.asks.url != source->url || job.asks.backup != source->backup)
+    if (!IsSameFolder(job.asks.url, source->url) || job.asks.backup != source->backup)
       return Report(subject, OtherBackup(job, *source));
   }
   const auto backup = ChooseBackup(job, nodes);
@@ -379,7 +379,10 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   const JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
   Object fields = ReportJob(job, state, std::nullopt, run.at);
   fields["backup"] = run.backup;
-  return After(subject->WriteStatus(fields), kPollJob);
+  const auto written = subject->WriteStatus(fields);
+  if (written || written.error().kind != kube::ApiError::Kind::kInvalid) return After(written, kPollJob);
+  // Anyone who may create the resource can write the annotation. The job ends all the same.
+  return Report(subject, {"Failed", "JobFailed", fmt::format("the annotation {} has no valid result", kRunAnnotation)});
 }
 
 NextPass JobReconciler::CheckData(Subject* subject, const JobRun& run) {
@@ -391,15 +394,17 @@ NextPass JobReconciler::CheckData(Subject* subject, const JobRun& run) {
   return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), std::nullopt);
 }
 
-tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const Job& job, const JobNodes& nodes) {
+tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const Job& job, const JobNodes& nodes,
+                                                                           WallMicros since) {
   const std::string key = kube::UidOf(nodes.cluster) + " " + job.asks.url;
   const WallMicros now = Now();
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(listings_, [now](const auto& listing) { return listing.second.at + kListingAgeMax < now; });
+    const auto known = listings_.find(key);
+    if (known != listings_.end() && known->second.at >= since && nodes.unavailable.empty()) return known->second;
     // A cluster that serves again is asked anew.
-    if (!nodes.unavailable.empty()) listings_.erase(key);
-    if (const auto known = listings_.find(key); known != listings_.end()) return known->second;
+    listings_.erase(key);
   }
   if (!nodes.unavailable.empty()) return tl::unexpected(nodes.unavailable);
   const auto stored = nodes_.connect(nodes.ready.front(), nodes_.operation_timeout).GetBackups(job.asks.url);
@@ -426,9 +431,9 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   if (Now() < seen && nodes->unavailable.empty()) return unchecked ? Duration(seen - Now()) : kPollFiles;
   const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, job.restores);
   tl::expected<Listing, std::string> listing = tl::unexpected(allowed ? "" : allowed.error().message);
-  if (allowed) listing = ListingOf(job, *nodes);
+  if (allowed) listing = ListingOf(job, *nodes, seen);
   // What is known against the backup stays.
-  if (listing ? listing->at < seen : !job.IsComplete()) return kPollFilesAgain;
+  if (!listing && !job.IsComplete()) return kPollFilesAgain;
   JobState state{"Complete", "Complete", job.run ? job.run->message : ""};
   if (!listing) {
     state = {"Complete", kNotChecked, "it was complete, and its files cannot be checked now: " + listing.error()};

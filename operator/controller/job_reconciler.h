@@ -58,8 +58,8 @@ class JobReconciler final : public ResourceReconciler {
   NextPass CheckData(Subject* subject, const JobRun& run);
   // A backup is Ready only while its folder has it.
   NextPass CheckFiles(Subject* subject);
-  // An error: the nodes do not tell.
-  tl::expected<Listing, std::string> ListingOf(const Job& job, const JobNodes& nodes);
+  // A shared listing from before `since` is made anew. An error: the nodes do not tell.
+  tl::expected<Listing, std::string> ListingOf(const Job& job, const JobNodes& nodes, WallMicros since);
 
   kube::EventRecorder* const events_;
   const NodeAdminOptions nodes_;

@@ -12,12 +12,14 @@
 #include "operator/cluster/drift.h"
 #include "operator/cluster/job.h"
 #include "operator/cluster/plan_shared.h"
+#include "operator/cluster/planner.h"
 #include "operator/cluster/quantity.h"
 #include "operator/cluster/template_hash.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
 #include "operator/controller/node_access.h"
+#include "operator/controller/restore_log.h"
 #include "operator/controller/volumes.h"
 
 namespace dynamo::op {
@@ -265,30 +267,39 @@ Answer<void> ReadFirstRestore(const kube::LiveReader& reader, const ClusterSpec&
     return {};
   }
   // The spec of a DynamoRestore cannot change. The next one takes a corrected spec.restoreFrom.
-  std::tie(observed->restore_url, observed->restore_backup) = spec.restore_url.empty()
-                                                                  ? std::pair(status.restore.url, status.restore.backup)
-                                                                  : std::pair(spec.restore_url, spec.restore_backup);
+  RestoreLog::Source source{spec.restore_url, spec.restore_backup};
+  if (source.url.empty()) {
+    // Any other than the backup that has been begun would fail, and the failure would count as accepted.
+    const auto begun = ReadFirstSource(reader, spec.namespace_, spec.name, status.cluster_id);
+    if (!begun) return tl::unexpected(begun.error());
+    source = begun->value_or(RestoreLog::Source{status.restore.url, status.restore.backup});
+  }
+  observed->restore_url = std::move(source.url);
+  observed->restore_backup = std::move(source.backup);
   // What belongs to something else stays, and is reported when the objects are applied.
   observed->restore_name_in_use = BelongsTo(restore, spec);
   if (observed->restore_name_in_use && !job.being_deleted) observed->stale_restore_uid = job.id;
   return {};
 }
 
-// A cluster that an earlier release has opened during its first restore keeps its clients.
-Answer<bool> IsClosed(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status) {
-  if (!status.restore.IsPending() || status.ring_epoch == 0) return status.restore.IsPending();
+Answer<void> ReadClosed(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
+                        Observed* observed) {
+  const bool pending = status.restore.IsPending();
+  observed->closed = pending;
+  if (status.restore.state.empty() || status.ring_epoch == 0) return {};
   const auto found = reader.Get(kube::Services(), spec.namespace_, spec.name);
   if (!found) return tl::unexpected(found.error());
   const Object service = found->value_or(Object{});
   const json::value* selector = kube::Find(service, "spec.selector");
-  return selector == nullptr || !selector->is_object() || selector->get_object().contains(kClosedLabel);
+  const bool selects = selector != nullptr && selector->is_object();
+  const bool has_label = selects && selector->get_object().contains(kClosedLabel);
+  // A cluster that an earlier release has opened during its first restore keeps its clients.
+  observed->closed = pending && (has_label || !selects);
+  observed->still_closed = !pending && has_label;
+  return {};
 }
 
 }  // namespace
-
-bool HasWrongMark(const NodeView& node, const ClusterStatus& status) {
-  return !node.volume_uid.empty() && !node.volume_deleting && node.volume_unfilled != UnfilledMarkOf(status.restore);
-}
 
 RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const OperatorOptions& options,
                     const Observed& observed, std::vector<int> replicas) {
@@ -398,9 +409,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     if (const auto looked = ReadFirstRestore(reader, spec, status, &observed); !looked)
       return tl::unexpected(looked.error());
   }
-  const auto closed = IsClosed(reader, spec, status);
-  if (!closed) return tl::unexpected(closed.error());
-  observed.closed = *closed;
+  if (const auto looked = ReadClosed(reader, spec, status, &observed); !looked) return tl::unexpected(looked.error());
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
   if (status.ring_epoch > 0) {

@@ -35,7 +35,4 @@ kube::Answer<ObjectState> CompareObject(const kube::LiveReader& reader, const Cl
 kube::Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
                                const OperatorOptions& options);
 
-// Whether kUnfilledAnnotation of the node's volume disagrees with the status.
-bool HasWrongMark(const NodeView& node, const ClusterStatus& status);
-
 }  // namespace dynamo::op

@@ -6,7 +6,6 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
-#include "common/kube/live_reader.h"
 #include "operator/cluster/spec.h"
 
 namespace dynamo::op {
@@ -28,6 +27,12 @@ std::string LogKeyOf(const Job& job) { return job.of_operator ? kFirstRestoreKey
 
 kube::Object EntryOf(const kube::Object& log, const Job& job) {
   return EntryIn(kube::Find(log, "data." + LogKeyOf(job)));
+}
+
+std::optional<RestoreLog::Source> FirstSourceIn(const kube::Object& log, const std::string& cluster_id) {
+  const kube::Object first = EntryIn(kube::Find(log, std::string("data.") + kFirstRestoreKey));
+  if (first.empty() || kube::StringAt(first, "clusterID") != cluster_id) return std::nullopt;
+  return RestoreLog::Source{kube::StringAt(first, "url"), kube::StringAt(first, "backup")};
 }
 
 // It lives as long as the volumes.
@@ -79,10 +84,7 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
 kube::Answer<std::optional<RestoreLog::Source>> RestoreLog::FirstSource() {
   const auto log = Read();
   if (!log) return tl::unexpected(log.error());
-  const kube::Object first = EntryIn(kube::Find(*log, std::string("data.") + kFirstRestoreKey));
-  if (first.empty() || kube::StringAt(first, "clusterID") != kube::StringAt(cluster_, "status.clusterID"))
-    return std::nullopt;
-  return Source{kube::StringAt(first, "url"), kube::StringAt(first, "backup")};
+  return FirstSourceIn(*log, kube::StringAt(cluster_, "status.clusterID"));
 }
 
 kube::Answer<void> RestoreLog::ClaimFirst(const Job& job, const std::string& backup) {
@@ -114,6 +116,17 @@ kube::Answer<void> RestoreLog::Release(const Job& job) {
   kube::Object data;
   data[LogKeyOf(job)] = nullptr;
   return Write(*log, std::move(data));
+}
+
+kube::Answer<std::optional<RestoreLog::Source>> ReadFirstSource(const kube::LiveReader& reader,
+                                                                const std::string& namespace_,
+                                                                const std::string& cluster,
+                                                                const std::string& cluster_id) {
+  const auto found = reader.Get(kube::ConfigMaps(), namespace_, RestoreLogName(cluster));
+  if (!found) return tl::unexpected(found.error());
+  const kube::Object log = found->value_or(kube::Object{});
+  if (kube::LabelOf(log, kManagedByLabel) != kOperatorName) return std::nullopt;
+  return FirstSourceIn(log, cluster_id);
 }
 
 kube::Answer<void> SetOwnersOfRestoreLog(kube::RestClient* client, const std::string& namespace_,

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "common/kube/live_reader.h"
 #include "common/kube/rest_client.h"
 #include "operator/cluster/job.h"
 
@@ -38,6 +39,12 @@ class RestoreLog {
   kube::RestClient* const client_;
   const kube::Object cluster_;
 };
+
+// As RestoreLog::FirstSource, but a ConfigMap that belongs to something else counts as empty.
+kube::Answer<std::optional<RestoreLog::Source>> ReadFirstSource(const kube::LiveReader& reader,
+                                                                const std::string& namespace_,
+                                                                const std::string& cluster,
+                                                                const std::string& cluster_id);
 
 // Gives the log of the cluster these owners, if there is a log. It must live as long as the cluster's volumes.
 kube::Answer<void> SetOwnersOfRestoreLog(kube::RestClient* client, const std::string& namespace_,

@@ -33,6 +33,11 @@ Result<CronSchedule> CronOf(const Object& schedule, WallMicros now) {
   return cron;
 }
 
+// In the admin API of the node.
+std::string DeletionIdOf(const Job& newest, const std::string& backup) {
+  return fmt::format("{}-{}", newest.id, ToHex(HashOf(backup)).substr(0, 12));
+}
+
 // What keeps every backup of the schedule from being made.
 std::optional<JobState> ObstacleOf(const Object& schedule, const Object& cluster) {
   if (cluster.empty()) return JobState{"", "ClusterMissing", NoSuchCluster(StringAt(schedule, "spec.cluster"))};
@@ -125,8 +130,7 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
     admin::BackupOperation asks;
     asks.url = newest.asks.url;
     asks.backup = id;
-    const std::string operation = fmt::format("{}-{}", newest.id, ToHex(HashOf(id)).substr(0, 12));
-    const auto deletion = node.Start<admin::Backup>(operation, "delete-backup", asks);
+    const auto deletion = node.Start<admin::Backup>(DeletionIdOf(newest, id), "delete-backup", asks);
     // kUnavailable: the node runs another job.
     if (!deletion)
       return Deletion{.error = deletion.error().code == Errc::kUnavailable ? "" : deletion.error().message};
@@ -134,14 +138,24 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
     // One that is being restored stays until the next backup.
     if (deletion->state != "done" && deletion->in_use.empty()) return Deletion{.error = deletion->error};
   }
+  Deletion all{.done = true};
   for (const Job& backup : schedule.backups()) {
     if (&backup == &newest) break;
     const bool there = std::ranges::count(stored->backups, backup.backup, &admin::Backups::Summary::id) > 0;
-    const bool elsewhere = backup.asks.url != newest.asks.url && backup.IsComplete();
+    const bool elsewhere = !IsSameFolder(backup.asks.url, newest.asks.url) && backup.IsComplete();
     if (!backup.HasEnded() || there || elsewhere) continue;
+    // A node deletes the manifest first, so a backup is no longer listed while its deletion runs, or after that has
+    // failed. Its resource stays for so long, since nothing else has its id.
+    const auto deletion = node.GetOperation<admin::Backup>(DeletionIdOf(newest, backup.backup));
+    if (!deletion && deletion.error().code != Errc::kNotFound) return Deletion{.error = deletion.error().message};
+    if (deletion && deletion->state != "done" && deletion->in_use.empty()) {
+      all.done = false;
+      if (deletion->state != "running") all.error = deletion->error;
+      continue;
+    }
     if (const auto deleted = DeleteResource(object, backup); !deleted) return tl::unexpected(deleted.error());
   }
-  return Deletion{.done = true};
+  return all;
 }
 
 // ---- A pass
@@ -208,6 +222,11 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
       if (!deletion) return tl::unexpected(deletion.error());
       if (deletion->done) status["lastCleaned"] = newest->name;
       if (!trouble && !deletion->error.empty()) trouble = JobState{"", "DeletionFailed", deletion->error};
+      // A failure counts until another try has succeeded.
+      const auto conditions = kube::Conditions::FromStatus(object);
+      const kube::Condition* before = conditions.Get("Ready");
+      if (!trouble && !deletion->done && before != nullptr && before->reason == "DeletionFailed")
+        trouble = JobState{"", before->reason, before->message};
       active |= !deletion->done;
     }
   }

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <boost/json/serialize.hpp>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -720,6 +722,91 @@ TEST_F(JobTest, FirstRestoresOfAClusterWriteOneBackup) {
   StoreBackup("newer");
   EXPECT_THAT(again(kUrl), StartsWith("False Running"));
   EXPECT_EQ(begun.back().asks.backup, "good");
+  EXPECT_THAT(again("s3://b/demo/"), StartsWith("False Running"));
+}
+
+TEST_F(JobTest, ScheduleReportsADeletionThatFailsAfterTheManifestIsGone) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  const auto begin_deletion = [this] {
+    clock.Advance(std::chrono::hours(1));
+    PassAll(), EndJobs(), PassAll(), PassAll();
+    EXPECT_EQ(jobs.back().type, "delete-backup");
+    DeleteStored(jobs.back().asks.backup);
+    PassAll();
+  };
+  begin_deletion();
+  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
+  EndJobs("failed"), RunFor({});
+  EXPECT_EQ(Said("backupschedules", "hourly"), "False DeletionFailed: disk full");
+  begin_deletion();
+  EXPECT_EQ(Said("backupschedules", "hourly"), "False DeletionFailed: disk full") << "the next one still runs";
+  EXPECT_EQ(Names("backups").size(), 2u) << "resources do not pile up";
+  RunFor({});
+  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
+  EXPECT_EQ(Names("backups").size(), 1u);
+}
+
+TEST_F(JobTest, NewBackupIsNotJudgedByAListingThatMayLackIt) {
+  Add("backups", "old");
+  RunFor({});
+  clock.Advance(std::chrono::hours(1));
+  Add("backups", "monday");
+  RunFor({});
+  SetAvailable(false);
+  Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("Unknown NotChecked"));
+  SetAvailable(true);
+  Pass("backups", "monday", [this] { clock.Advance(std::chrono::minutes(2)); }, "old");
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, BackupWaitsForTheChoiceOfARestoreWhoseUrlEndsInASlash) {
+  Add("restores", "back", {{"url", std::string(kUrl) + "/"}});
+  Add("backups", "monday");
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "False NodesBusy: the restore back chooses its backup first");
+}
+
+TEST_F(JobTest, AnnotationWithAStateThatIsNoEndIsIgnored) {
+  StoreBackup("good");
+  for (const char* plural : {"restores", "backups"}) {
+    Add(plural, "forged");
+    const std::string run = EncodeRun(ParseJob(Get(plural, "forged")), {"", "", "", "Running", "Running"});
+    Patch(plural, "forged", {{"metadata", {{"annotations", {{kRunAnnotation, run}}}}}});
+  }
+  RunFor({});
+  for (const char* plural : {"restores", "backups"}) EXPECT_EQ(Said(plural, "forged"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, JobFailsIfTheApiServerRefusesTheResultInItsAnnotation) {
+  Add("backups", "monday");
+  const std::string run = EncodeRun(ParseJob(Get("backups", "monday")), {"", "", "no time", "Complete", "Complete"});
+  Patch("backups", "monday", {{"metadata", {{"annotations", {{kRunAnnotation, run}}}}}});
+  api.set_intercept([](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (!request.path.ends_with("/status") || request.body.find("no time") == std::string::npos) return std::nullopt;
+    return testing::FakeReply{422, R"({"kind": "Status", "reason": "Invalid", "message": "no date-time"})", {}};
+  });
+  Backup();
+  EXPECT_EQ(Said("backups", "monday", "Stalled"),
+            "True JobFailed: the annotation dynamo.internal/run has no valid result");
+}
+
+TEST_F(JobTest, ScheduleWaitsNeitherForABackupOfAnEarlierOneNorForOneThatOthersHold) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  Add("backups", "hourly-1", {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
+  const auto count_after_an_hour = [this] {
+    clock.Advance(std::chrono::hours(1));
+    Pass("backupschedules", "hourly");
+    return Names("backups").size();
+  };
+  ASSERT_EQ(count_after_an_hour(), 2u);
+  const std::string held = StringAt(Get("backupschedules", "hourly"), "status.lastBackup");
+  Patch("backups", held, {{"metadata", {{"finalizers", json::array{kCancelFinalizer, "example.com/hold"}}}}});
+  Delete("backups", held);
+  EXPECT_EQ(count_after_an_hour(), 2u) << "its job may still run";
+  Pass("backups", held);
+  EXPECT_EQ(count_after_an_hour(), 3u);
 }
 
 bool AdmitsClients(World* world) {
@@ -777,6 +864,98 @@ TEST(FirstRestore, GoesOnWhenItsVolumesAreAdopted) {
   ASSERT_TRUE(world.RunUntilReady());
   adopt();
   EXPECT_TRUE(world.RunUntilReady()) << "filled volumes are not filled again";
+}
+
+std::string MarkOfFirstVolume(World* world) {
+  return kube::AnnotationOf(world->api.Get("/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-a-0"),
+                            kUnfilledAnnotation);
+}
+
+TEST(FirstRestore, OfAdoptedVolumesUsesTheBackupThatWasBegun) {
+  const std::string cluster = ResourceWorld::PathOf("clusters", "demo");
+  const std::string restore = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/typo"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  const auto correct = [&](const std::string& url) {
+    world.Apply({{"restoreFrom", {{"url", url}}}});
+    world.api.Do("DELETE", restore);
+    world.Turn(2);
+    EXPECT_EQ(StringAt(world.Cluster(), "status.restore.url"), url);
+    EXPECT_EQ(MarkOfFirstVolume(&world), url + " ");
+  };
+  correct("s3://backups/old");
+  const std::string id = StringAt(world.Cluster(), "status.clusterID");
+  const Object begun{{"clusterID", id}, {"url", "s3://backups/old"}, {"backup", "monday"}};
+  world.api.Do("POST", ResourceWorld::PathOf("configmaps"),
+               {{"metadata", {{"name", "demo-restores"}, {"labels", {{kManagedByLabel, kOperatorName}}}}},
+                {"data", {{"first", json::serialize(begun)}}}});
+  correct("s3://backups/other");
+  world.api.Do("DELETE", cluster);
+  world.Act();
+  world.Apply({{"restoreFrom", nullptr}});
+  world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, id}}}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.url"), "s3://backups/old");
+  EXPECT_EQ(MarkOfFirstVolume(&world), "s3://backups/old monday");
+}
+
+TEST(FirstRestore, ThatEndsWhileTheServiceCannotOpenUnmarksTheVolumesAndSaysSo) {
+  for (const auto& [field, value] :
+       Object{{"paused", true}, {"serviceTemplate", {{"spec", {{"selector", {{"a", "b"}}}}}}}}) {
+    World world;
+    world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+    EXPECT_FALSE(world.RunUntilReady(20));
+    Object change;
+    change[field] = value;
+    world.Apply(change);
+    CompleteFirstRestore(&world);
+    world.Turn(2);
+    EXPECT_EQ(MarkOfFirstVolume(&world), "") << field;
+    EXPECT_FALSE(AdmitsClients(&world)) << field;
+    EXPECT_THAT(world.GetCondition("Ready").message, HasSubstr("the Service admits no clients")) << field;
+    change[field] = nullptr;
+    world.Apply(change);
+    EXPECT_TRUE(world.RunUntilReady()) << field;
+    EXPECT_TRUE(AdmitsClients(&world)) << field;
+  }
+}
+
+TEST(FirstRestore, PausedClusterLeavesTheMarksOfVolumesThatItHasNotAdopted) {
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  world.api.Do("DELETE", ResourceWorld::PathOf("clusters", "demo"));
+  world.Apply({{"paused", true}});
+  world.Turn(2);
+  EXPECT_EQ(MarkOfFirstVolume(&world), "s3://backups/old ");
+}
+
+TEST(FirstRestore, ThatIsDeletedAtAnyMomentAfterACorrectionGetsTheNewUrl) {
+  const std::string path = ResourceWorld::PathOf("restores", "demo-initial");
+  World failed;
+  failed.Apply({{"restoreFrom", {{"url", "s3://backups/typo"}}}});
+  EXPECT_FALSE(failed.RunUntilReady(20));
+  // So that the pass applies objects.
+  failed.api.Do("DELETE", "/api/v1/namespaces/shop/serviceaccounts/" +
+                              kube::NameOf(failed.api.List("/api/v1/namespaces/shop/serviceaccounts").at(0)));
+  for (const bool corrected_before : {false, true}) {
+    for (int moment = 0, reads = 1; moment < reads; ++moment) {
+      World world(failed);
+      const auto correct = [&world] { world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}}); };
+      if (corrected_before) correct();
+      reads = 0;
+      world.api.set_intercept([&](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+        if (request.path == path && reads++ == moment) correct(), world.api.Do("DELETE", path);
+        return std::nullopt;
+      });
+      world.Pass(), world.Pass();
+      if (moment < reads) {
+        world.Pass();
+        EXPECT_EQ(StringAt(world.api.Get(path), "spec.url"), "s3://backups/old") << corrected_before << moment;
+      }
+    }
+  }
 }
 
 TEST(FirstRestore, FillsANewClusterOnce) {

@@ -205,6 +205,9 @@ struct Judge {
     if (rack->deleting || rack->volume_size == "20Gi") return "current StatefulSet deleted";
     return rack->replicas == operation()->replicas ? "" : "StatefulSet deleted before its size was recorded";
   }
+  std::string operator()(const MarkVolumes&) const {
+    return scene.status.restore.state.empty() ? "marked without a first restore" : "";
+  }
   std::string operator()(const OwnVolumes& own) const {
     return own.owned == scene.spec.delete_volumes_with_cluster ? "" : "owner reference against the policy";
   }

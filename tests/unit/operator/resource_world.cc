@@ -138,7 +138,8 @@ http::Answer ResourceWorld::AnswerAsApiServer(const http::Request& request) {
   return {500, {}, kube::json::serialize(testing::FakeStatus(500, "InternalError", "etcd is away").body)};
 }
 
-bool ResourceWorld::Pass(const std::string& plural, const std::string& name, const std::function<void()>& between) {
+bool ResourceWorld::Pass(const std::string& plural, const std::string& name, const std::function<void()>& between,
+                         const std::string& first) {
   dead_ = false;
   api.set_time(kube::Time(clock.Wall()));
   kube::EventRecorder events(client_.get(), Logger(), "test");
@@ -160,7 +161,7 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     reconciler = std::make_unique<JobReconciler>(client_.get(), &events, Logger(), resource, nodes_);
   }
   if (between) {
-    reconciler->Reconcile("shop/" + name);
+    reconciler->Reconcile("shop/" + (first.empty() ? name : first));
     between();
   }
   return !reconciler->Reconcile("shop/" + name).failed;

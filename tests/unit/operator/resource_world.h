@@ -57,8 +57,9 @@ class ResourceWorld {
   // ---- The operator. Each pass is that of a new process.
 
   // `name`: of the resource; for users, of the cluster. Returns whether it has succeeded.
-  // With `between`, the same reconciler passes twice.
-  bool Pass(const std::string& plural, const std::string& name, const std::function<void()>& between = nullptr);
+  // With `between`, the same reconciler passes twice, first for the resource `first` if there is one.
+  bool Pass(const std::string& plural, const std::string& name, const std::function<void()>& between = nullptr,
+            const std::string& first = "");
   void PassAll();
 
   // ---- The nodes
