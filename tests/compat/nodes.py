@@ -55,7 +55,13 @@ class Node:
 
     def peak_mib(self) -> int:
         """The most resident memory since the start."""
-        return int(re.findall(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.pid}/status").read_text())[0]) // 1024
+        return self._status_mib("VmHWM")
+
+    def resident_mib(self) -> int:
+        return self._status_mib("VmRSS")
+
+    def _status_mib(self, field: str) -> int:
+        return int(re.findall(rf"{field}:\s*(\d+)", pathlib.Path(f"/proc/{self.pid}/status").read_text())[0]) // 1024
 
     def table_bytes(self) -> int:
         total = 0

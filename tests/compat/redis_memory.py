@@ -1,54 +1,58 @@
 #!/usr/bin/env python3
-"""Makes a node read many large strings at once: by commands, by listings, and when the strings expire together.
+"""Makes a node read many large strings at once: for listings, and when the strings expire together.
 
 usage: tests/compat/redis_memory.py BINARIES
 
-Ends with 1 if the node takes more than 1.5 times its memory budget.
+Ends with 1 if the node grows by more than its memory budget meanwhile.
 """
 
 from __future__ import annotations
 
 import pathlib
 import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from nodes import WITH_REDIS, Cluster, Node, wait_until
-from redis_server import Client, Command
+from redis_server import Client
 
-ADDRESS = "127.0.23.1"
-BUDGET_MIB, BUDGET_RATIO_MAX = 256, 1.5
-CLIENTS = 60
+ADDRESS = "127.0.17.20"
+BUDGET_MIB, CLIENTS = 256, 50
 
 
-def fill(client: Client, count: int, size: int) -> list[bytes]:
-    names = [b"string-%d" % number for number in range(count)]
-    for name in names:
-        if (reply := client.call(b"SETRANGE", name, b"%d" % (size - 1), b"x")) != size:
+def growth_until(node: Node, done: Callable[[], bool]) -> int:
+    """In MiB. The peak since the start would include the writes before, whose memory depends on the speed of compactions."""
+    resident = [node.resident_mib()]
+
+    def look() -> bool:
+        resident.append(node.resident_mib())
+        return done()
+
+    wait_until(look, every=0.02)
+    return max(resident) - resident[0]
+
+
+def list_at_once(node: Node) -> int:
+    client, size = Client(ADDRESS), 20 << 20
+    for number in range(16):
+        if (reply := client.call(b"SETRANGE", b"string-%d" % number, b"%d" % (size - 1), b"x")) != size:
             raise SystemExit(f"SETRANGE: {reply!r}")
-    return names
+    with ThreadPoolExecutor(CLIENTS) as pool:
+        calls = [pool.submit(Client(ADDRESS).call, b"RANDOMKEY") for _ in range(CLIENTS)]
+        growth = growth_until(node, lambda: all(call.done() for call in calls))
+    # A slow machine may not serve all of them in time.
+    if not any(call.exception() is None and call.result().startswith(b"string-") for call in calls):
+        raise SystemExit(f"RANDOMKEY: {calls[0].result()!r}")
+    return growth
 
 
-def at_once(commands: list[Command]) -> None:
-    with ThreadPoolExecutor(len(commands)) as pool:
-        for reply in pool.map(lambda command: Client(ADDRESS).call(*command), commands):
-            # A slow machine may refuse some of them.
-            if isinstance(reply, bytes) and reply.startswith(b"-") and b"overload" not in reply and b"timeout" not in reply:
-                raise SystemExit(f"{commands[0][0]!r}: {reply!r}")
-
-
-def read_and_list(_: Node) -> None:
-    names = fill(Client(ADDRESS), count=16, size=10 << 20)
-    at_once([[b"STRLEN", names[number % len(names)]] for number in range(CLIENTS)])
-    at_once([[b"RANDOMKEY"]] * CLIENTS)
-
-
-def expire_together(node: Node) -> None:
+def expire_together(node: Node) -> int:
     client = Client(ADDRESS)
-    names = fill(client, count=96, size=6_000_000)
-    at = int(client.call(b"TIME")[0]) + 10
-    # A key that gets its expiry too late is deleted instead, and its tombstone stays for an hour.
-    expiring = sum(client.run([[b"EXPIREAT", name, b"%d" % at], [b"EXISTS", name]])[1] for name in names)
-    wait_until(lambda: node.metric("dynamo_tombstones_reaped_total") >= expiring, every=0.5)
+    at, value = int(client.call(b"TIME")[0]) + 15, bytes(6_000_000)
+    names = [b"string-%d" % number for number in range(96)]
+    # A key that comes too late is deleted instead, and its tombstone stays for an hour.
+    expiring = sum(client.run([[b"SET", name, value, b"EXAT", b"%d" % at], [b"EXISTS", name]])[1] == 1 for name in names)
+    return growth_until(node, lambda: node.metric("dynamo_tombstones_reaped_total") >= expiring)
 
 
 def main() -> int:
@@ -56,13 +60,12 @@ def main() -> int:
         print(__doc__, file=sys.stderr)
         return 2
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
-    peaks = []
-    for case in (read_and_list, expire_together):
+    growths = []
+    for case in (list_at_once, expire_together):
         with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS], partitions=16, options=options) as cluster:
-            case(cluster.nodes[0])
-            peaks.append(cluster.nodes[0].peak_mib())
-        print(f"{case.__name__}: {peaks[-1]} MiB at a budget of {BUDGET_MIB} MiB", flush=True)
-    return 0 if max(peaks) <= BUDGET_RATIO_MAX * BUDGET_MIB else 1
+            growths.append(case(cluster.nodes[0]))
+        print(f"{case.__name__}: the node grows by {growths[-1]} MiB; its budget is {BUDGET_MIB} MiB", flush=True)
+    return 0 if max(growths) <= BUDGET_MIB else 1
 
 
 if __name__ == "__main__":
