@@ -43,7 +43,6 @@ struct ImportArguments {
   TableArguments table;
   std::string source_user, source_password_file;
   uint16_t redis_port = 6379;
-  bool has_content_type = false;  // The user has given it.
   int retry_seconds = 60;
 };
 
@@ -305,7 +304,7 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
 // Finds out what the rows become: objects, counters or sets.
 Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportOptions* options) {
   if (arguments->table.key.empty()) return {};
-  arguments->table.of_redis = redis::DatabaseNamed(options->type, options->bucket).has_value();
+  arguments->table.of_redis = NamesRedisKey(StoredName({options->type, options->bucket, {}}));
   arguments->table.siblings = options->existing == Existing::kAdd && !arguments->table.of_redis;
   ObjectClient client(settings.http);
   const auto type = Retries(options->retry).Run([&] { return ReadType(client, options->type); });
@@ -342,8 +341,6 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (!clock_ahead) return Fail(clock_ahead.error());
   options->clock_ahead = *clock_ahead;
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
-  arguments.table.as_redis_strings =
-      !arguments.has_content_type && NamesRedisKey(StoredName({options->type, options->bucket, {}}));
   std::optional<admin::Endpoint> source;
   if (IsStore(arguments.source)) {
     source.emplace(arguments.source);
@@ -389,7 +386,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command
       ->add_option("--content-type", arguments->table.content_type, "Content type of the values in the column --value")
       ->capture_default_str()
-      ->each([arguments](const std::string&) { arguments->has_content_type = true; });
+      ->each([arguments](const std::string&) { arguments->table.has_content_type = true; });
   command->add_option(
       "--quotes", arguments->table.csv.quotes,
       "CSV: yes: fields can be within quotes; no: a quote is a character like any other; default: as the "

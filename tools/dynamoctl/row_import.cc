@@ -140,7 +140,8 @@ class RowImport {
   Value ValueOf(const std::vector<std::string>& fields) {
     Value out;
     out.content_type = value_ ? arguments_.content_type : "application/json";
-    if (arguments_.as_redis_strings) out.content_type = kTypeOfRedisValues;
+    // Commands of Redis do not write a value that has another content type.
+    if (arguments_.of_redis && !arguments_.has_content_type) out.content_type = kTypeOfRedisValues;
     if (value_) {
       out.data = fields[*value_];
       return out;

@@ -14,10 +14,10 @@ namespace dynamo::ctl {
 struct TableArguments {
   std::string key, value;  // Columns; without `value`, an object has all columns but that of the key.
   std::string content_type = "text/plain";
+  bool has_content_type = false;  // The user has given it.
   std::string datatype;           // Of the type that is written to: see StoredObject.
   bool siblings = false;          // Whether all rows of a key are kept.
   bool of_redis = false;          // The rows become keys of Redis, which have no siblings.
-  bool as_redis_strings = false;  // Without a content type, so that commands of Redis can write them.
   CsvOptions csv;
 };
 

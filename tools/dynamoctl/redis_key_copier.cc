@@ -1,0 +1,454 @@
+#include "tools/dynamoctl/redis_key_copier.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string_view>
+
+#include "tools/dynamoctl/redis_keys.h"
+#include "tools/dynamoctl/retries.h"
+
+namespace dynamo::ctl {
+namespace {
+
+// Of the values that one copier holds at a time.
+constexpr size_t kBytesOfAConnection = size_t{1} << 20;
+constexpr size_t kBytesBesideAnElement = 128;
+// Two servers say a little later or earlier how long a key has to live.
+constexpr int64_t kSameExpiryMs = 2000;
+// Millions of years. The store adds its time, which must not overflow.
+constexpr int64_t kLivesMsMax = INT64_MAX / 2;
+// The element that a hash or set has until its last piece is written.
+constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
+// Of a transaction that finds its watched key changed.
+constexpr int kWatchedAttemptsMax = 50;
+
+// Also looks into the reply to EXEC. nullptr: there is none.
+const RedisReply* FirstError(std::span<const RedisReply> replies) {
+  for (const RedisReply& reply : replies) {
+    if (reply.kind == RedisReply::Kind::kError) return &reply;
+    if (const RedisReply* inner = FirstError(reply.items)) return inner;
+  }
+  return nullptr;
+}
+
+// In milliseconds, since nanoseconds cannot hold a time to live of centuries.
+std::chrono::milliseconds ImportNow() {
+  return std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+// The one command that makes the key of a string or piece. Unless it replaces, it leaves a key that exists.
+RedisCommand WriteOf(const ImportedKey& key, Piece piece, bool replaces, bool unfinished) {
+  if (key.value.kind != RedisReply::Kind::kArray) {
+    RedisCommand set{key.kind->write, key.name, key.value.text};
+    if (key.expiry) set.insert(set.end(), {"PX", std::to_string(key.LivesMs())});
+    if (!replaces) set.emplace_back("NX");
+    return set;
+  }
+  const bool hash = key.kind->name == "hash";
+  std::vector<std::pair<std::string_view, std::string_view>> fields;
+  for (size_t at = 0; at < piece.size(); at += key.kind->words)
+    fields.emplace_back(piece[at].text, hash ? piece[at + 1].text : std::string_view());
+  if (unfinished) fields.emplace_back(kUnfinishedMark, hash ? kUnfinishedMark : "");
+  RedisCommand restore{"RESTORE", key.name, std::to_string(key.expiry ? key.LivesMs() : 0)};
+  restore.push_back(DumpOfFields(hash ? redis::Kind::kHash : redis::Kind::kSet, fields));
+  if (replaces) restore.emplace_back("REPLACE");
+  return restore;
+}
+
+// By the reply to WriteOf.
+void EndByReply(const RedisReply& reply, ImportedKey* key) {
+  // Another client has just made the key.
+  if (reply.kind == RedisReply::Kind::kNull || reply.text.starts_with("BUSYKEY"))
+    return key->End(ImportedKey::Fate::kKept);
+  reply.kind == RedisReply::Kind::kError ? key->End(ImportedKey::Fate::kFailed, reply.text)
+                                         : key->End(ImportedKey::Fate::kWritten);
+}
+
+// Adds the elements of a later piece. `present`: the reply to HMGET of its fields; those stay that have a value.
+RedisCommand AdditionOf(const ImportedKey& key, Piece piece, const RedisReply& present) {
+  RedisCommand add{key.kind->write, key.name};
+  for (size_t at = 0; at < piece.size(); ++at) {
+    const size_t element = at / key.kind->words;
+    if (element >= present.items.size() || present.items[element].kind == RedisReply::Kind::kNull)
+      add.push_back(piece[at].text);
+  }
+  // The command needs an element.
+  add.insert(add.end(), key.kind->words, kUnfinishedMark);
+  return add;
+}
+
+// Removes the elements of a piece, but for the fields that a client has given another value.
+RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& present) {
+  RedisCommand remove{key.kind->remove, key.name};
+  for (size_t at = 0; at < piece.size(); at += key.kind->words) {
+    const size_t element = at / key.kind->words;
+    if (element >= present.items.size() || present.items[element].text == piece[at + 1].text)
+      remove.push_back(piece[at].text);
+  }
+  return remove.size() > 2 ? std::move(remove) : RedisCommand{"EXISTS", key.name};
+}
+
+}  // namespace
+
+void ImportedKey::End(Fate end, std::string why) {
+  fate = end;
+  reason = std::move(why);
+  bytes = 0;
+  value = {};
+}
+
+bool ImportedKey::expired() const { return expiry && *expiry <= ImportNow(); }
+
+int64_t ImportedKey::LivesMs() const { return std::clamp<int64_t>((*expiry - ImportNow()).count(), 1, kLivesMsMax); }
+
+void ImportedKey::NoteSent() {
+  if (!std::exchange(sent, true) && expiry) sent_lives_ms = LivesMs();
+}
+
+bool ImportedKey::IsHeldUp(int64_t lives_ms) const {
+  return expiry && lives_ms > LivesMs() + kSameExpiryMs && lives_ms <= sent_lives_ms;
+}
+
+std::vector<ImportedKey*> OpenKeys(std::span<ImportedKey> keys) {
+  std::vector<ImportedKey*> open;
+  for (ImportedKey& key : keys) {
+    if (key.open()) open.push_back(&key);
+  }
+  return open;
+}
+
+Status KeyCopier::Copy(int database, std::span<ImportedKey> keys) {
+  database_ = database;
+  if (Status read = ReadKinds(OpenKeys(keys)); !read) return read;
+  if (Status read = ReadSizes(OpenKeys(keys)); !read) return read;
+  while (!keys.empty()) {
+    size_t count = 1, bytes = keys.front().bytes;
+    while (count < keys.size() && bytes + keys[count].bytes <= kBytesOfAConnection) bytes += keys[count++].bytes;
+    const ByteGate::Pass pass(gate_, bytes);
+    const Status copied = CopyValues(keys.first(count));
+    for (ImportedKey& key : keys.first(count)) key.value = {};
+    if (!copied) return copied;
+    keys = keys.subspan(count);
+  }
+  return {};
+}
+
+bool KeyCopier::Reaches(const std::string& name) {
+  return source_->Run(database_, {{"TYPE", name}}) && target_.Run(database_, {{"EXISTS", name}});
+}
+
+Status KeyCopier::CopyValues(std::span<ImportedKey> keys) {
+  for (const auto step : {&KeyCopier::ReadValues, &KeyCopier::FindFieldsThatExpire, &KeyCopier::Compare,
+                          &KeyCopier::WriteSmall, &KeyCopier::WriteOthers}) {
+    if (Status done = (this->*step)(OpenKeys(keys)); !done) return done;
+  }
+  return {};
+}
+
+Status KeyCopier::ReadKinds(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> asks;
+  asks.reserve(keys.size());
+  for (const ImportedKey* key : keys) asks.push_back({"TYPE", key->name});
+  const auto types = source_->Run(database_, asks);
+  if (!types) return Fail(types.error());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const RedisReply& type = (*types)[i];
+    keys[i]->kind = KindNamed(type.text);
+    if (type.kind != RedisReply::Kind::kText) {
+      keys[i]->End(ImportedKey::Fate::kFailed, Unexpected("TYPE", type));
+    } else if (keys[i]->kind == nullptr) {
+      keys[i]->End(type.text == "none" ? ImportedKey::Fate::kGone : ImportedKey::Fate::kUnsupported,
+                   type.text == "zset" ? "sorted set" : type.text);
+    }
+  }
+  return {};
+}
+
+Status KeyCopier::ReadSizes(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> asks;
+  for (const ImportedKey* key : keys) {
+    if (key->kind->count.empty()) {
+      asks.push_back({"STRLEN", key->name});
+    } else {
+      asks.insert(asks.end(), {{"MEMORY", "USAGE", key->name, "SAMPLES", "0"}, {key->kind->count, key->name}});
+    }
+  }
+  const auto sizes = source_->Run(database_, asks);
+  if (!sizes) return Fail(sizes.error());
+  auto next = sizes->begin();
+  const auto take = [&next] {
+    return static_cast<size_t>(std::clamp<int64_t>((next++)->number, 0, kBytesOfAllCopiers));
+  };
+  for (ImportedKey* key : keys) {
+    key->bytes = take();
+    if (!key->kind->count.empty()) key->bytes += take() * kBytesBesideAnElement;
+  }
+  return AddSizesInStore(keys);
+}
+
+Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> asks;
+  asks.reserve(keys.size());
+  for (const ImportedKey* key : keys)
+    asks.push_back({key->kind->count.empty() ? "STRLEN" : key->kind->count, key->name});
+  const auto sizes = target_.Run(database_, asks);
+  if (!sizes) return Fail(sizes.error());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const auto size = static_cast<size_t>(std::clamp<int64_t>((*sizes)[i].number, 0, kBytesOfAllCopiers));
+    keys[i]->bytes = std::max(keys[i]->bytes, keys[i]->kind->count.empty() ? size : size * kBytesBesideAnElement);
+  }
+  return {};
+}
+
+Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> reads;
+  for (const ImportedKey* key : keys) reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+  auto replies = source_->Run(database_, reads);
+  if (!replies) return Fail(replies.error());
+  const auto now = ImportNow();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    ImportedKey& key = *keys[i];
+    RedisReply &value = (*replies)[2 * i], &lives = (*replies)[2 * i + 1];
+    if (!IsValue(*key.kind, value)) {
+      key.End(ImportedKey::Fate::kFailed, Unexpected(key.kind->read, value));
+    } else if (lives.kind != RedisReply::Kind::kNumber) {
+      key.End(ImportedKey::Fate::kFailed, Unexpected("PTTL", lives));
+    } else if (IsAbsent(value) || lives.number == -2) {
+      key.End(ImportedKey::Fate::kGone);
+    } else if (IsHyperLogLog(value.text)) {
+      key.End(ImportedKey::Fate::kUnsupported, "HyperLogLog");
+    } else {
+      key.value = std::move(value);
+      key.expiry.reset();
+      if (lives.number >= 0)
+        key.expiry = now + std::chrono::milliseconds(std::min(lives.number, INT64_MAX - now.count()));
+    }
+  }
+  return {};
+}
+
+Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
+  for (ImportedKey* key : keys) {
+    if (key->kind->name != "hash") continue;
+    for (const Piece piece : PiecesOf(*key->kind, key->value.items)) {
+      if (!fields_can_expire_ || !key->open()) break;
+      RedisCommand ask{"HPTTL", key->name, "FIELDS", std::to_string(piece.size() / 2)};
+      for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
+      const auto replies = source_->Run(database_, {ask});
+      if (!replies) return Fail(replies.error());
+      const RedisReply& times = replies->front();
+      if (times.kind == RedisReply::Kind::kError && times.text.starts_with("ERR unknown command")) {
+        fields_can_expire_ = false;
+      } else if (times.kind != RedisReply::Kind::kArray) {
+        key->End(ImportedKey::Fate::kFailed, Unexpected("HPTTL", times));
+      } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
+        key->End(ImportedKey::Fate::kFieldsExpire,
+                 "not copied: it has fields with a time to live, which the store has for keys only");
+      }
+    }
+  }
+  return {};
+}
+
+Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> reads;
+  for (const ImportedKey* key : keys) {
+    reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+    if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
+  }
+  const auto replies = target_.Run(database_, reads);
+  if (!replies) return Fail(replies.error());
+  auto next = replies->begin();
+  for (ImportedKey* key : keys) {
+    const RedisReply& value = *next++;
+    const RedisReply& lives = *next++;
+    const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
+    key->lacks = unfinished && !replaces() ? ImportedKey::Lacks::kPieces : ImportedKey::Lacks::kAll;
+    if (IsAbsent(value) || unfinished) continue;
+    const bool other_kind = value.kind == RedisReply::Kind::kError && value.text.starts_with("WRONGTYPE");
+    Result<std::optional<bool>> same = std::nullopt;
+    if (other_kind || IsValue(*key->kind, value)) {
+      same = SameValue(*key->kind, key->value, value);
+    } else if (!key->kind->has.empty() && lives.kind == RedisReply::Kind::kNumber && lives.number != -2) {
+      same = HasSamePieces(*key);
+    }
+    if (!same) return Fail(same.error());
+    CompareWith(*same, value, lives, key);
+  }
+  return {};
+}
+
+Result<std::optional<bool>> KeyCopier::HasSamePieces(const ImportedKey& key) {
+  const KindOfValue& kind = *key.kind;
+  const auto count = target_.Run(database_, {{kind.count, key.name}});
+  if (!count) return Fail(count.error());
+  if (count->front().kind != RedisReply::Kind::kNumber) return std::nullopt;
+  if (static_cast<size_t>(count->front().number) != key.value.items.size() / kind.words) return false;
+  const bool hash = kind.words == 2;
+  for (const Piece piece : PiecesOf(kind, key.value.items)) {
+    RedisCommand ask{hash ? "HMGET" : "SMISMEMBER", key.name};
+    for (size_t at = 0; at < piece.size(); at += kind.words) ask.push_back(piece[at].text);
+    const auto replies = target_.Run(database_, {ask});
+    if (!replies) return Fail(replies.error());
+    const std::vector<RedisReply>& found = replies->front().items;
+    if (found.size() != piece.size() / kind.words) return std::nullopt;
+    for (size_t i = 0; i < found.size(); ++i) {
+      const RedisReply& one = found[i];
+      if (hash ? one.kind != RedisReply::Kind::kText || one.text != piece[2 * i + 1].text : one.number != 1)
+        return false;
+    }
+  }
+  return true;
+}
+
+void KeyCopier::CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& lives,
+                            ImportedKey* key) const {
+  const bool readable = same_value.has_value();
+  const bool known = readable && lives.kind == RedisReply::Kind::kNumber;
+  const bool same_expiry =
+      key->expiry ? lives.number >= 0 && std::abs(lives.number - key->LivesMs()) <= kSameExpiryMs : lives.number < 0;
+  const bool same = known && same_value == true;
+  if (same && same_expiry) return key->End(key->sent ? ImportedKey::Fate::kWritten : ImportedKey::Fate::kUnchanged);
+  if (replaces()) return;
+  if (same && key->IsHeldUp(lives.number)) {
+    key->lacks = ImportedKey::Lacks::kExpiry;
+    return;
+  }
+  if (known) return key->End(ImportedKey::Fate::kKept);
+  key->End(ImportedKey::Fate::kFailed, readable ? Unexpected("PTTL", lives) : Unexpected(key->kind->read, value));
+}
+
+Status KeyCopier::WriteSmall(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> writes;
+  std::vector<ImportedKey*> small;
+  for (ImportedKey* key : keys) {
+    if (key->lacks != ImportedKey::Lacks::kAll || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+    key->NoteSent();
+    writes.push_back(WriteOf(*key, key->value.items, replaces(), /*unfinished=*/false));
+    small.push_back(key);
+  }
+  const auto replies = target_.Run(database_, writes);
+  if (!replies) return Fail(replies.error());
+  for (size_t i = 0; i < small.size(); ++i) EndByReply((*replies)[i], small[i]);
+  return {};
+}
+
+Status KeyCopier::WriteOthers(const std::vector<ImportedKey*>& keys) {
+  for (ImportedKey* key : keys) {
+    key->NoteSent();
+    const Status written = WritePieces(key);
+    if (written) continue;
+    if (written.error().code != Errc::kCorrupt && written.error().code != Errc::kConflict) return written;
+    key->End(ImportedKey::Fate::kFailed, written.error().message);
+  }
+  return {};
+}
+
+Status KeyCopier::WritePieces(ImportedKey* key) {
+  const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
+  size_t done = key->lacks == ImportedKey::Lacks::kExpiry ? pieces.size() : 0;
+  if (key->lacks == ImportedKey::Lacks::kAll) {
+    // It is not repeated: only a new comparison tells an earlier attempt from a client.
+    const auto first = target_.Run(database_, {WriteOf(*key, pieces[done++], replaces(), /*unfinished=*/true)});
+    if (!first) return Fail(first.error());
+    if (first->front().kind != RedisReply::Kind::kText) {
+      EndByReply(first->front(), key);
+      return {};
+    }
+  }
+  for (; done < pieces.size(); ++done) {
+    Status added = ChangePiece(*key, pieces[done], AdditionOf);
+    if (added) continue;
+    if (added.error().code != Errc::kCorrupt && added.error().code != Errc::kTooLarge) return added;
+    const bool removed = TakeBack(*key, std::span(pieces).first(done));
+    return Fail(Errc::kCorrupt, added.error().message + (removed ? "; the key is not in the store now"
+                                                                 : "; a part of the key is in the store"));
+  }
+  if (Status corrected = CorrectExpiry(*key); !corrected) return corrected;
+  if (Status finished = key->lacks == ImportedKey::Lacks::kExpiry ? Status() : Finish(*key); !finished) return finished;
+  key->End(ImportedKey::Fate::kWritten);
+  return {};
+}
+
+Status KeyCopier::ChangePiece(const ImportedKey& key, Piece piece,
+                              RedisCommand (*change)(const ImportedKey&, Piece, const RedisReply&)) {
+  RedisCommand ask;
+  if (key.kind->name == "hash") {
+    ask = {"HMGET", key.name};
+    for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
+  }
+  return WriteUnfinished(
+      key, ask, [&](const RedisReply& present) { return std::vector<RedisCommand>(1, change(key, piece, present)); });
+}
+
+bool KeyCopier::TakeBack(const ImportedKey& key, std::span<const Piece> pieces) {
+  const auto remove = [&](Piece piece) { return ChangePiece(key, piece, RemovalOf).has_value(); };
+  const auto remove_mark = [&key](const RedisReply& count) {
+    return std::vector<RedisCommand>(count.number == 1 ? 1 : 0, RedisCommand{"DEL", key.name});
+  };
+  return std::ranges::all_of(pieces, remove) && WriteUnfinished(key, {key.kind->count, key.name}, remove_mark);
+}
+
+Status KeyCopier::CorrectExpiry(const ImportedKey& key) {
+  if (!key.expiry) return {};
+  const auto corrected = WriteWatched(key, {{"PTTL", key.name}}, [&key](Piece found) {
+    const RedisCommand expire{"PEXPIRE", key.name, std::to_string(key.LivesMs())};
+    return std::vector<RedisCommand>(key.IsHeldUp(found.front().number) ? 1 : 0, expire);
+  });
+  if (!corrected) return Fail(corrected.error());
+  return {};
+}
+
+Status KeyCopier::Finish(const ImportedKey& key) {
+  const auto count = Retries(import_.retry).Run([&] { return target_.Run(database_, {{key.kind->count, key.name}}); });
+  if (!count) return Fail(count.error());
+  if (const RedisReply* error = FirstError(*count)) return Fail(Errc::kCorrupt, error->text);
+  if (!key.expired() && std::cmp_less_equal(count->front().number, key.value.items.size() / key.kind->words)) {
+    return Fail(Errc::kConflict, "another client removed elements while the key was written; import it again");
+  }
+  const auto done = Retries(import_.retry).Run([&] {
+    return target_.Run(database_, {{key.kind->remove, key.name, kUnfinishedMark}});
+  });
+  if (!done) return Fail(done.error());
+  if (const RedisReply* error = FirstError(*done)) return Fail(Errc::kCorrupt, error->text);
+  return {};
+}
+
+Status KeyCopier::WriteUnfinished(const ImportedKey& key, const RedisCommand& ask,
+                                  const std::function<std::vector<RedisCommand>(const RedisReply&)>& writes) {
+  std::vector<RedisCommand> reads{{key.kind->has, key.name, kUnfinishedMark}};
+  if (!ask.empty()) reads.push_back(ask);
+  const auto written = Retries(import_.retry).Run([&] {
+    return WriteWatched(key, reads, [&](Piece found) {
+      return found.front().number == 1 ? writes(found.back()) : std::vector<RedisCommand>();
+    });
+  });
+  if (!written) return Fail(written.error());
+  if (*written || key.expired()) return {};
+  return Fail(Errc::kConflict, "another client removed or replaced the key while it was written");
+}
+
+Result<bool> KeyCopier::WriteWatched(const ImportedKey& key, std::vector<RedisCommand> reads,
+                                     const std::function<std::vector<RedisCommand>(Piece)>& writes) {
+  reads.insert(reads.begin(), RedisCommand{"WATCH", key.name});
+  for (int attempt = 0; attempt < kWatchedAttemptsMax; ++attempt) {
+    const auto found = target_.Run(database_, reads);
+    if (!found) return Fail(found.error());
+    const auto refusal = std::ranges::find_if(*found, [](const RedisReply& reply) {
+      return reply.kind == RedisReply::Kind::kError && !reply.text.starts_with("WRONGTYPE");
+    });
+    std::vector<RedisCommand> step;
+    if (refusal == found->end()) step = writes(Piece(*found).subspan(1));
+    const bool any = !step.empty();
+    if (any) step.insert(step.begin(), RedisCommand{"MULTI"});
+    step.push_back({any ? "EXEC" : "UNWATCH"});
+    const auto replies = target_.Continue(step);
+    if (!replies) return Fail(replies.error());
+    if (refusal != found->end()) return Fail(Errc::kCorrupt, refusal->text);
+    if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);
+    if (replies->back().kind != RedisReply::Kind::kNull) return any;
+  }
+  return Fail(Errc::kConflict, "clients keep writing the key, of which a part may be in the store; import it again");
+}
+
+}  // namespace dynamo::ctl
