@@ -22,6 +22,7 @@
 #include "node/api/http_content.h"
 #include "node/api/http_objects.h"
 #include "node/api/riak_values.h"
+#include "node/api/wall_clock.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
@@ -130,8 +131,7 @@ Async<Result<ShownRedisKey>> ShowByCommands(const ApiEnv* env, ObjectKey key, si
 // By the clock that commands have used, since this node's may be wrong.
 WallMicros TimeOfReading(const Result<ShownRedisKey>& shown) {
   if (shown && shown->expires_at_ms > 0) return static_cast<WallMicros>(shown->expires_at_ms - shown->ttl_ms) * 1000;
-  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+  return WallMicrosNow();
 }
 
 // `now` only gives the time to live: a read returns no value that has expired.

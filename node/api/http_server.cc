@@ -15,6 +15,7 @@
 #include "common/base/text.h"
 #include "node/api/body_budget.h"
 #include "node/api/http_content.h"
+#include "node/api/wall_clock.h"
 
 namespace dynamo {
 namespace {
@@ -27,11 +28,6 @@ constexpr size_t kIdleBufferMax = 4 << 10;  // Read buffer kept between requests
 constexpr uint64_t kRefusedBodyMax = 64 << 10;
 // Bodies up to this size are sent with the header, in one write and one TLS record.
 constexpr size_t kJoinedBodyMax = 16 << 10;
-
-WallMicros WallMicrosNow() {
-  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_epoch).count());
-}
 
 // The response to a request that could not be read; nullopt: the client has disconnected.
 std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error) {

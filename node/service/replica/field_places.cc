@@ -173,8 +173,8 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
                                                          items, kFieldBytesAtOnce);
     if (!page) co_return Fail(page.error());
     for (const KeyValue& record : *page) {
+      if (redis::CursorOfField(NameInRecord(record.key)) != cursor) continue;
       Bytes name(NameInRecord(record.key));
-      if (redis::CursorOfField(name) != cursor) continue;
       // For a client that sends it again.
       KeepCursor(key->position, name, kUsersOfASearchedCursor);
       co_return name;
