@@ -42,7 +42,6 @@ constexpr std::string_view kNodesPath = "/nodes/";
 constexpr std::string_view kClientPath = "/client/";
 constexpr std::string_view kByNamePath = "/by-name/";
 constexpr char kUserHeader[] = "Client-Authorization";
-constexpr char kMetadataHeader[] = "Client-Metadata";
 constexpr std::string_view kCreate = "create";
 constexpr std::string_view kCreateType = "create-bucket-type";
 constexpr std::string_view kChangeType = "change-bucket-type";
@@ -113,24 +112,6 @@ void AskConsoleToSignIn(const char* role, HttpResponse* refusal) {
   refusal->set("Dynamo-Sign-In", role);
 }
 
-// Proxies drop headers with '_' in their names, as all indexes have. So metadata may come in one header, as
-// NAME=VALUE&NAME=VALUE, percent-encoded.
-Status UnpackMetadata(HttpRequest* request) {
-  const std::string packed((*request)[kMetadataHeader]);
-  for (std::string_view rest = packed; !rest.empty();) {
-    const std::string_view pair = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
-    const size_t equals = pair.find('=');
-    const std::string name = PercentDecode(pair.substr(0, equals));
-    const auto begins = [&name](std::string_view prefix) { return SameWord(name.substr(0, prefix.size()), prefix); };
-    if (equals == std::string_view::npos || !(begins("X-Riak-Meta-") || begins("X-Riak-Index-"))) {
-      return Fail(Errc::kInvalidArgument, "Client-Metadata: expected X-Riak-Meta-NAME=VALUE&X-Riak-Index-NAME=VALUE");
-    }
-    request->insert(name, PercentDecode(pair.substr(equals + 1)));
-  }
-  return {};
-}
-
 // Turns a request for /client/ into the one that the HTTP port would get.
 Status AsForHttpPort(HttpRequest* request) {
   std::string target(request->target().substr(kClientPath.size() - 1));
@@ -148,7 +129,7 @@ Status AsForHttpPort(HttpRequest* request) {
   if (!user.empty()) request->set(http::field::authorization, user);
   // The HTTP port compares it with Host, which a proxy may have replaced.
   if (IsFromOwnPage(*request)) request->erase(http::field::referer);
-  return UnpackMetadata(request);
+  return {};
 }
 
 }  // namespace

@@ -150,6 +150,26 @@ void AppendMetadata(const Content& content, HeaderList* out) {
   }
 }
 
+// Proxies drop headers with '_' or '*' in their names, and all indexes have the former. So these headers may come in
+// one, as NAME=VALUE&NAME=VALUE, percent-encoded. They replace headers of the same names, which a client may send as
+// well for nodes of earlier releases.
+Status UnpackMetadata(HttpRequest* request) {
+  HeaderList unpacked;
+  for (std::string_view rest = (*request)["Client-Metadata"]; !rest.empty();) {
+    const std::string_view pair = rest.substr(0, rest.find('&'));
+    rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
+    const size_t equals = pair.find('=');
+    std::string name = PercentDecode(pair.substr(0, equals));
+    if (equals == std::string_view::npos || !(AfterPrefix(name, kMetaPrefix) || AfterPrefix(name, kIndexPrefix))) {
+      return Fail(Errc::kInvalidArgument, "Client-Metadata: expected X-Riak-Meta-NAME=VALUE&X-Riak-Index-NAME=VALUE");
+    }
+    unpacked.emplace_back(std::move(name), PercentDecode(pair.substr(equals + 1)));
+  }
+  for (const auto& [name, value] : unpacked) request->erase(name);
+  for (const auto& [name, value] : unpacked) request->insert(name, value);
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<Content::Link>> ParseLinks(std::string_view header) {
@@ -163,6 +183,7 @@ Result<std::vector<Content::Link>> ParseLinks(std::string_view header) {
 }
 
 Result<Content> ContentFromHttp(HttpRequest request) {
+  if (Status unpacked = UnpackMetadata(&request); !unpacked) return Fail(unpacked.error());
   Content content;
   const auto type = request.find(http::field::content_type);
   if (type == request.end() || type->value().empty()) {

@@ -15,8 +15,8 @@
 
 namespace dynamo {
 
-// The content of a request's body and headers. kInvalidArgument: no Content-Type, a malformed Link, or an
-// error of NormalizeContent.
+// The content of a request's body and headers. kInvalidArgument: no Content-Type, a malformed Link or
+// Client-Metadata, or an error of NormalizeContent.
 Result<Content> ContentFromHttp(HttpRequest request);
 
 // Content-Type, Link, X-Riak-Meta-*, x-riak-index-*, ... in the order in which they are sent. Names and values

@@ -425,7 +425,8 @@ Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {
     if (!page) co_return ErrorResponse(page.error());
     for (const std::string& stored : page->names) {
       const std::string_view name = redis::KeyIn(stored);
-      if (redis::MatchesGlob(pattern, name)) names.emplace_back(PercentEncode(name));
+      if (redis::HasPositionOfItsKey(stored) && redis::MatchesGlob(pattern, name))
+        names.emplace_back(PercentEncode(name));
     }
     more = page->more;
     request.after = page->through;

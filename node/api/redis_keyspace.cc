@@ -52,7 +52,9 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
     names.next = goes_on ? last : last + 1;
     while (goes_on && count > 0 && redis::CursorAt(page->names[count - 1]) == last) --count;
   }
-  for (size_t i = 0; i < count; ++i) names.names.emplace_back(redis::KeyIn(page->names[i]));
+  for (size_t i = 0; i < count; ++i) {
+    if (redis::HasPositionOfItsKey(page->names[i])) names.names.emplace_back(redis::KeyIn(page->names[i]));
+  }
   co_return names;
 }
 

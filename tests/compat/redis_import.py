@@ -10,12 +10,14 @@ Ends with 1 unless all values and expiries are the same, and the output says wha
 from __future__ import annotations
 
 import http.server
+import json
 import pathlib
 import subprocess
 import sys
 import tempfile
 import threading
 import urllib.parse
+import urllib.request
 from collections.abc import Sequence
 from typing import Any
 
@@ -158,6 +160,35 @@ def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
         trial.expect("Redis at the port of the node", 2, "", "not of the node", options=TO_STAND_IN)
+        trial.redis.call(b"ACL", b"SETUSER", b"default", b"-info")
+        trial.expect("also if it refuses INFO", 2, "", "not of the node", options=TO_STAND_IN)
+
+
+def a_source_that_closes_idle_connections(trial: Trial) -> None:
+    trial.redis.run([[b"SET", b"%d" % number, b"v"] for number in range(1500)])
+    closed: list[bytes] = []
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] == b"SCAN" and command[1] != b"0" and not closed:
+            closed.append(command[1])
+            return b""
+        return b"-NOPERM no permissions to run the 'info' command" if command[0] == b"INFO" else None
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        done = trial.run(FROM_STAND_IN + "/0")
+    check("the import names the right that it lacks", (done.returncode, "+info" in done.stderr), (0, True))
+
+
+def an_object_without_a_position(trial: Trial) -> None:
+    trial.ours.call(b"SET", b"one", b"1")
+    root = f"http://{ADDRESSES[0]}:{HTTP_PORT}"
+    url = root + "/types/redis/buckets/%000/keys/session:ann"
+    urllib.request.urlopen(urllib.request.Request(url, b"v", {"Content-Type": "text/plain"}, method="PUT")).close()
+    with urllib.request.urlopen(root + "/redis/0/keys") as page:
+        listed = json.load(page)["keys"]
+    replies = trial.ours.run([[b"KEYS", b"*"], [b"DBSIZE"]])
+    check("an object without a position is no key", (replies, listed), ([[b"one"], 1], ["one"]))
+    urllib.request.urlopen(urllib.request.Request(url, method="DELETE")).close()
 
 
 def one_keyspace(trial: Trial) -> None:
@@ -341,6 +372,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
+CASES += [a_source_that_closes_idle_connections, an_object_without_a_position]
 
 
 def main() -> int:

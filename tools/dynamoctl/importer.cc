@@ -55,6 +55,7 @@ void Importer::MoveTo(std::string* type, std::string* bucket) const {
     // Only one type has databases. In the others their buckets have the names that people know.
     if (redis::DatabaseIn(*type, *bucket)) *bucket = redis::GivenBucketName(*type, *bucket);
     *type = options_.type;
+    if (const auto database = redis::DatabaseNamed(*type, *bucket)) *bucket = redis::BucketOf(*database);
   }
   if (!options_.bucket.empty()) *bucket = redis::StoredBucketName(*type, options_.bucket);
 }
@@ -64,7 +65,8 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
   const ObjectName before = *name;
   MoveTo(&name->type, &name->bucket);
   // A key has the same stored name in all databases.
-  const auto database = redis::DatabaseNamed(name->type, options_.bucket);
+  const bool keeps_bucket = options_.bucket.empty() && name->type != before.type;
+  const auto database = redis::DatabaseNamed(name->type, keeps_bucket ? before.bucket : options_.bucket);
   // Scripts are of no database.
   if (database && redis::DatabaseIn(before.type, before.bucket) == redis::kScriptsDatabase)
     name->bucket = before.bucket;

@@ -110,6 +110,20 @@ std::pair<std::string, std::string> HeaderOf(std::string_view prefix, std::strin
   return {fmt::format("{}*{}", prefix, PercentEncode(name)), PercentEncode(value)};
 }
 
+// nginx drops a header with '_' or '*' in its name, and passes the rest of the request. So the node gets such headers a
+// second time in Client-Metadata, unless that would take the request past the node's limit for headers.
+void RepeatWhatProxiesDrop(http::Headers* headers) {
+  constexpr size_t kHeaderBytesMax = 48 << 10;  // Of 64 KiB, which include the path and the context.
+  std::string packed;
+  size_t bytes = 0;
+  for (const auto& [name, text] : *headers) {
+    bytes += name.size() + text.size() + std::string_view(": \r\n").size();
+    if (name.find_first_of("_*") == std::string::npos) continue;
+    packed += fmt::format("{}{}={}", packed.empty() ? "" : "&", PercentEncode(name), PercentEncode(text));
+  }
+  if (!packed.empty() && bytes + packed.size() <= kHeaderBytesMax) headers->emplace_back("Client-Metadata", packed);
+}
+
 // Parses "Name: value" lines up to an empty line, then the data.
 Result<Value> ParsePart(std::string_view part, Sender sender) {
   http::Headers headers;
@@ -174,6 +188,7 @@ http::Headers HeadersOf(const Value& value) {
     headers.emplace_back("Link", fmt::format("</buckets/{}/keys/{}>; riaktag=\"{}\"", PercentEncode(link.bucket),
                                              PercentEncode(link.key), PercentEncode(link.tag)));
   }
+  RepeatWhatProxiesDrop(&headers);
   return headers;
 }
 

@@ -149,11 +149,11 @@ class RedisImporter {
     return Fail(reply.error().code, reply.error().message + (silent ? " with --redis-port" : ""));
   }
 
-  // The source often has the usual port on the node's machine. No node has a run_id.
+  // The source often has the usual port on the node's machine. No node has a run_id, or refuses INFO.
   Status CheckIsNode(RedisClient& target, int database) {
     const auto info = Ask(target, database, {"INFO", "server"});
     if (!info) return Fail(info.error());
-    if (FieldOfInfo(info->text, "run_id").empty()) return {};
+    if (info->kind == RedisReply::Kind::kText && FieldOfInfo(info->text, "run_id").empty()) return {};
     return Fail(Errc::kInvalidArgument,
                 fmt::format("the port {} at {} is that of a Redis server, not of the node: name the node's with "
                             "--redis-port",
@@ -178,10 +178,14 @@ class RedisImporter {
       const auto same = IsSameSource(database);
       if (!same) return Fail(same.error());
       if (*same || (cursor == "0" && of_reply == source_connection_)) return reply;
-      if (++listing_restarts_ > kListingRestartsMax)
-        return Fail(Errc::kCorrupt, "the source keeps ending the connection that lists its keys");
-      Report(fmt::format("The source may have restarted, so database {} is listed again; keys may be counted twice.",
-                         database));
+      const char* advice = source_run_.empty() ? "; allow the user INFO (+info), which shows whether it has" : "";
+      if (++listing_restarts_ > kListingRestartsMax) {
+        return Fail(Errc::kCorrupt,
+                    fmt::format("the source keeps ending the connection that lists its keys, and may have restarted{}",
+                                advice));
+      }
+      Report(fmt::format("The source may have restarted{}. Database {} is listed again; keys may be counted twice.",
+                         advice, database));
       cursor = "0";
     }
   }

@@ -31,6 +31,11 @@ std::string TextOf(uint64_t cursor) {
   return number.substr(sizeof(cursor) - kPositionInKeyBytes);
 }
 
+std::string PositionOf(std::string_view key) {
+  constexpr int kRest = kCursorBits - kSlotBits;
+  return TextOf((uint64_t{SlotOf(key)} << kRest) | (HashOf(key).high & ((uint64_t{1} << kRest) - 1)));
+}
+
 constexpr std::string_view kScriptsName = "scripts";
 
 // Of 0 to kScriptsDatabase, as std::to_string writes it.
@@ -60,14 +65,14 @@ bool IsRedisKey(const ObjectKey& key) { return key.type == kBucketType && key.bu
 std::string BucketOf(int database) { return std::string(1, kPositionInKeyMark) + std::to_string(database); }
 
 ObjectKey ObjectOf(int database, std::string_view key) {
-  constexpr int kRest = kCursorBits - kSlotBits;
-  const uint64_t cursor = (uint64_t{SlotOf(key)} << kRest) | (HashOf(key).high & ((uint64_t{1} << kRest) - 1));
-  return {std::string(kBucketType), BucketOf(database), TextOf(cursor).append(key)};
+  return {std::string(kBucketType), BucketOf(database), PositionOf(key).append(key)};
 }
 
 std::string_view KeyIn(std::string_view object_key) {
   return object_key.substr(std::min(kPositionInKeyBytes, object_key.size()));
 }
+
+bool HasPositionOfItsKey(std::string_view object_key) { return object_key.starts_with(PositionOf(KeyIn(object_key))); }
 
 uint64_t CursorAt(std::string_view object_key) {
   uint64_t cursor = 0;
@@ -114,10 +119,8 @@ ObjectKey StoredName(const ObjectKey& given) {
 ObjectKey GivenName(const ObjectKey& stored) {
   const auto database = DatabaseIn(stored.type, stored.bucket);
   if (!database) return {stored.type, GivenBucketName(stored.type, stored.bucket), stored.key};
-  const std::string_view name = KeyIn(stored.key);
-  // The other APIs can write an object there that no client of Redis can name.
-  if (ObjectOf(*database, name) != stored) return {stored.type, LiteralBucketName(stored.bucket), stored.key};
-  return {stored.type, GivenBucketName(stored.type, stored.bucket), std::string(name)};
+  if (!HasPositionOfItsKey(stored.key)) return {stored.type, LiteralBucketName(stored.bucket), stored.key};
+  return {stored.type, GivenBucketName(stored.type, stored.bucket), std::string(KeyIn(stored.key))};
 }
 
 }  // namespace dynamo::redis

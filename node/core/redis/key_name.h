@@ -27,6 +27,8 @@ std::string BucketOf(int database);
 ObjectKey ObjectOf(int database, std::string_view key);
 // The key in the name of an object in such a bucket.
 std::string_view KeyIn(std::string_view object_key);
+// False for an object there that another API has written without the position of its name: no command reaches it.
+bool HasPositionOfItsKey(std::string_view object_key);
 
 // The first bits of the position as a number below 2^48, which a JavaScript number can hold exactly.
 uint64_t CursorAt(std::string_view object_key);

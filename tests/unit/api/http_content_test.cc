@@ -51,6 +51,21 @@ TEST_F(HttpApiTest, SendsRepeatedMetadataInFull) {
   EXPECT_EQ(ContentFromHttp(std::move(back)).value().indexes, sibling.content.indexes);
 }
 
+TEST(ContentFromHttp, TakesPackedMetadataOnceWhetherOrNotAProxyHasDroppedItsHeaders) {
+  HttpRequest request(verb::put, "/", 11);
+  request.set(http::field::content_type, "text/plain");
+  request.insert("X-Riak-Meta-Color", "red");
+  request.insert("Client-Metadata", "X-Riak-Meta-%2Anote=%250A&x-riak-index-a_int=1&x-riak-index-a_int=2");
+  const Content dropped = ContentFromHttp(request).value();
+  EXPECT_EQ(dropped.user_metadata, (HeaderList{{"Color", "red"}, {"note", "\n"}}));
+  EXPECT_EQ(dropped.indexes, (HeaderList{{"a_int", "1"}, {"a_int", "2"}}));
+  request.insert("X-Riak-Meta-*note", "%0A");
+  request.insert("X-Riak-Index-a_int", "1");
+  EXPECT_EQ(ContentFromHttp(request).value(), dropped);
+  request.set("Client-Metadata", "Authorization=x");
+  EXPECT_FALSE(ContentFromHttp(request));
+}
+
 TEST_F(HttpApiTest, SendsAnyMetadataWrittenByProtocolBuffers) {
   Sibling sibling = MakeSibling(1, "v");
   sibling.content.charset = "utf-8";

@@ -25,6 +25,17 @@ TEST(ObjectValue, HeadersCarryAnyMetadata) {
   EXPECT_FALSE(SameValue(*same, value));
 }
 
+TEST(ObjectValue, RepeatsTheHeadersThatProxiesDropWhileTheyFit) {
+  Value value;
+  value.metadata = {{"Color", "red"}};
+  EXPECT_EQ(HeadersOf(value).back().first, "X-Riak-Meta-Color");
+  value.metadata.emplace_back("user_id", "7");
+  value.metadata.emplace_back("note", "\n");
+  EXPECT_THAT(HeadersOf(value).back(), Pair("Client-Metadata", "X-Riak-Meta-user_id=7&X-Riak-Meta-%2Anote=%250A"));
+  value.metadata.emplace_back("long_one", std::string(40'000, 'x'));
+  EXPECT_EQ(HeadersOf(value).back().first, "X-Riak-Meta-long_one");
+}
+
 TEST(ObjectValue, ReadsTheHeadersOfRiak) {
   const auto value = ValueFrom({{"content-type", "text/plain; charset=\"UTF-8\""},
                                 {"Link", "</buckets/b>; rel=\"up\", </riak/b/a+key>; riaktag=\"friend\""},

@@ -145,6 +145,16 @@ TEST_F(RedisKeysTest, ImportsKeysIntoAnOrdinaryBucketByTheirNames) {
   EXPECT_TRUE(store_.objects.contains({"default", "copy", "greeting"}));
 }
 
+TEST_F(RedisKeysTest, ImportsTheBucketsOfAnotherTypeIntoTheDatabasesOfTheirNumbers) {
+  Value value;
+  value.data = "v";
+  const std::string lines = ToJson(StoredObject{{"siblings", "3", "back"}, {value}, "", {}}) + "\n" +
+                            ToJson(StoredObject{{"siblings", "carts", "ann"}, {value}, "", {}}) + "\n";
+  EXPECT_EQ(Run({"import", "-", "--into", "redis"}, lines).code, 0);
+  EXPECT_TRUE(store_.objects.contains(Stored(3, "back")));
+  EXPECT_TRUE(store_.objects.contains({"redis", "carts", "ann"}));
+}
+
 TEST_F(RedisKeysTest, ImportsNoHashOrSetIntoAnOrdinaryBucket) {
   std::string lines = Run({"export", "-", "--type", "redis"}).out;
   lines += ExportLineOf("ann", {"hset", "", "f", "v"}) + ExportLineOf("tags", {"sadd", "", "a"});
