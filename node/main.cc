@@ -16,6 +16,7 @@
 
 #include "common/base/small_file.h"
 #include "common/base/stop_signals.h"
+#include "node/adapter/allocator.h"
 #include "node/adapter/service_manager.h"
 #include "node/adapter/stderr_log.h"
 #include "node/config.h"
@@ -68,6 +69,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   RaiseDescriptorLimit();
+  ReturnFreedMemoryInTheBackground();
   const Logger log = MakeStderrLog(loaded->config.log_level);
   if (!loaded->unknown_variables.empty()) {
     log.Warn("settings_unknown variables={} doing=\"ignored; dynamo-node --help-all lists all settings\"",

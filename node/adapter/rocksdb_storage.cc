@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "node/adapter/allocator.h"
 #include "node/adapter/rocksdb_status.h"
 #include "node/adapter/rocksdb_tables.h"
 #include "node/env/space_need.h"
@@ -36,6 +37,13 @@ Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* 
   return error;
 }
 
+FoundValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb::Status& status,
+                        const rocksdb::Slice& value) {
+  if (status.ok()) return value.ToString();
+  if (status.IsNotFound()) return std::nullopt;
+  return Fail(ReadError(store, status, "read ", family));
+}
+
 // nullopt: the answer requires disk access.
 std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, ColumnFamily family, const Bytes& key) {
   rocksdb::ReadOptions options;
@@ -44,10 +52,41 @@ std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, Co
   Bytes prefixed;
   const rocksdb::Status status =
       store.db().Get(options, store.family(family), StoredKey(family, key, &prefixed), &value);
-  if (status.ok()) return FoundValue(Bytes(value.data(), value.size()));
-  if (status.IsNotFound()) return FoundValue(std::nullopt);
   if (status.IsIncomplete()) return std::nullopt;
-  return FoundValue(Fail(ReadError(store, status, "read ", family)));
+  return ValueOrError(store, family, status, value);
+}
+
+// RocksDB holds the blocks of all keys of a MultiGet at once. So a batch grows only while the values are small.
+std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, const std::vector<Bytes>& keys,
+                                   size_t max_bytes) {
+  constexpr size_t kBatchMax = 32, kBatchedValueBytesMax = 256u << 10;
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;  // As for a scan.
+  std::vector<FoundValue> found;
+  size_t bytes = 0, largest = 0, batch = 1;
+  do {
+    const size_t count = std::min(batch, keys.size() - found.size());
+    std::vector<Bytes> prefixed(count);
+    std::vector<rocksdb::Slice> stored(count);
+    for (size_t i = 0; i < count; ++i) stored[i] = StoredKey(family, keys[found.size() + i], &prefixed[i]);
+    std::vector<rocksdb::PinnableSlice> values(count);
+    std::vector<rocksdb::Status> statuses(count);
+    store.db().MultiGet(options, store.family(family), count, stored.data(), values.data(), statuses.data(),
+                        /*sorted_input=*/true);
+    // After an error RocksDB gives it to other keys of the batch, too, or leaves them unread.
+    const auto failed = [](const rocksdb::Status& status) { return !status.ok() && !status.IsNotFound(); };
+    if (count > 1 && std::ranges::any_of(statuses, failed)) {
+      largest = SIZE_MAX;
+    } else {
+      for (size_t i = 0; i < count; ++i) {
+        bytes += values[i].size();
+        largest = std::max(largest, values[i].size());
+        found.push_back(ValueOrError(store, family, statuses[i], values[i]));
+      }
+    }
+    batch = largest > kBatchedValueBytesMax ? 1 : std::min(2 * batch, kBatchMax);
+  } while (found.size() < keys.size() && bytes < max_bytes);
+  return found;
 }
 
 struct ScanRange {
@@ -119,6 +158,7 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
     mailbox_->Expect();
     asio::post(store_->readers(),
                [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
+                 UseArenaOfReaders();
                  mailbox->AwaitShard(kReadAheadBytesMax);
                  *answer = read(*store);
                  const size_t bytes = BytesOfAnswer(*answer);
@@ -134,6 +174,14 @@ Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
     std::optional<FoundValue> found = Lookup(store, rocksdb::kReadAllTier, family, key);
     return found ? std::move(*found) : FoundValue(Fail(Errc::kStorage, "incomplete read from RocksDB"));
   });
+}
+
+Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
+  Result<std::vector<FoundValue>> found =
+      co_await OnReaders<std::vector<FoundValue>>([family, keys = std::move(keys), max_bytes](RocksdbStore& store) {
+        return LookUpMany(store, family, keys, max_bytes);
+      });
+  co_return *std::move(found);
 }
 
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,

@@ -63,6 +63,12 @@ bool ClientAuth::IsValid(const UserIdentity& identity) const {
   return user != nullptr && user->password == identity.password;
 }
 
+bool ClientAuth::HasGrants(const UserIdentity& identity) const {
+  const auto users = reloader_->users();
+  const User* user = users->Find(identity.name);
+  return user != nullptr && !user->grants.empty();
+}
+
 bool ClientAuth::Allows(const UserIdentity& identity, Permission permission, GrantTarget target) const {
   const auto users = reloader_->users();
   const User* user = users->Find(identity.name);

@@ -46,6 +46,7 @@ class ClientAuth {
   void CountFailure(Api api) { Of(failures_, api).Add(); }
 
   bool IsValid(const UserIdentity& user) const;
+  bool HasGrants(const UserIdentity& user) const;
   bool Allows(const UserIdentity& user, Permission permission, GrantTarget target) const;
   // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted.
   std::optional<std::string> Deny(Api api, const UserIdentity& user, Permission permission, GrantTarget target);

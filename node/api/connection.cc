@@ -54,8 +54,16 @@ Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
 Async<bool> Connection::Write(Bytes bytes, std::chrono::milliseconds timeout) {
   const size_t sent = stream_.SendNow(bytes);
   if (sent == bytes.size()) co_return true;
-  SetDeadline(timeout);
-  co_return !(co_await stream_.WriteAll(asio::buffer(bytes) + sent)).error;
+  co_return co_await WriteRest(std::string_view(bytes).substr(sent), timeout);
+}
+
+Async<bool> Connection::WriteRest(std::string_view bytes, std::chrono::milliseconds timeout) {
+  constexpr size_t kPieceBytes = 4u << 20;
+  for (size_t sent = 0; sent < bytes.size(); sent += kPieceBytes) {
+    SetDeadline(timeout);
+    if ((co_await stream_.WriteAll(asio::buffer(bytes.substr(sent, kPieceBytes)))).error) co_return false;
+  }
+  co_return true;
 }
 
 void Connection::EndSending(std::chrono::milliseconds timeout) {

@@ -62,8 +62,10 @@ class Connection {
   std::chrono::steady_clock::time_point deadline() const { return deadline_; }
   // Decides by the first byte whether the client uses TLS, and then runs the handshake. `tls` outlives this.
   Async<TlsStart> SecureIfAsked(TlsReloader* tls, ApiLimits limits);
-  // Sends all of it; what the socket does not take at once has `timeout` from now on. False: the connection has ended.
+  // Sends all of it. The client has `timeout` to take each 4 MiB. False: the connection has ended.
   Async<bool> Write(Bytes bytes, std::chrono::milliseconds timeout);
+  // The same for what ClientStream::SendNow has left. `bytes` outlive the call.
+  Async<bool> WriteRest(std::string_view bytes, std::chrono::milliseconds timeout);
   // After an error response, discards what the client is still sending, for at most `timeout`. Closing a
   // socket with unread bytes would reset the connection before the client reads the response.
   Async<> Linger(std::chrono::milliseconds timeout);

@@ -37,8 +37,10 @@ HttpResponse Resources() {
 }
 
 // The body is exactly "OK", without a newline, since clients compare it.
-HttpResponse Ping() {
+// An import judges by this date which keys have expired.
+HttpResponse Ping(const ApiEnv& env) {
   HttpResponse response = TextResponse(HttpStatus::ok, "OK");
+  if (env.redis != nullptr) response.set(boost::beast::http::field::date, HttpDate(env.redis->TrueTime()));
   response.body() = "OK";
   return response;
 }
@@ -113,7 +115,7 @@ Async<HttpAnswer> HttpApi::Answer(HttpRequest request) {
   using Kind = HttpRoute::Kind;
   switch (route.kind) {
     case Kind::kResources: co_return read ? Resources() : NoRead(method);
-    case Kind::kPing: co_return read ? Ping() : NoRead(method);
+    case Kind::kPing: co_return read ? Ping(env_) : NoRead(method);
     case Kind::kStats: co_return read ? Stats() : NoRead(method);
     case Kind::kObject:
     case Kind::kPreferenceList: co_return co_await AnswerObject(std::move(route), std::move(request));

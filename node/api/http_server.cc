@@ -76,7 +76,7 @@ std::optional<HttpResponse> RefuseHead(const HttpRequest& head) {
 
 // The status line and the header, with the time (RFC 9110, 6.6.1).
 std::string HeadOf(HttpResponse* response) {
-  response->set(http::field::date, HttpDate(WallMicrosNow()));
+  if (response->count(http::field::date) == 0) response->set(http::field::date, HttpDate(WallMicrosNow()));
   const unsigned version = response->version();
   std::string text = fmt::format("HTTP/{}.{} {} {}\r\n", version / 10, version % 10, response->result_int(),
                                  std::string_view(response->reason()));

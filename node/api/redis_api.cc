@@ -56,10 +56,10 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
     link->read_ended = Event(*link->env.scope);
     link->env.scope->Spawn(ReadAhead(link));
   }
-  link->connection->SetDeadline(link->env.limits.transfer_timeout);
-  const IoResult written = co_await stream.WriteAll(asio::buffer(replies) + sent);
+  const bool written =
+      co_await link->connection->WriteRest(std::string_view(replies).substr(sent), link->env.limits.transfer_timeout);
   link->writing = false;
-  co_return !written.error;
+  co_return written;
 }
 
 // Drops what the client is still sending: to close a socket with unread bytes would lose the last replies.

@@ -44,7 +44,9 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
   Group& group = groups_[found->second];
   group.writes |= type.writes();
   group.has_script |= type.Is(redis::SessionCommand::kEval);
-  group.returns_values |= redis::MayReturnValue(type, command);
+  const bool returns_value = redis::MayReturnValue(type, command);
+  group.repeats |= type.Has(redis::CommandType::kRepeats) || (returns_value && group.returns_values);
+  group.returns_values |= returns_value;
   group.last = requests_.size();
   added.parts.push_back({found->second, group.count++});
   group.commands.push_back(std::move(command));
@@ -52,17 +54,20 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
 
 Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
   const redis::Rights denied = group->has_script ? client_->DeniedIn(group->key.database) : 0;
-  if (group->writes && group->returns_values) return SendWithRoomForReplies(group, denied);
+  if (group->repeats || (group->writes && group->returns_values)) return SendWithRoomForReplies(group, denied);
   return client_->keys.Run(group->key, std::move(group->commands), client_->protocol, denied);
 }
 
 // The reply to a write cannot be dropped, and its size is known only when the commands have run. So they take effect
-// only if the reply fits, and otherwise run again once there is memory for it.
+// only if the reply fits, and otherwise run again once there is memory for it. Reads that repeat a value do the same,
+// since to build their replies and drop them would hold the shard.
 Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, redis::Rights denied) {
   const std::vector<redis::Command> commands = std::move(group->commands);
+  constexpr size_t kReadBytesBuiltAtOnce = 1u << 20;
+  const size_t uncounted = group->writes ? BodyReservation::kFree : kReadBytesBuiltAtOnce;
   for (;;) {
-    Result<CommandsReply> reply = co_await client_->keys.Run(group->key, commands, client_->protocol, denied,
-                                                             group->reserved_bytes + BodyReservation::kFree);
+    Result<CommandsReply> reply =
+        co_await client_->keys.Run(group->key, commands, client_->protocol, denied, group->reserved_bytes + uncounted);
     if (!reply || reply->withheld_bytes == 0) co_return reply;
     const Status room = client_->replies.Take(reply->withheld_bytes - group->reserved_bytes);
     if (!room) co_return Fail(room.error());

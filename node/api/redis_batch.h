@@ -36,6 +36,7 @@ class RedisBatch {
     std::vector<redis::Reply> replies = {};
     size_t reserved_bytes = 0;  // Of the budget, for the replies, before the commands have run.
     bool writes = false, returns_values = false, has_script = false, too_large = false;
+    bool repeats = false;  // The replies can be many times as long as the key's value.
   };
   // Where the reply for one key of a request is.
   struct Part {

@@ -24,6 +24,12 @@ RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_
 
 bool RedisClient::authenticated() const { return env->auth == nullptr || (user && env->auth->IsValid(*user)); }
 
+std::optional<redis::Reply> RedisClient::RefuseSharedMemory() const {
+  if (!authenticated()) return redis::Reply::Error("NOAUTH Authentication required.");
+  if (env->auth == nullptr || (user && env->auth->HasGrants(*user))) return std::nullopt;
+  return redis::Reply::Error("NOPERM a user without grants may have 64 KiB of commands waiting");
+}
+
 std::optional<redis::Reply> RedisClient::Refuse(redis::Rights needed, int in_database) const {
   if (env->auth == nullptr || needed == 0) return std::nullopt;
   if (!user) return redis::Reply::Error("NOAUTH Authentication required.");

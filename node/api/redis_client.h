@@ -57,6 +57,8 @@ struct RedisClient {
 
   // Whether the client may send other commands than AUTH.
   bool authenticated() const;
+  // The error reply; nullopt: the client has logged in as a user with a grant, or need not.
+  std::optional<redis::Reply> RefuseSharedMemory() const;
   // The error reply, which is counted as a denial; nullopt: the user has these rights.
   std::optional<redis::Reply> Refuse(redis::Rights needed, int in_database) const;
   redis::Rights DeniedIn(int in_database) const;

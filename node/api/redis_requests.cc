@@ -156,7 +156,7 @@ redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest
 }
 
 redis::Reply RunWithoutKey(const RedisClient& client, redis::Command words) {
-  redis::Terms terms{client.env->clock->WallNow(), client.protocol, client.env->limits.object_bytes_max};
+  redis::Terms terms{client.env->redis->TrueTime(), client.protocol, client.env->limits.object_bytes_max};
   terms.thread_time = client.env->clock->thread_time();
   redis::KeyState none({}, terms.now);
   std::vector<redis::Command> commands;

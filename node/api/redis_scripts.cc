@@ -13,13 +13,16 @@ constexpr size_t kKnownScriptBytesMax = 2u << 20, kBytesOfAKnownScript = 128;
 constexpr std::chrono::minutes kScriptKnownFor{1};
 constexpr size_t kShaDigits = 40;
 // Some applications put their values into the text of EVAL, which is then used once.
-constexpr std::chrono::seconds kKeptAfterEval = std::chrono::hours(1), kKeptAfterUse = std::chrono::hours(30 * 24);
+constexpr std::chrono::seconds kKeptAfterEval = std::chrono::hours(1) + kScriptKnownFor;
+constexpr std::chrono::seconds kKeptAfterUse = std::chrono::hours(30 * 24);
 
 RedisKeyspace::Key KeyOfScript(std::string sha) { return {redis::kScriptsDatabase, std::move(sha)}; }
 
 redis::Command StoreScript(std::string text, std::chrono::seconds kept) {
   return {"set", "", std::move(text), "ex", std::to_string(kept.count())};
 }
+
+redis::Command RenewScript() { return {"expire", "", std::to_string(kKeptAfterUse.count())}; }
 
 }  // namespace
 
@@ -28,12 +31,12 @@ const RedisScripts::Known* RedisScripts::Recall(const std::string& sha, TimePoin
   return known == known_.end() || known->second.until <= now ? nullptr : &known->second;
 }
 
-void RedisScripts::Remember(std::string sha, std::string text, TimePoint now, bool only_here) {
+void RedisScripts::Remember(std::string sha, std::string text, TimePoint now, Stored stored) {
   const size_t bytes = text.size() + kBytesOfAKnownScript;
   if (bytes > kKnownScriptBytesMax) return;
   if (bytes_ + bytes > kKnownScriptBytesMax) *this = {};
   const bool is_new =
-      known_.insert_or_assign(std::move(sha), Known{std::move(text), now + kScriptKnownFor, only_here}).second;
+      known_.insert_or_assign(std::move(sha), Known{std::move(text), now + kScriptKnownFor, stored}).second;
   if (is_new) bytes_ += bytes;
 }
 
@@ -44,22 +47,23 @@ Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
   const RedisKeyspace keys(env);
   redis::Reply stored = co_await keys.RunOne(KeyOfScript(sha), StoreScript(text, kKeptAfterUse));
   if (stored.is_error()) co_return stored;
-  Remember(sha, std::move(text), env->clock->Now());
+  Remember(sha, std::move(text), env->clock->Now(), Stored::kAfterUse);
   co_return redis::Reply::Bulk(sha);
 }
 
 Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
   const std::string sha = redis::Sha1Hex(text);
   if (const Known* known = Recall(sha, env->clock->Now())) {
-    if (!stores || !known->only_here) co_return;
+    if (!stores || known->stored != Stored::kNot) co_return;
   } else if (redis::CheckScript(text, env->clock->thread_time())) {
     co_return;
   }
-  redis::Command store = StoreScript(text, kKeptAfterEval);
-  store.emplace_back("nx");
+  std::vector<redis::Command> store{StoreScript(text, kKeptAfterEval),
+                                    {"expire", "", std::to_string(kKeptAfterEval.count()), "gt"}};
+  store.front().emplace_back("nx");
   const RedisKeyspace keys(env);
-  if (stores) co_await keys.RunOne(KeyOfScript(sha), std::move(store));
-  Remember(sha, std::move(text), env->clock->Now(), /*only_here=*/!stores);
+  if (stores) static_cast<void>(co_await keys.Run(KeyOfScript(sha), std::move(store)));
+  Remember(sha, std::move(text), env->clock->Now(), stores ? Stored::kAfterEval : Stored::kNot);
 }
 
 redis::Reply RedisScripts::NoScript() { return redis::Reply::Error("NOSCRIPT No matching script. Please use EVAL."); }
@@ -67,16 +71,20 @@ redis::Reply RedisScripts::NoScript() { return redis::Reply::Error("NOSCRIPT No 
 Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (sha.size() != kShaDigits) co_return NoScript();
   sha = redis::LowerCase(sha);
-  if (const Known* known = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(known->text);
   const RedisKeyspace keys(env);
+  if (const Known* known = Recall(sha, env->clock->Now())) {
+    redis::Reply text = redis::Reply::Bulk(known->text);
+    if (known->stored != Stored::kAfterEval) co_return text;
+    known_.at(sha).stored = Stored::kAfterUse;
+    co_await keys.RunOne(KeyOfScript(sha), RenewScript());
+    co_return text;
+  }
   auto found = co_await keys.Run(KeyOfScript(sha), {{"get", ""}, {"ttl", ""}});
   if (!found) co_return RedisErrorOf(found.error());
   redis::Reply& text = found->replies[0];
   if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return NoScript();
-  if (found->replies[1].number() < kKeptAfterUse.count() / 2) {
-    co_await keys.RunOne(KeyOfScript(sha), {"expire", "", std::to_string(kKeptAfterUse.count())});
-  }
-  Remember(sha, text.text(), env->clock->Now());
+  if (found->replies[1].number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
+  Remember(sha, text.text(), env->clock->Now(), Stored::kAfterUse);
   co_return std::move(text);
 }
 

@@ -27,15 +27,17 @@ class RedisScripts {
   Async<redis::Reply> Flush(const ApiEnv* env);
 
  private:
+  // For how long this shard has tried to store a text.
+  enum class Stored : uint8_t { kNot, kAfterEval, kAfterUse };
   struct Known {
     std::string text;
     TimePoint until;
-    bool only_here = false;  // This shard has not tried to store it.
+    Stored stored = Stored::kNot;
   };
 
   // nullptr: it is not remembered.
   const Known* Recall(const std::string& sha, TimePoint now) const;
-  void Remember(std::string sha, std::string text, TimePoint now, bool only_here = false);
+  void Remember(std::string sha, std::string text, TimePoint now, Stored stored);
 
   std::map<std::string, Known> known_;
   size_t bytes_ = 0;

@@ -115,7 +115,7 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client) {
   return {
       {"Server", fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
                              "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-                             kRedisVersionText, 8 * sizeof(void*), client.env->clock->WallNow(), uptime.count(),
+                             kRedisVersionText, 8 * sizeof(void*), client.env->redis->TrueTime(), uptime.count(),
                              uptime.count() / kDaySeconds)},
       {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:0\r\n", figures.clients)},
       {"Memory", fmt::format("used_memory:{0}\r\nused_memory_human:{1:.2f}M\r\nused_memory_rss:{0}\r\nmaxmemory:0\r\n"
@@ -190,6 +190,9 @@ Reply ListCommands(const redis::Command& command) {
   }
   if (is("getkeys") && command.size() > 2) return KeysOfCommand({command.begin() + 2, command.end()});
   if (!is("info")) return UnknownSubcommand(command);
+  constexpr size_t kNamesMax = 1000;
+  if (command.size() - 2 > kNamesMax)
+    return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
   Reply entries = Reply::Array();
   for (size_t at = 2; at < command.size(); ++at) {
     const CommandType* type = redis::TypeOf(command[at]);

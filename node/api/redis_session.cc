@@ -63,11 +63,8 @@ redis::Reply RedisSession::NoRoom(std::string_view what) const {
 
 void RedisSession::Receive(std::string_view bytes) {
   if (overflow_ || ended()) return;
-  // The shared budget is for clients that have logged in.
-  if (reader_.bytes() + bytes.size() > BodyReservation::kFree && !client_.authenticated()) {
-    overflow_ = redis::Reply::Error("NOAUTH Authentication required.");
-    return;
-  }
+  if (room_.bytes() + bytes.size() > BodyReservation::kFree) overflow_ = client_.RefuseSharedMemory();
+  if (overflow_) return;
   reader_.Append(bytes);
   if (Reserve()) return;
   // The transaction gives way, so that its client can read why.
@@ -187,6 +184,8 @@ redis::Reply RedisSession::Queue(RedisRequest request) {
     transaction.bytes += BytesOfRequest(request);
     transaction.requests.push_back(std::move(request));
     if (!Reserve()) transaction.refusal = NoRoom("the transaction exceeds");
+    if (!transaction.refusal && room_.bytes() > BodyReservation::kFree)
+      transaction.refusal = client_.RefuseSharedMemory();
   }
   if (!transaction.refusal) return redis::Reply::Status("QUEUED");
   transaction.Abort();

@@ -40,6 +40,8 @@ class RedisHandler {
   // The key's first owner that is up runs what may write, so that a key behaves as in one Redis while the nodes agree
   // on who is up. The errors are those of RequestHandler; kQuorumUnmet and kTimeout: a write may still take effect.
   virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
+  // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
+  virtual WallMicros TrueTime() const = 0;
 };
 
 }  // namespace dynamo

@@ -64,6 +64,10 @@ class Storage {
   // the writes for which Write has resumed.
   virtual std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, const Bytes& key) = 0;
   virtual Async<Result<std::optional<Bytes>>> Get(ColumnFamily family, Bytes key) = 0;
+  // As Get for the first of `keys`, which ascend and are not empty; stops soon after the values have `max_bytes`.
+  // Unlike a scan it reads no block that only has other keys, and such a block is as large as its largest value.
+  virtual Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,
+                                                                   size_t max_bytes) = 0;
 
   // Returns the keys in [begin, end) in byte order, from one snapshot. An empty `end` is the end of the family.
   // Stops once `max_items` or `max_bytes` is reached, after at least one item; to continue, begin at the last

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes a node read many large strings at once: for listings, and when the strings expire together.
+"""Makes a node read large values: many strings for listings and when they expire together, and one set many times.
 
 usage: tests/compat/redis_memory.py BINARIES
 
@@ -55,13 +55,25 @@ def expire_together(node: Node) -> int:
     return growth_until(node, lambda: node.metric("dynamo_tombstones_reaped_total") >= expiring)
 
 
+def read_a_large_set_again_and_again(node: Node) -> int:
+    client, count = Client(ADDRESS), 500_000
+    for first in range(0, count, 10_000):
+        client.call(b"SADD", b"set", *(b"%d" % number for number in range(first, first + 10_000)))
+    with ThreadPoolExecutor(1) as pool:
+        sizes = pool.submit(lambda: {len(client.call(b"SMEMBERS", b"set")) for _ in range(10)})
+        growth = growth_until(node, sizes.done)
+    if sizes.result() != {count}:
+        raise SystemExit(f"SMEMBERS: {sizes.result()} members")
+    return growth
+
+
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     growths = []
-    for case in (list_at_once, expire_together):
+    for case in (list_at_once, expire_together, read_a_large_set_again_and_again):
         with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS], partitions=16, options=options) as cluster:
             growths.append(case(cluster.nodes[0]))
         print(f"{case.__name__}: the node grows by {growths[-1]} MiB; its budget is {BUDGET_MIB} MiB", flush=True)

@@ -59,6 +59,22 @@ std::vector<Bytes> Keys(const std::vector<KeyValue>& items) {
 
 TEST_P(StorageContract, MissingKeyIsNotFound) { EXPECT_EQ(Read(kMeta, "key"), std::nullopt); }
 
+TEST_P(StorageContract, GetManyFindsWhatGetFindsUntilItHasEnoughBytes) {
+  for (const ColumnFamily family : {kObjects, ColumnFamily::kNames}) {
+    std::vector<Bytes> keys;
+    WriteOps ops;
+    for (int i = 100; i < 200; ++i) {
+      keys.push_back(std::to_string(i));
+      if (i % 3 != 0) ops.push_back(PutOp(keys.back(), keys.back(), family));
+    }
+    Write(std::move(ops));
+    const auto values = harness_->Await(storage().GetMany(family, keys, 1000));
+    ASSERT_EQ(values.size(), keys.size());
+    for (size_t i = 0; i < keys.size(); ++i) EXPECT_EQ(values[i].value(), Read(family, keys[i]));
+    EXPECT_EQ(harness_->Await(storage().GetMany(family, keys, 1)).size(), 1u);
+  }
+}
+
 TEST_P(StorageContract, ReadsSeeCompletedWrites) {
   Write({PutOp("key", "one")});
   EXPECT_EQ(Read(kMeta, "key"), "one");

@@ -67,6 +67,26 @@ Async<Result<std::optional<Bytes>>> SimStorage::Get(ColumnFamily family, Bytes k
   co_return Look(family, key);
 }
 
+Async<std::vector<Result<std::optional<Bytes>>>> SimStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys,
+                                                                     size_t max_bytes) {
+  std::vector<Result<std::optional<Bytes>>> values;
+  uint64_t bytes = 0;
+  for (const Bytes& key : keys) {
+    std::optional<Bytes> value = Look(family, key);
+    bytes += value ? value->size() : 0;
+    values.emplace_back(std::move(value));
+    if (bytes >= max_bytes) break;
+  }
+  disk_->scanned_bytes(family) += bytes;
+  co_await WaitForDisk(bytes);
+  // One draw for all, as for a scan.
+  if (disk_->DrawReadError()) values.back() = Failure(family, ReadError());
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (disk_->EngineRefuses(family, keys[i])) values[i] = Failure(family, BadChecksum());
+  }
+  co_return values;
+}
+
 std::vector<KeyValue> SimStorage::Range(ColumnFamily family, const Bytes& begin, const Bytes& end, size_t max_items,
                                         size_t max_bytes) const {
   std::vector<KeyValue> items;

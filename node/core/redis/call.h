@@ -35,7 +35,11 @@ struct Step {
   bool has_read_all = false;  // So that all fields are written again.
   uint64_t added_fields = 0, added_bytes = 0;
   uint64_t memory_bytes = 0;  // The most that it was found to need.
+  uint64_t reply_bytes = 0;   // Of the commands that have run, and of a reply that MayReply has refused.
+  bool in_script = false;     // The replies go to a script, which has its own limits.
 
+  // Precedes a reply of at least so many bytes. False: the step's replies are dropped, so it need not be built.
+  bool MayReply(uint64_t bytes);
   // Precedes new fields. False: there is no memory for them. The step then fails whatever the command replies.
   bool MayAdd(uint64_t fields, uint64_t bytes);
 };

@@ -164,6 +164,12 @@ bool Step::MayAdd(uint64_t fields, uint64_t bytes) {
   return memory_bytes <= terms.memory_bytes_max;
 }
 
+bool Step::MayReply(uint64_t bytes) {
+  if (in_script || terms.reply_bytes_max == 0 || reply_bytes + bytes <= terms.reply_bytes_max) return true;
+  reply_bytes += bytes;
+  return false;
+}
+
 Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step) {
   using Needs = CommandType::Needs;
   step->has_read_all |= type.needs == Needs::kAll;
@@ -180,7 +186,6 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   Step step{terms, *key};
   std::vector<Reply> replies;
   replies.reserve(commands.size());
-  size_t bytes = 0;
   const size_t string_bytes = key->value().size();
   for (const Command& command : commands) {
     if (step.work > kStepWorkMax) {
@@ -190,6 +195,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
                               kStepWorkMax));
     }
     const CommandType* type = KeyCommandOf(command);
+    step.in_script = type != nullptr && (type->name == kScriptCommand || type->name == kReadOnlyScriptCommand);
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));
@@ -197,17 +203,18 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
     Status fits = CheckMemory(std::max(step.memory_bytes, grown), terms.memory_bytes_max);
     if (!fits) return Fail(std::move(fits.error()));
-    bytes += replies.back().bytes();
-    if (replies.size() > 1 && bytes > ReplyBytesMax(terms.value_bytes_max)) {
+    step.reply_bytes += replies.back().bytes();
+    if (replies.size() > 1 && step.reply_bytes > ReplyBytesMax(terms.value_bytes_max)) {
       return Fail(Errc::kTooLarge,
                   fmt::format("the replies to the commands of one key exceed the limit of {} bytes together, which "
                               "follows from object-bytes-max; the commands have changed nothing",
                               ReplyBytesMax(terms.value_bytes_max)));
     }
     if (type != nullptr && type->name == kUnchangedCommand && replies.back() != Reply::Ok()) break;
+    if (terms.reply_bytes_max != 0 && step.reply_bytes > terms.reply_bytes_max) replies.back() = {};
   }
   replies.resize(commands.size());
-  return Results{std::move(replies), std::move(step.unknown), bytes};
+  return Results{std::move(replies), std::move(step.unknown), step.reply_bytes};
 }
 
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) {

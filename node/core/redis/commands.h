@@ -86,6 +86,7 @@ struct CommandType {
     kOneKeyHere = 1 << 4,    // Its keys would have to change in one step, so only one is allowed.
     kBySha = 1 << 5,         // It names its script by the SHA-1.
     kInternal = 1 << 6,      // The API makes it of other commands; clients cannot send it.
+    kRepeats = 1 << 7,       // Its reply can have one field many times.
   };
 
   std::string_view name;  // In lower case.
@@ -156,12 +157,13 @@ struct Terms {
   uint64_t reap_generation = 0;
   Duration (*thread_time)() = nullptr;                           // See ScriptCall.
   size_t memory_bytes_max = std::numeric_limits<size_t>::max();  // For what the commands add; see CheckMemoryOfStep.
+  size_t reply_bytes_max = 0;  // Beyond it the replies are counted, and not kept. 0: no limit.
 };
 
 struct Results {
   std::vector<Reply> replies;
   std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
-  size_t bytes = 0;                       // Of the replies.
+  size_t bytes = 0;                       // Of the replies. Above Terms::reply_bytes_max the key must not be written.
 };
 
 // Runs the commands of one key in order, as one step. Returns the reply to each. kTooLarge: together they ask for too

@@ -169,6 +169,7 @@ Reply RandomFields(Call& call, Kind kind) {
   size_t bytes = 0;
   for (const auto* field : chosen) bytes += field->first.size() + (with_values ? field->second.value.size() : 0);
   if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call.terms.value_bytes_max);
+  if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply reply = Reply::Array();
   for (const auto* field : chosen) {
     if (!with_values) {
@@ -216,6 +217,7 @@ Reply HMGet(Call& call) {
     bytes += found.emplace_back(ViewOfField(call, call.words[at])).text.size();
   }
   if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call.terms.value_bytes_max);
+  if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply values = Reply::Array();
   for (const ReplyView& value : found) values.Add(value);
   return values;

@@ -1,5 +1,4 @@
-// Reads many keys at once. A read from disk costs a change of threads, so one scan gets all keys that lie close
-// together.
+// Reads many keys, page by page, since each read from disk costs a change of threads.
 #pragma once
 
 #include <functional>

@@ -65,6 +65,7 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   redis::Terms terms{now, request.protocol, parts.shard->config->object_bytes_max, request.denied, &object, some};
   terms.reap_generation = parts.replica->WatchedGeneration(partition);
   terms.thread_time = parts.shard->env.clock->thread_time();
+  terms.reply_bytes_max = request.reply_bytes_max;
   Result<redis::Results> results = redis::Run(request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
   if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max) {
@@ -561,6 +562,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
   // To read all fields here would take no less time.
   const bool whole = !redis::FieldsNeededBy(request.commands);
   const TimePoint until = whole ? deadline : shard.Now() + (deadline - shard.Now()) / 2;
+  const size_t room_of_client = request.reply_bytes_max;
   // The owner sends only a reply that this node has room for, so that replies do not pile up at either node.
   for (size_t expected = whole ? kDecodedFieldsFactor * key_bytes : 0;;) {
     Result<ValueRoom::Share> room = expected == 0 ? answer_room_.TakeGuess() : ValueRoom::Share();
@@ -578,6 +580,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
     }
     Result<CommandsReply> reply = DecodeForwardReply(request, std::move(*response));
     if (!reply || reply->withheld_bytes == 0) co_return reply;
+    if (room_of_client != 0 && reply->withheld_bytes > room_of_client) co_return reply;
     expected = reply->withheld_bytes;
   }
 }

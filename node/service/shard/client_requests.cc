@@ -117,6 +117,8 @@ Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
   return Dispatch(std::move(request), &Coordinator::Execute);
 }
 
+WallMicros ClientRequests::TrueTime() const { return shard_->context().TrueTime(); }
+
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (request.type.empty()) co_return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
   if (Status serving = CheckServing(); !serving) co_return Fail(std::move(serving.error()));

@@ -28,6 +28,7 @@ class ClientRequests : public RequestHandler, public DataHandler, public RedisHa
   Async<Result<FetchReply>> Fetch(FetchRequest request) override;
   Async<Result<UpdateReply>> Update(UpdateRequest request) override;
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override;
+  WallMicros TrueTime() const override;
   Async<Result<NamePage>> List(ListRequest request) override;
   Async<Result<BucketProperties>> GetProperties(std::string type, std::string bucket) override;
   Async<Status> SetProperties(std::string type, std::string bucket, BucketPropertiesChange change) override;

@@ -33,6 +33,7 @@ struct ServedClient : RedisHandler {
     request.options = options;
     return store->Execute(std::move(request));
   }
+  WallMicros TrueTime() const override { return store->TrueTime(); }
 
   RedisHandler* store;
   WriteOptions options;

@@ -27,6 +27,7 @@ class FakeRedisHandler : public RedisHandler {
     CopyOf(request.key) = std::move(after);
     co_return CommandsReply{std::move(results->replies), /*copies=*/3, std::move(results->unknown)};
   }
+  WallMicros TrueTime() const override { return redis::KeyCopy::kStart; }
 
   redis::KeyCopy& CopyOf(const ObjectKey& key) {
     return copies_.try_emplace(key, redis::KeyCopy{.actor = {1}, .value_bytes_max = 1u << 20}).first->second;

@@ -186,6 +186,52 @@ TEST_F(RedisSessionTest, ManyValuesAreAnsweredInAPipelineAndRefusedInOneReply) {
               EndsWith("the commands have changed nothing\r\n:1\r\n"));
 }
 
+TEST_F(RedisSessionTest, AReadThatRepeatsAValueHasRoomBeforeItsReplyIsKept) {
+  const std::string value(30'000, 'x');
+  Ask("SADD s " + value + "\r\nHSET h f " + value + "\r\nSET k " + value + "\r\n");
+  for (const std::string& read : {std::string("SRANDMEMBER s -100"), std::string("HRANDFIELD h -100 WITHVALUES"),
+                                  "HMGET h" + Repeated(" f", 100), "MGET" + Repeated(" k", 100)}) {
+    redis_.steps.clear();
+    EXPECT_GT(Ask(read + "\r\n").size(), 100 * value.size()) << read;
+    EXPECT_EQ(redis_.steps.size(), 2u) << read;
+    BodyReservation others(&answers_);
+    ASSERT_TRUE(others.Add(answers_.bytes_max() / 2));
+    EXPECT_THAT(Ask(read + "\r\n"), StartsWith("-TRYAGAIN")) << read;
+  }
+}
+
+TEST(RedisStep, CountsRepliesBeyondItsRoomWithoutKeepingThem) {
+  redis::KeyCopy copy{{1}};
+  copy.Do({{"hset", "", "f", std::string(1000, 'x')}});
+  redis::KeyState key(copy.object, /*now=*/0);
+  redis::Terms terms;
+  terms.reply_bytes_max = 1500;
+  const auto results = redis::Run({{"hmget", "", "f", "f"}, {"hget", "", "f"}}, terms, &key);
+  ASSERT_TRUE(results);
+  EXPECT_GE(results->bytes, 3000u);
+  for (const redis::Reply& reply : results->replies) EXPECT_LT(reply.bytes(), 1000u);
+}
+
+TEST_F(RedisSessionTest, CommandInfoTakesAThousandNames) {
+  EXPECT_THAT(Ask("COMMAND INFO" + Repeated(" get", 1000) + "\r\n"), StartsWith("*1000"));
+  EXPECT_THAT(Ask("COMMAND INFO" + Repeated(" get", 1001) + "\r\n"), StartsWith("-ERR COMMAND INFO takes"));
+}
+
+TEST_F(RedisSessionTest, EachUseOfAScriptRenewsItsText) {
+  const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha));
+  const auto seconds_left = [&stored] { return stored.Run({{"ttl", ""}}).value().replies.front().number(); };
+  stored.Do({{"set", "", "return 1", "ex", "100"}});
+  Ask("EVAL \"return 1\" 0\r\n");
+  EXPECT_GE(seconds_left(), 3600);
+  EXPECT_EQ(Ask("EVALSHA " + sha + " 0\r\n"), ":1\r\n");
+  EXPECT_GE(seconds_left(), 15 * 24 * 3600);
+}
+
+TEST_F(RedisSessionTest, TimeIsThatOfCommandsAndNotOfTheHost) {
+  EXPECT_THAT(Ask("TIME\r\n"), HasSubstr("\n1700000000\r"));
+}
+
 TEST_F(RedisSessionTest, OtherClientsHaveTurnsDuringALongTransaction) {
   std::string commands;
   for (int key = 0; key < 100; ++key) commands += fmt::format("INCR {}\r\n", key);

@@ -37,7 +37,9 @@ std::string UsersFile(const std::string& password) {
          "\n  grants:\n"
          "  - permissions: [riak_kv.get, riak_core.get_bucket]\n    on: {type: default, bucket: b}\n"
          "  - permissions: [riak_kv.put]\n    on: {type: default, bucket: w}\n"
-         "  - permissions: [riak_kv.get, riak_kv.put]\n    on: {type: redis, bucket: \"0\"}\n";
+         "  - permissions: [riak_kv.get, riak_kv.put]\n    on: {type: redis, bucket: \"0\"}\n"
+         "- name: idle\n  password_hash: " +
+         ToText(HashPassword(password, "salt", 10)) + "\n";
 }
 
 class UsersApiTest : public ::testing::Test {
@@ -194,6 +196,14 @@ TEST_F(UsersApiTest, ARedisClientGetsNoSharedMemoryBeforeItLogsIn) {
   const auto user = Connect();
   Expect(*user, "AUTH app sesame\r\n*7\r\n$4\r\nMSET\r\n" + pairs + "*7\r\n$4\r\nMSET\r\n" + pairs,
          "+OK\r\n+OK\r\n+OK\r\n");
+}
+
+TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSharedMemory) {
+  ServeRedisApi();
+  const auto client = Connect();
+  Expect(*client, "AUTH idle sesame\r\n", "+OK\r\n");
+  Expect(*client, "*2\r\n$4\r\nECHO\r\n$70000\r\n" + std::string(70'000, 'x') + "\r\n",
+         "-NOPERM a user without grants");
 }
 
 TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {

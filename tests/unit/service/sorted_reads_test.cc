@@ -70,23 +70,10 @@ TEST_F(ReadSortedTest, GoesOnWhereAPageIsFull) {
   for (const auto& [number, value] : Read(numbers, /*page_bytes=*/1)) EXPECT_EQ(value, Expected(number));
 }
 
-TEST_F(ReadSortedTest, DoesNotScanAmongLargeValues) {
-  struct CountingStorage : sim::SimStorage {
-    using SimStorage::SimStorage;
-    Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
-                                              size_t max_bytes) override {
-      ++scans;
-      return SimStorage::Scan(family, std::move(begin), std::move(end), max_items, max_bytes);
-    }
-    int scans = 0;
-  } storage(&world_, process_, &scope_, &disk_);
-  disk_.Apply({{WriteOp::Kind::kPut, ColumnFamily::kObjects, Key(1), Bytes(1u << 20, 'x')}});
-  int found = 0;
-  const auto count = [&](size_t, const Result<std::optional<Bytes>>& value) { found += value && *value ? 1 : 0; };
-  EXPECT_TRUE(
-      world_.Await(scope_, ReadSorted(&storage, ColumnFamily::kObjects, {Key(1), Key(2), Key(4)}, 1000, count)));
-  EXPECT_EQ(found, 3);
-  EXPECT_EQ(storage.scans, 0);
+TEST_F(ReadSortedTest, ReadsNoValueOfAnotherKey) {
+  disk_.Apply({{WriteOp::Kind::kPut, ColumnFamily::kObjects, Key(3), Bytes(1u << 20, 'x')}});
+  Read({1, 2, 4, 5});
+  EXPECT_LT(disk_.scanned_bytes(ColumnFamily::kObjects), 1000u);
 }
 
 TEST_F(ReadSortedTest, ReportsOnlyDamagedValues) {
