@@ -201,8 +201,8 @@ TEST_F(RedisSessionTest, AReadThatRepeatsAValueHasRoomBeforeItsReplyIsKept) {
 }
 
 TEST(RedisStep, CountsRepliesBeyondItsRoomWithoutKeepingThem) {
-  redis::KeyCopy copy{{1}};
-  copy.Do({{"hset", "", "f", std::string(1000, 'x')}});
+  redis::KeyCopy copy{.actor = {1}, .value_bytes_max = 2000};
+  ASSERT_EQ(copy.Do({{"hset", "", "f", std::string(1000, 'x')}}), ":1\r\n");
   redis::KeyState key(copy.object, /*now=*/0);
   redis::Terms terms;
   terms.reply_bytes_max = 1500;
@@ -300,7 +300,8 @@ TEST_F(RedisSessionTest, ScriptsAreCheckedAndExpire) {
   EXPECT_THAT(Ask("SCRIPT LOAD \"this is no lua\"\r\n"), StartsWith("-ERR"));
   Ask("EVAL \"return 1\" 0\r\n");
   const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
-  EXPECT_EQ(redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha)).Do({{"ttl", ""}}), ":3600\r\n");
+  EXPECT_EQ(redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha)).Do({{"ttl", ""}}), ":3660\r\n")
+      << "an hour, and the minute in which the shard does not store it again";
   EXPECT_EQ(Ask("EVALSHA " + sha + " 0\r\n"), ":1\r\n");
 }
 
