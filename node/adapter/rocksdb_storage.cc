@@ -27,11 +27,12 @@ size_t BytesOfAnswer(const Answer& /*answer*/) {
   return 0;
 }
 
-// Records a damaged table, so that the next start drops it.
+// Records a damaged table, so that the next start drops it. An object is repaired by writing it again. But the records
+// of a large value are scanned, which reads the damaged block until the table is gone: that cannot wait for a start.
 Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* tried, ColumnFamily family) {
   Error error = ToError(status, tried + store.family(family)->GetName());
   if (IsDamage(status)) {
-    store.damage().Note(status);
+    if (store.damage().Note(status) && family == ColumnFamily::kElements) store.health().Stop(error.message);
     error.code = Errc::kCorrupt;
   }
   return error;
@@ -63,7 +64,8 @@ std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, con
   rocksdb::ReadOptions options;
   options.fill_cache = false;  // As for a scan.
   std::vector<FoundValue> found;
-  size_t bytes = 0, largest = 0, batch = 1;
+  size_t bytes = 0, batch = 1;
+  bool one_by_one = false;
   do {
     const size_t count = std::min(batch, keys.size() - found.size());
     std::vector<Bytes> prefixed(count);
@@ -76,15 +78,15 @@ std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, con
     // After an error RocksDB gives it to other keys of the batch, too, or leaves them unread.
     const auto failed = [](const rocksdb::Status& status) { return !status.ok() && !status.IsNotFound(); };
     if (count > 1 && std::ranges::any_of(statuses, failed)) {
-      largest = SIZE_MAX;
+      one_by_one = true;
     } else {
       for (size_t i = 0; i < count; ++i) {
         bytes += values[i].size();
-        largest = std::max(largest, values[i].size());
+        one_by_one = one_by_one || values[i].size() > kBatchedValueBytesMax;
         found.push_back(ValueOrError(store, family, statuses[i], values[i]));
       }
     }
-    batch = largest > kBatchedValueBytesMax ? 1 : std::min(2 * batch, kBatchMax);
+    batch = one_by_one ? 1 : std::min(2 * batch, kBatchMax);
   } while (found.size() < keys.size() && bytes < max_bytes);
   return found;
 }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <set>
+#include <span>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -221,6 +222,14 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
       if (disk_->fail_reads) return IOStatus::IOError("injected read failure");
       if (disk_->HasBadSector(path_, offset, size)) return Unreadable("While pread offset", path_);
       return target()->Read(offset, size, options, result, scratch, debug);
+    }
+    // By Read, one after the other. The wrapper would ask the real file.
+    IOStatus MultiRead(rocksdb::FSReadRequest* requests, size_t count, const rocksdb::IOOptions& options,
+                       rocksdb::IODebugContext* debug) override {
+      for (rocksdb::FSReadRequest& one : std::span(requests, count)) {
+        one.status = Read(one.offset, one.len, options, &one.result, one.scratch, debug);
+      }
+      return IOStatus::OK();
     }
 
    private:

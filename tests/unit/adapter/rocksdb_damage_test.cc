@@ -132,6 +132,34 @@ TEST_P(RocksdbDamage, KeepsNewerWritesOverABadBlock) {
   EXPECT_TRUE(Compact());
 }
 
+TEST_P(RocksdbDamage, OnlyTheKeysOfABadBlockFailInAReadOfMany) {
+  PutAll("v");
+  ASSERT_TRUE(Compact());
+  SpoilNewest();
+  std::vector<Bytes> keys(kKeys);
+  for (int i = 0; i < kKeys; ++i) keys[i] = Key(i);
+  const auto found = fixture_.shard().Run(fixture_.shard().storage().GetMany(ColumnFamily::kObjects, keys, SIZE_MAX));
+  ASSERT_EQ(found.size(), keys.size());
+  for (int i = 0; i < kKeys; ++i) EXPECT_EQ(found[i] && *found[i], Read(i) == "v") << i;
+  EXPECT_GE(CountOf("<corrupt>"), 1);
+  EXPECT_EQ(fixture_.stopped(), "") << "objects are repaired by writing them again";
+}
+
+TEST_P(RocksdbDamage, ABadBlockInTheRecordsOfLargeValuesEndsTheProcess) {
+  const auto scan = [this] {
+    return fixture_.shard().Run(fixture_.shard().storage().Scan(ColumnFamily::kElements, "", "", kKeys, SIZE_MAX));
+  };
+  PutAll("v", ColumnFamily::kElements);
+  ASSERT_TRUE(Compact(ColumnFamily::kElements));
+  SpoilNewest(ColumnFamily::kElements);
+  EXPECT_FALSE(scan());
+  EXPECT_THAT(fixture_.stopped(), ::testing::HasSubstr(".sst"));
+
+  ASSERT_TRUE(fixture_.Open());
+  EXPECT_TRUE(scan());
+  EXPECT_FALSE(fixture_.store().health().stopped());
+}
+
 TEST_P(RocksdbDamage, NeverDropsMetadata) {
   PutAll("v", ColumnFamily::kMeta);
   PutAll("v");
