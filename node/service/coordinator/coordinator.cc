@@ -115,8 +115,8 @@ NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except =
   return {};
 }
 
-// Members of the first release with Redis commands take only forwarded writes.
-bool MayPassReads(const DataPath& parts) {
+// Members of the first release with Redis commands take only forwarded writes, and run them.
+bool MayPassOn(const DataPath& parts) {
   return parts.replica->redis_format().Current() != redis::MetadataFormat::kFirst;
 }
 
@@ -474,7 +474,36 @@ Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WritePlan plan, Bucke
 Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest request, Origin origin) {
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
   if (reads) return Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin));
-  return Serve(Operation::kPut, key, origin, Write<Result<CommandsReply>>(key, std::move(request), origin));
+  const ClusterViewPtr& view = parts_.shard->view();
+  if (!origin.forwarded && view != nullptr && !view->intermediaries.empty()) {
+    return Serve(Operation::kPut, key, origin, Relay(key, std::move(request), origin));
+  }
+  const Origin taken_as = origin.purpose == peer::ForwardCommands::RELAY ? Origin{origin.deadline} : origin;
+  return Serve(Operation::kPut, key, origin, Write<Result<CommandsReply>>(key, std::move(request), taken_as));
+}
+
+Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest request, Origin origin) {
+  ShardContext& shard = *parts_.shard;
+  if (const NodeId intermediary = IntermediaryOf(*key)) {
+    shard.metrics->forwards.Add();
+    const SharedBytes body = EncodeForward(request, shard.env.random->rng().Next(), peer::ForwardCommands::RELAY);
+    Result<peer::Response> response = co_await parts_.peers->Ask(intermediary, body, origin.deadline);
+    if (response) co_return DecodeForwardReply(request, std::move(*response));
+    if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
+  }
+  co_return co_await Write<Result<CommandsReply>>(std::move(key), std::move(request), origin);
+}
+
+NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
+  ShardContext& shard = *parts_.shard;
+  const ClusterView& view = *shard.view();
+  if (view.intermediaries.empty() || shard.TypeOf(key.key) == nullptr || !MayPassOn(parts_)) return {};
+  const auto takes_writes = [&](NodeId node) {
+    return shard.TakesWrites(node) || (view.intermediaries.contains(node) && !view.refuse_writes.contains(node));
+  };
+  const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, takes_writes));
+  const auto found = view.intermediaries.find(runner);
+  return found == view.intermediaries.end() ? NodeId() : found->second;
 }
 
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
@@ -497,7 +526,14 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (!needed || needed->random != 0) expired = co_await HasExpiredFields(parts_, key, now);
   if (expired) needed.emplace();
   if (needed) {
-    auto read = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline);
+    const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
+    auto read = co_await ReadSomeFields(parts_, key, *properties, *needed, deadline,
+                                        others_can ? IfLagging::kRefuse : IfLagging::kFetch);
+    if (may_pass && !read && read.error().code == Errc::kUnavailable) {
+      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline);
+      if (reply) co_return *std::move(reply);
+      read = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
+    }
     if (!read) co_return Fail(std::move(read.error()));
     std::optional<Replica::SomeFields>& some = *read;
     // Another owner may have renewed it.
@@ -520,12 +556,14 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     // That owner may wait for room of its own, which a read that it has passed to this node holds.
     *room = {};
     const size_t key_bytes = found->withheld_bytes;
-    if (auto reply = co_await PassRead(found->large_at, request, key_bytes, deadline)) co_return *std::move(reply);
+    const NodeId other = AnotherOwnerOf(*parts_.shard, *key, /*except=*/found->large_at);
+    const auto purpose = other ? peer::ForwardCommands::READ_IF_CURRENT : peer::ForwardCommands::RUN;
+    auto reply = co_await PassRead(found->large_at, request, key_bytes, deadline, purpose);
+    if (!reply) reply = co_await PassRead(other, request, key_bytes, deadline);
+    if (reply) co_return *std::move(reply);
     const size_t memory = redis::MemoryToReadAtMost(key_bytes);
-    if (memory > shard.config->step_memory_bytes_max && MayPassReads(parts_)) {
-      const NodeId other = AnotherOwnerOf(*parts_.shard, *key, /*except=*/found->large_at);
-      auto reply = co_await PassRead(other, request, key_bytes, deadline);
-      co_return reply ? *std::move(reply) : Fail(Errc::kTimeout, "timeout: no owner of this large key has answered");
+    if (memory > shard.config->step_memory_bytes_max && MayPassOn(parts_)) {
+      co_return Fail(Errc::kTimeout, "timeout: no owner of this large key has answered");
     }
     room = co_await room_.Await(memory, deadline);
     if (!room) co_return Fail(room.error());
@@ -555,9 +593,10 @@ Async<Result<ReadState>> Coordinator::ReadInRoom(KeyPtr key, BucketProperties pr
 }
 
 Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, CommandsRequest request,
-                                                                  size_t key_bytes, TimePoint deadline) {
+                                                                  size_t key_bytes, TimePoint deadline,
+                                                                  peer::ForwardCommands::Purpose purpose) {
   ShardContext& shard = *parts_.shard;
-  if (!owner || owner == shard.self || !MayPassReads(parts_)) co_return std::nullopt;
+  if (!owner || owner == shard.self || !MayPassOn(parts_)) co_return std::nullopt;
   shard.metrics->forwards.Add();
   // To read all fields here would take no less time.
   const bool whole = !redis::FieldsNeededBy(request.commands);
@@ -571,7 +610,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
     request.reply_bytes_max = room->bytes() + room->bytes() / 2;
     // Without a number, since a read may run twice.
     Result<peer::Response> response =
-        co_await parts_.peers->Ask(owner, EncodeForward(request, /*request_id=*/0), until);
+        co_await parts_.peers->Ask(owner, EncodeForward(request, /*request_id=*/0, purpose), until);
     if (!response) {
       // Reading all fields would add to the load, or meet the same limit.
       const Errc code = response.error().code;
@@ -592,7 +631,9 @@ Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::ve
   co_return co_await room_.Await(*bytes, deadline);
 }
 
-bool Coordinator::RunsCommandsOf(const PlacedKey& key) const { return FirstOwnerOf(key) == parts_.shard->self; }
+bool Coordinator::RunsCommandsOf(const PlacedKey& key) const {
+  return FirstOwnerOf(key) == parts_.shard->self && !IntermediaryOf(key);
+}
 
 NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;

@@ -9,6 +9,7 @@
 #include "node/env/data_handler.h"
 #include "node/env/redis_handler.h"
 #include "node/env/request_handler.h"
+#include "node/protocol/peer.pb.h"
 #include "node/service/base/service_metrics.h"
 #include "node/service/coordinator/bucket_table.h"
 #include "node/service/coordinator/get_operation.h"
@@ -20,7 +21,8 @@ namespace dynamo {
 // Where a request comes from and when it ends.
 struct Origin {
   TimePoint deadline;
-  bool forwarded = false;  // By another node; it is not forwarded again.
+  bool forwarded = false;  // By another node; it is not forwarded again, unless that is its purpose.
+  peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
 };
 
 class Coordinator {
@@ -55,8 +57,9 @@ class Coordinator {
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
   // Lets an owner run commands that only read. nullopt: it has not. Half of the time is then left, unless they
   // read all fields. `key_bytes`: the size of the key; 0: unknown.
-  Async<std::optional<Result<CommandsReply>>> PassRead(NodeId owner, CommandsRequest request, size_t key_bytes,
-                                                       TimePoint deadline);
+  Async<std::optional<Result<CommandsReply>>> PassRead(
+      NodeId owner, CommandsRequest request, size_t key_bytes, TimePoint deadline,
+      peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
   // As ReadReplicas. If a replica has a larger object than `room` holds, waits for more room and reads again.
   Async<Result<ReadState>> ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
                                       ValueRoom::Share* room, TimePoint deadline);
@@ -67,6 +70,10 @@ class Coordinator {
   // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.
   template <class Reply, class Request>
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
+  // As Write, but through the intermediary, if the key's first owner has one.
+  Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
+  // The node that reaches the key's first owner, if this node does not; none: there is no need, or no such node.
+  NodeId IntermediaryOf(const PlacedKey& key) const;
   std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
   NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;

@@ -260,8 +260,9 @@ Result<UpdateReply> DecodeForwardReply(const UpdateRequest& request, peer::Respo
 
 // ---- Redis commands
 
-SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id) {
+SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id, peer::ForwardCommands::Purpose purpose) {
   peer::ForwardCommands forward;
+  forward.set_purpose(purpose);
   forward.set_request_id(request_id);
   ToProto(request.key, forward.mutable_key());
   for (const redis::Command& command : request.commands) {

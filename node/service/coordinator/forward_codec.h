@@ -13,7 +13,8 @@ namespace dynamo {
 SharedBytes EncodeForward(const PutRequest& request, uint64_t request_id);
 SharedBytes EncodeForward(const DeleteRequest& request, uint64_t request_id);
 SharedBytes EncodeForward(const UpdateRequest& request, uint64_t request_id);
-SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id);
+SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id,
+                          peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
 
 // kInvalidArgument, kCorrupt: malformed.
 Result<GetRequest> DecodeForward(const peer::ForwardGet& message);

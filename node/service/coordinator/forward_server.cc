@@ -47,7 +47,7 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
   // The answer must arrive before the forwarding node gives up.
   const TimePoint now = shard_->Now();
   const Duration margin = std::min(Duration(10'000), (deadline - now) / 10);
-  const Origin origin{deadline - margin, /*forwarded=*/true};
+  const Origin origin{deadline - margin, /*forwarded=*/true, request.forward_commands().purpose()};
   const uint64_t number = NumberOf(request);
   if (number == 0) {
     shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin, std::move(respond)));

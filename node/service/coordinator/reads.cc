@@ -216,11 +216,18 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
 
 Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
                                                                  BucketProperties properties,
-                                                                 redis::FieldsNeeded needed, TimePoint deadline) {
+                                                                 redis::FieldsNeeded needed, TimePoint deadline,
+                                                                 IfLagging if_lagging) {
   if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (!own || !own->has_records) co_return std::nullopt;
-  if (!co_await IsCurrent(parts, key, properties, deadline)) {
+  LaggingKeys& lagging = parts.replica->lagging();
+  const auto refuses = [&] {
+    return if_lagging == IfLagging::kRefuse && lagging.Has(key->position, parts.shard->Now());
+  };
+  if (refuses() || !co_await IsCurrent(parts, key, properties, deadline)) {
+    if (refuses()) co_return Fail(Errc::kUnavailable, "this node has missed changes of the key: ask another owner");
+    lagging.Add(key->position, parts.shard->Now());
     const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
     const bool busy =
         !caught_up && (caught_up.error().code == Errc::kOverloaded || caught_up.error().code == Errc::kTimeout);

@@ -31,9 +31,11 @@ Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, T
 // kReadOnly: this node is behind and its disk is full, so that nothing was fetched.
 Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
 // Some fields of a large hash or set, if this node owns it. nullopt: read the whole object. The errors are those of
-// Replica::ReadSomeFields.
+// Replica::ReadSomeFields, and with kRefuse kUnavailable: the key is one of the LaggingKeys, so ask another owner.
+enum class IfLagging : uint8_t { kFetch, kRefuse };
 Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
                                                                  BucketProperties properties,
-                                                                 redis::FieldsNeeded needed, TimePoint deadline);
+                                                                 redis::FieldsNeeded needed, TimePoint deadline,
+                                                                 IfLagging if_lagging);
 
 }  // namespace dynamo

@@ -28,6 +28,7 @@
 #include "node/service/replica/field_records.h"
 #include "node/service/replica/hint_store.h"
 #include "node/service/replica/key_locks.h"
+#include "node/service/replica/lagging_keys.h"
 #include "node/service/replica/names.h"
 #include "node/service/replica/reap_cuts.h"
 #include "node/service/replica/reap_generations.h"
@@ -221,6 +222,7 @@ class Replica {
   // Held while a large hash or set is fetched from other replicas.
   KeyLocks& fetches() { return fetches_; }
   ValueRoom& fetch_room() { return fetch_room_; }
+  LaggingKeys& lagging() { return lagging_; }
   // Held while a counter, a set or a large hash is compared with other replicas.
   KeyLocks& comparisons() { return comparisons_; }
   ActorIds& actors() { return actors_; }
@@ -320,6 +322,7 @@ class Replica {
   KeyLocks locks_;
   KeyLocks comparisons_;
   KeyLocks fetches_;
+  LaggingKeys lagging_;
   std::set<std::pair<Hash128, NodeId>> references_waiting_;
   ObjectCache cache_;
   HintStore hints_;

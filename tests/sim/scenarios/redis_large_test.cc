@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,39 @@ class BusyHash : public TestCluster {
     for (size_t i = 0; i < answers_.size(); ++i) {
       EXPECT_EQ(Must(Await(Send({{"hget", "", fmt::format("new{}", i)}}))).replies.at(0), redis::Reply::Bulk("v"));
     }
+  }
+  // Each round adds a field at the first node, and reads it at the second one.
+  void WriteAndRead(int rounds, size_t writes_at, size_t reads_at) {
+    for (int round = 0; round < rounds; ++round) {
+      AskAt(writes_at);
+      Write(1);
+      AwaitAnswers();
+      AskAt(reads_at);
+      const redis::Command last{"hget", "", fmt::format("new{}", answers_.size() - 1)};
+      EXPECT_EQ(Must(Await(Send({last}))).replies.at(0), redis::Reply::Bulk("v"));
+    }
+  }
+  // Each of the nodes increments one field at the same moment. Returns their replies.
+  std::vector<int64_t> IncrementAt(const std::vector<size_t>& nodes) {
+    std::vector<Answer<Result<CommandsReply>>> begun;
+    for (const size_t node : nodes) {
+      AskAt(node);
+      begun.push_back(Begin(Send({{"hincrby", "", "count", "1"}})));
+    }
+    std::vector<int64_t> numbers;
+    for (const auto& answer : begun) {
+      EXPECT_TRUE(RunUntil([&] { return answer->has_value(); }));
+      numbers.push_back(Must(answer->value()).replies.at(0).view().number);
+    }
+    return numbers;
+  }
+  // Returns once both have found that only others reach the other one.
+  void CutLink(size_t one, size_t other) {
+    AwaitAnswers();
+    network().Cut(node(one).config().host, node(other).config().host);
+    network().Cut(node(other).config().host, node(one).config().host);
+    const auto knows = [&](size_t index) { return !node(index).service().view()->intermediaries.empty(); };
+    EXPECT_TRUE(RunUntil([&] { return knows(one) && knows(other); }));
   }
   void AwaitAnswers() {
     EXPECT_TRUE(
@@ -165,6 +199,40 @@ TEST(RedisLarge, AnOwnerWithAFullDiskCostsFewWholeHashes) {
       EXPECT_LE(WholesBeside(fill, 5), kWholesMax) << "full " << full << ", asked " << asked;
     }
   }
+}
+
+// The second owner gets no changes. Clients write and read at each owner, and at a node without a copy.
+uint64_t WholesBesideACutLink(std::string_view bug) {
+  const auto cut = [](BusyHash& hash) {
+    hash.CutLink(hash.at(0), hash.at(1));
+    for (const size_t writes_at : {0, 1, 2, 4}) {
+      for (const size_t reads_at : {0, 1, 2, 4}) hash.WriteAndRead(10, hash.at(writes_at), hash.at(reads_at));
+    }
+    hash.network().HealAll();
+  };
+  return WholesBeside(cut, 5, 0, bug);
+}
+
+TEST(RedisLarge, ACutLinkBetweenOwnersCostsFewWholeHashes) {
+  EXPECT_LE(WholesBesideACutLink(kNoBug), kWholesMax);
+  EXPECT_GT(WholesBesideACutLink("redis-lagging-owner-fetches"), 3 * kWholesMax);
+}
+
+bool GivesEachNumberOnceBesideACutLink(std::string_view bug) {
+  BusyHash hash(3, 0, bug);
+  hash.Fill();
+  hash.CutLink(hash.at(0), hash.at(1));
+  std::set<int64_t> numbers;
+  for (int round = 0; round < 100; ++round) {
+    for (const int64_t number : hash.IncrementAt({hash.at(0), hash.at(1), hash.at(2)})) numbers.insert(number);
+    hash.RunFor(std::chrono::milliseconds(200));
+  }
+  return numbers.size() == 300;
+}
+
+TEST(RedisLarge, OneOwnerRunsTheCommandsBesideACutLink) {
+  EXPECT_TRUE(GivesEachNumberOnceBesideACutLink(kNoBug));
+  EXPECT_FALSE(GivesEachNumberOnceBesideACutLink("redis-commands-not-relayed"));
 }
 
 TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {
