@@ -57,22 +57,23 @@ void ClientAuth::OnFailure(const Claim& claim) {
                       fmt::format("api={} client={}", kApiNames[static_cast<size_t>(claim.api)], claim.client));
 }
 
-bool ClientAuth::IsValid(const UserIdentity& identity) const {
-  const auto users = reloader_->users();
+std::shared_ptr<const User> ClientAuth::UserOf(const UserIdentity& identity) const {
+  auto users = reloader_->users();
   const User* user = users->Find(identity.name);
-  return user != nullptr && user->password == identity.password;
+  if (user == nullptr || user->password != identity.password) return nullptr;
+  return {std::move(users), user};
 }
 
+bool ClientAuth::IsValid(const UserIdentity& identity) const { return UserOf(identity) != nullptr; }
+
 bool ClientAuth::HasGrants(const UserIdentity& identity) const {
-  const auto users = reloader_->users();
-  const User* user = users->Find(identity.name);
+  const auto user = UserOf(identity);
   return user != nullptr && !user->grants.empty();
 }
 
 bool ClientAuth::Allows(const UserIdentity& identity, Permission permission, GrantTarget target) const {
-  const auto users = reloader_->users();
-  const User* user = users->Find(identity.name);
-  return user != nullptr && user->password == identity.password && user->May(permission, target);
+  const auto user = UserOf(identity);
+  return user != nullptr && user->May(permission, target);
 }
 
 std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identity, Permission permission,

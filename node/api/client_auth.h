@@ -62,6 +62,8 @@ class ClientAuth {
   ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaintext, Metrics* metrics, Logger log);
   static Counter& Of(const Counters& counters, Api api) { return *counters[static_cast<size_t>(api)]; }
   void OnFailure(const Claim& claim);
+  // nullptr: the user is gone, or has another password.
+  std::shared_ptr<const User> UserOf(const UserIdentity& identity) const;
 
   std::unique_ptr<UserReloader> reloader_;
   const bool allow_plaintext_;

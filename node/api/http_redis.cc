@@ -22,7 +22,6 @@
 #include "node/api/http_content.h"
 #include "node/api/http_objects.h"
 #include "node/api/riak_values.h"
-#include "node/api/wall_clock.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
@@ -128,12 +127,6 @@ Async<Result<ShownRedisKey>> ShowByCommands(const ApiEnv* env, ObjectKey key, si
   co_return Fail(Errc::kUnavailable, "clients keep changing the kind of the key; try again");
 }
 
-// By the clock that commands have used, since this node's may be wrong.
-WallMicros TimeOfReading(const Result<ShownRedisKey>& shown) {
-  if (shown && shown->expires_at_ms > 0) return static_cast<WallMicros>(shown->expires_at_ms - shown->ttl_ms) * 1000;
-  return WallMicrosNow();
-}
-
 // `now` only gives the time to live: a read returns no value that has expired.
 Result<ShownRedisKey> ShowObject(const Object& object, size_t limit, WallMicros now) {
   redis::KeyState key(object, /*now=*/0);
@@ -204,7 +197,7 @@ Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, siz
     co_return has_quorum ? TooLargeForAQuorum() : ResponseWithRedisKey(*by_commands, limit);
   }
   if (!reply) co_return ErrorResponse(reply.error());
-  const auto shown = ShowObject(reply->object, limit, TimeOfReading(by_commands));
+  const auto shown = ShowObject(reply->object, limit, env->redis->TrueTime());
   if (!shown) co_return ErrorResponse(shown.error());
   HttpResponse response = ResponseWithRedisKey(*shown, limit);
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));

@@ -15,7 +15,6 @@
 #include "common/base/text.h"
 #include "node/api/body_budget.h"
 #include "node/api/http_content.h"
-#include "node/api/wall_clock.h"
 
 namespace dynamo {
 namespace {
@@ -72,6 +71,11 @@ std::optional<HttpResponse> RefuseHead(const HttpRequest& head) {
   if (known) return std::nullopt;
   return TextResponse(HttpStatus::not_implemented,
                       "the only supported Transfer-Encoding is chunked; for a compressed object, use Content-Encoding");
+}
+
+WallMicros WallMicrosNow() {
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<WallMicros>(std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
 }
 
 // The status line and the header, with the time (RFC 9110, 6.6.1).

@@ -17,7 +17,7 @@ constexpr size_t kBufferMin = 4u << 10, kReadStep = 256u << 10;
 constexpr size_t kOtherBytesMax = ContextSigner::kContextBytesMax + (64u << 10);
 // Maximum size of metadata in a message with a value.
 constexpr size_t kMessageOverhead = 1u << 20;
-// Maximum size of messages of a client that is not authenticated yet.
+// Maximum size of messages of a client that is not authenticated yet, or whose user has no grants.
 constexpr size_t kUnauthenticatedBytesMax = 64u << 10;
 constexpr char kAuthenticateFirst[] = "Security is enabled, please authenticate first";
 
@@ -181,6 +181,10 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
     if (!length) {
       const std::string why = unauthenticated ? kAuthenticateFirst : length.error().message;
       co_return co_await RespondAndClose(std::move(connection), why, env.limits);
+    }
+    if (*length > kUnauthenticatedBytesMax && env.auth != nullptr && !session.HasGrants()) {
+      co_return co_await RespondAndClose(std::move(connection), "a user without grants may send messages of 64 KiB",
+                                         env.limits);
     }
     if (connection->refused())
       co_return co_await RespondAndClose(std::move(connection), kTooManyConnections, env.limits);

@@ -36,6 +36,8 @@ class PbSession {
   void SetUser(UserIdentity user) { user_ = std::move(user); }
   // Whether the client is authenticated as a user that still exists.
   bool HasUser() const;
+  // Whether that user has any grant.
+  bool HasGrants() const;
 
  private:
   template <class Request>

@@ -52,6 +52,8 @@ std::optional<std::string_view> NameOfUnsupported(uint8_t code) {
 
 bool PbSession::HasUser() const { return user_ && env_.auth->IsValid(*user_); }
 
+bool PbSession::HasGrants() const { return user_ && env_.auth->HasGrants(*user_); }
+
 std::optional<Bytes> PbSession::Refuse(Permission permission, GrantTarget target) const {
   if (env_.auth == nullptr) return std::nullopt;
   // PbSecurity has rejected requests without a user.

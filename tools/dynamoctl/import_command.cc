@@ -158,6 +158,7 @@ tl::unexpected<Error> NoExport(std::string_view first, uint64_t number, const Er
 Status ImportExport(const ImportArguments& arguments, LineReader& lines, const ReadShare& share, Importer& importer) {
   std::string text;
   ExportedCount count;
+  bool found = arguments.type.empty() && arguments.bucket.empty();
   for (bool first = true;;) {
     const auto more = lines.Next(&text);
     if (!more && !ConcernsOneLine(more.error())) return Fail(more.error());
@@ -168,12 +169,15 @@ Status ImportExport(const ImportArguments& arguments, LineReader& lines, const R
     auto line = more ? ParseExportLine(text) : Result<ExportLine>(Fail(more.error()));
     if (std::exchange(first, false) && !line) return NoExport(Trimmed(text), lines.number(), line.error());
     count.Add(line);
+    const auto* object = line ? std::get_if<StoredObject>(&*line) : nullptr;
+    found = found || (object != nullptr && IsSelected(arguments, object->name.type, object->name.bucket));
     const std::string where = fmt::format("line {}", lines.number());
     Status state = line ? ImportLine(arguments, where, text.size(), std::move(*line), importer)
                         : importer.AddFailure(more ? where : "", line.error().message);
     if (!state) return state;
   }
   if (count.IsPart()) importer.Report("The file has no first and no last line: it was taken as a part of an export.");
+  if (!found) importer.Report("The file has no object under this --type and --bucket.");
   return count.Finish();
 }
 

@@ -195,7 +195,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
                               kStepWorkMax));
     }
     const CommandType* type = KeyCommandOf(command);
-    step.in_script = type != nullptr && (type->name == kScriptCommand || type->name == kReadOnlyScriptCommand);
+    step.in_script = type != nullptr && type->Has(CommandType::kRunsScript);
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));

@@ -87,6 +87,7 @@ struct CommandType {
     kBySha = 1 << 5,         // It names its script by the SHA-1.
     kInternal = 1 << 6,      // The API makes it of other commands; clients cannot send it.
     kRepeats = 1 << 7,       // Its reply can have one field many times.
+    kRunsScript = 1 << 8,    // The replies of the commands that it calls go to a script.
   };
 
   std::string_view name;  // In lower case.

@@ -27,7 +27,7 @@ class FakeRedisHandler : public RedisHandler {
     CopyOf(request.key) = std::move(after);
     co_return CommandsReply{std::move(results->replies), /*copies=*/3, std::move(results->unknown)};
   }
-  WallMicros TrueTime() const override { return redis::KeyCopy::kStart; }
+  WallMicros TrueTime() const override { return true_time; }
 
   redis::KeyCopy& CopyOf(const ObjectKey& key) {
     return copies_.try_emplace(key, redis::KeyCopy{.actor = {1}, .value_bytes_max = 1u << 20}).first->second;
@@ -35,6 +35,7 @@ class FakeRedisHandler : public RedisHandler {
 
   std::vector<std::string> steps;  // The key and the number of commands.
   std::function<Status(const std::string& key)> before_step;
+  WallMicros true_time = redis::KeyCopy::kStart;
 
  private:
   std::map<ObjectKey, redis::KeyCopy> copies_;

@@ -70,7 +70,7 @@ TEST_F(HttpRedisTest, ReadsWithALowerQuorumThanCommandsHave) {
 // The clock of the commands is decades behind that of this machine.
 TEST_F(HttpRedisTest, JudgesExpiryByTheClockOfCommands) {
   redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(0, "k"));
-  stored.now = 1'000'000'000'000'000;
+  stored.now = redis_.true_time = 1'000'000'000'000'000;
   stored.Do({{"set", "", "text", "ex", "3600"}});
   HandlerHas(stored.object.siblings);
   const std::string shown = Ask(verb::get, "/redis/0/keys/k").body();

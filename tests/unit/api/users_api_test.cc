@@ -206,6 +206,26 @@ TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSharedMemory) {
          "-NOPERM a user without grants");
 }
 
+TEST_F(UsersApiTest, ARedisUserWithoutGrantsQueuesNoLargeTransaction) {
+  ServeRedisApi();
+  const auto client = Connect();
+  Expect(*client, "AUTH idle sesame\r\nMULTI\r\n", "+OK\r\n+OK\r\n");
+  std::string reply = "+QUEUED\r\n";
+  for (int sent = 0; sent < 100 && reply == "+QUEUED\r\n"; ++sent) {
+    ASSERT_TRUE(client->Send("ECHO " + std::string(1000, 'x') + "\r\n"));
+    for (reply.clear(); !reply.ends_with("\r\n");) reply += client->Read(1);
+  }
+  EXPECT_THAT(reply, StartsWith("-NOPERM a user without grants"));
+}
+
+TEST_F(UsersApiTest, APbUserWithoutGrantsGetsNoSharedMemory) {
+  ServePbApi(TlsMode::kOff, true);
+  const auto client = Connect();
+  Expect(*client, AuthFrame("idle", "sesame"), EncodePbFrame(PbCode::kAuthResp, ""));
+  Expect(*client, EncodePbFrame(PbCode::kPutReq, std::string(70'000, 'x')).substr(0, 100),
+         EncodePbError("a user without grants may send messages of 64 KiB"));
+}
+
 TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {
   ServeRedisApi();
   const auto client = Connect();

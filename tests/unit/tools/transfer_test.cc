@@ -255,6 +255,8 @@ TEST_F(TransferTest, MissingLinesOfAnExportAreReported) {
   EXPECT_THAT(part.err, HasSubstr("it was taken as a part of an export"));
   EXPECT_EQ(to_.objects, from_.objects);
   EXPECT_EQ(Import({"-"}, text + text).code, 0);
+  EXPECT_THAT(Import({"-", "--bucket", "cart"}, text).err, HasSubstr("no object under this --type and --bucket"));
+  EXPECT_THAT(Import({"-", "--bucket", "carts"}, text).err, ::testing::Not(HasSubstr("no object")));
   EXPECT_EQ(Import({"-"}, text.substr(0, text.rfind("{\"obj")) + text).code, 1);
   EXPECT_THAT(Import({"-"}, "{\n  \"format\": \"dynamo-export\"\n}\n").err, HasSubstr("jq -c"));
 }
