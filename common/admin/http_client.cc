@@ -200,6 +200,9 @@ Errc CodeOf(int status) {
     case 422: return Errc::kTooManySiblings;
     case 501: return Errc::kUnsupported;
     case 503: return Errc::kUnavailable;
+    // A proxy got no answer from the node, which may have got the request.
+    case 502:
+    case 504: return Errc::kTimeout;
     default: return Errc::kInternal;
   }
 }

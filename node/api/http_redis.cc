@@ -139,6 +139,13 @@ Result<ShownRedisKey> ShowObject(const Object& object, size_t limit, WallMicros 
   return ShownBy(std::move(results->replies), limit);
 }
 
+// The beginning of a text may end within a character, and is text all the same.
+std::string_view WithoutCutCharacter(std::string_view bytes) {
+  constexpr size_t kCharacterBytesMax = 4;
+  const size_t invalid = FindInvalidUtf8(bytes);
+  return invalid < bytes.size() && bytes.size() - invalid < kCharacterBytesMax ? bytes.substr(0, invalid) : bytes;
+}
+
 // JSON writes a control character as six bytes, and SETRANGE makes millions of them. So a response has only
 // `controls_left` more of these in its texts.
 std::string TextOrBase64(std::string_view bytes, ptrdiff_t* controls_left) {
@@ -155,9 +162,10 @@ std::string RedisKeyToJson(const ShownRedisKey& key, size_t limit) {
   ptrdiff_t controls_left = 64 << 10;
   std::string out = fmt::format(R"({{"kind":"{}",)", key.kind);
   if (key.is_string()) {
-    if (std::ssize(key.content.text()) < key.count) out += fmt::format(R"("bytes":{},)", key.count);
+    const bool is_part = std::ssize(key.content.text()) < key.count;
+    if (is_part) out += fmt::format(R"("bytes":{},)", key.count);
     out += R"("value":)";
-    out += TextOrBase64(key.content.text(), &controls_left);
+    out += TextOrBase64(is_part ? WithoutCutCharacter(key.content.text()) : key.content.text(), &controls_left);
   } else {
     const bool hash = key.kind == "hash";
     out += fmt::format(R"("count":{},"{}":[)", key.count, hash ? "fields" : "members");

@@ -244,6 +244,7 @@ void PrintCounts(const Settings& settings, const ImportCounts& counts) {
     json::object all{
         {"written", counts.written}, {"unchanged", counts.unchanged}, {"kept", counts.kept}, {"failed", counts.failed}};
     if (counts.expired > 0) all["expired"] = counts.expired;
+    if (counts.gone > 0) all["gone"] = counts.gone;
     *settings.out << json::serialize(all) << '\n';
     return;
   }
@@ -253,6 +254,8 @@ void PrintCounts(const Settings& settings, const ImportCounts& counts) {
     *settings.out << fmt::format("; {} have another value, and keep it (see --existing)", counts.kept);
   }
   if (counts.expired > 0) *settings.out << fmt::format("; {} have expired since the export", counts.expired);
+  if (counts.gone > 0)
+    *settings.out << fmt::format("; {} were deleted or have expired at the source meanwhile", counts.gone);
   if (counts.failed > 0) *settings.out << fmt::format("; {} failed", counts.failed);
   *settings.out << '\n';
 }

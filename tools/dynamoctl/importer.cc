@@ -129,7 +129,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
 
 Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
-    Done done{LineText(name), Written::kUnchanged, 0};
+    Done done{LineText(name), Written::kGone, 0};
     auto object = retries_.Run([&] { return ReadObject(*connections.source, name, datatype); });
     if (!object) {
       done.result = Fail(object.error());
@@ -184,6 +184,7 @@ void Importer::Take(const Done& done) {
       case Written::kUnchanged: ++counts_.unchanged; break;
       case Written::kKept: ++counts_.kept; break;
       case Written::kExpired: ++counts_.expired; break;
+      case Written::kGone: ++counts_.gone; break;
     }
     return;
   }

@@ -60,6 +60,7 @@ Status ListingParser::Take(const json::value& document) {
     const json::value* names = fields->if_contains(field);
     if (names == nullptr) continue;
     if (!names->is_array()) return Malformed();
+    may_end_ = !encoded || names->get_array().empty();
     for (const json::value& name : names->get_array()) {
       if (!name.is_string()) return Malformed();
       const std::string_view text = name.get_string();
@@ -70,8 +71,8 @@ Status ListingParser::Take(const json::value& document) {
 }
 
 Status ListingParser::Finish(bool complete) {
-  if (status_ && within_ && complete) return Malformed();
-  return status_;
+  if (!status_ || !complete || (may_end_ && !within_)) return status_;
+  return Fail(Errc::kUnavailable, "the listing has broken off before its end");
 }
 
 }  // namespace dynamo::ctl

@@ -63,6 +63,8 @@ Result<http::Answer> Check(Result<http::Answer> reply, std::initializer_list<int
   if (!reply || std::ranges::find(good, reply->status) != good.end()) return reply;
   std::string message(TrimNewline(reply->body));
   if (message.empty()) message = fmt::format("the node responded with HTTP status {}", reply->status);
+  // Nodes answer errors in plain text.
+  if (message.starts_with('<')) message = fmt::format("a proxy responded with HTTP status {}", reply->status);
   return Fail(admin::CodeOf(reply->status), std::move(message));
 }
 

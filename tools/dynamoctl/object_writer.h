@@ -20,6 +20,7 @@ enum class Written {
   kUnchanged,  // It has this value already.
   kKept,       // It has another value.
   kExpired,    // It is a key of Redis whose time to live has ended.
+  kGone,       // The source has listed it, and no longer has it.
 };
 
 // Every call can be repeated after an error, also if its outcome is unknown: it reads first, and writes what is

@@ -322,8 +322,8 @@ class RedisImporter {
   void Count(int database, const ImportedKey& key) {
     const auto name = [&] { return fmt::format("redis/{}/{}", database, LineText(key.name)); };
     switch (key.fate) {
-      case ImportedKey::Fate::kOpen:  // The import has stopped.
-      case ImportedKey::Fate::kGone: return;
+      case ImportedKey::Fate::kOpen: return;  // The import has stopped.
+      case ImportedKey::Fate::kGone: ++counts_->gone; return;
       case ImportedKey::Fate::kWritten: ++counts_->written; return;
       case ImportedKey::Fate::kUnchanged: ++counts_->unchanged; return;
       case ImportedKey::Fate::kKept: ++counts_->kept; return;

@@ -50,6 +50,9 @@ TEST_F(HttpRedisTest, GivesTheBeginningOfALargeStringAsAPage) {
   EXPECT_TRUE(Ask(verb::get, "/redis/0/keys/k?limit=1000").body() ==
               R"({"kind":"string","bytes":900000,"value":")" + std::string(256u << 10, 'v') + "\"}");
   EXPECT_GT(Ask(verb::get, "/redis/0/keys/k").body().size(), 900'000u);
+  const std::string before_the_cut((256u << 10) - 1, 'v');
+  redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"set", "", before_the_cut + "öl"}});
+  EXPECT_TRUE(Ask(verb::get, "/redis/0/keys/k?limit=1").body().ends_with('"' + before_the_cut + "\"}"));
 }
 
 TEST_F(HttpRedisTest, DoesNotReadALargeValueThatHasExpired) {

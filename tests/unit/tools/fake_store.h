@@ -43,11 +43,12 @@ class FakeStore {
 
   std::string endpoint() const { return node_.endpoint(); }
 
-  std::map<Key, std::multiset<Sibling>> objects;
-  std::map<Key, boost::json::value> data;  // Counters and sets.
-  std::map<std::string, bool> allow_mult;  // By TYPE/BUCKET; others as their type.
-  std::map<std::string, int> status;       // Of requests with this path.
-  int unavailable = 0;                     // How many requests get 503 next.
+  std::map<Key, std::multiset<Sibling>> objects;  // Without siblings: listed, but gone.
+  std::map<Key, boost::json::value> data;         // Counters and sets.
+  std::map<std::string, bool> allow_mult;         // By TYPE/BUCKET; others as their type.
+  std::map<std::string, int> status;              // Of requests with this path.
+  int unavailable = 0;                            // How many requests get the next status.
+  int unavailable_status = 503;
   int writes = 0;
   int n_val = 3;
   std::set<std::string> missing_types{"unknown"};
@@ -63,7 +64,7 @@ class FakeStore {
     if (!node_id.empty()) response.set_header("X-Dynamo-Coordinator", node_id);
     const auto failing = status.find(request.path);
     if (unavailable > 0 || failing != status.end()) {
-      response.status = failing != status.end() ? failing->second : 503;
+      response.status = failing != status.end() ? failing->second : unavailable_status;
       unavailable = std::max(unavailable - 1, 0);
       return response.set_content("out of order\n", "text/plain");
     }
@@ -135,18 +136,20 @@ class FakeStore {
     std::string body;
     const char* field = buckets ? "buckets" : "keys";
     const bool encoded = !is_riak && request.has_param("percent_encoded_names");
+    boost::json::object document;
+    if (encoded) document["percent_encoded_names"] = true;
     for (const std::string& name : names) {
-      boost::json::object document;
-      if (encoded) document["percent_encoded_names"] = true;
       document[field] = boost::json::array{boost::json::string(encoded ? PercentEncode(name) : name)};
       body += boost::json::serialize(document);
     }
+    document[field] = boost::json::array();
+    body += boost::json::serialize(document);
     response.set_content(body, "application/json");
   }
 
   void Get(const Key& key, httplib::Response& response) const {
     const auto found = objects.find(key);
-    if (found == objects.end()) {
+    if (found == objects.end() || found->second.empty()) {
       response.status = 404;
       return response.set_content("not found\n", "text/plain");
     }

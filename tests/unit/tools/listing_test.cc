@@ -44,7 +44,14 @@ TEST(ListingParser, ReportsErrorsAndTruncatedListings) {
   ASSERT_FALSE(stopped);
   EXPECT_EQ(stopped.error().code, Errc::kUnavailable);
   EXPECT_THAT(stopped.error().message, HasSubstr("timeout"));
-  for (const char* wrong : {"{\"keys\":[\"a\"", "[]", "{\"keys\":[1]}", "<html>"}) {
+  const std::string page = R"({"percent_encoded_names":true,"keys":["a"]})";
+  for (const std::string& cut : {std::string(), page, page.substr(0, 40)}) {
+    const Status parsed = ParseInPieces(cut, 5, &names);
+    ASSERT_FALSE(parsed) << cut;
+    EXPECT_EQ(parsed.error().code, Errc::kUnavailable);
+  }
+  EXPECT_TRUE(ParseInPieces(page + R"({"percent_encoded_names":true,"keys":[]})", 5, &names));
+  for (const char* wrong : {"[]", "{\"keys\":[1]}", "<html>"}) {
     const Status parsed = ParseInPieces(wrong, 5, &names);
     ASSERT_FALSE(parsed) << wrong;
     EXPECT_EQ(parsed.error().code, Errc::kCorrupt);

@@ -379,6 +379,22 @@ TEST_F(TransferTest, CopiesFromARunningNode) {
   EXPECT_EQ(Import({from_.endpoint()}).out, "Imported 0 objects; 500 were there already\n");
 }
 
+TEST_F(TransferTest, WhatTheSourceNoLongerHasIsCountedAsGone) {
+  from_.objects[{"default", "b", "k"}] = {};
+  EXPECT_EQ(Import({"http://" + from_.endpoint()}).out,
+            "Imported 0 objects; 1 were deleted or have expired at the source meanwhile\n");
+}
+
+TEST_F(TransferTest, ANodeBehindAProxyIsWaitedFor) {
+  for (const int status : {502, 504}) {
+    from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
+    from_.unavailable = 2;
+    from_.unavailable_status = status;
+    const Outcome exported = Export({"--type", "siblings", "--retry-seconds", "60"});
+    EXPECT_EQ(exported.code, 0) << exported.err;
+  }
+}
+
 TEST_F(TransferTest, UnsupportedObjectsDoNotStopACopy) {
   for (int i = 0; i < 150; ++i) {
     from_.objects[{"default", "carts", std::to_string(i)}] = {FakeStore::Sibling{"application/riak_counter", "5", {}}};
