@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -57,37 +58,53 @@ std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, Co
   return ValueOrError(store, family, status, value);
 }
 
-// RocksDB holds the blocks of all keys of a MultiGet at once. So a batch grows only while the values are small.
+// How many of the first keys lie in so few blocks that they may all be in memory. LZ4 expands a block 255 times at
+// most.
+size_t CountOfNeighbours(RocksdbStore& store, ColumnFamily family, std::span<const rocksdb::Slice> keys) {
+  constexpr uint64_t kCompressedBytesMax = 32u << 10;
+  size_t count = keys.size();
+  for (; count > 1; count /= 2) {
+    const rocksdb::Range range(keys.front(), keys[count - 1]);
+    uint64_t bytes = 0;
+    const bool known = store.db().GetApproximateSizes(store.family(family), &range, 1, &bytes).ok();
+    if (known && bytes <= kCompressedBytesMax) break;
+  }
+  return count;
+}
+
+// A MultiGet reads a block once for all its keys, but holds the blocks of all keys at once.
 std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, const std::vector<Bytes>& keys,
                                    size_t max_bytes) {
-  constexpr size_t kBatchMax = 32, kBatchedValueBytesMax = 256u << 10;
+  constexpr size_t kBatchMax = 32, kBatchedValuesBytesMax = 1u << 20;
   rocksdb::ReadOptions options;
   options.fill_cache = false;  // As for a scan.
+  std::vector<Bytes> prefixed(keys.size());
+  std::vector<rocksdb::Slice> stored(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) stored[i] = StoredKey(family, keys[i], &prefixed[i]);
   std::vector<FoundValue> found;
-  size_t bytes = 0, batch = 1;
-  bool one_by_one = false;
-  do {
-    const size_t count = std::min(batch, keys.size() - found.size());
-    std::vector<Bytes> prefixed(count);
-    std::vector<rocksdb::Slice> stored(count);
-    for (size_t i = 0; i < count; ++i) stored[i] = StoredKey(family, keys[found.size() + i], &prefixed[i]);
+  size_t bytes = 0, batch = kBatchMax;
+  const auto wants_more = [&] { return found.size() < keys.size() && (found.empty() || bytes < max_bytes); };
+  while (wants_more()) {
+    const auto next = std::span(stored).subspan(found.size(), std::min(batch, keys.size() - found.size()));
+    const size_t count = CountOfNeighbours(store, family, next);
+    // For values in memtables, which it copies. The keys beyond the limit fail.
+    options.value_size_soft_limit = count > 1 ? kBatchedValuesBytesMax : UINT64_MAX;
     std::vector<rocksdb::PinnableSlice> values(count);
     std::vector<rocksdb::Status> statuses(count);
-    store.db().MultiGet(options, store.family(family), count, stored.data(), values.data(), statuses.data(),
+    store.db().MultiGet(options, store.family(family), count, next.data(), values.data(), statuses.data(),
                         /*sorted_input=*/true);
     // After an error RocksDB gives it to other keys of the batch, too, or leaves them unread.
     const auto failed = [](const rocksdb::Status& status) { return !status.ok() && !status.IsNotFound(); };
     if (count > 1 && std::ranges::any_of(statuses, failed)) {
-      one_by_one = true;
-    } else {
-      for (size_t i = 0; i < count; ++i) {
-        bytes += values[i].size();
-        one_by_one = one_by_one || values[i].size() > kBatchedValueBytesMax;
-        found.push_back(ValueOrError(store, family, statuses[i], values[i]));
-      }
+      batch = 1;
+      continue;
     }
-    batch = one_by_one ? 1 : std::min(2 * batch, kBatchMax);
-  } while (found.size() < keys.size() && bytes < max_bytes);
+    for (size_t i = 0; i < count && wants_more(); ++i) {
+      bytes += values[i].size();
+      found.push_back(ValueOrError(store, family, statuses[i], values[i]));
+    }
+    if (batch > 1) batch = std::min(2 * count, kBatchMax);
+  }
   return found;
 }
 

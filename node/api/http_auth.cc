@@ -1,9 +1,11 @@
 #include "node/api/http_auth.h"
 
 #include <boost/beast/core/string.hpp>
+#include <charconv>
 
 #include "common/base/mac.h"
 #include "common/base/text.h"
+#include "node/api/body_budget.h"
 #include "node/api/client_auth.h"
 #include "node/api/http_api.h"
 
@@ -34,6 +36,13 @@ HttpResponse UpgradeToTls() {
                    "Security is enabled and this server does not accept credentials over HTTP. Try HTTPS instead.");
   response.set(http::field::upgrade, "TLS/1.2, HTTP/1.1");
   return response;
+}
+
+bool MayHaveLargeBody(const HttpRequest& head) {
+  const std::string_view length = Trimmed(head[http::field::content_length]);
+  uint64_t bytes = 0;
+  std::from_chars(length.data(), length.data() + length.size(), bytes);
+  return head.chunked() || bytes > BodyReservation::kFree;
 }
 
 }  // namespace
@@ -116,7 +125,10 @@ Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* con
   }
   const HttpRoute route = ParseTarget(head->target());
   const auto permission = PermissionOf(route.kind, head->method());
-  if (!permission) co_return std::nullopt;
+  if (!permission) {
+    if (!MayHaveLargeBody(*head) || env->auth->HasGrants(login->user)) co_return std::nullopt;
+    co_return TextResponse(HttpStatus::forbidden, "a user without grants may send a body of 64 KiB");
+  }
   const auto denial = env->auth->Deny(kApi, login->user, *permission, {route.key.type, route.key.bucket});
   if (!denial) co_return std::nullopt;
   co_return TextResponse(HttpStatus::forbidden, *denial);

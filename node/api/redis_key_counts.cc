@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 #include <vector>
 
 #include "node/api/redis_keyspace.h"
@@ -10,11 +11,25 @@
 namespace dynamo {
 
 Async<Result<RedisKeyCounts::Counts>> RedisKeyCounts::Get(const ApiEnv* env) {
+  if (env->clock->Now() < good_until_) co_return counts_;
+  if (waiting_) {
+    Event done(*env->scope);
+    waiting_->push_back(&done);
+    co_await done.Wait();
+  } else {
+    waiting_.emplace();
+    counted_ = co_await Count(env);
+    const std::vector<Event*> others = *std::exchange(waiting_, std::nullopt);
+    for (Event* done : others) done->Set();
+  }
+  if (!counted_) co_return Fail(counted_.error());
+  co_return counts_;
+}
+
+Async<Status> RedisKeyCounts::Count(const ApiEnv* env) {
   constexpr int kRestPerCounting = 20;
   constexpr Duration kRestMax = std::chrono::seconds(10);
   const TimePoint began = env->clock->Now();
-  if (began < good_until_) co_return counts_;
-
   const RedisKeyspace keys(env);
   std::vector<Async<Result<RedisKeyspace::Names>>> calls;
   calls.reserve(redis::kDatabases);
@@ -30,7 +45,7 @@ Async<Result<RedisKeyCounts::Counts>> RedisKeyCounts::Get(const ApiEnv* env) {
   }
   const TimePoint now = env->clock->Now();
   good_until_ = now + std::min<Duration>(kRestMax, kRestPerCounting * (now - began));
-  co_return counts_;
+  co_return Status{};
 }
 
 }  // namespace dynamo

@@ -3,12 +3,15 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "node/api/api_env.h"
 #include "node/core/redis/key_name.h"
 #include "node/env/async.h"
+#include "node/env/scope.h"
 
 namespace dynamo {
 
@@ -18,13 +21,18 @@ class RedisKeyCounts {
  public:
   using Counts = std::array<uint64_t, redis::kDatabases>;
 
-  // Returns the last counts while counting again would take more than a small share of the time.
+  // Returns the last counts while counting again would take more than a small share of the time. Callers that
+  // come during a counting share it.
   Async<Result<Counts>> Get(const ApiEnv* env);
   // Of the last counting that has succeeded; zeros before the first.
   const Counts& last() const { return counts_; }
 
  private:
+  Async<Status> Count(const ApiEnv* env);
+
   Counts counts_{};
+  Status counted_;
+  std::optional<std::vector<Event*>> waiting_;  // nullopt: no counting is under way.
   TimePoint good_until_;
 };
 

@@ -209,6 +209,9 @@ Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   const TimePoint began = client->env->clock->Now();
   redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
   if (request->type->Is(SessionCommand::kEval) && reply.is_error()) co_await client->RestAfterScript(began);
+  if (reply.bytes() > kLongReplyBytes && client->replies.bytes() + reply.bytes() > BodyReservation::kFree) {
+    if (auto refusal = client->RefuseSharedMemory()) reply = *std::move(refusal);
+  }
   const Status room = reply.bytes() > kLongReplyBytes ? client->replies.Take(reply.bytes()) : Status();
   request->reply = room ? std::move(reply) : RedisErrorOf(room.error());
   // A transaction can have many of them.

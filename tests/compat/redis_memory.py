@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes a node read large values: many strings for listings and when they expire together, and one set many times.
+"""Makes a node read large values: many strings for listings and when they expire together, and sets; and many pages of names.
 
 usage: tests/compat/redis_memory.py BINARIES
 
@@ -9,6 +9,7 @@ Ends with 1 if the node grows by more than its memory budget meanwhile.
 from __future__ import annotations
 
 import pathlib
+import signal
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -46,6 +47,33 @@ def list_at_once(node: Node) -> int:
     return growth
 
 
+def list_large_strings_after_small_ones(node: Node) -> int:
+    client = Client(ADDRESS)
+    client.call(b"MSET", *(word for number in range(128) for word in (b"key%d" % number, b"1")))
+    for name in client.call(b"KEYS", b"*")[95:127]:
+        client.call(b"SETRANGE", name, b"9999999", b"x")
+    node.kill(signal.SIGTERM)
+    node.start()
+    wait_until(node.is_ready)
+    before = node.peak_mib()
+    if (keys := Client(ADDRESS).call(b"DBSIZE")) != 128:
+        raise SystemExit(f"DBSIZE: {keys!r}")
+    return node.peak_mib() - before
+
+
+def count_keys_at_once(node: Node) -> int:
+    client, words = Client(ADDRESS), [word for number in range(1200) for word in (b"key%d" % number, b"1")]
+    for database in range(16):
+        client.run([[b"SELECT", b"%d" % database], [b"MSET", *words]])
+    clients = [Client(ADDRESS) for _ in range(4 * CLIENTS)]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        calls = [pool.submit(one.call, b"INFO", b"keyspace") for one in clients]
+        growth = growth_until(node, lambda: all(call.done() for call in calls))
+    if not all(b"db15:keys=" in call.result() for call in calls):
+        raise SystemExit(f"INFO: {calls[-1].result()!r}")
+    return growth
+
+
 def expire_together(node: Node) -> int:
     client = Client(ADDRESS)
     at, value = int(client.call(b"TIME")[0]) + 15, bytes(6_000_000)
@@ -73,7 +101,8 @@ def main() -> int:
         return 2
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     growths = []
-    for case in (list_at_once, expire_together, read_a_large_set_again_and_again):
+    cases = (list_at_once, list_large_strings_after_small_ones, count_keys_at_once, expire_together)
+    for case in (*cases, read_a_large_set_again_and_again):
         with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS], partitions=16, options=options) as cluster:
             growths.append(case(cluster.nodes[0]))
         print(f"{case.__name__}: the node grows by {growths[-1]} MiB; its budget is {BUDGET_MIB} MiB", flush=True)

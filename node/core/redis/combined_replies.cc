@@ -1,34 +1,48 @@
 // The replies to commands of several keys, from those for each key.
 #include <algorithm>
-#include <iterator>
-#include <span>
+#include <functional>
+#include <string_view>
+#include <vector>
 
 #include "node/core/redis/call.h"
 
 namespace dynamo::redis::command {
 namespace {
 
-using Members = std::vector<std::string_view>;
-
-Members MembersOf(const Reply& set) {
-  Members members;
-  for (ReplyView left = set.view(); left.number > 0;) members.push_back(left.TakeItem().text);
-  return members;
-}
-
-Reply SetOf(const Members& members) {
-  Reply reply = Reply::Set();
-  for (const std::string_view member : members) reply.AddBulk(member);
-  return reply;
-}
-
-// Sorted, as each of the sets is.
-Members MembersOfAny(std::span<const Reply> sets) {
-  if (sets.size() <= 1) return sets.empty() ? Members() : MembersOf(sets.front());
-  const size_t half = sets.size() / 2;
-  Members all;
-  std::ranges::set_union(MembersOfAny(sets.first(half)), MembersOfAny(sets.subspan(half)), std::back_inserter(all));
-  return all;
+// Calls `visit` for each member of any of the sets, in the order that each of them has, with the number of sets that
+// have the member, and whether the first set is among them. It holds no member, since there may be millions.
+template <class Visit>
+void MergeSets(const std::vector<Reply>& sets, const Visit& visit) {
+  struct Cursor {
+    std::string_view member;
+    ReplyView left;
+    bool of_first;
+  };
+  std::vector<Cursor> heap;
+  for (const Reply& set : sets) {
+    ReplyView left = set.view();
+    if (left.number == 0) continue;
+    const std::string_view member = left.TakeItem().text;
+    heap.push_back({member, left, &set == sets.data()});
+  }
+  std::ranges::make_heap(heap, std::greater(), &Cursor::member);
+  while (!heap.empty()) {
+    const std::string_view member = heap.front().member;
+    size_t count = 0;
+    bool in_first = false;
+    for (; !heap.empty() && heap.front().member == member; ++count) {
+      std::ranges::pop_heap(heap, std::greater(), &Cursor::member);
+      Cursor& cursor = heap.back();
+      in_first = in_first || cursor.of_first;
+      if (cursor.left.number == 0) {
+        heap.pop_back();
+        continue;
+      }
+      cursor.member = cursor.left.TakeItem().text;
+      std::ranges::push_heap(heap, std::greater(), &Cursor::member);
+    }
+    visit(member, count, in_first);
+  }
 }
 
 }  // namespace
@@ -48,21 +62,25 @@ Reply AllInOrder(std::vector<Reply> replies) {
 }
 
 Reply Difference(std::vector<Reply> replies) {
-  Members left;
-  std::ranges::set_difference(MembersOf(replies.front()), MembersOfAny(std::span(replies).subspan(1)),
-                              std::back_inserter(left));
-  return SetOf(left);
+  Reply left = Reply::Set();
+  MergeSets(replies, [&](std::string_view member, size_t sets, bool in_first) {
+    if (in_first && sets == 1) left.AddBulk(member);
+  });
+  return left;
 }
 
 Reply Intersection(std::vector<Reply> replies) {
-  Members common = MembersOf(replies.front());
-  for (size_t i = 1; i < replies.size(); ++i) {
-    const Members before = std::exchange(common, {});
-    std::ranges::set_intersection(before, MembersOf(replies[i]), std::back_inserter(common));
-  }
-  return SetOf(common);
+  Reply common = Reply::Set();
+  MergeSets(replies, [&](std::string_view member, size_t sets, bool /*in_first*/) {
+    if (sets == replies.size()) common.AddBulk(member);
+  });
+  return common;
 }
 
-Reply Union(std::vector<Reply> replies) { return SetOf(MembersOfAny(replies)); }
+Reply Union(std::vector<Reply> replies) {
+  Reply all = Reply::Set();
+  MergeSets(replies, [&](std::string_view member, size_t /*sets*/, bool /*in_first*/) { all.AddBulk(member); });
+  return all;
+}
 
 }  // namespace dynamo::redis::command

@@ -11,6 +11,9 @@
 namespace dynamo {
 namespace {
 
+// A thousand names as strings, and the messages that bring them.
+constexpr size_t kMemoryOfAPageBytes = 256u << 10;
+
 // Nodes sort buckets with their length before them.
 Bytes SortedName(const std::string& name, bool buckets) {
   if (!buckets || name.empty()) return name;
@@ -46,6 +49,9 @@ struct ListingCoordinator::Progress {
   bool incomplete = false;    // Their names are still being collected.
   std::string without_listings = {}, failure = {};
 };
+
+ListingCoordinator::ListingCoordinator(DataPath parts, NamesServer* own)
+    : parts_(parts), own_(own), pages_(parts.shard->env.scope, parts.shard->env.clock, ValueRoom::kBytesMin) {}
 
 CoveragePlan ListingCoordinator::NextNodes(const std::string& type, CoverageRound* round) const {
   ShardContext& shard = *parts_.shard;
@@ -123,6 +129,8 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   const ObjectKey type{request.type, {}, {}};
   co_await shard.FindType(type);
   if (shard.TypeOf(type) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + request.type + "'");
+  const Result<ValueRoom::Share> room = co_await pages_.Await(kMemoryOfAPageBytes, deadline);
+  if (!room) co_return Fail(Errc::kOverloaded, "overload: too many listings at once; try again later");
   const bool buckets = request.bucket.empty();
   peer::NamesGet get;
   get.set_type(request.type);

@@ -6,6 +6,7 @@
 
 #include "node/core/listing/coverage_plan.h"
 #include "node/env/listing_handler.h"
+#include "node/service/base/value_room.h"
 #include "node/service/listing/names_server.h"
 #include "node/service/replica/data_path.h"
 
@@ -14,7 +15,7 @@ namespace dynamo {
 class ListingCoordinator {
  public:
   // All outlive it. `own`: answers for this node.
-  ListingCoordinator(DataPath parts, NamesServer* own) : parts_(parts), own_(own) {}
+  ListingCoordinator(DataPath parts, NamesServer* own);
 
   // One page, as ListingHandler::List. Needs a topology.
   Async<Result<NamePage>> List(ListRequest request, TimePoint deadline);
@@ -34,6 +35,7 @@ class ListingCoordinator {
 
   DataPath parts_;
   NamesServer* own_;
+  ValueRoom pages_;  // For those that are being collected.
 };
 
 }  // namespace dynamo

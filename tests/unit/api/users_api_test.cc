@@ -218,6 +218,27 @@ TEST_F(UsersApiTest, ARedisUserWithoutGrantsQueuesNoLargeTransaction) {
   EXPECT_THAT(reply, StartsWith("-NOPERM a user without grants"));
 }
 
+TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoRoomForReplies) {
+  ServeRedisApi();
+  const auto client = Connect();
+  std::string commands = "AUTH idle sesame\r\nMULTI\r\n";
+  for (int i = 0; i < 50; ++i) commands += "COMMAND\r\n";
+  ASSERT_TRUE(client->Send(commands + "EXEC\r\nQUIT\r\n"));
+  const std::string replies = client->ReadToEnd();
+  EXPECT_THAT(replies, HasSubstr("-NOPERM a user without grants"));
+  EXPECT_LT(replies.size(), 200'000u);
+}
+
+TEST_F(UsersApiTest, AnHttpUserWithoutGrantsGetsNoSharedMemory) {
+  ServeHttpApi(TlsMode::kOff, true);
+  for (const char* body : {"Content-Length: 70000", "Transfer-Encoding: chunked"}) {
+    const auto client = Connect();
+    ASSERT_TRUE(client->Send("GET /ping HTTP/1.1\r\nHost: h\r\nAuthorization: Basic " + Base64Encode("idle:sesame") +
+                             "\r\n" + body + "\r\n\r\n"));
+    EXPECT_THAT(client->ReadToEnd(), StartsWith("HTTP/1.1 403")) << body;
+  }
+}
+
 TEST_F(UsersApiTest, APbUserWithoutGrantsGetsNoSharedMemory) {
   ServePbApi(TlsMode::kOff, true);
   const auto client = Connect();
