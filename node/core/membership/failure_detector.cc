@@ -57,7 +57,7 @@ void FailureDetector::OnAck(uint64_t sequence, NodeId from, TimePoint now) {
   peer->probe = 0;
   peer->heard = now;
   AdjustAwareness(-1);
-  SetReachedBy(peer, from == target ? NodeId() : from);
+  SetAckedIndirectly(peer, from != target);
   if (from != target) return;  // The target is alive, but only a direct ack proves that this node can reach it.
   peer->misses = 0;
   SetFailing(peer, false);
@@ -139,14 +139,14 @@ bool FailureDetector::IsUp(const NodeInfo& info) const {
   return peer == peers_.end() ? info.liveness != Liveness::kDead : !peer->second.failing;
 }
 
-std::map<NodeId, NodeId> FailureDetector::Intermediaries() const {
-  std::map<NodeId, NodeId> intermediaries;
+std::set<NodeId> FailureDetector::ReachedByOthers() const {
+  std::set<NodeId> nodes;
   for (const auto& [node, peer] : peers_) {
     const NodeInfo* info = table_->Find(node);
     const bool dead = info == nullptr || info->liveness == Liveness::kDead;
-    if (peer.failing && !dead && IsUp(peer.reached_by)) intermediaries.emplace(node, peer.reached_by);
+    if (peer.failing && peer.acked_indirectly && !dead) nodes.insert(node);
   }
-  return intermediaries;
+  return nodes;
 }
 
 bool FailureDetector::InDoubt(NodeId node, const Peer& peer) const {
@@ -158,9 +158,9 @@ void FailureDetector::SetFailing(Peer* peer, bool failing) {
   peer->failing = failing;
 }
 
-void FailureDetector::SetReachedBy(Peer* peer, NodeId intermediary) {
-  verdicts_ += peer->reached_by != intermediary;
-  peer->reached_by = intermediary;
+void FailureDetector::SetAckedIndirectly(Peer* peer, bool acked) {
+  verdicts_ += peer->acked_indirectly != acked;
+  peer->acked_indirectly = acked;
 }
 
 // nullptr: self, or not in the table.
@@ -246,7 +246,7 @@ void FailureDetector::GoIndirect(uint64_t sequence, TimePoint now, DetectorActio
   // Indirect probes prevent a false suspicion: they are of no use for a node that is already declared dead.
   const NodeInfo* info = table_->Find(probe.target);
   const bool worth_asking = info != nullptr && info->liveness != Liveness::kDead;
-  for (const NodeId via : worth_asking ? ChooseIntermediaries(probe.target) : std::vector<NodeId>()) {
+  for (const NodeId via : worth_asking ? Intermediaries(probe.target) : std::vector<NodeId>()) {
     ++probe.asked;
     actions->push_back(SendPingRequest{via, probe.target, sequence});
   }
@@ -254,7 +254,7 @@ void FailureDetector::GoIndirect(uint64_t sequence, TimePoint now, DetectorActio
   if (probe.refused && probe.asked == 0) FailProbe(sequence, now, actions);
 }
 
-std::vector<NodeId> FailureDetector::ChooseIntermediaries(NodeId target) {
+std::vector<NodeId> FailureDetector::Intermediaries(NodeId target) {
   std::vector<NodeId> nodes;
   for (const auto& [node, peer] : peers_) {
     if (node != target && IsUp(node)) nodes.push_back(node);
@@ -271,7 +271,7 @@ void FailureDetector::FailProbe(uint64_t sequence, TimePoint now, DetectorAction
   if (peer == nullptr) return;
   peer->probe = 0;
   SetFailing(peer, true);
-  SetReachedBy(peer, {});
+  SetAckedIndirectly(peer, false);
   if (peer->heard && *peer->heard > probe.began) return;  // Alive, but not reachable from here.
   // No intermediary answered either, and the node was healthy before: the fault may be on this side.
   if (!probe.was_in_doubt && !probe.refused && probe.nacks == 0) AdjustAwareness(+1);

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <variant>
 #include <vector>
 
@@ -84,9 +85,9 @@ class FailureDetector {
   bool IsUp(NodeId node) const;
   // The same for an entry of the table other than self.
   bool IsUp(const NodeInfo& info) const;
-  // The nodes that are down only for this one, each with the intermediary that has acked its last probe.
-  std::map<NodeId, NodeId> Intermediaries() const;
-  // Counts changes: IsUp and Intermediaries give the same answers while this and the table are unchanged.
+  // The nodes that are down only for this one: an intermediary has acked their last probe.
+  std::set<NodeId> ReachedByOthers() const;
+  // Counts changes: IsUp and ReachedByOthers give the same answers while this and the table are unchanged.
   uint64_t verdicts() const { return verdicts_; }
   // Lifeguard's local health: 0 is healthy; timeouts are multiplied by 1 + this.
   int awareness() const { return awareness_; }
@@ -101,7 +102,7 @@ class FailureDetector {
     int misses = 0;      // Direct probes missed in a row.
     uint64_t probe = 0;  // Sequence of the pending probe; 0: none.
     std::optional<TimePoint> heard;
-    NodeId reached_by;  // The intermediary that has acked the last probe, if that had no direct ack.
+    bool acked_indirectly = false;  // Its last probe.
   };
   struct Probe {
     NodeId target;
@@ -115,7 +116,7 @@ class FailureDetector {
   Peer* Known(NodeId node);
   bool InDoubt(NodeId node, const Peer& peer) const;
   void SetFailing(Peer* peer, bool failing);
-  void SetReachedBy(Peer* peer, NodeId intermediary);
+  void SetAckedIndirectly(Peer* peer, bool acked);
   Duration ProbeTimeout() const;
   Duration SuspicionTimeout() const;
   void ProbeNext(TimePoint now, DetectorActions* actions);
@@ -123,7 +124,7 @@ class FailureDetector {
   std::optional<NodeId> NextInDoubt();
   void StartProbe(NodeId target, TimePoint now, DetectorActions* actions);
   void GoIndirect(uint64_t sequence, TimePoint now, DetectorActions* actions);
-  std::vector<NodeId> ChooseIntermediaries(NodeId target);
+  std::vector<NodeId> Intermediaries(NodeId target);
   void FailProbe(uint64_t sequence, TimePoint now, DetectorActions* actions);
   void Suspect(NodeId node, TimePoint now, DetectorActions* actions);
   void EndSuspicions(TimePoint now, DetectorActions* actions);

@@ -168,7 +168,10 @@ std::array<QuorumRequirement, 4> WriteTally::Requirements() const {
 
 Verdict WriteTally::verdict() const {
   const auto requirements = Requirements();
-  if (std::ranges::all_of(requirements, &QuorumRequirement::met)) return Verdict::kMet;
+  if (std::ranges::all_of(requirements, &QuorumRequirement::met)) {
+    const bool waits = prefers_primaries_ && asked_primary_ > 0 && stored_primary_ < quorum_.w;
+    return waits ? Verdict::kUndecided : Verdict::kMet;
+  }
   const bool lost = std::ranges::any_of(requirements, &QuorumRequirement::out_of_reach);
   return lost ? Verdict::kUnreachable : Verdict::kUndecided;
 }

@@ -105,6 +105,8 @@ class WriteTally {
   // A replica that had stored the write has now synced it.
   void OnDurable();
   void OnFailed(bool primary);
+  // From now on the verdict waits for the primaries that were asked, until W of them have stored the write.
+  void PreferPrimaries() { prefers_primaries_ = true; }
 
   Verdict verdict() const;
   // Returns the first of W, PW, DW and node_confirms that is out of reach, else the first that is not met; nullopt if
@@ -117,6 +119,7 @@ class WriteTally {
   void Answered(bool primary);
 
   WriteQuorum quorum_;
+  bool prefers_primaries_ = false;
   uint32_t asked_ = 0, asked_primary_ = 0;
   uint32_t stored_ = 0, stored_primary_ = 0, durable_ = 0;
 };

@@ -143,7 +143,7 @@ bool ReplicatedWrite::MayAskAnotherFor(NodeId owner) {
 
 // If no other node is left to ask, a slow replica may take until the client's deadline.
 bool ReplicatedWrite::MayTakeLonger(NodeId node) {
-  return fallbacks_.empty() && !late_ && !decided() && slow_.insert(node).second;
+  return fallbacks_.empty() && !late_ && !decided() && shortfall() && slow_.insert(node).second;
 }
 
 }  // namespace dynamo

@@ -9,7 +9,7 @@
 //   wrong epoch             newer than the request's, and sent to an owner       SendAtEpoch
 //   stale reap generation                                                        SendFresh
 //   ready, after these (3)  before the deadline, if an owner still owns the key  Send, to the same node
-//   timed out               the first time; no verdict yet, no fallback left     KeepHint, and Send to the same node
+//   timed out               the first time; no quorum yet, no fallback left      KeepHint, and Send to the same node
 //   anything else           a fallback is left and may be asked (1)              Send, a hint to the fallback
 //                           else, if another node failed                         KeepHint
 //                           else: this node's disk would not take a hint either  nothing
@@ -112,11 +112,15 @@ class ReplicatedWrite {
   Actions OnTopology(WriteOwners now);
   // From now on a fallback is asked only if the quorum is out of reach without it.
   void SpareFallbacks() { spares_fallbacks_ = true; }
+  // Before Start. Fallbacks decide the write only once the owners have answered or timed out, so that the write is on W
+  // owners whenever so many answer. A read of R owners then finds it.
+  void PreferOwners() { tally_.PreferPrimaries(); }
   // The client's deadline has passed.
   void OnDeadline() { late_ = true; }
 
   uint64_t epoch() const { return now_.epoch; }
   Verdict verdict() const { return tally_.verdict(); }
+  // nullopt: the quorum is met, also if the verdict still waits for owners.
   std::optional<QuorumShortfall> shortfall() const { return tally_.shortfall(); }
 
   // Once the client has its answer, a further copy is worth only a few attempts: with all hint stores full, each write

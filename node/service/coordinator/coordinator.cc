@@ -127,6 +127,8 @@ NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan) {
   NodeId first_full, first_wrong_clock;
   for (const ReplicaTarget& target : plan.targets) {
     if (target.fallback_for) continue;
+    // What is known of its disk and clock may be old.
+    if (!shard.IsUp(target.node)) return target.node;
     if (shard.HasWrongClock(target.node)) {
       if (!first_wrong_clock) first_wrong_clock = target.node;
       continue;
@@ -246,6 +248,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   bool failed_here = false;
   std::optional<Error> no_space;  // Of a node that has refused the write for that reason.
   std::set<NodeId> full_disks;    // Those nodes.
+  std::optional<Error> too_few;   // Of a node that has reached too few replicas to read the key.
   for (;;) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
@@ -279,7 +282,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     if (origin.forwarded) {
       co_return Fail(Errc::kUnavailable, "this node cannot coordinate requests for the key: ask another node");
     }
-    if (!next) co_return Fail(no_space.value_or(NoCoordinator(*plan)));
+    if (!next) co_return Fail(no_space.value_or(too_few.value_or(NoCoordinator(*plan))));
     if (body == nullptr) body = EncodeForward(request, shard.env.random->rng().Next());
     shard.metrics->forwards.Add();
     Result<peer::Response> response = co_await parts_.peers->Ask(next, body, origin.deadline);
@@ -289,6 +292,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
       no_space = response.error();
       full_disks.insert(next);
     }
+    if (ParseRiakTerm(response.error().message)) too_few = response.error();
     unavailable->insert(next);
   }
 }
@@ -475,7 +479,7 @@ Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest re
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
   if (reads) return Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin));
   const ClusterViewPtr& view = parts_.shard->view();
-  if (!origin.forwarded && view != nullptr && !view->intermediaries.empty()) {
+  if (!origin.forwarded && view != nullptr && !view->reached_by_others.empty()) {
     return Serve(Operation::kPut, key, origin, Relay(key, std::move(request), origin));
   }
   const Origin taken_as = origin.purpose == peer::ForwardCommands::RELAY ? Origin{origin.deadline} : origin;
@@ -497,13 +501,10 @@ Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest requ
 NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;
   const ClusterView& view = *shard.view();
-  if (view.intermediaries.empty() || shard.TypeOf(key.key) == nullptr || !MayPassOn(parts_)) return {};
-  const auto takes_writes = [&](NodeId node) {
-    return shard.TakesWrites(node) || (view.intermediaries.contains(node) && !view.refuse_writes.contains(node));
-  };
-  const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, takes_writes));
-  const auto found = view.intermediaries.find(runner);
-  return found == view.intermediaries.end() ? NodeId() : found->second;
+  if (view.reached_by_others.empty() || shard.TypeOf(key.key) == nullptr || !MayPassOn(parts_)) return {};
+  const auto may_run = [&](NodeId node) { return shard.TakesWrites(node) || view.reached_by_others.contains(node); };
+  const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, may_run));
+  return view.reached_by_others.contains(runner) ? AnotherOwnerOf(shard, key) : NodeId();
 }
 
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
@@ -664,6 +665,9 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     properties.r = QuorumValue::Number(r);
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
     const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);
+    // Nothing was written, and another owner may reach more replicas.
+    if (!merged && merged.error().code == Errc::kQuorumUnmet)
+      co_return Fail(Errc::kUnavailable, merged.error().message);
     if (!merged) co_return Fail(merged.error());
     // Other owners of a large hash or set may have less of it.
     if (*merged == CaughtUp::kWasCurrent && own && !own->has_records && r >= plan.quorum.w)

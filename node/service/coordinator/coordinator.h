@@ -70,9 +70,9 @@ class Coordinator {
   // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.
   template <class Reply, class Request>
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
-  // As Write, but through the intermediary, if the key's first owner has one.
+  // As Write, but through the intermediary, if there is one.
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
-  // The node that reaches the key's first owner, if this node does not; none: there is no need, or no such node.
+  // Another owner, if one that may run the key's commands is down only for this node; else none.
   NodeId IntermediaryOf(const PlacedKey& key) const;
   std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/core/version/object.h"
 #include "node/service/coordinator/quorum_errors.h"
 #include "node/service/coordinator/read_repair.h"
@@ -228,7 +229,7 @@ void GetOperation::Advance() {
     }
   }
   if (!decided_.is_set() && reconciler_.verdict() != Verdict::kUndecided) {
-    if (AwaitsWritableOwner()) {
+    if (AwaitsWritableOwner() || AwaitsOwnersOfRedisKey()) {
       ArmPatience();
     } else {
       Decide();
@@ -252,6 +253,21 @@ bool GetOperation::AwaitsWritableOwner() const {
   // A digest is of no use until its object is here.
   if (fetching_ > 0 || (data_node_ && awaited_)) return true;
   return !out_of_patience_ && (!writable_owner || !fetches_);
+}
+
+bool GetOperation::AwaitsOwnersOfRedisKey() const {
+  if (outstanding_ == 0 || out_of_patience_ || reconciler_.verdict() != Verdict::kMet) return false;
+  if (!redis::IsRedisKey(plan_.key->key)) return false;
+  uint32_t answered = 0;
+  bool may_answer = false;
+  for (const auto& [node, asked] : asked_) {
+    if (asked.fallback_for) continue;
+    answered += asked.answered;
+    may_answer = may_answer || (!asked.answered && !asked.replaced && asked.outstanding > 0);
+  }
+  if (answered < plan_.quorum.r && may_answer) return true;
+  // The digest that was awaited is of no use until its object is here.
+  return patience_ != 0 && (fetching_ > 0 || (data_node_ && awaited_) || !fetches_);
 }
 
 void GetOperation::ArmPatience() {

@@ -72,6 +72,9 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   void Advance();
   // Whether the quorum is met, but an owner that takes writes may still show a later state.
   bool AwaitsWritableOwner() const;
+  // A fallback's hint may be older than what W owners have acknowledged. So it stands for an owner only once that is
+  // late.
+  bool AwaitsOwnersOfRedisKey() const;
   // Limits the wait for such an owner.
   void ArmPatience();
   void Decide();

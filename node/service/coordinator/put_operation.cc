@@ -64,6 +64,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (!before) co_return op->Refuse(std::move(before.error()));
   if (Status begun = op->Begin(*before); !begun) co_return op->Refuse(std::move(begun.error()));
   if (Status whole = co_await op->SendWholeIfNeeded(); !whole) co_return op->Refuse(std::move(whole.error()));
+  if (op->plan_.of_commands()) op->write_.PreferOwners();
   // A fallback would need all fields for each change.
   if (op->OwnsLarge()) {
     SpareFallbacks(op->plan_.quorum, &op->roles_.plan);
@@ -282,7 +283,7 @@ Async<bool> PutOperation::RefreshMessage(std::shared_ptr<PutOperation> op) {
 Result<std::shared_ptr<const NewVersion>> PutOperation::Written() const {
   if (refused_) return Fail(*refused_);
   const Verdict verdict = write_.verdict();
-  if (verdict == Verdict::kMet) return new_version_;
+  if (!write_.shortfall()) return new_version_;
   // At the deadline pending replicas count as failed: time is the cause, not their number.
   const bool late = verdict == Verdict::kUndecided || parts_.shard->Now() >= plan_.deadline;
   if (!late && no_space_) return Fail(QuorumRefused(write_.shortfall(), plan_.key->key, *no_space_));

@@ -21,7 +21,7 @@ struct ClusterView {
   std::map<NodeId, NodeInfo> nodes;          // Includes this node.
   Hash128 nodes_hash;                        // Hash of `nodes`.
   std::set<NodeId> up;                       // The nodes that requests are sent to. Includes this node.
-  std::map<NodeId, NodeId> intermediaries;   // Nodes that are not up here, each with one that reaches it.
+  std::set<NodeId> reached_by_others;        // Nodes that are not up here, but answer indirect probes.
   std::set<NodeId> refuse_writes;            // Other nodes whose storage accepts no writes. They still serve reads.
   std::set<NodeId> full_disks;               // Other nodes that have no space for new values.
   std::set<NodeId> wrong_clocks;             // Other nodes that have found their clock wrong.

@@ -32,8 +32,8 @@ void MembershipContext::Refresh() {
   }
   up.insert(self_id());
   const bool same_up = view_ && view_->up == up;
-  std::map<NodeId, NodeId> intermediaries = detector.Intermediaries();
-  if (same && same_up && view_->intermediaries == intermediaries) return;
+  std::set<NodeId> reached_by_others = detector.ReachedByOthers();
+  if (same && same_up && view_->reached_by_others == reached_by_others) return;
   if (view_ && !same_up) LogUpChanges(view_->up, up);
   const bool same_peers = same_up && view_->topology == topology;
   auto fresh = std::make_shared<ClusterView>();
@@ -43,7 +43,7 @@ void MembershipContext::Refresh() {
   fresh->nodes.emplace(self_id(), table.self());
   fresh->nodes_hash = table.hash();
   fresh->up = std::move(up);
-  fresh->intermediaries = std::move(intermediaries);
+  fresh->reached_by_others = std::move(reached_by_others);
   fresh->refuse_writes = refuse_writes;
   fresh->full_disks = full_disks;
   fresh->wrong_clocks = wrong_clocks;

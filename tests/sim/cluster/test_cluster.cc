@@ -154,6 +154,15 @@ void TestCluster::CutOff(const std::vector<size_t>& nodes) {
   }
 }
 
+void TestCluster::CutLink(size_t one, size_t other) {
+  network().Cut(node(one).config().host, node(other).config().host);
+  network().Cut(node(other).config().host, node(one).config().host);
+  const auto knows = [this](size_t at, size_t of) {
+    return node(at).service().view()->reached_by_others.contains(IdOf(of));
+  };
+  DYNAMO_CHECK(RunUntil([&] { return knows(one, other) && knows(other, one); }));
+}
+
 void TestCluster::Crash(const std::vector<size_t>& nodes) {
   for (const size_t index : nodes) node(index).Crash();
   const bool known = RunUntil([&] {

@@ -145,6 +145,8 @@ class TestCluster : private OwnWorld, public SimCluster {
 
   // No messages between these nodes and all others, until the network heals.
   void CutOff(const std::vector<size_t>& nodes);
+  // No messages between these two, until the network heals. Returns once both know that only others reach the other.
+  void CutLink(size_t one, size_t other);
   // Returns once all running nodes know that these are down.
   void Crash(const std::vector<size_t>& nodes);
   // Starts the nodes that do not run.

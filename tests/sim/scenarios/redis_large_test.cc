@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/large_key.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
 
@@ -68,28 +69,6 @@ class BusyHash : public TestCluster {
       EXPECT_EQ(Must(Await(Send({last}))).replies.at(0), redis::Reply::Bulk("v"));
     }
   }
-  // Each of the nodes increments one field at the same moment. Returns their replies.
-  std::vector<int64_t> IncrementAt(const std::vector<size_t>& nodes) {
-    std::vector<Answer<Result<CommandsReply>>> begun;
-    for (const size_t node : nodes) {
-      AskAt(node);
-      begun.push_back(Begin(Send({{"hincrby", "", "count", "1"}})));
-    }
-    std::vector<int64_t> numbers;
-    for (const auto& answer : begun) {
-      EXPECT_TRUE(RunUntil([&] { return answer->has_value(); }));
-      numbers.push_back(Must(answer->value()).replies.at(0).view().number);
-    }
-    return numbers;
-  }
-  // Returns once both have found that only others reach the other one.
-  void CutLink(size_t one, size_t other) {
-    AwaitAnswers();
-    network().Cut(node(one).config().host, node(other).config().host);
-    network().Cut(node(other).config().host, node(one).config().host);
-    const auto knows = [&](size_t index) { return !node(index).service().view()->intermediaries.empty(); };
-    EXPECT_TRUE(RunUntil([&] { return knows(one) && knows(other); }));
-  }
   void AwaitAnswers() {
     EXPECT_TRUE(
         RunUntil([&] { return std::ranges::all_of(answers_, [](const auto& one) { return one->has_value(); }); }));
@@ -103,6 +82,17 @@ class BusyHash : public TestCluster {
       for (const auto& [key, hint] : node(i).disk().applied(ColumnFamily::kHints)) bytes += hint.size();
     }
     return bytes;
+  }
+
+  bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
+  // Of a hash whose records lack their head, none.
+  std::set<size_t> FieldsOfReplicas() {
+    std::set<size_t> counts;
+    for (const size_t place : {0, 1, 2}) {
+      const auto& records = node(at(place)).disk().applied(ColumnFamily::kElements);
+      counts.insert(redis::IsHead(records.begin()->second) ? records.size() - 1 : 0);
+    }
+    return counts;
   }
 
   // Whether each write was acknowledged, and each owner has it once all hints are gone.
@@ -204,6 +194,7 @@ TEST(RedisLarge, AnOwnerWithAFullDiskCostsFewWholeHashes) {
 // The second owner gets no changes. Clients write and read at each owner, and at a node without a copy.
 uint64_t WholesBesideACutLink(std::string_view bug) {
   const auto cut = [](BusyHash& hash) {
+    hash.AwaitAnswers();
     hash.CutLink(hash.at(0), hash.at(1));
     for (const size_t writes_at : {0, 1, 2, 4}) {
       for (const size_t reads_at : {0, 1, 2, 4}) hash.WriteAndRead(10, hash.at(writes_at), hash.at(reads_at));
@@ -216,23 +207,6 @@ uint64_t WholesBesideACutLink(std::string_view bug) {
 TEST(RedisLarge, ACutLinkBetweenOwnersCostsFewWholeHashes) {
   EXPECT_LE(WholesBesideACutLink(kNoBug), kWholesMax);
   EXPECT_GT(WholesBesideACutLink("redis-lagging-owner-fetches"), 3 * kWholesMax);
-}
-
-bool GivesEachNumberOnceBesideACutLink(std::string_view bug) {
-  BusyHash hash(3, 0, bug);
-  hash.Fill();
-  hash.CutLink(hash.at(0), hash.at(1));
-  std::set<int64_t> numbers;
-  for (int round = 0; round < 100; ++round) {
-    for (const int64_t number : hash.IncrementAt({hash.at(0), hash.at(1), hash.at(2)})) numbers.insert(number);
-    hash.RunFor(std::chrono::milliseconds(200));
-  }
-  return numbers.size() == 300;
-}
-
-TEST(RedisLarge, OneOwnerRunsTheCommandsBesideACutLink) {
-  EXPECT_TRUE(GivesEachNumberOnceBesideACutLink(kNoBug));
-  EXPECT_FALSE(GivesEachNumberOnceBesideACutLink("redis-commands-not-relayed"));
 }
 
 TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {
@@ -285,6 +259,24 @@ TEST(RedisLarge, AHintRefersToTheReplicaUntilTheOwnerIsBack) {
   EXPECT_TRUE(IsDeliveredAfterAnAbsence(3, kNoBug));
   EXPECT_TRUE(IsDeliveredAfterAnAbsence(5, kNoBug));
   EXPECT_FALSE(IsDeliveredAfterAnAbsence(3, "redis-reference-not-delivered"));
+}
+
+TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersGoesOnWithTheRest) {
+  BusyHash hash(3, 0, kNoBug);
+  hash.Fill();
+  for (const size_t place : {0, 1, 2}) {
+    SimNode& owner = hash.node(hash.at(place));
+    const Bytes record =
+        std::next(owner.disk().applied(ColumnFamily::kElements).begin(), 1 + static_cast<int>(place))->first;
+    owner.Crash();
+    owner.disk().Rot(ColumnFamily::kElements, record, record + '\0');
+  }
+  hash.StartAll();
+  ASSERT_TRUE(hash.AwaitWhole());
+  EXPECT_FALSE(hash.CanRead());
+  EXPECT_TRUE(hash.RunUntil([&] { return hash.FieldsOfReplicas() == std::set{BusyHash::kFields - 1}; }));
+  hash.Write(1);
+  hash.ReadAll();
 }
 
 TEST(RedisLarge, WritesShareTheWholeHashThatAFallbackNeedsForW) {

@@ -88,23 +88,23 @@ TEST_F(FailureDetectorTest, FailedRequestMarksNodeDownAndProbesIt) {
   EXPECT_TRUE(detector.IsUp(kPeer));
 }
 
-TEST_F(FailureDetectorOfFive, KnowsTheIntermediaryOfANodeThatIsDownOnlyHere) {
+TEST_F(FailureDetectorOfFive, KnowsThatANodeIsDownOnlyHere) {
   const auto probe_indirectly = [this](const DetectorActions& actions) {
     return Only<SendPingRequest>(detector.OnNack(Only<SendPing>(actions).at(0).sequence, kPeer, now));
   };
   const SendPing first = NextPing();
   detector.OnAck(first.sequence, first.to, now);
   const SendPingRequest asked = probe_indirectly(detector.OnRequestFailed(kPeer, now)).at(0);
-  EXPECT_TRUE(detector.Intermediaries().empty());
+  EXPECT_TRUE(detector.ReachedByOthers().empty());
   const uint64_t before = detector.verdicts();
   detector.OnAck(asked.sequence, asked.via, now);
-  EXPECT_EQ(detector.Intermediaries(), (std::map<NodeId, NodeId>{{kPeer, asked.via}}));
+  EXPECT_EQ(detector.ReachedByOthers(), std::set{kPeer});
   EXPECT_GT(detector.verdicts(), before);
 
   for (const SendPingRequest& again : probe_indirectly(detector.OnHeardFrom(kPeer, now))) {
     detector.OnNack(again.sequence, again.via, now);
   }
-  EXPECT_TRUE(detector.Intermediaries().empty());
+  EXPECT_TRUE(detector.ReachedByOthers().empty());
 }
 
 TEST_F(FailureDetectorTest, ManyFailedRequestsStartOneProbe) {

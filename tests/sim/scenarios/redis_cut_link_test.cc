@@ -1,0 +1,135 @@
+// Commands of Redis while the key's first owner cannot reach some of the other owners.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/clients.h"
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using std::chrono::milliseconds;
+
+// Nodes are named by their place in the key's preference list.
+class CutKey : public TestCluster {
+ public:
+  CutKey(size_t members, size_t spares, std::string_view bug) : TestCluster(ConfigOf(members, spares, bug)) {
+    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+    walk_ = WalkOf(key_);
+    Do(0, {"set", "", "0"});
+  }
+
+  size_t at(size_t place) const { return walk_.at(place); }
+  redis::Reply Do(size_t place, redis::Command command) {
+    return Must(Await(Send(place, std::move(command)))).replies.at(0);
+  }
+  // For less than a replica may take.
+  void Delay(size_t from, size_t to) {
+    network().Clog(node(at(from)).config().host, node(at(to)).config().host, world().now() + milliseconds(100));
+  }
+
+  // The owners increment the key at the same moment, many times.
+  bool GivesEachNumberOnce() {
+    constexpr size_t kRounds = 100;
+    std::set<int64_t> numbers;
+    for (size_t round = 0; round < kRounds; ++round) {
+      for (const auto& answer :
+           {Begin(Send(0, {"incr", ""})), Begin(Send(1, {"incr", ""})), Begin(Send(2, {"incr", ""}))}) {
+        EXPECT_TRUE(RunUntil([&] { return answer->has_value(); }));
+        numbers.insert(Must(answer->value()).replies.at(0).number());
+      }
+      RunFor(milliseconds(200));
+    }
+    return numbers.size() == 3 * kRounds;
+  }
+
+ private:
+  static SimClusterConfig ConfigOf(size_t members, size_t spares, std::string_view bug) {
+    SimClusterConfig config;
+    config.nodes = members + spares;
+    config.spares = spares;
+    config.partitions = 8;
+    config.planted = bug;
+    config.service.anti_entropy_interval = Duration(0);
+    return config;
+  }
+  Async<Result<CommandsReply>> Send(size_t place, redis::Command command) {
+    CommandsRequest request;
+    request.key = key_;
+    request.commands = {std::move(command)};
+    return Execute(at(place), std::move(request), std::chrono::seconds(30));
+  }
+
+  const ObjectKey key_ = redis::ObjectOf(0, "cut");
+  std::vector<size_t> walk_;
+};
+
+bool OneOwnerRunsTheCommands(size_t spares, std::string_view bug) {
+  CutKey key(3, spares, bug);
+  key.CutLink(key.at(0), key.at(1));
+  return key.GivesEachNumberOnce();
+}
+
+TEST(RedisCutLink, OneOwnerRunsTheCommands) {
+  EXPECT_TRUE(OneOwnerRunsTheCommands(/*spares=*/0, kNoBug));
+  EXPECT_TRUE(OneOwnerRunsTheCommands(/*spares=*/2, kNoBug));
+  EXPECT_FALSE(OneOwnerRunsTheCommands(/*spares=*/0, "redis-commands-not-relayed"));
+}
+
+TEST(RedisCutLink, AFirstOwnerThatHasSpaceAgainRunsAllCommands) {
+  CutKey key(3, 0, kNoBug);
+  const auto is_full_for = [&](size_t place) { return !key.node(key.at(place)).service().view()->full_disks.empty(); };
+  key.node(key.at(0)).disk().SetLittleSpace(0);
+  key.Do(1, {"set", "", "0"});
+  ASSERT_TRUE(key.RunUntil([&] { return is_full_for(1) && is_full_for(2); }));
+  key.CutLink(key.at(0), key.at(1));
+  key.node(key.at(0)).disk().SetLittleSpace(std::nullopt);
+  key.Do(2, {"set", "", "0"});
+  ASSERT_TRUE(key.RunUntil([&] { return !is_full_for(2); }));
+  EXPECT_TRUE(key.GivesEachNumberOnce());
+}
+
+TEST(RedisCutLink, TheNextOwnerRunsTheCommandsIfTheFirstReachesNoOther) {
+  CutKey key(5, 0, kNoBug);
+  key.CutLink(key.at(0), key.at(1));
+  key.CutLink(key.at(0), key.at(2));
+  for (const size_t place : {1, 2, 3, 4}) EXPECT_EQ(key.Do(place, {"incr", ""}), redis::Reply::Count(place));
+}
+
+// The second owner gets writes only as hints from the next node of the ring, which is at place 3.
+bool SeesAWriteThatTheFallbackHasFirst(std::string_view bug) {
+  CutKey key(5, 0, bug);
+  key.CutLink(key.at(0), key.at(1));
+  key.Delay(0, 2);
+  key.Delay(3, 1);
+  key.Do(0, {"set", "", "new"});
+  return key.Do(1, {"get", ""}) == redis::Reply::Bulk("new");
+}
+
+bool SeesAWriteThatTheFallbackHasLast(std::string_view bug) {
+  CutKey key(5, 0, bug);
+  key.CutLink(key.at(0), key.at(1));
+  // The hint stays on the fallback.
+  key.node(key.at(1)).disk().SetLittleSpace(0);
+  key.Do(0, {"set", "", "old"});
+  key.RunFor(milliseconds(200));
+  key.Delay(0, 3);
+  key.Do(0, {"set", "", "new"});
+  key.Delay(2, 1);
+  return key.Do(1, {"get", ""}) == redis::Reply::Bulk("new");
+}
+
+TEST(RedisCutLink, AReadSeesTheLastWriteWhileTwoOwnersAnswer) {
+  EXPECT_TRUE(SeesAWriteThatTheFallbackHasFirst(kNoBug));
+  EXPECT_FALSE(SeesAWriteThatTheFallbackHasFirst("redis-fallback-before-owner"));
+  EXPECT_TRUE(SeesAWriteThatTheFallbackHasLast(kNoBug));
+  EXPECT_FALSE(SeesAWriteThatTheFallbackHasLast("redis-hint-before-owner"));
+}
+
+}  // namespace
+}  // namespace dynamo::sim
