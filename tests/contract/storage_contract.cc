@@ -401,11 +401,11 @@ TEST_P(StorageContract, DropsTheFirstRecordOfAPositionThatLacksOthers) {
     Sync(Write(std::move(ops)));
   }
   harness_->SpoilFirst(kElements);
+  Sync(Write({PutOp(one + '\0', "newer head", kElements), PutOp(two + '\0', "newer head", kElements)}));
   EXPECT_FALSE(harness_
                    ->Await(storage().Get(kElements, one + "\1"
                                                           "1000"))
                    .has_value());
-  Sync(Write({PutOp(one + '\0', "newer head", kElements), PutOp(two + '\0', "newer head", kElements)}));
   harness_->CrashAndReopen();
   EXPECT_EQ(Read(kElements, one + "\1"
                                   "1000"),

@@ -114,6 +114,7 @@ class Script {
       SpareFallbacks(quorum, &roles.plan);
       write_->SpareFallbacks();
     }
+    if (plan["owners"] == "preferred") write_->PreferOwners();
     sent_ = {{self, {.to = {self, roles.self_for}}}};
     plan["epoch"] = "1";
     plan["owners"] = plan["write"];
@@ -160,6 +161,19 @@ TEST(ReplicatedWrite, AsksASparedFallbackOnlyForTheQuorum) {
     write ABC then DE down C w 2 fallbacks spared   | send B
     B failed                                        | send D for B
     write ABC then DE down C w 3 fallbacks spared   | send B, send D for C
+)");
+}
+
+TEST(ReplicatedWrite, WaitsForPreferredOwnersOnlyUntilTheyTimeOut) {
+  ExpectActions(R"(
+    write ABC then D down B w 2 owners preferred   | send C, send D for B
+    A stored                                       |
+    D stored                                       |
+    C stored                                       | decided: met
+    write ABC then D down B w 2 owners preferred   | send C, send D for B
+    A stored                                       |
+    D stored                                       |
+    C timed out                                    | hint for C, decided: met
 )");
 }
 
