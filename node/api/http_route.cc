@@ -218,7 +218,14 @@ std::optional<std::string_view> HttpRoute::Parameter(const std::string& name) co
 
 HttpRoute ParseTarget(std::string_view target) {
   const size_t mark = target.find('?');
-  const std::string_view path = target.substr(0, mark);
+  std::string_view path = target.substr(0, mark);
+  std::map<std::string, std::string> query;
+  if (mark != std::string_view::npos) query = ParseQuery(target.substr(mark + 1));
+  std::string stored;
+  if (path == "/redis/stored" && query.contains("path")) {
+    stored = fmt::format("/types/{}/{}", redis::kBucketType, query.extract("path").mapped());
+    path = stored;
+  }
   HttpRoute route;
   RoutePath(SplitPath(path, /*empty_parts=*/false), &route);
   if (route.kind == HttpRoute::Kind::kUnknown) {
@@ -226,7 +233,7 @@ HttpRoute ParseTarget(std::string_view target) {
     route = {};
     RoutePath(SplitPath(path, /*empty_parts=*/true), &route);
   }
-  if (mark != std::string_view::npos) route.query = ParseQuery(target.substr(mark + 1));
+  route.query = std::move(query);
   const bool keys = ToLower(Trim(route.Parameter("keys").value_or("false"))) != "false";
   if (route.kind == HttpRoute::Kind::kBucket && keys) route.kind = HttpRoute::Kind::kKeys;
   // No path can have the empty name.

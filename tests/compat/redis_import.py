@@ -12,6 +12,7 @@ from __future__ import annotations
 import http.server
 import json
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -21,7 +22,7 @@ import urllib.request
 from collections.abc import Sequence
 from typing import Any
 
-from nodes import HTTP_PORT, WITH_REDIS, Cluster
+from nodes import HTTP_PORT, WITH_REDIS, Cluster, wait_until
 from redis_server import Client, Command, serve_redis, serve_stand_in
 
 ADDRESSES = [f"127.0.17.{number}" for number in range(1, 4)]
@@ -130,6 +131,12 @@ def users_with_few_rights(trial: Trial) -> None:
     trial.redis.run([[b"SELECT", b"20"], [b"SET", b"far", b"1"]])
     counts = "Imported 1 objects; 1 were there already; 1 failed"
     trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
+
+
+def many_keys_that_the_user_may_not_read(trial: Trial) -> None:
+    trial.redis.run([[b"SET", b"other:%d" % number, b"v"] for number in range(5000)] + [[b"SET", b"app:1", b"v"]])
+    trial.redis.call(b"ACL", b"SETUSER", b"app", b"on", b">secret", b"~app:*", b"+@read", b"+select", b"+info")
+    trial.expect("keys of others", 1, "Imported 1 objects; 5000 failed", "NOPERM", url=f"redis://app:secret@{REDIS_ADDRESS}")
 
 
 def a_source_that_restarts(trial: Trial) -> None:
@@ -372,7 +379,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
-CASES += [a_source_that_closes_idle_connections, an_object_without_a_position]
+CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 
 
 def main() -> int:
@@ -382,11 +389,39 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="dynamo-import-") as name:
         binaries, folder = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(name)
         copy_all_kinds(binaries, folder)
+        at_a_node_that_lags(binaries, folder)
         with Cluster(binaries, ADDRESSES[:1], 8, (*WITH_REDIS, "--object-bytes-max", "8Mi")) as cluster:
             for case in CASES:
                 with serve_redis(REDIS_ADDRESS, "--databases", "32", "--maxclients", "16"):
                     case(Trial(cluster, folder))
     return 0
+
+
+def at_a_node_that_lags(binaries: pathlib.Path, folder: pathlib.Path) -> None:
+    """Reads have R=1, and the first node gets no hints for what it has missed."""
+    names, port = [b"%d" % number for number in range(20)], ("--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
+    options = (*WITH_REDIS, "--hint-bytes-max", "0", "--anti-entropy-interval-ms", "0")
+    with Cluster(binaries, ADDRESSES, 8, options) as cluster, serve_redis(REDIS_ADDRESS):
+        url = f"http://{ADDRESSES[0]}:{HTTP_PORT}/types/redis/buckets/%000/props"
+        urllib.request.urlopen(urllib.request.Request(url, b'{"props":{"r":1}}', {"Content-Type": "application/json"}, method="PUT")).close()
+
+        def missed(value: bytes) -> None:
+            cluster.nodes[0].kill(signal.SIGTERM)
+            check("writes beside a stopped node", Client(ADDRESSES[1]).run([[b"SET", name, value] for name in names]), [b"+OK"] * len(names))
+            cluster.restart(cluster.nodes[:1])
+            wait_until(lambda: cluster.nodes[0].metric("dynamo_membership_nodes_up") == len(ADDRESSES))
+
+        file, written = str(folder / "lagging.jsonl"), f"Imported {len(names)} objects\n"
+        missed(b"good")
+        check("export", cluster.ctl("export", file, "--type", "redis", *port).stdout, f"Exported {len(names)} objects to {file}\n")
+        Client(REDIS_ADDRESS).run([[b"SET", name, b"good"] for name in names])
+        for source in (file, f"redis://{REDIS_ADDRESS}"):
+            missed(b"bad")
+            check("a replacement", cluster.ctl("import", source, "--existing", "replace", *port).stdout, written)
+        missed(b"new")
+        client = Client(ADDRESSES[0])
+        client.run([[b"COPY", name, b"copy" + name] for name in names])
+        check("COPY", client.run([[b"GETEX", b"copy" + name, b"PERSIST"] for name in names]), [b"new"] * len(names))
 
 
 def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:

@@ -68,6 +68,16 @@ Result<http::Answer> Check(Result<http::Answer> reply, std::initializer_list<int
   return Fail(admin::CodeOf(reply->status), std::move(message));
 }
 
+// nginx answers 400 to %00 in a path, and Apache 404 to that and to %2F.
+bool IsRefusalOfAProxy(const http::Answer& reply) {
+  return (reply.status == 400 || reply.status == 404) && reply.header("Content-Type").starts_with("text/html");
+}
+
+// The node runs an earlier release.
+bool LacksResource(const http::Answer& reply) {
+  return reply.status == 404 && reply.body.starts_with("no such resource");
+}
+
 Status WithoutReply(const Result<http::Answer>& reply) {
   if (!reply) return Fail(reply.error());
   return {};
@@ -106,12 +116,32 @@ Result<ObjectName> ParseObjectName(std::string_view text) {
   return name;
 }
 
-Status ObjectClient::Ping() { return WithoutReply(Check(http_.Send({"GET", "/ping", {}, ""}), {200})); }
+Result<http::Answer> ObjectClient::Send(const http::Request& request, const admin::HttpClient::OnPiece& on_piece) {
+  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  const bool unusual = path.find("%00") != std::string::npos || path.find("%2F") != std::string::npos;
+  const std::string of_redis = fmt::format("/types/{}/", redis::kBucketType);
+  const bool may_go_in_query = unusual && path.starts_with(of_redis);
+  if (!may_go_in_query || !proxy_refuses_paths_) {
+    auto reply = http_.Send(request, on_piece);
+    if (!unusual || !reply || !IsRefusalOfAProxy(*reply)) return reply;
+  }
+  if (may_go_in_query) {
+    proxy_refuses_paths_ = true;
+    http::Request in_query = request;
+    in_query.target = "/redis/stored?path=" + PercentEncode(path.substr(of_redis.size()));
+    if (path.size() < request.target.size()) in_query.target += '&' + request.target.substr(path.size() + 1);
+    auto reply = http_.Send(in_query, on_piece);
+    if (!reply || !LacksResource(*reply)) return reply;
+  }
+  return Fail(Errc::kUnsupported, "a proxy has refused a request whose path has %00 or %2F; use the address of a node");
+}
+
+Status ObjectClient::Ping() { return WithoutReply(Check(Send({"GET", "/ping", {}, ""}), {200})); }
 
 Result<Duration> ObjectClient::ClockAhead() {
   constexpr WallMicros kPrecisionOfADate = 1'000'000;
   const WallMicros before = WallTimeHere();
-  const auto reply = Check(http_.Send({"GET", "/ping", {}, ""}), {200});
+  const auto reply = Check(Send({"GET", "/ping", {}, ""}), {200});
   if (!reply) return Fail(reply.error());
   const WallMicros after = WallTimeHere();
   const std::optional<WallMicros> date = ParseHttpDate(reply->header("Date"));
@@ -120,8 +150,8 @@ Result<Duration> ObjectClient::ClockAhead() {
 }
 
 Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
-  auto reply = Check(http_.Send({"GET", PathOf(name, "keys", query), {{"Accept", "multipart/mixed, */*"}}, ""}),
-                     {200, 300, 404});
+  auto reply =
+      Check(Send({"GET", PathOf(name, "keys", query), {{"Accept", "multipart/mixed, */*"}}, ""}), {200, 300, 404});
   if (!reply) return Fail(reply.error());
   if (reply->status == 404 && TrimNewline(reply->body) != "not found") {
     return Fail(Errc::kNotFound, std::string(TrimNewline(reply->body)));
@@ -143,23 +173,29 @@ Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
   return found;
 }
 
+Result<Found> ObjectClient::GetLatest(const ObjectName& name) {
+  auto found = Get(name, {{"r", "quorum"}});
+  if (!found || !found->context.empty() || !found->values.empty()) return found;
+  // Most owners may have been down when it was written.
+  return Get(name, {{"r", "quorum"}, {"notfound_ok", "false"}});
+}
+
 Status ObjectClient::Put(const ObjectName& name, const Value& value, const std::string& context, const Query& query) {
   http::Headers headers = HeadersOf(value);
   if (!context.empty()) headers.emplace_back("X-Riak-Vclock", context);
-  return WithoutReply(
-      Check(http_.Send({"PUT", PathOf(name, "keys", query), std::move(headers), value.data}), {200, 204}));
+  return WithoutReply(Check(Send({"PUT", PathOf(name, "keys", query), std::move(headers), value.data}), {200, 204}));
 }
 
 Status ObjectClient::Create(const ObjectName& name, const Value& value) {
   http::Headers headers = HeadersOf(value);
   headers.emplace_back("If-None-Match", "*");
-  return WithoutReply(Check(http_.Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
+  return WithoutReply(Check(Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
 }
 
 Status ObjectClient::AddSibling(const ObjectName& name, const Value& value, const std::string& context) {
   http::Headers headers = HeadersOf(value);
   headers.emplace_back("X-Riak-If-Not-Modified", context);
-  return WithoutReply(Check(http_.Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
+  return WithoutReply(Check(Send({"PUT", PathOf(name, "keys"), std::move(headers), value.data}), {200, 204}));
 }
 
 Status ObjectClient::Delete(const ObjectName& name, const std::string& context, const Query& query) {
@@ -168,11 +204,11 @@ Status ObjectClient::Delete(const ObjectName& name, const std::string& context, 
     if (deleted) return {};
     if (deleted.error().code != Errc::kUnsupported) return Fail(deleted.error());
   }
-  return WithoutReply(Check(http_.Send({"DELETE", PathOf(name, "keys", query), WithContext(context), ""}), {204}));
+  return WithoutReply(Check(Send({"DELETE", PathOf(name, "keys", query), WithContext(context), ""}), {204}));
 }
 
 Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Query& query) {
-  const auto reply = Check(http_.Send({"GET", RedisKeyTarget(given.bucket, given.key, query), {}, ""}), {200, 404});
+  const auto reply = Check(Send({"GET", RedisKeyTarget(given.bucket, given.key, query), {}, ""}), {200, 404});
   if (!reply) return Fail(reply.error());
   FoundRedisKey found;
   found.context = reply->header("X-Riak-Vclock");
@@ -201,14 +237,13 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
     if (change == RedisChange::kCreate || change == RedisChange::kAddMissing)
       headers.emplace_back("If-None-Match", "*");
     if (!context.empty()) headers.emplace_back("X-Riak-If-Not-Modified", context);
-    auto reply = http_.Send({method, target, std::move(headers), value.data});
+    auto reply = Send({method, target, std::move(headers), value.data});
     if (!reply) return Fail(reply.error());
     // A hash or set can grow beyond what one command may write. As an object it has no such limit.
     // A page of HTML is a proxy's refusal, which an object would meet as well.
     if (reply->status == 413 && !reply->header("Content-Type").starts_with("text/html"))
       return Fail(Errc::kUnsupported, "the value is too large for a command of Redis");
-    changes_redis_keys_ =
-        reply->status != 405 && !(reply->status == 404 && reply->body.starts_with("no such resource"));
+    changes_redis_keys_ = reply->status != 405 && !LacksResource(*reply);
     if (changes_redis_keys_) {
       const auto done = Check(std::move(reply), {201, 204});
       if (!done) return Fail(done.error());
@@ -218,8 +253,8 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
   return Fail(Errc::kUnsupported, "the node runs a release that cannot write a key of Redis by its name");
 }
 
-Result<FoundData> ObjectClient::GetData(const ObjectName& name) {
-  const auto reply = Check(http_.Send({"GET", PathOf(name, "datatypes"), {}, ""}), {200, 404});
+Result<FoundData> ObjectClient::GetData(const ObjectName& name, const Query& query) {
+  const auto reply = Check(Send({"GET", PathOf(name, "datatypes", query), {}, ""}), {200, 404});
   if (!reply) return Fail(reply.error());
   const auto found = ObjectIn(reply->body);
   if (reply->status == 404) {
@@ -233,14 +268,19 @@ Result<FoundData> ObjectClient::GetData(const ObjectName& name) {
   return FoundData{*value, has_context ? std::string(context->get_string()) : ""};
 }
 
+Result<FoundData> ObjectClient::GetLatestData(const ObjectName& name) {
+  auto found = GetData(name, {{"r", "quorum"}});
+  if (!found || !found->value.is_null()) return found;
+  return GetData(name, {{"r", "quorum"}, {"notfound_ok", "false"}});
+}
+
 Status ObjectClient::ChangeData(const ObjectName& name, const json::object& change) {
   const http::Headers headers{{"Content-Type", "application/json"}};
-  return WithoutReply(
-      Check(http_.Send({"POST", PathOf(name, "datatypes"), headers, json::serialize(change)}), {200, 204}));
+  return WithoutReply(Check(Send({"POST", PathOf(name, "datatypes"), headers, json::serialize(change)}), {200, 204}));
 }
 
 Result<json::object> ObjectClient::GetProperties(const std::string& type, const std::string& bucket) {
-  const auto reply = Check(http_.Send({"GET", PropertiesPath(type, bucket), {}, ""}), {200});
+  const auto reply = Check(Send({"GET", PropertiesPath(type, bucket), {}, ""}), {200});
   if (!reply) return Fail(reply.error());
   json::parse_options options;
   options.allow_invalid_utf8 = true;  // The name of the bucket can be any bytes.
@@ -255,7 +295,7 @@ Result<json::object> ObjectClient::GetProperties(const std::string& type, const 
 Status ObjectClient::SetProperties(const std::string& type, const std::string& bucket, const json::object& properties) {
   const http::Headers headers{{"Content-Type", "application/json"}};
   const std::string body = json::serialize(json::object{{"props", properties}});
-  return WithoutReply(Check(http_.Send({"PUT", PropertiesPath(type, bucket), headers, body}), {204}));
+  return WithoutReply(Check(Send({"PUT", PropertiesPath(type, bucket), headers, body}), {204}));
 }
 
 Status ObjectClient::List(const std::string& type, const std::string& bucket, const OnName& on_name) {
@@ -270,8 +310,7 @@ Status ObjectClient::List(const std::string& type, const std::string& bucket, co
 
 Status ObjectClient::ListFrom(const std::string& target, const OnName& on_name) {
   ListingParser parser(on_name);
-  const auto reply =
-      Check(http_.Send({"GET", target, {}, ""}, [&](std::string_view piece) { parser.Add(piece); }), {200});
+  const auto reply = Check(Send({"GET", target, {}, ""}, [&](std::string_view piece) { parser.Add(piece); }), {200});
   // The reason of a broken stream is in its last document.
   if (Status parsed = parser.Finish(reply.has_value()); !parsed) return parsed;
   return WithoutReply(reply);

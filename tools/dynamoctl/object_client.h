@@ -52,6 +52,8 @@ class ObjectClient {
 
   using Query = std::map<std::string, std::string>;  // Quorum parameters: r, pr, w, ...
   Result<Found> Get(const ObjectName& name, const Query& query = {});
+  // By a majority, whatever the bucket's R is. Nothing is found only if no node that answers has the object.
+  Result<Found> GetLatest(const ObjectName& name);
   Status Put(const ObjectName& name, const Value& value, const std::string& context, const Query& query = {});
   // Writes only a new object. kConflict: it exists.
   Status Create(const ObjectName& name, const Value& value);
@@ -72,7 +74,8 @@ class ObjectClient {
                               const std::string& context = {});
 
   // For bucket types with a datatype. `change`: as Riak's HTTP API takes it.
-  Result<FoundData> GetData(const ObjectName& name);
+  Result<FoundData> GetData(const ObjectName& name, const Query& query = {});
+  Result<FoundData> GetLatestData(const ObjectName& name);
   Status ChangeData(const ObjectName& name, const boost::json::object& change);
 
   // Of a bucket, or of a type if `bucket` is empty.
@@ -84,9 +87,12 @@ class ObjectClient {
   Status List(const std::string& type, const std::string& bucket, const OnName& on_name);
 
  private:
+  // If a proxy refuses the stored name of a Redis key or database, sends it in the query. kUnsupported: that cannot be.
+  Result<http::Answer> Send(const http::Request& request, const admin::HttpClient::OnPiece& on_piece = nullptr);
   Status ListFrom(const std::string& target, const OnName& on_name);
 
   admin::HttpClient http_;
+  bool proxy_refuses_paths_ = false;
   bool changes_redis_keys_ = true;  // Until the node shows that it lacks the resource.
 };
 

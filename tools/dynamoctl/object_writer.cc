@@ -66,7 +66,7 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
     if (created) return Written::kWritten;
     if (created.error().code != Errc::kConflict) return Fail(created.error());
   }
-  const auto found = client_.Get(object.name);
+  const auto found = client_.GetLatest(object.name);
   if (!found) return Fail(found.error());
   const bool differs = !Without(found->values, object.siblings).empty();
   if (differs && existing_ == Existing::kKeep) return Written::kKept;
@@ -97,7 +97,7 @@ Result<Written> ObjectWriter::WriteRedisKey(const StoredObject& object) {
   if (created) return Written::kWritten;
   if (created.error().code != Errc::kConflict) return Fail(created.error());
 
-  auto found = client_.Get(object.name);
+  auto found = client_.GetLatest(object.name);
   if (!found) return Fail(found.error());
   const redis::KeyState there = RedisKeyOf(found->values, now);
   const bool replaces = existing_ == Existing::kReplace;
@@ -137,7 +137,7 @@ Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, Found fo
   for (int attempt = 0; attempt < kAttemptsToAddMax; ++attempt) {
     auto added = AddToFoundRedisKey(object, found, now);
     if (added || added.error().code != Errc::kConflict) return added;
-    auto again = client_.Get(object.name);
+    auto again = client_.GetLatest(object.name);
     if (!again) return Fail(again.error());
     found = *std::move(again);
   }
@@ -193,7 +193,7 @@ Status ObjectWriter::CheckSiblings(const ObjectName& name) {
 }
 
 Result<Written> ObjectWriter::WriteCounter(const StoredObject& object) {
-  const auto found = client_.GetData(object.name);
+  const auto found = client_.GetLatestData(object.name);
   if (!found) return Fail(found.error());
   const bool exists = !found->value.is_null();
   if (exists && found->value == object.data) return Written::kUnchanged;
@@ -206,7 +206,7 @@ Result<Written> ObjectWriter::WriteCounter(const StoredObject& object) {
 }
 
 Result<Written> ObjectWriter::WriteSet(const StoredObject& object) {
-  const auto found = client_.GetData(object.name);
+  const auto found = client_.GetLatestData(object.name);
   if (!found) return Fail(found.error());
   const json::array& wanted = object.data.as_array();
   const json::array now = found->value.is_null() ? json::array() : found->value.as_array();

@@ -331,6 +331,7 @@ class RedisImporter {
         if (Unsupported& all = unsupported_[key.reason]; all.count++ == 0) all.example = name();
         break;
       case ImportedKey::Fate::kFailed: ++failures_; [[fallthrough]];
+      case ImportedKey::Fate::kForbidden:
       case ImportedKey::Fate::kFieldsExpire: Report(fmt::format("dynamoctl: {}: {}", name(), key.reason)); break;
     }
     ++counts_->failed;

@@ -155,7 +155,8 @@ Status KeyCopier::ReadKinds(const std::vector<ImportedKey*>& keys) {
     const RedisReply& type = (*types)[i];
     keys[i]->kind = KindNamed(type.text);
     if (type.kind != RedisReply::Kind::kText) {
-      keys[i]->End(ImportedKey::Fate::kFailed, Unexpected("TYPE", type));
+      keys[i]->End(type.text.starts_with("NOPERM") ? ImportedKey::Fate::kForbidden : ImportedKey::Fate::kFailed,
+                   Unexpected("TYPE", type));
     } else if (keys[i]->kind == nullptr) {
       keys[i]->End(type.text == "none" ? ImportedKey::Fate::kGone : ImportedKey::Fate::kUnsupported,
                    type.text == "zset" ? "sorted set" : type.text);
@@ -250,13 +251,41 @@ Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
   return {};
 }
 
+// With R=1 a read may show an old value, and a replacement would be left out. So the reads of each key then share a
+// transaction with a write that changes nothing, which gives them the quorum of a write.
+Result<std::vector<RedisReply>> KeyCopier::ReadToCompare(const std::vector<RedisCommand>& reads) {
+  if (!replaces()) return target_.Run(database_, reads);
+  std::vector<RedisCommand> commands;
+  std::vector<size_t> counts;  // Of the reads of each key.
+  for (size_t i = 0; i < reads.size(); ++i) {
+    const std::string& key = reads[i][1];
+    if (i == 0 || key != reads[i - 1][1]) {
+      commands.insert(commands.end(), {{"MULTI"}, {"SETRANGE", key, "0", ""}});
+      counts.push_back(0);
+    }
+    commands.push_back(reads[i]);
+    ++counts.back();
+    if (i + 1 == reads.size() || key != reads[i + 1][1]) commands.push_back({"EXEC"});
+  }
+  auto replies = target_.Run(database_, commands);
+  if (!replies) return replies;
+  std::vector<RedisReply> found;
+  auto next = replies->begin();
+  for (const size_t count : counts) {
+    next += static_cast<ptrdiff_t>(count) + 3;
+    RedisReply& all = *std::prev(next);
+    for (size_t i = 1; i <= count; ++i) found.push_back(all.items.size() == count + 1 ? std::move(all.items[i]) : all);
+  }
+  return found;
+}
+
 Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> reads;
   for (const ImportedKey* key : keys) {
     reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
     if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
   }
-  const auto replies = target_.Run(database_, reads);
+  const auto replies = ReadToCompare(reads);
   if (!replies) return Fail(replies.error());
   auto next = replies->begin();
   for (ImportedKey* key : keys) {
@@ -280,7 +309,7 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
 
 Result<std::optional<bool>> KeyCopier::HasSamePieces(const ImportedKey& key) {
   const KindOfValue& kind = *key.kind;
-  const auto count = target_.Run(database_, {{kind.count, key.name}});
+  const auto count = ReadToCompare({{kind.count, key.name}});
   if (!count) return Fail(count.error());
   if (count->front().kind != RedisReply::Kind::kNumber) return std::nullopt;
   if (static_cast<size_t>(count->front().number) != key.value.items.size() / kind.words) return false;
@@ -288,7 +317,7 @@ Result<std::optional<bool>> KeyCopier::HasSamePieces(const ImportedKey& key) {
   for (const Piece piece : PiecesOf(kind, key.value.items)) {
     RedisCommand ask{hash ? "HMGET" : "SMISMEMBER", key.name};
     for (size_t at = 0; at < piece.size(); at += kind.words) ask.push_back(piece[at].text);
-    const auto replies = target_.Run(database_, {ask});
+    const auto replies = ReadToCompare({ask});
     if (!replies) return Fail(replies.error());
     const std::vector<RedisReply>& found = replies->front().items;
     if (found.size() != piece.size() / kind.words) return std::nullopt;

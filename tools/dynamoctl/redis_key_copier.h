@@ -24,7 +24,7 @@ inline constexpr size_t kBytesOfAllCopiers = size_t{32} << 20;
 
 // A key on its way. Each step takes those without a fate.
 struct ImportedKey {
-  enum class Fate { kOpen, kGone, kWritten, kUnchanged, kKept, kUnsupported, kFieldsExpire, kFailed };
+  enum class Fate { kOpen, kGone, kWritten, kUnchanged, kKept, kUnsupported, kFieldsExpire, kForbidden, kFailed };
 
   bool open() const { return fate == Fate::kOpen; }
   void End(Fate end, std::string why = {});
@@ -88,6 +88,7 @@ class KeyCopier {
   // Since Redis 7.4 a field can have a time to live of its own, which neither TYPE nor PTTL shows.
   Status FindFieldsThatExpire(const std::vector<ImportedKey*>& keys);
   // Leaves the keys that have to be written.
+  Result<std::vector<RedisReply>> ReadToCompare(const std::vector<RedisCommand>& reads);
   Status Compare(const std::vector<ImportedKey*>& keys);
   // For a hash or set that the store does not read in one step. nullopt: it has refused a piece, too.
   Result<std::optional<bool>> HasSamePieces(const ImportedKey& key);

@@ -107,7 +107,7 @@ Result<std::optional<StoredObject>> ReadObject(ObjectClient& client, const Objec
   stored.name = name;
   stored.datatype = datatype;
   if (datatype.empty()) {
-    auto found = client.Get(name);
+    auto found = client.GetLatest(name);
     if (!found) return Fail(found.error());
     // A deleted sibling has no value to keep.
     std::erase_if(found->values, [](const Value& value) { return value.deleted; });
@@ -118,7 +118,7 @@ Result<std::optional<StoredObject>> ReadObject(ObjectClient& client, const Objec
     }
     return stored;
   }
-  auto found = client.GetData(name);
+  auto found = client.GetLatestData(name);
   if (!found) return Fail(found.error());
   if (found->value.is_null()) return std::nullopt;
   stored.data = std::move(found->value);

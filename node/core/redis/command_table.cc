@@ -77,7 +77,7 @@ constexpr CommandType kTable[] = {
     {"quit", -1, SessionCommand::kQuit, 0, Keys::kNone, Needs::kNone, kBeforeAuth | kNotQueued},
     {"randomkey", 1, SessionCommand::kRandomKey, kMayList},
     {"rename", 3, SessionCommand::kRename, kMayGet | kMayPut | kMayDelete, Keys::kFirstTwo},
-    {"rename.mark", 2, Mark, kMayGet, Keys::kFirst, Needs::kNone, kInternal},
+    {"rename.mark", 2, Mark, kMayGet, Keys::kFirst, Needs::kNone, kInternal | kPrecedesWrite},
     {"rename.remove", 3, RemoveMarked, kMayDelete, Keys::kFirst, Needs::kAll, kInternal},
     {"renamenx", 3, SessionCommand::kRename, kMayGet | kMayPut | kMayDelete, Keys::kFirstTwo},
     {"reset", 1, SessionCommand::kReset, 0, Keys::kNone, Needs::kNone, kBeforeAuth | kNotQueued},

@@ -274,6 +274,11 @@ bool IsRead(const Command& command) {
   return type != nullptr && !type->writes();
 }
 
+bool PrecedesWrite(const Command& command) {
+  const CommandType* type = KeyCommandOf(command);
+  return type != nullptr && type->Has(CommandType::kPrecedesWrite);
+}
+
 // Of several commands the first could fail, and the next would then need what is there.
 bool ReplacesAll(const std::vector<Command>& commands) {
   if (commands.size() != 1 || commands.front().empty()) return false;

@@ -79,15 +79,16 @@ struct CommandType {
     kPage,    // As many as COUNT says, from the cursor on.
   };
   enum Flag : uint16_t {
-    kLargeReply = 1 << 0,    // A few bytes can ask for a whole value.
-    kBeforeAuth = 1 << 1,    // A client may send it before it has logged in.
-    kNotQueued = 1 << 2,     // It runs at once between MULTI and EXEC.
-    kReadsWithGet = 1 << 3,  // With the option GET it returns the stored value.
-    kOneKeyHere = 1 << 4,    // Its keys would have to change in one step, so only one is allowed.
-    kBySha = 1 << 5,         // It names its script by the SHA-1.
-    kInternal = 1 << 6,      // The API makes it of other commands; clients cannot send it.
-    kRepeats = 1 << 7,       // Its reply can have one field many times.
-    kRunsScript = 1 << 8,    // The replies of the commands that it calls go to a script.
+    kLargeReply = 1 << 0,     // A few bytes can ask for a whole value.
+    kBeforeAuth = 1 << 1,     // A client may send it before it has logged in.
+    kNotQueued = 1 << 2,      // It runs at once between MULTI and EXEC.
+    kReadsWithGet = 1 << 3,   // With the option GET it returns the stored value.
+    kOneKeyHere = 1 << 4,     // Its keys would have to change in one step, so only one is allowed.
+    kBySha = 1 << 5,          // It names its script by the SHA-1.
+    kInternal = 1 << 6,       // The API makes it of other commands; clients cannot send it.
+    kRepeats = 1 << 7,        // Its reply can have one field many times.
+    kRunsScript = 1 << 8,     // The replies of the commands that it calls go to a script.
+    kPrecedesWrite = 1 << 9,  // What its step reads is written elsewhere, so the step needs the quorum of a write.
   };
 
   std::string_view name;  // In lower case.
@@ -184,6 +185,7 @@ Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSumma
 uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
+bool PrecedesWrite(const Command& command);
 // Whether the replies do not depend on what is there: the only command replaces it.
 bool ReplacesAll(const std::vector<Command>& commands);
 

@@ -85,10 +85,13 @@ Status CheckWordsOf(const ShardContext& shard, const CommandsRequest& request) {
 
 // A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
 // many that one of W is among them.
-uint32_t ReadQuorumOfCommands(ShardContext& shard, const WritePlan& plan, const BucketProperties& properties) {
-  const auto up = std::ranges::count_if(shard.ListOf(*plan.key).owners, [&](NodeId node) { return shard.IsUp(node); });
-  const uint32_t overlapping = plan.quorum.n - std::min(plan.quorum.w, plan.quorum.n) + 1;
-  return std::max(Resolve({}, properties.r, plan.quorum.n), std::min(overlapping, static_cast<uint32_t>(up)));
+uint32_t ReadQuorumOfCommands(ShardContext& shard, const PlacedKey& key, uint32_t w,
+                              const BucketProperties& properties) {
+  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
+  const auto n = static_cast<uint32_t>(owners.size());
+  const auto up = std::ranges::count_if(owners, [&](NodeId node) { return shard.IsUp(node); });
+  const uint32_t overlapping = n - std::min(w, n) + 1;
+  return std::max(Resolve({}, properties.r, n), std::min(overlapping, static_cast<uint32_t>(up)));
 }
 
 Object ForClient(const ShardContext& shard, const PlacedKey& key, const BucketProperties& properties, Object object) {
@@ -510,9 +513,13 @@ NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
   const TimePoint deadline = origin.deadline;
   const ShardContext& shard = *parts_.shard;
-  const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
+  Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(shard, key->key, *properties); !may) co_return Fail(std::move(may.error()));
+  if (std::ranges::any_of(request.commands, redis::PrecedesWrite)) {
+    const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(parts_.shard->ListOf(*key).owners.size()));
+    properties->r = QuorumValue::Number(ReadQuorumOfCommands(*parts_.shard, *key, w, *properties));
+  }
   if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
@@ -661,7 +668,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.
   if (!redis::ReplacesAll(run->commands)) {
-    const uint32_t r = ReadQuorumOfCommands(*parts_.shard, plan, properties);
+    const uint32_t r = ReadQuorumOfCommands(*parts_.shard, *plan.key, plan.quorum.w, properties);
     properties.r = QuorumValue::Number(r);
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
     const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);

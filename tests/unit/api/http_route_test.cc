@@ -11,6 +11,13 @@ namespace {
 namespace http = boost::beast::http;
 using http::verb;
 
+TEST(HttpRoute, TakesAPathOfTheTypeRedisFromAQuery) {
+  const HttpRoute route = ParseTarget("/redis/stored?path=buckets%2F%25000%2Fkeys%2Fa%252Fb&r=1");
+  EXPECT_EQ(route.kind, HttpRoute::Kind::kObject);
+  EXPECT_EQ(route.key, (ObjectKey{"redis", std::string({'\0', '0'}), "a/b"}));
+  EXPECT_EQ(route.query, (std::map<std::string, std::string>{{"r", "1"}}));
+}
+
 TEST(HttpRoute, TakesNamesFromAQuery) {
   EXPECT_EQ(TargetByNames("buckets", "type=t&buckets=page").value(), "/types/t/buckets?buckets=page");
   EXPECT_EQ(TargetByNames("keys", "type=t&bucket=..&after=a%26b").value(), "/types/t/buckets/../keys?after=a%26b");
