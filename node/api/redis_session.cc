@@ -158,6 +158,12 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
     Count(request, began);
     redis::WriteResp(std::exchange(*request.reply, {}).view(), client_.protocol, out);
   }
+  // The room was also for what the replies were made of, such as sets and the text of a script. More replies than these
+  // are sent before the next command runs.
+  if (client_.replies.bytes() > out->size() && out->size() < RedisReplyBudget::kBytesAtATime) {
+    client_.replies.Reset();
+    if (!client_.replies.Take(out->size())) client_.replies.ForgetRefusal();
+  }
 }
 
 void RedisSession::Count(const RedisRequest& request, TimePoint began) {

@@ -8,6 +8,7 @@ Ends with 1 if the node grows by more than its memory budget meanwhile.
 
 from __future__ import annotations
 
+import os
 import pathlib
 import signal
 import sys
@@ -95,18 +96,31 @@ def read_a_large_set_again_and_again(node: Node) -> int:
     return growth
 
 
+def read_beside_a_paused_owner(cluster: Cluster) -> int:
+    client, node, paused = Client(ADDRESS), cluster.nodes[0], cluster.nodes[2]
+    names = [b"string-%d" % number for number in range(40)]
+    client.run([[b"SETRANGE", name, b"1999999", b"x"] for name in names])
+    os.kill(paused.pid, signal.SIGSTOP)
+    with ThreadPoolExecutor(1) as pool:
+        counts = pool.submit(client.run, [[b"EXISTS", *names]] * 10)
+        return growth_until(node, counts.done)
+
+
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
-    growths = []
+    binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
     cases = (list_at_once, list_large_strings_after_small_ones, count_keys_at_once, expire_together)
     for case in (*cases, read_a_large_set_again_and_again):
-        with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS], partitions=16, options=options) as cluster:
-            growths.append(case(cluster.nodes[0]))
-        print(f"{case.__name__}: the node grows by {growths[-1]} MiB; its budget is {BUDGET_MIB} MiB", flush=True)
-    return 0 if max(growths) <= BUDGET_MIB else 1
+        with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
+            growths[case.__name__] = case(cluster.nodes[0])
+    with Cluster(binaries, [ADDRESS, "127.0.17.21", "127.0.17.22"], partitions=16, options=options) as cluster:
+        growths[read_beside_a_paused_owner.__name__] = read_beside_a_paused_owner(cluster)
+    for name, growth in growths.items():
+        print(f"{name}: the node grows by {growth} MiB; its budget is {BUDGET_MIB} MiB")
+    return 0 if max(growths.values()) <= BUDGET_MIB else 1
 
 
 if __name__ == "__main__":

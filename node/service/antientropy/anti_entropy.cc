@@ -1,8 +1,6 @@
 #include "node/service/antientropy/anti_entropy.h"
 
 #include <algorithm>
-#include <iterator>
-#include <ranges>
 #include <utility>
 
 #include "node/core/replication/local_state.h"
@@ -33,7 +31,7 @@ AntiEntropy::AntiEntropy(DataPath parts, PeerHandlers* handlers)
 
 void AntiEntropy::OnCorrupt(const Bytes& storage_key) {
   if (corrupt_.size() >= parts_.shard->config->corrupt_keys_max) return;
-  if (corrupt_.try_emplace(storage_key).second) wake_.Set();
+  if (corrupt_.insert(storage_key).second) wake_.Set();
 }
 
 void AntiEntropy::StartRepair(RepairRequest request) {
@@ -205,7 +203,7 @@ Async<bool> AntiEntropy::RepairOwn(TreeName tree, RepairProgress* progress) {
     const uint64_t repaired = co_await RepairCorrupt();
     progress->keys_repaired += repaired;
     if (repaired == 0)
-      co_return std::ranges::none_of(std::views::keys(corrupt_), [&](const Bytes& storage_key) {
+      co_return std::ranges::none_of(corrupt_, [&](const Bytes& storage_key) {
         return PartitionOf(PositionOfStorageKey(storage_key), parts_.shard->topology().partitions) == tree.partition;
       });
   }
@@ -213,8 +211,7 @@ Async<bool> AntiEntropy::RepairOwn(TreeName tree, RepairProgress* progress) {
 
 Async<uint64_t> AntiEntropy::RepairCorrupt() {
   // Keys that are added meanwhile wait for the next round.
-  std::vector<Bytes> keys;
-  std::ranges::copy(std::views::keys(corrupt_), std::back_inserter(keys));
+  const std::vector<Bytes> keys(corrupt_.begin(), corrupt_.end());
   uint64_t repaired = 0;
   for (const Bytes& storage_key : keys) {
     const Result<KeyPtr> key = PlaceStorageKey(storage_key, parts_.shard->topology());
@@ -228,31 +225,15 @@ Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
   ShardContext& shard = *parts_.shard;
   const Result<Bytes> own = co_await parts_.replica->Read(key);
   if (own && (own->empty() || DecodeObjectHeader(*own))) co_return true;  // Written over since.
-  if (co_await parts_.replica->MendRecords(key, /*last_copy=*/false)) co_return true;
+  const bool last_copy = shard.ListOf(*key).owners == std::vector{shard.self};
+  if (co_await parts_.replica->MendRecords(key, last_copy)) co_return true;
   ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
   std::optional<Bytes> joined = co_await JoinOfOthers(key, &reap_generation);
-  if (!joined) co_return false;
-  if (joined->empty()) co_return co_await KeepRemains(key);
+  if (!joined || joined->empty()) co_return false;
   const auto replaced = co_await parts_.replica->Replace(key, std::move(*joined), reap_generation);
   if (!replaced) co_return false;
   shard.metrics->corrupt_repaired.Add();
   shard.env.log.Info("corrupt_object_repaired key={} partition={}", ToString(key->key), key->partition);
-  co_return true;
-}
-
-// Only one owner does so, since the remains differ and keep their version. The others are then repaired from it.
-Async<bool> AntiEntropy::KeepRemains(KeyPtr key) {
-  ShardContext& shard = *parts_.shard;
-  const std::vector<NodeId>& owners = shard.ListOf(*key).owners;
-  if (owners.front() != shard.self) co_return false;
-  // Another owner may have all records and lack only their head, which it mends now that it has been asked.
-  const auto found = corrupt_.find(key->storage_key);
-  if (found == corrupt_.end()) co_return false;
-  std::optional<TimePoint>& since = found->second;
-  if (!since) since = shard.Now();
-  if (owners.size() > 1 && shard.Now() < *since + kCorruptRetry) co_return false;
-  if (!co_await parts_.replica->MendRecords(key, /*last_copy=*/true)) co_return false;
-  shard.env.log.Error("elements_lost key={} partition={}", ToString(key->key), key->partition);
   co_return true;
 }
 

@@ -75,8 +75,6 @@ class AntiEntropy {
   Async<uint64_t> RepairCorrupt();
   // False: try again later.
   Async<bool> RepairCorruptKey(KeyPtr key);
-  // A large set or hash that no owner has whole goes on without the elements that are lost here.
-  Async<bool> KeepRemains(KeyPtr key);
   Async<std::optional<Bytes>> JoinOfOthers(KeyPtr key, ReapGeneration* reap_generation);
 
   DataPath parts_;
@@ -86,8 +84,7 @@ class AntiEntropy {
   TreeServer server_;
   Event wake_;
   std::deque<RepairRequest> requests_;
-  // Storage keys, with the time since when no other owner has a readable copy either.
-  std::map<Bytes, std::optional<TimePoint>> corrupt_;
+  std::set<Bytes> corrupt_;  // Storage keys.
   std::map<std::pair<TreeName, NodeId>, LeafIndex> continue_at_;
   TimePoint rescan_{};
   std::function<void(const RepairProgress&)> progress_;

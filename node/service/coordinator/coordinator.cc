@@ -507,7 +507,12 @@ NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
   if (view.reached_by_others.empty() || shard.TypeOf(key.key) == nullptr || !MayPassOn(parts_)) return {};
   const auto may_run = [&](NodeId node) { return shard.TakesWrites(node) || view.reached_by_others.contains(node); };
   const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, may_run));
-  return view.reached_by_others.contains(runner) ? AnotherOwnerOf(shard, key) : NodeId();
+  if (!view.reached_by_others.contains(runner)) return {};
+  if (const NodeId owner = AnotherOwnerOf(shard, key)) return owner;
+  for (const NodeId member : shard.ListOf(key).fallbacks) {
+    if (member != shard.self && shard.IsUp(member)) return member;
+  }
+  return {};
 }
 
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {

@@ -72,7 +72,7 @@ class Coordinator {
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
   // As Write, but through the intermediary, if there is one.
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
-  // Another owner, if one that may run the key's commands is down only for this node; else none.
+  // If an owner that may run the key's commands is down only for this node: another owner, or else another member.
   NodeId IntermediaryOf(const PlacedKey& key) const;
   std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.

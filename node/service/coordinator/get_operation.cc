@@ -41,6 +41,10 @@ GetOperation::GetOperation(DataPath parts, GetPlan plan)
       reconciler_(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum),
       decided_(*parts.shard->env.scope) {}
 
+GetOperation::~GetOperation() {
+  if (all_lingering_bytes_ != nullptr) *all_lingering_bytes_ -= lingering_bytes_;
+}
+
 Async<Result<ReadState>> GetOperation::CarryOut(DataPath parts, GetPlan plan) {
   for (;;) {
     const auto op = std::make_shared<GetOperation>(parts, plan);
@@ -342,7 +346,24 @@ Result<ReadState> GetOperation::Finish() {
     const bool late = parts_.shard->Now() >= plan_.deadline;
     return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));
   }
-  return ReadState{reconciler_.joined(), {parts_.shard->self, took_part_}};
+  ReadState state{reconciler_.joined(), {parts_.shard->self, took_part_}};
+  if (outstanding_ > 0) Linger();
+  return state;
+}
+
+void GetOperation::Linger() {
+  const size_t bytes = reconciler_.joined().size();
+  const std::shared_ptr<size_t>& all = parts_.replica->lingering_bytes();
+  if (*all == 0 || *all + bytes <= ValueRoom::kBytesMin) {
+    all_lingering_bytes_ = all;
+    lingering_bytes_ = bytes;
+    *all += bytes;
+    return;
+  }
+  Repair();
+  // An assignment would keep the memory of the object.
+  std::exchange(reconciler_, ReadReconciler(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum));
+  dropped_ = true;
 }
 
 }  // namespace dynamo

@@ -1,7 +1,7 @@
 // One read at its coordinator, which need not be a replica. Dynamo sections 4.5 and 4.7.
 //
 // Callbacks feed it while the coordinator waits for one event. They keep it alive after the client has its answer, so
-// that replicas that answer late are repaired, too.
+// that replicas that answer late are repaired, too, as long as the objects of all such reads take little memory.
 //
 // No repair reaches a node whose disk is full. If only such nodes make up R, the read waits for another owner as long
 // as a replica may take, and is answered without one after that.
@@ -38,6 +38,9 @@ struct ReadState {
 class GetOperation : public std::enable_shared_from_this<GetOperation> {
  public:
   GetOperation(DataPath parts, GetPlan plan);
+  ~GetOperation();
+  GetOperation(const GetOperation&) = delete;
+  GetOperation& operator=(const GetOperation&) = delete;
 
   // Resumes when the result is known, or when the deadline has passed.
   static Async<Result<ReadState>> CarryOut(DataPath parts, GetPlan plan);
@@ -81,8 +84,10 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   void ArmHedge(TimePoint at);
   void Hedge();
   void Repair();
-  // It has ended without a result, and compares no further answers.
-  bool IsAbandoned() const { return large_at_ || above_limit_; }
+  // Once the client has its answer: counts the object while replicas are awaited, or does without their answers.
+  void Linger();
+  // It compares no further answers.
+  bool IsAbandoned() const { return large_at_ || above_limit_ || dropped_; }
   bool IsPrimary(NodeId node) const { return !asked_.at(node).fallback_for; }
 
   DataPath parts_;
@@ -106,6 +111,9 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   int fetching_ = 0;           // Outstanding requests of the kind kFetch.
   TimerId patience_ = 0;
   bool out_of_patience_ = false;
+  bool dropped_ = false;  // Its object is gone.
+  size_t lingering_bytes_ = 0;
+  std::shared_ptr<size_t> all_lingering_bytes_;  // nullptr: it is not counted there.
 };
 
 }  // namespace dynamo

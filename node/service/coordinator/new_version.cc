@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/text.h"
 #include "node/core/datatype/data_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
@@ -187,6 +188,14 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
                           std::move(after));
 }
 
+// Whether no field of a hash or set is read or kept.
+bool EndsValue(const std::vector<redis::Command>& commands) {
+  const auto deletes = [](const redis::Command& one) {
+    return !one.empty() && (SameWord(one[0], "del") || SameWord(one[0], "unlink"));
+  };
+  return redis::ReplacesAll(commands) || std::ranges::all_of(commands, deletes);
+}
+
 }  // namespace
 
 Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
@@ -214,6 +223,11 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
     now = (*run)->read_at = parts.shard->TrueTime();
   }
   Result<Replica::LockedState> state = co_await parts.replica->ReadLocked(key, std::move(needed), now);
+  // A key that no owner has whole must not block its name.
+  if (!state && state.error().code == Errc::kCorrupt && run != nullptr && EndsValue((*run)->commands)) {
+    Result<Bytes> head = co_await parts.replica->ReadStored(key);
+    if (head && redis::IsHead(*head)) state = Replica::LockedState{*std::move(head), true, true, redis::SomeFields()};
+  }
   if (state && state->joined.empty()) co_return StateBefore{};
   if (!state && state.error().code == Errc::kTooLarge) co_return Fail(std::move(state.error()));
   Result<Object> object = state ? redis::DecodeStored(state->joined) : Fail(std::move(state.error()));

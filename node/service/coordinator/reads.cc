@@ -203,15 +203,22 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
     co_return Fail(Errc::kTimeout,
                    "timeout: this node could not catch up with the key's replicas; nothing was written");
   }
-  const Result<ValueRoom::Share> room =
-      co_await replica.fetch_room().Await(kDecodedFieldsFactor * own->bytes, deadline);
-  if (!room) co_return Fail(room.error());
-  const ReapGeneration reap_generation = replica.generations().Of(key->partition);
-  Result<ReadState> found = co_await ReadReplicas(parts, key, properties, {}, deadline);
-  if (!found) co_return Fail(std::move(found.error()));
-  if (found->joined.empty() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
-  const auto merged = co_await replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
-  co_return merged.has_value();
+  // The key may have grown since this node had it.
+  for (size_t bytes = own->bytes;;) {
+    const Result<ValueRoom::Share> room = co_await replica.fetch_room().Await(kDecodedFieldsFactor * bytes, deadline);
+    if (!room) co_return Fail(room.error());
+    const ReapGeneration reap_generation = replica.generations().Of(key->partition);
+    Result<ReadState> found =
+        co_await ReadReplicas(parts, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2});
+    if (!found) co_return Fail(std::move(found.error()));
+    if (found->withheld_bytes != 0) {
+      bytes = found->withheld_bytes;
+      continue;
+    }
+    if (found->joined.empty() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+    const auto merged = co_await replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+    co_return merged.has_value();
+  }
 }
 
 Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,

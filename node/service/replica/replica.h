@@ -222,6 +222,8 @@ class Replica {
   // Held while a large hash or set is fetched from other replicas.
   KeyLocks& fetches() { return fetches_; }
   ValueRoom& fetch_room() { return fetch_room_; }
+  // Of the objects that finished reads keep for late replicas. A read may outlive this.
+  const std::shared_ptr<size_t>& lingering_bytes() { return lingering_bytes_; }
   LaggingKeys& lagging() { return lagging_; }
   // Held while a counter, a set or a large hash is compared with other replicas.
   KeyLocks& comparisons() { return comparisons_; }
@@ -323,6 +325,7 @@ class Replica {
   KeyLocks comparisons_;
   KeyLocks fetches_;
   LaggingKeys lagging_;
+  std::shared_ptr<size_t> lingering_bytes_ = std::make_shared<size_t>();
   std::set<std::pair<Hash128, NodeId>> references_waiting_;
   ObjectCache cache_;
   HintStore hints_;

@@ -33,13 +33,13 @@ class CutKey : public TestCluster {
     network().Clog(node(at(from)).config().host, node(at(to)).config().host, world().now() + milliseconds(100));
   }
 
-  // The owners increment the key at the same moment, many times.
-  bool GivesEachNumberOnce() {
+  // The first two owners and a third node increment the key at the same moment, many times.
+  bool GivesEachNumberOnce(size_t third = 2) {
     constexpr size_t kRounds = 100;
     std::set<int64_t> numbers;
     for (size_t round = 0; round < kRounds; ++round) {
       for (const auto& answer :
-           {Begin(Send(0, {"incr", ""})), Begin(Send(1, {"incr", ""})), Begin(Send(2, {"incr", ""}))}) {
+           {Begin(Send(0, {"incr", ""})), Begin(Send(1, {"incr", ""})), Begin(Send(third, {"incr", ""}))}) {
         EXPECT_TRUE(RunUntil([&] { return answer->has_value(); }));
         numbers.insert(Must(answer->value()).replies.at(0).number());
       }
@@ -79,6 +79,14 @@ TEST(RedisCutLink, OneOwnerRunsTheCommands) {
   EXPECT_TRUE(OneOwnerRunsTheCommands(/*spares=*/0, kNoBug));
   EXPECT_TRUE(OneOwnerRunsTheCommands(/*spares=*/2, kNoBug));
   EXPECT_FALSE(OneOwnerRunsTheCommands(/*spares=*/0, "redis-commands-not-relayed"));
+}
+
+TEST(RedisCutLink, AMemberWithoutACopyRelaysWhileTheThirdOwnerIsDown) {
+  CutKey key(4, 0, kNoBug);
+  key.Crash({key.at(2)});
+  key.Do(0, {"set", "", "0"});
+  key.CutLink(key.at(0), key.at(1));
+  EXPECT_TRUE(key.GivesEachNumberOnce(/*third=*/3));
 }
 
 TEST(RedisCutLink, AFirstOwnerThatHasSpaceAgainRunsAllCommands) {

@@ -5,12 +5,10 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "node/core/redis/large_key.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
 
@@ -85,15 +83,7 @@ class BusyHash : public TestCluster {
   }
 
   bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
-  // Of a hash whose records lack their head, none.
-  std::set<size_t> FieldsOfReplicas() {
-    std::set<size_t> counts;
-    for (const size_t place : {0, 1, 2}) {
-      const auto& records = node(at(place)).disk().applied(ColumnFamily::kElements);
-      counts.insert(redis::IsHead(records.begin()->second) ? records.size() - 1 : 0);
-    }
-    return counts;
-  }
+  void Delete() { EXPECT_EQ(Must(Await(Send({{"del", ""}}))).replies.at(0), redis::Reply::Integer(1)); }
 
   // Whether each write was acknowledged, and each owner has it once all hints are gone.
   bool AllOwnersHaveAll() {
@@ -261,22 +251,24 @@ TEST(RedisLarge, AHintRefersToTheReplicaUntilTheOwnerIsBack) {
   EXPECT_FALSE(IsDeliveredAfterAnAbsence(3, "redis-reference-not-delivered"));
 }
 
-TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersGoesOnWithTheRest) {
-  BusyHash hash(3, 0, kNoBug);
-  hash.Fill();
-  for (const size_t place : {0, 1, 2}) {
-    SimNode& owner = hash.node(hash.at(place));
-    const Bytes record =
-        std::next(owner.disk().applied(ColumnFamily::kElements).begin(), 1 + static_cast<int>(place))->first;
-    owner.Crash();
-    owner.disk().Rot(ColumnFamily::kElements, record, record + '\0');
+TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersCanBeDeleted) {
+  for (const bool first_loses_head : {false, true}) {
+    BusyHash hash(3, 0, kNoBug);
+    hash.Fill();
+    for (const size_t place : {0, 1, 2}) {
+      SimNode& owner = hash.node(hash.at(place));
+      const Bytes record = owner.disk().applied(ColumnFamily::kElements).rbegin()->first;
+      owner.Crash();
+      owner.disk().Rot(ColumnFamily::kElements, record, record + '\0');
+      if (place == 0 && first_loses_head) owner.disk().Rot(ColumnFamily::kObjects, {}, {});
+    }
+    hash.StartAll();
+    ASSERT_TRUE(hash.AwaitWhole());
+    EXPECT_FALSE(hash.CanRead());
+    hash.Delete();
+    hash.Write(1);
+    hash.ReadAll();
   }
-  hash.StartAll();
-  ASSERT_TRUE(hash.AwaitWhole());
-  EXPECT_FALSE(hash.CanRead());
-  EXPECT_TRUE(hash.RunUntil([&] { return hash.FieldsOfReplicas() == std::set{BusyHash::kFields - 1}; }));
-  hash.Write(1);
-  hash.ReadAll();
 }
 
 TEST(RedisLarge, WritesShareTheWholeHashThatAFallbackNeedsForW) {

@@ -186,6 +186,18 @@ TEST_F(RedisSessionTest, ManyValuesAreAnsweredInAPipelineAndRefusedInOneReply) {
               EndsWith("the commands have changed nothing\r\n:1\r\n"));
 }
 
+TEST_F(RedisSessionTest, APipelineKeepsNoRoomForWhatItsRepliesWereMadeOf) {
+  Ask("SADD a 1 " + std::string(50'000, 'a') + "\r\n");
+  Ask("SADD b 1 " + std::string(50'000, 'b') + "\r\n");
+  EXPECT_EQ(Ask(Repeated("SINTER a b\r\n", 100)), Repeated("*1\r\n$1\r\n1\r\n", 100));
+}
+
+TEST_F(RedisSessionTest, LongNumbersCountTowardsTheReplyToATransaction) {
+  std::string commands = "MULTI\r\n";
+  for (int key = 0; key < 3000; ++key) commands += fmt::format("INCRBYFLOAT {} 1e2000\r\n", key);
+  EXPECT_LT(Ask(commands + "EXEC\r\n").size(), answers_.bytes_max() * 5 / 4);
+}
+
 TEST_F(RedisSessionTest, AReadThatRepeatsAValueHasRoomBeforeItsReplyIsKept) {
   const std::string value(30'000, 'x');
   Ask("SADD s " + value + "\r\nHSET h f " + value + "\r\nSET k " + value + "\r\n");
