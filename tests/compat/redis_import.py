@@ -408,6 +408,9 @@ def at_a_node_that_lags(binaries: pathlib.Path, folder: pathlib.Path) -> None:
         def missed(value: bytes) -> None:
             cluster.nodes[0].kill(signal.SIGTERM)
             check("writes beside a stopped node", Client(ADDRESSES[1]).run([[b"SET", name, value] for name in names]), [b"+OK"] * len(names))
+            come_back()
+
+        def come_back() -> None:
             cluster.restart(cluster.nodes[:1])
             wait_until(lambda: cluster.nodes[0].metric("dynamo_membership_nodes_up") == len(ADDRESSES))
 
@@ -418,6 +421,10 @@ def at_a_node_that_lags(binaries: pathlib.Path, folder: pathlib.Path) -> None:
         for source in (file, f"redis://{REDIS_ADDRESS}"):
             missed(b"bad")
             check("a replacement", cluster.ctl("import", source, "--existing", "replace", *port).stdout, written)
+        cluster.nodes[0].kill(signal.SIGTERM)
+        Client(ADDRESSES[1]).call(b"DEL", *names)
+        come_back()
+        check("keys that were deleted", cluster.ctl("import", f"redis://{REDIS_ADDRESS}", *port).stdout, written)
         missed(b"new")
         client = Client(ADDRESSES[0])
         client.run([[b"COPY", name, b"copy" + name] for name in names])

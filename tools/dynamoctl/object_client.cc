@@ -73,6 +73,18 @@ bool IsRefusalOfAProxy(const http::Answer& reply) {
   return (reply.status == 400 || reply.status == 404) && reply.header("Content-Type").starts_with("text/html");
 }
 
+// The node decodes the parameter, and then the parts of the path. Only '/', '%' and '+' in a name need to be encoded
+// twice; for all bytes that would take long names past the limits of proxies.
+std::string AsParameter(std::string_view path) {
+  std::string parameter;
+  for (size_t at = 0; at < path.size(); ++at) {
+    const std::string_view next = path.substr(at, 3);
+    parameter += path[at];
+    if (next == "%2F" || next == "%25" || next == "%2B") parameter += "25";
+  }
+  return parameter;
+}
+
 // The node runs an earlier release.
 bool LacksResource(const http::Answer& reply) {
   return reply.status == 404 && reply.body.starts_with("no such resource");
@@ -128,7 +140,7 @@ Result<http::Answer> ObjectClient::Send(const http::Request& request, const admi
   if (may_go_in_query) {
     proxy_refuses_paths_ = true;
     http::Request in_query = request;
-    in_query.target = "/redis/stored?path=" + PercentEncode(path.substr(of_redis.size()));
+    in_query.target = "/redis/stored?path=" + AsParameter(path.substr(of_redis.size()));
     if (path.size() < request.target.size()) in_query.target += '&' + request.target.substr(path.size() + 1);
     auto reply = http_.Send(in_query, on_piece);
     if (!reply || !LacksResource(*reply)) return reply;

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_metadata.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -172,6 +173,10 @@ Result<Value> ValueFrom(const http::Headers& headers, std::string data, Sender s
     } else if (sender == Sender::kRiak && IsMetadata(name)) {
       value.metadata.emplace_back(name, text);
     }
+  }
+  // A proxy may change the case of a header's name. Without this entry a hash would be taken for a string.
+  for (auto& entry : value.metadata) {
+    if (SameWord(entry.first, redis::kMetadataName)) entry.first = redis::kMetadataName;
   }
   std::ranges::sort(value.metadata);
   std::ranges::sort(value.indexes);

@@ -88,6 +88,9 @@ RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& pr
   return remove.size() > 2 ? std::move(remove) : RedisCommand{"EXISTS", key.name};
 }
 
+// With R=1 a read may show an old value. A transaction with this write reads with the quorum of a write.
+RedisCommand NoChangeOf(const std::string& key) { return {"SETRANGE", key, "0", ""}; }
+
 }  // namespace
 
 void ImportedKey::End(Fate end, std::string why) {
@@ -251,16 +254,14 @@ Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
   return {};
 }
 
-// With R=1 a read may show an old value, and a replacement would be left out. So the reads of each key then share a
-// transaction with a write that changes nothing, which gives them the quorum of a write.
+// The reads of each key share a transaction with NoChangeOf.
 Result<std::vector<RedisReply>> KeyCopier::ReadToCompare(const std::vector<RedisCommand>& reads) {
-  if (!replaces()) return target_.Run(database_, reads);
   std::vector<RedisCommand> commands;
   std::vector<size_t> counts;  // Of the reads of each key.
   for (size_t i = 0; i < reads.size(); ++i) {
     const std::string& key = reads[i][1];
     if (i == 0 || key != reads[i - 1][1]) {
-      commands.insert(commands.end(), {{"MULTI"}, {"SETRANGE", key, "0", ""}});
+      commands.insert(commands.end(), {{"MULTI"}, NoChangeOf(key)});
       counts.push_back(0);
     }
     commands.push_back(reads[i]);
@@ -272,8 +273,10 @@ Result<std::vector<RedisReply>> KeyCopier::ReadToCompare(const std::vector<Redis
   std::vector<RedisReply> found;
   auto next = replies->begin();
   for (const size_t count : counts) {
-    next += static_cast<ptrdiff_t>(count) + 3;
-    RedisReply& all = *std::prev(next);
+    const auto end = next + static_cast<ptrdiff_t>(count) + 3;
+    // A command that was not queued tells more than EXEC.
+    const auto is_error = [](const RedisReply& reply) { return reply.kind == RedisReply::Kind::kError; };
+    RedisReply& all = *std::find_if(std::exchange(next, end), std::prev(end), is_error);
     for (size_t i = 1; i <= count; ++i) found.push_back(all.items.size() == count + 1 ? std::move(all.items[i]) : all);
   }
   return found;
@@ -285,8 +288,17 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
     reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
     if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
   }
-  const auto replies = ReadToCompare(reads);
+  auto replies = ReadToCompare(reads);
   if (!replies) return Fail(replies.error());
+  // The limit that a large value meets fails the other reads of its transaction, too.
+  for (size_t i = 0; i < reads.size(); ++i) {
+    const bool follows_value = i > 0 && reads[i][1] == reads[i - 1][1];
+    const RedisReply& reply = (*replies)[i];
+    if (!follows_value || reply.kind != RedisReply::Kind::kError || reply.text.starts_with("WRONGTYPE")) continue;
+    auto alone = ReadToCompare({reads[i]});
+    if (!alone) return Fail(alone.error());
+    (*replies)[i] = std::move(alone->front());
+  }
   auto next = replies->begin();
   for (ImportedKey* key : keys) {
     const RedisReply& value = *next++;
@@ -429,7 +441,7 @@ Status KeyCopier::CorrectExpiry(const ImportedKey& key) {
 }
 
 Status KeyCopier::Finish(const ImportedKey& key) {
-  const auto count = Retries(import_.retry).Run([&] { return target_.Run(database_, {{key.kind->count, key.name}}); });
+  const auto count = Retries(import_.retry).Run([&] { return ReadToCompare({{key.kind->count, key.name}}); });
   if (!count) return Fail(count.error());
   if (const RedisReply* error = FirstError(*count)) return Fail(Errc::kCorrupt, error->text);
   if (!key.expired() && std::cmp_less_equal(count->front().number, key.value.items.size() / key.kind->words)) {
@@ -469,12 +481,15 @@ Result<bool> KeyCopier::WriteWatched(const ImportedKey& key, std::vector<RedisCo
     std::vector<RedisCommand> step;
     if (refusal == found->end()) step = writes(Piece(*found).subspan(1));
     const bool any = !step.empty();
-    if (any) step.insert(step.begin(), RedisCommand{"MULTI"});
-    step.push_back({any ? "EXEC" : "UNWATCH"});
+    // Also the decision to write nothing must rest on the latest value.
+    if (!any) step.push_back(NoChangeOf(key.name));
+    step.insert(step.begin(), RedisCommand{"MULTI"});
+    step.push_back({"EXEC"});
     const auto replies = target_.Continue(step);
     if (!replies) return Fail(replies.error());
     if (refusal != found->end()) return Fail(Errc::kCorrupt, refusal->text);
-    if (const RedisReply* error = FirstError(*replies)) return Fail(Errc::kCorrupt, error->text);
+    const RedisReply* error = FirstError(*replies);
+    if (error != nullptr && (any || !error->text.starts_with("WRONGTYPE"))) return Fail(Errc::kCorrupt, error->text);
     if (replies->back().kind != RedisReply::Kind::kNull) return any;
   }
   return Fail(Errc::kConflict, "clients keep writing the key, of which a part may be in the store; import it again");

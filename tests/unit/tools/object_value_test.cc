@@ -64,5 +64,9 @@ TEST(ObjectValue, RiakSendsMetadataOfProtocolBuffersWithoutAPrefix) {
   EXPECT_THAT(parts->at(0).metadata, ElementsAre(Pair("color", "red")));
 }
 
+TEST(ValueFrom, FindsTheMetadataOfRedisInAnyCase) {
+  EXPECT_THAT(ValueFrom({{"X-Riak-Meta-*dynamo-Redis", "x"}}, "")->metadata, ElementsAre(Pair("dynamo-redis", "x")));
+}
+
 }  // namespace
 }  // namespace dynamo::ctl
