@@ -103,7 +103,10 @@ def read_beside_a_paused_owner(cluster: Cluster) -> int:
     os.kill(paused.pid, signal.SIGSTOP)
     with ThreadPoolExecutor(1) as pool:
         counts = pool.submit(client.run, [[b"EXISTS", *names]] * 10)
-        return growth_until(node, counts.done)
+        growth = growth_until(node, counts.done)
+    if counts.result() != [len(names)] * 10:
+        raise SystemExit(f"EXISTS: {counts.result()!r}")
+    return growth
 
 
 def main() -> int:

@@ -21,6 +21,15 @@ inline SimClusterConfig FiveNodes(std::string_view bug) {
   return config;
 }
 
+// Only requests and hints bring a write to the owners.
+inline SimClusterConfig WithoutAntiEntropy(size_t members, size_t spares, std::string_view bug) {
+  SimClusterConfig config = FiveNodes(bug);
+  config.nodes = members + spares;
+  config.spares = spares;
+  config.service.anti_entropy_interval = Duration(0);
+  return config;
+}
+
 class RedisCluster : public TestCluster {
  public:
   explicit RedisCluster(std::string_view bug = kNoBug) : RedisCluster(FiveNodes(bug)) {}

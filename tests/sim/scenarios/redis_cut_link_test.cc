@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "tests/sim/cluster/clients.h"
-#include "tests/sim/cluster/test_cluster.h"
+#include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {
 namespace {
@@ -16,10 +15,9 @@ namespace {
 using std::chrono::milliseconds;
 
 // Nodes are named by their place in the key's preference list.
-class CutKey : public TestCluster {
+class CutKey : public RedisCluster {
  public:
-  CutKey(size_t members, size_t spares, std::string_view bug) : TestCluster(ConfigOf(members, spares, bug)) {
-    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+  CutKey(size_t members, size_t spares, std::string_view bug) : RedisCluster(WithoutAntiEntropy(members, spares, bug)) {
     walk_ = WalkOf(key_);
     Do(0, {"set", "", "0"});
   }
@@ -49,15 +47,6 @@ class CutKey : public TestCluster {
   }
 
  private:
-  static SimClusterConfig ConfigOf(size_t members, size_t spares, std::string_view bug) {
-    SimClusterConfig config;
-    config.nodes = members + spares;
-    config.spares = spares;
-    config.partitions = 8;
-    config.planted = bug;
-    config.service.anti_entropy_interval = Duration(0);
-    return config;
-  }
   Async<Result<CommandsReply>> Send(size_t place, redis::Command command) {
     CommandsRequest request;
     request.key = key_;

@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "tests/sim/cluster/clients.h"
-#include "tests/sim/cluster/test_cluster.h"
+#include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {
 namespace {
@@ -18,12 +17,12 @@ namespace {
 constexpr std::string_view kWholeForEachWrite = "redis-whole-for-each-write";
 
 // Several clients add fields to one large hash. Only writes and hints bring them to its owners.
-class BusyHash : public TestCluster {
+class BusyHash : public RedisCluster {
  public:
   static constexpr size_t kFields = 500, kValueBytes = 1000, kWriters = 8;
 
-  BusyHash(size_t members, size_t spares, std::string_view bug) : TestCluster(ConfigOf(members, spares, bug)) {
-    Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
+  BusyHash(size_t members, size_t spares, std::string_view bug)
+      : RedisCluster(WithoutAntiEntropy(members, spares, bug)) {
     walk_ = WalkOf(key_);
   }
 
@@ -99,15 +98,6 @@ class BusyHash : public TestCluster {
   }
 
  private:
-  static SimClusterConfig ConfigOf(size_t members, size_t spares, std::string_view bug) {
-    SimClusterConfig config;
-    config.nodes = members + spares;
-    config.spares = spares;
-    config.partitions = 8;
-    config.planted = bug;
-    config.service.anti_entropy_interval = Duration(0);
-    return config;
-  }
   Async<Result<CommandsReply>> Send(std::vector<redis::Command> commands) {
     CommandsRequest request;
     request.key = key_;
