@@ -163,6 +163,11 @@ def a_source_that_restarts(trial: Trial) -> None:
     check("loses no key", len(trial.ours.call(b"KEYS", b"*")), 2500)
 
 
+def a_replica_without_its_master(trial: Trial) -> None:
+    trial.redis.run([[b"SET", b"one", b"1"], [b"REPLICAOF", STAND_IN_ADDRESS.encode(), b"6379"]])
+    trial.expect("a replica without its master", 1, "Imported 1 objects; 1 failed", "not connected to its master")
+
+
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
@@ -379,6 +384,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
+CASES += [a_replica_without_its_master]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 
 

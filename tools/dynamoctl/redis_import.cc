@@ -87,11 +87,13 @@ class RedisImporter {
 
   Status Copy() {
     if (Status ready = CheckTarget(); !ready) return ready;
+    if (Status linked = CheckLinkOfReplica(); !linked) return linked;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
     }
     work_.Finish();
+    if (copied && state_) copied = CheckLinkOfReplica();
     for (const auto& [kind, some] : unsupported_) {
       Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
                          some.count == 1 ? " was" : "s were", some.example));
@@ -158,6 +160,20 @@ class RedisImporter {
                 fmt::format("the port {} at {} is that of a Redis server, not of the node: name the node's with "
                             "--redis-port",
                             import_.target.server.port, import_.target.server.host));
+  }
+
+  // A replica that is cut off from its master answers with old keys, or with none.
+  Status CheckLinkOfReplica() {
+    if (cut_off_) return {};
+    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "replication"});
+    if (!info) return Fail(info.error());
+    cut_off_ = FieldOfInfo(info->text, "master_link_status") == "down";
+    if (!cut_off_) return {};
+    Report(
+        "dynamoctl: the source is a replica that is not connected to its master, so its keys may be outdated or "
+        "missing: import from the master, or send the replica REPLICAOF NO ONE");
+    ++counts_->failed;
+    return {};
   }
 
   // Whether the source is known to be the process that it was at the last call.
@@ -357,6 +373,7 @@ class RedisImporter {
   std::vector<int> databases_;  // To be copied.
   double keys_ = 0, taken_ = 0;
   uint64_t failures_ = 0;
+  bool cut_off_ = false;
   std::map<std::string, Unsupported> unsupported_;
   Status state_;
   std::atomic<bool> stopped_ = false;
