@@ -94,7 +94,12 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, const Scri
   if (request->type->Has(redis::CommandType::kBySha)) {
     redis::Reply text = co_await FindScript(client, ahead, words[1]);
     if (text.is_error()) co_return text;
-    if (const Status room = client->replies.Take(text.bytes()); !room) co_return RedisErrorOf(room.error());
+    if (Status room = client->replies.Take(text.bytes()); !room) {
+      if (room.error().code == Errc::kTooLarge) {
+        room.error().message = "the texts of the scripts count as replies, and " + room.error().message;
+      }
+      co_return RedisErrorOf(room.error());
+    }
     words[1] = std::move(text).TakeText();
   } else {
     co_await scripts.OnEval(client->env, words[1], (client->DeniedIn(request->database) & redis::kMayPut) == 0);

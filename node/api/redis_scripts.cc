@@ -12,6 +12,7 @@ namespace {
 constexpr size_t kKnownScriptBytesMax = 2u << 20, kBytesOfAKnownScript = 128;
 constexpr std::chrono::minutes kScriptKnownFor{1};
 constexpr size_t kShaDigits = 40;
+constexpr int64_t kTtlOfNoKey = -2;
 // Some applications put their values into the text of EVAL, which is then used once.
 constexpr std::chrono::seconds kKeptAfterEval = std::chrono::hours(1) + kScriptKnownFor;
 constexpr std::chrono::seconds kKeptAfterUse = std::chrono::hours(30 * 24);
@@ -72,20 +73,22 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (sha.size() != kShaDigits) co_return NoScript();
   sha = redis::LowerCase(sha);
   const RedisKeyspace keys(env);
-  if (const Known* known = Recall(sha, env->clock->Now())) {
-    redis::Reply text = redis::Reply::Bulk(known->text);
-    if (known->stored != Stored::kAfterEval) co_return text;
+  // The renewal comes first, since the text is not counted against the memory budget while this waits.
+  if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
+    redis::Reply left = co_await keys.RunOne(KeyOfScript(sha), {"ttl", ""});
+    if (left.is_error()) co_return left;
+    if (left.number() == kTtlOfNoKey) co_return NoScript();
+    if (left.number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
+  } else if (known->stored == Stored::kAfterEval) {
     known_.at(sha).stored = Stored::kAfterUse;
     co_await keys.RunOne(KeyOfScript(sha), RenewScript());
-    co_return text;
   }
-  auto found = co_await keys.Run(KeyOfScript(sha), {{"get", ""}, {"ttl", ""}});
-  if (!found) co_return RedisErrorOf(found.error());
-  redis::Reply& text = found->replies[0];
+  if (const Known* known = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(known->text);
+  redis::Reply text = co_await keys.RunOne(KeyOfScript(sha), {"get", ""});
+  if (text.is_error()) co_return text;
   if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return NoScript();
-  if (found->replies[1].number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
   Remember(sha, text.text(), env->clock->Now(), Stored::kAfterUse);
-  co_return std::move(text);
+  co_return text;
 }
 
 Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {

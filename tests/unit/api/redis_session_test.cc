@@ -240,6 +240,20 @@ TEST_F(RedisSessionTest, EachUseOfAScriptRenewsItsText) {
   EXPECT_GE(seconds_left(), 15 * 24 * 3600);
 }
 
+// The text is counted against the memory budget only once the command has it.
+TEST_F(RedisSessionTest, AScriptIsRenewedBeforeItsTextIsRead) {
+  const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  redis::KeyCopy& stored = redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha));
+  stored.Do({{"set", "", "return 1", "ex", "100"}});
+  int64_t seconds_at_last_step = 0;
+  redis_.before_step = [&](const std::string& key) {
+    if (key == sha) seconds_at_last_step = stored.Run({{"ttl", ""}}).value().replies.front().number();
+    return Status();
+  };
+  EXPECT_EQ(Ask("EVALSHA " + sha + " 0\r\n"), ":1\r\n");
+  EXPECT_GE(seconds_at_last_step, 15 * 24 * 3600);
+}
+
 TEST_F(RedisSessionTest, TimeIsThatOfCommandsAndNotOfTheHost) {
   EXPECT_THAT(Ask("TIME\r\n"), HasSubstr("\n1700000000\r"));
 }
