@@ -36,7 +36,8 @@ def growth_until(node: Node, done: Callable[[], bool]) -> int:
 
 def list_at_once(node: Node) -> int:
     client, size = Client(ADDRESS), 20 << 20
-    for number in range(16):
+    # More values would start a compaction, whose memory is not that of the listing.
+    for number in range(6):
         if (reply := client.call(b"SETRANGE", b"string-%d" % number, b"%d" % (size - 1), b"x")) != size:
             raise SystemExit(f"SETRANGE: {reply!r}")
     with ThreadPoolExecutor(CLIENTS) as pool:
