@@ -678,7 +678,8 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
     const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);
     // Nothing was written, and another owner may reach more replicas.
-    if (!merged && merged.error().code == Errc::kQuorumUnmet)
+    // Another owner may also have the head of a damaged key, which is enough to delete it.
+    if (!merged && (merged.error().code == Errc::kQuorumUnmet || merged.error().code == Errc::kCorrupt))
       co_return Fail(Errc::kUnavailable, merged.error().message);
     if (!merged) co_return Fail(merged.error());
     // Other owners of a large hash or set may have less of it.

@@ -41,10 +41,6 @@ GetOperation::GetOperation(DataPath parts, GetPlan plan)
       reconciler_(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum),
       decided_(*parts.shard->env.scope) {}
 
-GetOperation::~GetOperation() {
-  if (all_lingering_bytes_ != nullptr) *all_lingering_bytes_ -= lingering_bytes_;
-}
-
 Async<Result<ReadState>> GetOperation::CarryOut(DataPath parts, GetPlan plan) {
   for (;;) {
     const auto op = std::make_shared<GetOperation>(parts, plan);
@@ -111,7 +107,7 @@ void GetOperation::AskSelf() {
     return;
   }
   fetches_ = true;
-  if (!*known) return OnFailure(self, Ask::kWhole);
+  if (!*known) return OnFailure(self, Ask::kWhole, known->error().code);
   OnAnswer(self, true, {self, IsPrimary(self), IsPrimary(self), DigestOf(**known), std::move(**known)});
 }
 
@@ -125,7 +121,7 @@ Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
     const bool primary = op->IsPrimary(self);
     op->OnAnswer(self, true, {self, primary, primary, DigestOf(*state), std::move(*state)});
   } else {
-    op->OnFailure(self, Ask::kWhole);
+    op->OnFailure(self, Ask::kWhole, state.error().code);
   }
   op->Advance();
 }
@@ -180,7 +176,7 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
   if (answer) {
     OnAnswer(node, whole, std::move(*answer));
   } else {
-    OnFailure(node, ask);
+    OnFailure(node, ask, answer.error().code);
   }
   Advance();
 }
@@ -194,18 +190,20 @@ void GetOperation::OnAnswer(NodeId node, bool whole, ReplicaAnswer answer) {
   Asked& asked = asked_[node];
   // A digest that arrives after the whole object adds nothing.
   if (asked.whole && !whole) return;
+  asked.has_nothing = answer.digest == Hash128{};
   const Status taken = reconciler_.OnAnswer(std::move(answer));
   if (!taken) {
     if (taken.error().code == Errc::kCorrupt) parts_.shard->metrics->corrupt.Add();
-    return OnFailure(node, Ask::kFetch);
+    return OnFailure(node, Ask::kFetch, taken.error().code);
   }
   if (!asked.answered && !decided_.is_set()) took_part_.push_back(node);
   asked.answered = true;
   asked.whole = asked.whole || whole;
 }
 
-void GetOperation::OnFailure(NodeId node, Ask ask) {
+void GetOperation::OnFailure(NodeId node, Ask ask, Errc code) {
   Asked& asked = asked_[node];
+  asked.damaged = asked.damaged || code == Errc::kCorrupt;
   if (asked.answered && ask != Ask::kFetch) return;
   std::vector<NodeId>& fallbacks = plan_.roles.plan.fallbacks;
   // Another request to this node may succeed. A fallback does not wait for it if the node sends not even a digest.
@@ -233,7 +231,8 @@ void GetOperation::Advance() {
     }
   }
   if (!decided_.is_set() && reconciler_.verdict() != Verdict::kUndecided) {
-    if (AwaitsWritableOwner() || AwaitsOwnersOfRedisKey()) {
+    const bool awaits_damage = outstanding_ > 0 && !out_of_patience_ && MayBeDamagedOnAllOwners();
+    if (awaits_damage || AwaitsWritableOwner() || AwaitsOwnersOfRedisKey()) {
       ArmPatience();
     } else {
       Decide();
@@ -272,6 +271,18 @@ bool GetOperation::AwaitsOwnersOfRedisKey() const {
   if (answered < plan_.quorum.r && may_answer) return true;
   // The digest that was awaited is of no use until its object is here.
   return patience_ != 0 && (fetching_ > 0 || (data_node_ && awaited_) || !fetches_);
+}
+
+bool GetOperation::MayBeDamagedOnAllOwners() const {
+  if (reconciler_.verdict() == Verdict::kMet) return false;
+  size_t owners = 0;
+  bool damaged = false;
+  for (const auto& [node, asked] : asked_) {
+    if (asked.fallback_for) continue;
+    owners += asked.damaged || asked.has_nothing || asked.outstanding > 0;
+    damaged = damaged || asked.damaged;
+  }
+  return damaged && owners == parts_.shard->ListOf(*plan_.key).owners.size();
 }
 
 void GetOperation::ArmPatience() {
@@ -342,6 +353,7 @@ Result<ReadState> GetOperation::Finish() {
   }
   if (parts_.shard->rolled_back) return Fail(parts_.shard->WhyNotServing());
   if (IsAbandoned()) return ReadState{{}, {}, large_at_, withheld_bytes_};
+  if (outstanding_ == 0 && MayBeDamagedOnAllOwners()) return Fail(DamagedOnAllOwners(plan_.key->key));
   if (reconciler_.verdict() != Verdict::kMet) {
     const bool late = parts_.shard->Now() >= plan_.deadline;
     return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));
@@ -352,14 +364,8 @@ Result<ReadState> GetOperation::Finish() {
 }
 
 void GetOperation::Linger() {
-  const size_t bytes = reconciler_.joined().size();
-  const std::shared_ptr<size_t>& all = parts_.replica->lingering_bytes();
-  if (*all == 0 || *all + bytes <= ValueRoom::kBytesMin) {
-    all_lingering_bytes_ = all;
-    lingering_bytes_ = bytes;
-    *all += bytes;
-    return;
-  }
+  lingering_ = parts_.replica->kept_for_answers().TryTake(reconciler_.joined().size());
+  if (lingering_) return;
   Repair();
   // An assignment would keep the memory of the object.
   std::exchange(reconciler_, ReadReconciler(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum));

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "node/core/replication/read_reconciler.h"
@@ -38,7 +39,6 @@ struct ReadState {
 class GetOperation : public std::enable_shared_from_this<GetOperation> {
  public:
   GetOperation(DataPath parts, GetPlan plan);
-  ~GetOperation();
   GetOperation(const GetOperation&) = delete;
   GetOperation& operator=(const GetOperation&) = delete;
 
@@ -57,7 +57,9 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
     bool whole = false;
     bool replaced = false;   // By a fallback.
     bool read_only = false;  // It refuses writes.
-    size_t bytes = 0;        // Size of its object, as reported with the digest.
+    bool damaged = false;    // It cannot read its copy.
+    bool has_nothing = false;
+    size_t bytes = 0;  // Size of its object, as reported with the digest.
   };
 
   void Start();
@@ -71,13 +73,16 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   static Async<> ReadSelf(std::shared_ptr<GetOperation> self);
   void OnReply(NodeId node, Ask ask, Result<peer::Response> response);
   void OnAnswer(NodeId node, bool whole, ReplicaAnswer answer);
-  void OnFailure(NodeId node, Ask ask);
+  void OnFailure(NodeId node, Ask ask, Errc code);
   void Advance();
   // Whether the quorum is met, but an owner that takes writes may still show a later state.
   bool AwaitsWritableOwner() const;
   // A fallback's hint may be older than what W owners have acknowledged. So it stands for an owner only once that is
   // late.
   bool AwaitsOwnersOfRedisKey() const;
+  // Whether an owner has a damaged copy, and no owner is known to have a whole one or has failed for another reason.
+  // The answer is final once nothing is outstanding.
+  bool MayBeDamagedOnAllOwners() const;
   // Limits the wait for such an owner.
   void ArmPatience();
   void Decide();
@@ -112,8 +117,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   TimerId patience_ = 0;
   bool out_of_patience_ = false;
   bool dropped_ = false;  // Its object is gone.
-  size_t lingering_bytes_ = 0;
-  std::shared_ptr<size_t> all_lingering_bytes_;  // nullptr: it is not counted there.
+  std::optional<KeptBytes::Share> lingering_;
 };
 
 }  // namespace dynamo

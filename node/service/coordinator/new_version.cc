@@ -190,10 +190,9 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
 
 // Whether no field of a hash or set is read or kept.
 bool EndsValue(const std::vector<redis::Command>& commands) {
-  const auto deletes = [](const redis::Command& one) {
-    return !one.empty() && (SameWord(one[0], "del") || SameWord(one[0], "unlink"));
-  };
-  return redis::ReplacesAll(commands) || std::ranges::all_of(commands, deletes);
+  if (commands.empty() || redis::ReplacesAll(commands)) return true;
+  const redis::Command& first = commands.front();
+  return !first.empty() && (SameWord(first[0], "del") || SameWord(first[0], "unlink"));
 }
 
 }  // namespace

@@ -31,6 +31,12 @@ Error QuorumOutOfReach(const QuorumShortfall& shortfall, uint32_t n, const Objec
                       RiakTerm(shortfall), n, n == 1 ? "" : "s", Name(shortfall.which), shortfall.want)};
 }
 
+Error DamagedOnAllOwners(const ObjectKey& key) {
+  return {Errc::kCorrupt,
+          fmt::format("{} is damaged, and no owner has a whole copy: delete it, and restore it from a backup",
+                      ToString(key))};
+}
+
 Error NViolation(uint32_t n) {
   return {Errc::kInvalidArgument, NValViolation(n) + " a read may lower N, down to 1; nothing may raise it"};
 }

@@ -72,7 +72,7 @@ bool HasAllChanges(const Bytes& seen, const Bytes& state) {
 
 // Repairs where something is still missing once what is on its way has arrived. `head`: of a large hash or set.
 Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, std::optional<Bytes> head, ReapGeneration reap_generation,
-                    std::vector<ReplicaTarget> behind) {
+                    std::vector<ReplicaTarget> behind, KeptBytes::Share /*counts_joined*/) {
   ShardContext& shard = *parts.shard;
   const Result<KeyLocks::Guard> guard = co_await parts.replica->comparisons().Acquire(key->position);
   if (!guard) co_return;
@@ -95,8 +95,10 @@ void RepairReplicas(const DataPath& parts, const KeyPtr& key, const ObjectAtGene
   if (!head && !IsData(state.object)) return SendRepair(parts, key, state, behind);
   // One repair at a time is enough for a key.
   if (parts.replica->comparisons().IsHeld(key->position)) return;
-  parts.shard->env.scope->Spawn(
-      RepairLater(parts, key, state.object, std::move(head), state.reap_generation, std::move(behind)));
+  std::optional<KeptBytes::Share> kept = parts.replica->kept_for_repairs().TryTake(state.object.size());
+  if (!kept) return;
+  parts.shard->env.scope->Spawn(RepairLater(parts, key, state.object, std::move(head), state.reap_generation,
+                                            std::move(behind), *std::move(kept)));
 }
 
 }  // namespace dynamo

@@ -19,6 +19,7 @@
 #include "node/core/version/hybrid_clock.h"
 #include "node/core/version/object_cache.h"
 #include "node/env/transport.h"
+#include "node/service/base/kept_bytes.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/actor_ids.h"
@@ -222,8 +223,9 @@ class Replica {
   // Held while a large hash or set is fetched from other replicas.
   KeyLocks& fetches() { return fetches_; }
   ValueRoom& fetch_room() { return fetch_room_; }
-  // Of the objects that finished reads keep for late replicas. A read may outlive this.
-  const std::shared_ptr<size_t>& lingering_bytes() { return lingering_bytes_; }
+  // Of the objects that finished reads keep for late replicas, and of those that wait for a repair.
+  KeptBytes& kept_for_answers() { return kept_for_answers_; }
+  KeptBytes& kept_for_repairs() { return kept_for_repairs_; }
   LaggingKeys& lagging() { return lagging_; }
   // Held while a counter, a set or a large hash is compared with other replicas.
   KeyLocks& comparisons() { return comparisons_; }
@@ -325,7 +327,7 @@ class Replica {
   KeyLocks comparisons_;
   KeyLocks fetches_;
   LaggingKeys lagging_;
-  std::shared_ptr<size_t> lingering_bytes_ = std::make_shared<size_t>();
+  KeptBytes kept_for_answers_, kept_for_repairs_;
   std::set<std::pair<Hash128, NodeId>> references_waiting_;
   ObjectCache cache_;
   HintStore hints_;

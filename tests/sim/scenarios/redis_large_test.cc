@@ -81,8 +81,15 @@ class BusyHash : public RedisCluster {
     return bytes;
   }
 
-  bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
-  void Delete() { EXPECT_EQ(Must(Await(Send({{"del", ""}}))).replies.at(0), redis::Reply::Integer(1)); }
+  // nullopt: the hash can be read.
+  std::optional<Errc> ErrorOfRead() {
+    const Result<CommandsReply> read = Await(Send({{"hgetall", ""}}));
+    return read ? std::nullopt : std::optional(read.error().code);
+  }
+  void DeleteAndCount() {
+    const CommandsReply done = Must(Await(Send({{"del", ""}, {"hlen", ""}})));
+    EXPECT_EQ(done.replies, (std::vector{redis::Reply::Integer(1), redis::Reply::Integer(0)}));
+  }
 
   // Whether each write was acknowledged, and each owner has it once all hints are gone.
   bool AllOwnersHaveAll() {
@@ -241,7 +248,7 @@ TEST(RedisLarge, AHintRefersToTheReplicaUntilTheOwnerIsBack) {
   EXPECT_FALSE(IsDeliveredAfterAnAbsence(3, "redis-reference-not-delivered"));
 }
 
-TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersCanBeDeleted) {
+TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersIsNamedAndCanBeDeleted) {
   for (const bool first_loses_head : {false, true}) {
     BusyHash hash(3, 0, kNoBug);
     hash.Fill();
@@ -254,8 +261,12 @@ TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersCanBeDeleted) {
     }
     hash.StartAll();
     ASSERT_TRUE(hash.AwaitWhole());
-    EXPECT_FALSE(hash.CanRead());
-    hash.Delete();
+    // Tools go on after this error, and repeat the request after one that says "unavailable".
+    for (const size_t place : {1, 2, 0}) {
+      hash.AskAt(hash.at(place));
+      EXPECT_EQ(hash.ErrorOfRead(), Errc::kCorrupt) << place;
+    }
+    hash.DeleteAndCount();
     hash.Write(1);
     hash.ReadAll();
   }
