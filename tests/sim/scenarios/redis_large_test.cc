@@ -81,6 +81,7 @@ class BusyHash : public RedisCluster {
     return bytes;
   }
 
+  bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
   // nullopt: the hash can be read.
   std::optional<Errc> ErrorOfRead() {
     const Result<CommandsReply> read = Await(Send({{"hgetall", ""}}));
@@ -261,6 +262,7 @@ TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersIsNamedAndCanBeDeleted) {
     }
     hash.StartAll();
     ASSERT_TRUE(hash.AwaitWhole());
+    EXPECT_FALSE(hash.CanRead());
     // Tools go on after this error, and repeat the request after one that says "unavailable".
     for (const size_t place : {1, 2, 0}) {
       hash.AskAt(hash.at(place));
