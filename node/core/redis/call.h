@@ -59,6 +59,8 @@ struct Call {
   std::optional<long double> Float(std::string_view text) const;
   std::string TextOf(long double number) const;
   Reply InvalidExpiry() const;
+  // A time that has passed removes the key, so that the next command of the step does not see it.
+  void ExpireAt(int64_t at_ms) { at_ms <= now_ms() ? key.Remove() : key.SetExpiry(static_cast<uint64_t>(at_ms)); }
 };
 
 // Runs a command of the table whose number of words is right, and counts its work. That includes its reply, so a

@@ -44,7 +44,7 @@ Reply ChangeExpiry(Call& call, Unit unit, bool relative) {
   if ((nx && has) || (xx && !has) || (gt && (!has || *time <= before)) || (lt && has && *time >= before)) {
     return Reply::Flag(false);
   }
-  *time <= call.now_ms() ? call.key.Remove() : call.key.SetExpiry(static_cast<uint64_t>(*time));
+  call.ExpireAt(*time);
   return Reply::Flag(true);
 }
 

@@ -88,7 +88,7 @@ Reply Restore(Call& call) {
   VisitDump(call.words[3], [&](Kind kind, std::string_view name, std::string_view value) {
     kind == Kind::kString ? call.key.Set(Bytes(value)) : call.key.SetField(kind, Bytes(name), Bytes(value));
   });
-  if (expiry != 0) call.key.SetExpiry(static_cast<uint64_t>(expiry));
+  if (expiry != 0) call.ExpireAt(expiry);
   return Reply::Ok();
 }
 

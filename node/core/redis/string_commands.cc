@@ -109,7 +109,7 @@ Reply Set(Call& call) {
   Reply reply = options->get ? StoredString(call) : sets ? Reply::Ok() : Reply::Null();
   if (!sets) return reply;
   call.key.Set(call.words[2], options->keep);
-  if (options->expiry_at != 0) call.key.SetExpiry(std::get<uint64_t>(expiry));
+  if (options->expiry_at != 0) call.ExpireAt(static_cast<int64_t>(std::get<uint64_t>(expiry)));
   return reply;
 }
 
@@ -144,10 +144,10 @@ Reply GetEx(Call& call) {
   if (auto* error = std::get_if<Reply>(&expiry)) return std::move(*error);
   Reply value = Get(call);
   const uint64_t at_ms = std::get<uint64_t>(expiry);
-  if (at_ms != 0 && at_ms <= static_cast<uint64_t>(call.now_ms())) {
-    call.key.Remove();
-  } else if (at_ms != 0 || (options->persist && call.key.expires_at() != 0)) {
-    call.key.SetExpiry(at_ms);
+  if (at_ms != 0) {
+    call.ExpireAt(static_cast<int64_t>(at_ms));
+  } else if (options->persist && call.key.expires_at() != 0) {
+    call.key.SetExpiry(0);
   }
   return value;
 }

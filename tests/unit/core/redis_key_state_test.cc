@@ -202,6 +202,18 @@ TEST(RedisKeyState, ExpiresAfterItsTime) {
   EXPECT_EQ(a.Do({{"exists", "k"}, {"ttl", "k"}, {"setnx", "k", "w"}, {"ttl", "k"}}), ":0\r\n:-2\r\n:1\r\n:-1\r\n");
 }
 
+TEST(RedisKeyState, AnExpiryInThePastRemovesTheKeyForTheNextCommandOfTheStep) {
+  Copy a{kA};
+  const Bytes dump = a.Run({{"set", "k", "5"}, {"dump", "k"}}).value().replies.back().text();
+  for (const Command& ends : std::vector<Command>{{"set", "k", "5", "exat", "1"},
+                                                  {"restore", "k", "1", dump, "replace", "absttl"},
+                                                  {"getex", "k", "pxat", "1"},
+                                                  {"expireat", "k", "1"}}) {
+    a.Do({{"set", "k", "5"}, ends, {"incr", "k"}});
+    EXPECT_EQ(a.Get(), "$1\r\n1\r\n") << ends[0];
+  }
+}
+
 TEST(RedisKeyState, RestoreRefusesAnUnknownKindAndAnEndlessTime) {
   Copy a{kA};
   Bytes dump = "dynamo1\x07";
