@@ -35,6 +35,7 @@ SCRIPTS = [
     b"return redis.call('TTL', KEYS[1]) < 0",
     b"return redis.pcall('HGET', KEYS[1])",
     b"return redis.error_reply('ERR mine')",
+    b"return redis.error_reply('mine')",
     b"return redis.status_reply('fine')",
     b"return redis.call('SET', KEYS[1], ARGV[1], 'EX', 500)",
     b"return redis.call('smembers', KEYS[1])",

@@ -69,6 +69,7 @@ TEST_F(RedisLua, ReturnsEveryKindOfResult) {
       {"", "nil"},
       {"return {KEYS[1], ARGV[1], 3.9, {true, false}, nil, 4}", "[k a 3 [1 nil]]"},
       {"return {redis.status_reply('FINE'), redis.error_reply('MY fault')}", "[+FINE -MY fault]"},
+      {"return redis.error_reply('oops')", "-ERR oops"},
       {"return {{map={a=1}}, {set={b=true}}, {double=0.1}}", "[map[a 1] set[b] ,0.1]"},
       {"return {{big_number='123456789012345678901'}, {verbatim_string={format='txt', string='a'}}}",
        "[123456789012345678901 a]"},

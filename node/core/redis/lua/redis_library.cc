@@ -110,8 +110,12 @@ int RaisingCall(lua_State* lua) {
 int StatusReply(lua_State* lua) { return PushTextInField(lua, "ok", CheckText(lua, 1)); }
 
 int ErrorReply(lua_State* lua) {
-  const std::string_view text = CheckText(lua, 1);
-  return PushTextInField(lua, "err", text.substr(text.starts_with('-') ? 1 : 0));
+  std::string_view text = CheckText(lua, 1);
+  if (text.starts_with('-')) text.remove_prefix(1);
+  Charge(lua, text.size() / kCodedBytesPerUnit);
+  // As in Redis, the first of several words is the code of the error.
+  SandboxOf(lua).scratch.assign(text.find(' ') == std::string_view::npos ? "ERR " : "").append(text);
+  return PushTextInField(lua, "err", SandboxOf(lua).scratch);
 }
 
 int Sha1OfText(lua_State* lua) {
