@@ -521,8 +521,9 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(shard, key->key, *properties); !may) co_return Fail(std::move(may.error()));
+  const size_t owners = parts_.shard->ListOf(*key).owners.size();
   if (std::ranges::any_of(request.commands, redis::PrecedesWrite)) {
-    const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(parts_.shard->ListOf(*key).owners.size()));
+    const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(owners));
     properties->r = QuorumValue::Number(ReadQuorumOfCommands(*parts_.shard, *key, w, *properties));
   }
   if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
@@ -581,6 +582,11 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     room = co_await room_.Await(memory, deadline);
     if (!room) co_return Fail(room.error());
     found = co_await ReadInRoom(key, *properties, /*unless_large=*/false, &*room, deadline);
+  }
+  // R was computed for another number of owners.
+  if (!found && parts_.shard->ListOf(*key).owners.size() != owners) {
+    *room = {};
+    co_return co_await ReadForCommands(std::move(key), std::move(request), origin);
   }
   if (!found) co_return Fail(found.error());
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
@@ -677,6 +683,8 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     properties.r = QuorumValue::Number(r);
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
     const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);
+    // R was computed for another number of owners.
+    if (!merged && parts_.shard->ListOf(*plan.key).owners.size() != plan.quorum.n) co_return std::nullopt;
     // Nothing was written, and another owner may reach more replicas.
     // Another owner may also have the head of a damaged key, which is enough to delete it.
     if (!merged && (merged.error().code == Errc::kQuorumUnmet || merged.error().code == Errc::kCorrupt))

@@ -576,5 +576,26 @@ TEST(Redis, AnOwnerThatLostTheHeadOfAHashDeletesItsFields) {
   EXPECT_TRUE(cluster.RunUntil([&] { return records.empty(); })) << records.size() << " records";
 }
 
+TEST(Redis, CommandsSucceedWhileNShrinksBelowTheirR) {
+  RedisCluster cluster;
+  cluster.network().config().delay_min = cluster.network().config().delay_max = std::chrono::milliseconds(20);
+  std::vector<Answer<Result<CommandsReply>>> answers(40);
+  std::vector<std::string> errors;
+  // Two clients for each key, so that a command often finds that the owners differ.
+  const auto keep_sending = [&] {
+    for (size_t i = 0; i < answers.size(); ++i) {
+      if (answers[i] != nullptr && !answers[i]->has_value()) continue;
+      if (answers[i] != nullptr && !answers[i]->value()) errors.push_back(answers[i]->value().error().message);
+      answers[i] = cluster.Begin(cluster.Send(i % cluster.size(), std::to_string(i / 2), {{"incr", ""}}));
+    }
+    return false;
+  };
+  const auto changed = cluster.BeginChange(0, {cluster.NewOperation(), {}, ChangeBucketType{"redis", 1}});
+  cluster.RunUntil(keep_sending, std::chrono::seconds(20));
+  Must(changed->value());
+  EXPECT_EQ(cluster.NewestTopology()->types.at("redis").n_val, 1u);
+  EXPECT_EQ(errors, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace dynamo::sim
