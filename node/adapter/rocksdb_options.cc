@@ -40,9 +40,12 @@ class LogBridge final : public rocksdb::Logger {
 
 // Begins a new block for a large entry. A scan or compaction holds one block of each table of level 0, mostly that with
 // the head of a key's records, which would otherwise have the first record in it, however large that is.
-class LargeEntriesApart final : public rocksdb::FlushBlockPolicyFactory {
+//
+// Lets a block grow where neighbouring keys have a long beginning in common, as members of a set can. The index has
+// that beginning once for each block, and its top level stays in memory.
+class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
  public:
-  const char* Name() const override { return "LargeEntriesApart"; }
+  const char* Name() const override { return "BlockEnds"; }
   rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
                                                  const rocksdb::BlockBuilder& block) const override {
     return new Policy(by_size_.NewFlushBlockPolicy(options, block));
@@ -55,14 +58,25 @@ class LargeEntriesApart final : public rocksdb::FlushBlockPolicyFactory {
 
     // Precedes each entry. Only for the first one of a table is the block empty, and must not end.
     bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
-      constexpr size_t kLargeBytes = 64u << 10;
-      const bool has_entries = std::exchange(begun_, true);
-      return by_size_->Update(key, value) || (has_entries && key.size() + value.size() >= kLargeBytes);
+      const size_t bytes = key.size() + value.size();
+      const bool is_full = by_size_->Update(key, value) || (block_bytes_ != 0 && bytes >= kLargeBytes);
+      const size_t shared = key.difference_offset(last_long_key_);
+      const bool ends = is_full && (block_bytes_ >= kBlockBytesPerIndexByte * shared || unshared_ >= kUnsharedMax);
+      if (ends) block_bytes_ = unshared_ = 0;
+      block_bytes_ += bytes;
+      unshared_ += bytes - shared;
+      last_long_key_.assign(key.data(), key.size() >= kLongKeyBytes ? key.size() : 0);
+      return ends;
     }
 
    private:
+    static constexpr size_t kLargeBytes = 64u << 10, kLongKeyBytes = 1024;
+    static constexpr size_t kBlockBytesPerIndexByte = 64, kUnsharedMax = 4 * kMiB;
+
     std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
-    bool begun_ = false;
+    std::string last_long_key_;  // Empty: the last key was short.
+    size_t block_bytes_ = 0;     // Of its keys and values.
+    size_t unshared_ = 0;        // Without the beginnings that long keys share, which a block mostly leaves out.
   };
 
   rocksdb::FlushBlockBySizePolicyFactory by_size_;
@@ -74,7 +88,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::sha
   // One absent key in a thousand passes the filter of a table. Each costs a change of threads, and a read of the disk.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
   table.format_version = 5;
-  table.flush_block_policy_factory = std::make_shared<LargeEntriesApart>();
+  table.flush_block_policy_factory = std::make_shared<BlockEnds>();
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   // Indexes and filters take up to 1 % of the data. They are partitioned and share the cache: on the heap they
   // would grow without limit, and a small container could not open a large disk. This costs about 1.5 us of

@@ -97,6 +97,37 @@ def read_a_large_set_again_and_again(node: Node) -> int:
     return growth
 
 
+def restart_with_long_members_that_begin_alike(node: Node) -> int:
+    client, empty = Client(ADDRESS), node.resident_mib()
+    for first in range(0, 20_000, 20):
+        client.call(b"SADD", b"set-%d" % (first % 200), *(b"x" * 10_000 + b"%d" % number for number in range(first, first + 20)))
+    node.kill(signal.SIGTERM)
+    node.start()
+    wait_until(node.is_ready)
+    if (members := Client(ADDRESS).call(b"SCARD", b"set-0")) != 2000:
+        raise SystemExit(f"SCARD: {members!r}")
+    return node.resident_mib() - empty
+
+
+def read_a_large_hash_at_its_last_owner(cluster: Cluster) -> int:
+    """The fallbacks have nothing, so each read fails before the owner has read its own copy."""
+    for first in range(0, 80_000, 1000):
+        Client(ADDRESS).call(b"HSET", b"hash", *(word for number in range(first, first + 1000) for word in (b"%d" % number, b"v" * 90)))
+    located = cluster.administer("locate", "redis/0/hash")
+    last, *others = sorted((node for node in cluster.nodes if node.address in located), key=lambda node: located.index(node.address))[:3]
+    for node in others:
+        node.kill()
+    wait_until(lambda: last.metric("dynamo_membership_nodes_up") == len(cluster.nodes) - len(others))
+
+    def read(client: Client) -> None:
+        for _ in range(300):
+            client.call(b"HGET", b"hash", b"1")
+
+    with ThreadPoolExecutor(4) as pool:
+        calls = [pool.submit(read, Client(last.address)) for _ in range(4)]
+        return growth_until(last, lambda: all(call.done() for call in calls))
+
+
 def read_beside_a_paused_owner(cluster: Cluster) -> int:
     client, node, paused = Client(ADDRESS), cluster.nodes[0], cluster.nodes[2]
     names = [b"string-%d" % number for number in range(40)]
@@ -117,11 +148,13 @@ def main() -> int:
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
     cases = (list_at_once, list_large_strings_after_small_ones, count_keys_at_once, expire_together)
-    for case in (*cases, read_a_large_set_again_and_again):
+    for case in (*cases, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike):
         with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
             growths[case.__name__] = case(cluster.nodes[0])
     with Cluster(binaries, [ADDRESS, "127.0.17.21", "127.0.17.22"], partitions=16, options=options) as cluster:
         growths[read_beside_a_paused_owner.__name__] = read_beside_a_paused_owner(cluster)
+    with Cluster(binaries, [f"127.0.17.{number}" for number in range(20, 25)], partitions=16, options=options) as cluster:
+        growths[read_a_large_hash_at_its_last_owner.__name__] = read_a_large_hash_at_its_last_owner(cluster)
     for name, growth in growths.items():
         print(f"{name}: the node grows by {growth} MiB; its budget is {BUDGET_MIB} MiB")
     return 0 if max(growths.values()) <= BUDGET_MIB else 1

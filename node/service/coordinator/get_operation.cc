@@ -112,7 +112,8 @@ void GetOperation::AskSelf() {
 }
 
 Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
-  Result<Bytes> state = co_await op->parts_.replica->Read(op->plan_.key);
+  const auto undecided = [decided = &op->decided_] { return !decided->is_set(); };
+  Result<Bytes> state = co_await op->parts_.replica->ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
   const NodeId self = op->parts_.shard->self;
   --op->asked_[self].outstanding;
   --op->outstanding_;

@@ -8,6 +8,7 @@
 
 #include "node/core/datatype/data_codec.h"
 #include "node/core/reap/prune.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/version/object.h"
 #include "node/env/space_need.h"
 #include "node/env/synced_write.h"
@@ -46,6 +47,7 @@ Replica::Replica(ShardContext* shard)
       locks_(shard->env.scope, shard->config->key_waiters_max),
       comparisons_(shard->env.scope, /*waiters_max=*/0),
       fetches_(shard->env.scope, shard->config->key_waiters_max),
+      whole_reads_(shard->env.scope, shard->config->key_waiters_max),
       cache_(shard->config->vclock_cache_entries, shard->config->object_cache_bytes),
       hints_(shard),
       generations_(shard, &hints_),
@@ -211,6 +213,19 @@ Async<Result<Bytes>> Replica::Read(KeyPtr key) {
     stored = std::move(now);
   }
   co_return stored;
+}
+
+Async<Result<Bytes>> Replica::ReadInTurn(KeyPtr key, bool digest_only, std::function<bool()> wanted) {
+  // The size of hints is known only once they are read.
+  if (!ReadsHints(*key) || !redis::IsRedisKey(key->key)) {
+    Result<Bytes> stored = co_await ReadForDigest(key);
+    if (digest_only || !stored || !IsHeadOfRecords(*stored)) co_return stored;
+    if (!redis::IsHead(*stored) || DigestStateOf(*stored).bytes <= ValueRoom::kSmallBytes) co_return co_await Read(key);
+  }
+  const Result<KeyLocks::Guard> turn = co_await whole_reads_.Acquire(key->position);
+  if (!turn) co_return Fail(turn.error());
+  if (!wanted()) co_return Fail(Errc::kTimeout, "timeout: other reads of the key came first");
+  co_return co_await (digest_only ? ReadForDigest(key) : Read(key));
 }
 
 Async<Result<Bytes>> Replica::ReadForDigest(KeyPtr key) {

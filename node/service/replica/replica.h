@@ -94,6 +94,10 @@ class Replica {
   Async<Result<Bytes>> Read(KeyPtr key);
   // What Read returns, or less with the same digest.
   Async<Result<Bytes>> ReadForDigest(KeyPtr key);
+  // Read or ReadForDigest for a requester that does not wait for the end, and so does not limit these reads. Those of a
+  // large hash or set, or of a Redis key with hints, run one at a time for each key. kTimeout: the read was no longer
+  // `wanted` at its turn. kOverloaded: too many wait.
+  Async<Result<Bytes>> ReadInTurn(KeyPtr key, bool digest_only, std::function<bool()> wanted);
   // The replica without hints; of a large hash or set only the head.
   Async<Result<Bytes>> ReadStored(KeyPtr key);
   // The object, if it exists and is in memory as a whole.
@@ -326,6 +330,7 @@ class Replica {
   KeyLocks locks_;
   KeyLocks comparisons_;
   KeyLocks fetches_;
+  KeyLocks whole_reads_;
   LaggingKeys lagging_;
   KeptBytes kept_for_answers_, kept_for_repairs_;
   std::set<std::pair<Hash128, NodeId>> references_waiting_;

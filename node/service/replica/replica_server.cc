@@ -92,11 +92,15 @@ void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Respon
 
 Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond) {
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
-  Result<Bytes> state = co_await replica_->ReadForDigest(key);
+  const auto in_time = [shard = shard_, until = shard_->Now() + shard_->config->request_timeout] {
+    return shard->Now() < until;
+  };
+  Result<Bytes> state = co_await replica_->ReadInTurn(key, /*digest_only=*/true, in_time);
   // Only a head is less than the object.
   if (state && IsHeadOfRecords(*state)) {
     digest_only = digest_only || limits.unless_large;
-    if (!digest_only && !Exceeds(state, limits.bytes_max)) state = co_await replica_->Read(key);
+    if (!digest_only && !Exceeds(state, limits.bytes_max))
+      state = co_await replica_->ReadInTurn(key, /*digest_only=*/false, in_time);
   }
   respond(EncodeState(std::move(state), digest_only, limits.bytes_max, owner, reap_generation, replica_->read_only()));
 }
