@@ -96,6 +96,7 @@ bool BodyReservation::Add(size_t bytes) {
 
 bool BodyReservation::Resize(size_t bytes) {
   bytes_ = bytes;
+  whole_ = false;
   const size_t needed = bytes <= kFree ? 0 : bytes;
   if (needed > taken_) return Add(0);
   if (needed < taken_) budget_->Return(std::exchange(taken_, needed) - needed, /*larger=*/false);

@@ -93,6 +93,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
   RedisSession& session = link->session;
   connection->SetIdle(kIdleWithoutEnd);
   while (!link->closed) {
+    if (!link->reading_ahead && session.NeedsRoomFor(kReadBytes)) co_await session.AwaitRoom(kReadBytes);
     co_await AwaitBytes(link.get());
     const auto deadline = connection->deadline();
     bool began = connection->idle();  // A command that has not arrived as a whole.

@@ -14,6 +14,8 @@ namespace {
 
 // Of one call of Answer. Then the replies are sent, and other clients get their turn.
 constexpr size_t kCommandsAtATime = 1024;
+// Commands that are answered from memory do not suspend. After so long other clients get their turn.
+constexpr Duration kTurn{2'000};
 // Of one step of a pipeline: its replies are built at once.
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Before a client is authenticated, as in Redis.
@@ -50,7 +52,26 @@ RedisSession::RedisSession(const ApiEnv* env, RedisShard* shard, RedisPeer peer)
 // ---- Memory
 
 bool RedisSession::Reserve() {
-  return room_.Resize(reader_.bytes() + running_bytes_ + (transaction_ ? transaction_->bytes : 0));
+  const size_t arriving = std::max(reader_.bytes(), awaited_bytes_);
+  return room_.Resize(arriving + running_bytes_ + (transaction_ ? transaction_->bytes : 0));
+}
+
+bool RedisSession::NeedsRoomFor(size_t next_bytes) const {
+  const BodyBudget* budget = client_.env->limits.bodies;
+  if (budget == nullptr || overflow_ || holds_memory() || room_.bytes() + next_bytes <= BodyReservation::kFree)
+    return false;
+  const size_t bytes = room_.bytes() + reader_.missing_bytes();
+  return bytes > BodyReservation::kFree && bytes + next_bytes <= budget->bytes_max() && !client_.RefuseSharedMemory();
+}
+
+Async<> RedisSession::AwaitRoom(size_t next_bytes) {
+  const size_t more = reader_.missing_bytes() + next_bytes;
+  if (!co_await room_.Await(client_.env->scope->executor(), room_.bytes() + more)) {
+    overflow_ = redis::Reply::Error(std::string("TRYAGAIN ") + kTooManyBodies);
+    co_return;
+  }
+  awaited_bytes_ = reader_.bytes() + more;
+  Reserve();
 }
 
 redis::Reply RedisSession::NoRoom(std::string_view what) const {
@@ -85,6 +106,7 @@ std::optional<RedisRequest> RedisSession::Next() {
     auto next = reader_.Next(client_.authenticated() ? usual : kUnauthenticated);
     if (!next) return last(redis::Reply::Error("ERR " + next.error().message));
     if (!*next) return overflow_ ? std::optional(last(*overflow_)) : std::nullopt;
+    awaited_bytes_ = 0;
     redis::Command& words = **next;
     if (words.empty()) continue;
     // A web page can have a browser send a request whose body is commands.
@@ -99,11 +121,15 @@ Async<Bytes> RedisSession::Answer() {
   client_.replies.Reset();
   Bytes out;
   std::vector<RedisRequest> step;
+  TimePoint turn_ends = client_.env->clock->Now() + kTurn;
   for (size_t taken = 0; taken < kCommandsAtATime && out.size() < RedisReplyBudget::kBytesAtATime && !ended();
        ++taken) {
     const bool alone = !postponed_.empty();
     // Each may take the work of a whole step, and need not suspend.
-    if (alone) co_await client_.env->scope->Yield();
+    if (alone || (taken > 0 && client_.env->clock->Now() >= turn_ends)) {
+      co_await client_.env->scope->Yield();
+      turn_ends = client_.env->clock->Now() + kTurn;
+    }
     std::optional<RedisRequest> request = alone ? std::optional(std::move(postponed_.front())) : Next();
     if (!request) break;
     if (alone) {
@@ -133,6 +159,12 @@ Async<Bytes> RedisSession::Answer() {
   if (!step.empty()) co_await Run(std::move(step), &out);
   running_bytes_ = 0;
   for (const RedisRequest& request : postponed_) running_bytes_ += BytesOfRequest(request);
+  // The connection stays until the client has sent its rest.
+  if (ended()) {
+    std::exchange(reader_, {});
+    transaction_.reset();
+    awaited_bytes_ = 0;
+  }
   Reserve();
   if (out.empty() && !postponed_.empty()) co_return co_await Answer();
   co_return out;

@@ -1,6 +1,7 @@
 // Cuts what a client of the Redis API sends into commands: arrays of strings, and lines as people type them.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string_view>
@@ -25,6 +26,8 @@ class RespReader {
   bool empty() const { return buffer_.size() == at_ && left_ == 0; }
   // The memory of what has arrived and was not taken.
   size_t bytes() const { return buffer_.size() - at_ + command_bytes_; }
+  // Of the word that is arriving, by the length that was announced.
+  size_t missing_bytes() const { return bytes_ ? *bytes_ - std::min(*bytes_, buffer_.size() - at_) : 0; }
 
  private:
   // The line at the current position, without its end, which is skipped; nullopt: it has not arrived.

@@ -73,6 +73,46 @@ TEST_F(RedisSessionTest, APipelineRunsInItsOrder) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:1", "a:1"));
 }
 
+TEST_F(RedisSessionTest, OthersGetTheirTurnWithinAPipelineOfCostlyCommands) {
+  size_t steps_before_other = 0;
+  redis_.before_step = [&](const std::string& key) {
+    if (key == "a") asio::post(io_, [&] { steps_before_other = redis_.steps.size(); });
+    // The command computes.
+    for (const TimePoint end = clock_.Now() + std::chrono::milliseconds(3); clock_.Now() < end;) continue;
+    return Status();
+  };
+  Ask("GET a\r\nGET b\r\nGET c\r\nGET d\r\n");
+  EXPECT_EQ(steps_before_other, 1u);
+}
+
+TEST_F(RedisSessionTest, ALongWordWaitsForRoomBeforeItArrives) {
+  constexpr size_t kFirst = 60'000, kNext = 16'000;
+  BodyReservation of_others(&bodies_);
+  ASSERT_TRUE(of_others.Add(bodies_.bytes_max() - 200'000));
+  const std::string set = SetOf("k", 500'000);
+  EXPECT_EQ(Ask(set.substr(0, kFirst)), "");
+  ASSERT_TRUE(session_->NeedsRoomFor(kNext));
+  scope_.Spawn(session_->AwaitRoom(kNext));
+  io_.restart();
+  io_.poll();
+  EXPECT_FALSE(session_->holds_memory());
+  of_others.Free();
+  while (!session_->holds_memory()) io_.run_one();
+  EXPECT_EQ(Ask(set.substr(kFirst, kNext)), "");
+  EXPECT_FALSE(of_others.Resize(bodies_.bytes_max() - 200'000));
+  EXPECT_EQ(Ask(set.substr(kFirst + kNext)), "+OK\r\n");
+  EXPECT_FALSE(session_->holds_memory());
+}
+
+TEST_F(RedisSessionTest, ARefusedCommandKeepsNoMemory) {
+  BodyReservation of_others(&bodies_);
+  ASSERT_TRUE(of_others.Add(bodies_.bytes_max() - 200'000));
+  const std::string set = SetOf("k", 500'000);
+  EXPECT_EQ(Ask(set.substr(0, 150'000)), "");
+  EXPECT_THAT(Ask(set.substr(150'000, 150'000)), StartsWith("-TRYAGAIN"));
+  EXPECT_TRUE(of_others.Resize(bodies_.bytes_max()));
+}
+
 TEST_F(RedisSessionTest, TheKeysOfCommandsShareALimit) {
   BodyBudget keys(350'000, &metrics_, /*wait_max=*/{});
   env_.limits.redis_keys = &keys;
