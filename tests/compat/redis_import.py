@@ -76,6 +76,10 @@ class Trial:
         self._cluster.ctl("export", file, "--type", "redis", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").check_returncode()
         return file
 
+    def put(self, name: str) -> str:
+        """Returns the messages."""
+        return self._cluster.ctl("put", name, "v", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").stderr
+
     def run(self, url: str, options: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
         target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
         return self._cluster.ctl("import", url, *target, *options)
@@ -128,8 +132,11 @@ def users_with_few_rights(trial: Trial) -> None:
     counts = "Imported 0 objects; 1 were there already; 1 failed"
     trial.expect("no SELECT", 1, counts, "1 keys of the databases from 1 on were not copied", url=user(b"+@read", b"+info"))
     trial.expect("neither SELECT nor INFO", 1, counts, "could not be looked at: NOPERM", url=user(b"+@read"))
-    trial.redis.run([[b"SELECT", b"20"], [b"SET", b"far", b"1"]])
-    counts = "Imported 1 objects; 1 were there already; 1 failed"
+    trial.redis.run([[b"SELECT", b"2"], [b"SET", b"hidden", b"1"]])
+    counts, only_some = "Imported 1 objects; 1 were there already; 1 failed", user(b"+@read", b"+info", b"+select|0", b"+select|5")
+    trial.expect("SELECT of some databases", 1, counts, "1 keys of the databases from 1 on, except 5, were not copied", url=only_some)
+    trial.redis.run([[b"DEL", b"hidden"], [b"SELECT", b"20"], [b"SET", b"far", b"1"]])
+    counts = "Imported 0 objects; 2 were there already; 1 failed"
     trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
 
 
@@ -166,6 +173,8 @@ def a_source_that_restarts(trial: Trial) -> None:
 def a_replica_without_its_master(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"one", b"1"], [b"REPLICAOF", STAND_IN_ADDRESS.encode(), b"6379"]])
     trial.expect("a replica without its master", 1, "Imported 1 objects; 1 failed", "not connected to its master")
+    trial.redis.call(b"ACL", b"SETUSER", b"default", b"-info")
+    trial.expect("also without INFO", 1, "Imported 0 objects; 1 were there already; 1 failed", "a replica that does not show", "+info")
 
 
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
@@ -201,6 +210,11 @@ def an_object_without_a_position(trial: Trial) -> None:
     replies = trial.ours.run([[b"KEYS", b"*"], [b"DBSIZE"]])
     check("an object without a position is no key", (replies, listed), ([[b"one"], 1], ["one"]))
     urllib.request.urlopen(urllib.request.Request(url, method="DELETE")).close()
+
+
+def a_put_into_no_database(trial: Trial) -> None:
+    warned = ["Redis clients cannot read" in trial.put(f"redis/{bucket}/k") for bucket in ("15", "16", "00")]
+    check("a put into no database warns", warned, [False, True, True])
 
 
 def one_keyspace(trial: Trial) -> None:
@@ -374,6 +388,9 @@ def addresses(trial: Trial) -> None:
     password = ("--source-password-file", str(trial.folder / "right"))
     url = f"redis://mover@{REDIS_ADDRESS}"
     trial.expect("a user, and the password in a file", 0, "Imported 1 objects; 1 were there already", url=url, options=password)
+    trial.redis.call(b"ACL", b"SETUSER", b"mover", b">a?b@c")
+    for url_with_at in (f"redis://{REDIS_ADDRESS}?username=mover&password=a?b@c", f"redis://mover:a?b@c@{REDIS_ADDRESS}"):
+        trial.expect("an @ in the password", 0, "Imported 0 objects; 2 were there already", url=url_with_at)
     trial.expect("a user alone", 2, "", "without a password", url=url)
     trial.expect("an unknown option", 2, "", "'ssl'", url=f"redis://{REDIS_ADDRESS}?ssl=true")
     trial.expect("two databases", 2, "", "one database", url=f"redis://{REDIS_ADDRESS}/1?db=2")
@@ -386,6 +403,7 @@ CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_exp
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
+CASES += [a_put_into_no_database]
 
 
 def main() -> int:
@@ -444,7 +462,7 @@ def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:
     openssl = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=redis"]
     openssl += ["-addext", f"subjectAltName=IP:{REDIS_ADDRESS}", "-keyout", str(key), "-out", str(certificate)]
     subprocess.run(openssl, check=True, capture_output=True)
-    tls = ["--tls-port", str(TLS_PORT), "--tls-cert-file", str(certificate), "--tls-key-file", str(key), "--tls-auth-clients", "no"]
+    tls = ["--tls-port", str(TLS_PORT), "--tls-cert-file", str(certificate), "--tls-key-file", str(key)]
     tls += ["--tls-ca-cert-file", str(certificate)]
     with Cluster(binaries, ADDRESSES) as cluster, serve_redis(REDIS_ADDRESS, "--requirepass", PASSWORD, *tls):
         redis, ours = Client(REDIS_ADDRESS), Client(ADDRESSES[1])
@@ -482,7 +500,10 @@ def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:
         check_values()
 
         cluster.nodes[2].kill()
-        secure = copy("--tls-ca", str(certificate), url=f"rediss://{REDIS_ADDRESS}:{TLS_PORT}")
+        over_tls = f"rediss://{REDIS_ADDRESS}:{TLS_PORT}"
+        code, _, errors = copy("--tls-ca", str(certificate), "--retry-seconds", "0", url=over_tls)
+        check("no client certificate", (code, "--source-tls-cert" in errors[0]), (1, True))
+        secure = copy("--tls-ca", str(certificate), "--source-tls-cert", str(certificate), "--source-tls-key", str(key), url=over_tls)
         check_copy("again over TLS, with a node down", secure, f"Imported 0 objects; {COPIED} were there already")
         redis.run([[b"SELECT", b"0"], [b"SET", b"key:1", b"new"], [b"HSET", b"hash", b"g", b"2"], [b"SREM", b"set", b"a"], [b"SET", b"added", b"1"]])
         kept = f"Imported 1 objects; {COPIED - 3} were there already; 3 have another value, and keep it (see --existing)"

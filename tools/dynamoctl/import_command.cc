@@ -42,6 +42,7 @@ struct ImportArguments {
   std::string source, existing = "keep", into, type, bucket;
   TableArguments table;
   std::string source_user, source_password_file;
+  std::string source_certificate_file, source_key_file;
   uint16_t redis_port = 6379;
   int retry_seconds = 60;
 };
@@ -272,6 +273,14 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
   return Fail(Errc::kCorrupt, "the import is incomplete: see the messages above");
 }
 
+admin::Credentials TlsOfSource(const Settings& settings, const ImportArguments& arguments) {
+  admin::Credentials with;
+  with.ca_file = settings.http.with.ca_file;
+  with.certificate_file = arguments.source_certificate_file;
+  with.key_file = arguments.source_key_file;
+  return with;
+}
+
 // The port for clients of Redis of the node that the command talks to, with the same user.
 Result<RedisAddress> RedisPortOf(const Settings& settings, uint16_t port) {
   auto server = admin::ParseAddress(settings.http.url);
@@ -280,8 +289,9 @@ Result<RedisAddress> RedisPortOf(const Settings& settings, uint16_t port) {
   const std::string& file = settings.http.with.password_file;
   auto password = file.empty() ? std::string() : ReadPassword(file);
   if (!password) return Fail(password.error());
-  return RedisAddress{
-      *std::move(server), settings.http.with.ca_file, settings.http.with.user, *std::move(password), {}};
+  RedisAddress address{*std::move(server), {}, settings.http.with.user, *std::move(password), {}};
+  address.tls.ca_file = settings.http.with.ca_file;
+  return address;
 }
 
 Status ImportFromRedis(const Settings& settings, const ImportArguments& arguments, RedisAddress source) {
@@ -291,7 +301,7 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
                 "keys of Redis come to the database of the same number: --into, --type, --bucket, --key and "
                 "--existing add are for other sources");
   }
-  source.ca_file = settings.http.with.ca_file;
+  source.tls = TlsOfSource(settings, arguments);
   if (!arguments.source_user.empty()) source.user = arguments.source_user;
   if (!arguments.source_password_file.empty()) {
     auto password = ReadPassword(arguments.source_password_file);
@@ -350,8 +360,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
   std::optional<admin::Endpoint> source;
   if (IsStore(arguments.source)) {
-    source.emplace(arguments.source);
-    source->with.ca_file = settings.http.with.ca_file;
+    source.emplace(arguments.source, TlsOfSource(settings, arguments));
     source->with.user = arguments.source_user;
     source->with.password_file = arguments.source_password_file;
   }
@@ -407,6 +416,12 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
                                            "File with the password for the node to read from in its first line")
                               ->check(CLI::ExistingFile);
   command->add_option("--source-user", arguments->source_user, "User name for the node to read from")->needs(password);
+  CLI::Option* certificate = command->add_option("--source-tls-cert", arguments->source_certificate_file,
+                                                 "PEM file with the client certificate for the node to read from");
+  CLI::Option* key = command->add_option("--source-tls-key", arguments->source_key_file,
+                                         "PEM file with the private key of that certificate");
+  certificate->check(CLI::ExistingFile)->needs(key);
+  key->check(CLI::ExistingFile)->needs(certificate);
   command
       ->add_option("--redis-port", arguments->redis_port,
                    "For keys of Redis: the port of the node in --http for clients of Redis")

@@ -64,6 +64,12 @@ Status ApplyUrlOptions(std::string_view options, RedisAddress* address) {
   return {};
 }
 
+// The "@" that ends the user and the password. A password can contain "?" and "@", and so can the value of an option.
+size_t EndOfLogin(std::string_view rest) {
+  for (const std::string_view option : {"?db=", "?username=", "?password="}) rest = rest.substr(0, rest.find(option));
+  return rest.rfind('@');
+}
+
 }  // namespace
 
 Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
@@ -79,7 +85,7 @@ Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
   };
   RedisAddress address;
   std::string_view rest = text.substr(scheme + 3);
-  if (const size_t at = rest.rfind('@'); at != std::string_view::npos) {
+  if (const size_t at = EndOfLogin(rest); at != std::string_view::npos) {
     const std::string_view who = rest.substr(0, at);
     const size_t colon = who.find(':');
     address.user = PercentDecode(who.substr(0, colon), /*plus_is_space=*/false);
@@ -218,9 +224,7 @@ Result<std::vector<RedisReply>> RedisClient::Exchange(const std::vector<RedisCom
 
 Status RedisClient::Connect() {
   if (connection_ == nullptr) {
-    admin::Credentials with;
-    with.ca_file = address_.ca_file;
-    auto made = admin::Connection::Make(address_.server, address_.server.host, kSilenceMax, with);
+    auto made = admin::Connection::Make(address_.server, address_.server.host, kSilenceMax, address_.tls);
     if (!made) return Fail(made.error());
     connection_ = std::move(*made);
   }

@@ -16,7 +16,7 @@ namespace dynamo::ctl {
 // Where a Redis server is, and who asks.
 struct RedisAddress {
   Url server;
-  std::string ca_file;         // Trusted authorities for TLS; default: those of the system.
+  admin::Credentials tls;      // Only its authorities and its client certificate are used.
   std::string user, password;  // An empty user is the one that the server calls "default".
   std::optional<int> database;
 };

@@ -1,6 +1,7 @@
 #include "tools/dynamoctl/redis_import.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <atomic>
@@ -40,7 +41,7 @@ constexpr int kListingRestartsMax = 10;
 constexpr uint64_t kFailedKeysMax = 100;
 
 // The number of keys in the databases from `first` on, by lines of INFO such as "db5:keys=12,expires=0".
-std::optional<uint64_t> KeysInInfo(std::string_view info, int first) {
+std::optional<uint64_t> KeysInInfo(std::string_view info, int first, const std::vector<int>& except) {
   if (info.find("# Keyspace") == std::string_view::npos) return std::nullopt;
   constexpr std::string_view kLine = "\ndb", kCount = ":keys=";
   const char* end = info.data() + info.size();
@@ -48,7 +49,7 @@ std::optional<uint64_t> KeysInInfo(std::string_view info, int first) {
   for (size_t at = info.find(kLine); at != std::string_view::npos; at = info.find(kLine, at + 1)) {
     int database = 0;
     const auto number = std::from_chars(info.data() + at + kLine.size(), end, database);
-    if (number.ec != std::errc() || database < first) continue;
+    if (number.ec != std::errc() || database < first || std::ranges::count(except, database) > 0) continue;
     uint64_t keys = 0;
     if (!std::string_view(number.ptr, end).starts_with(kCount) ||
         std::from_chars(number.ptr + kCount.size(), end, keys).ec != std::errc()) {
@@ -87,7 +88,7 @@ class RedisImporter {
 
   Status Copy() {
     if (Status ready = CheckTarget(); !ready) return ready;
-    if (Status linked = CheckLinkOfReplica(); !linked) return linked;
+    if (Status reached = CheckSource(); !reached) return reached;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
@@ -162,16 +163,43 @@ class RedisImporter {
                             import_.target.server.port, import_.target.server.host));
   }
 
+  // A server that misses a client certificate may end the connection without a reason.
+  Status CheckSource() {
+    Status checked = CheckLinkOfReplica();
+    if (checked || !IsTransient(checked.error().code)) return checked;
+    if (import_.source.server.tls && import_.source.tls.certificate_file.empty()) {
+      checked.error().message += "; if it asks for a client certificate, give --source-tls-cert and --source-tls-key";
+    }
+    return checked;
+  }
+
+  // Each user may send HELLO. A server that does not know it counts as a master.
+  Result<bool> SaysItIsReplica(int database) {
+    const auto hello = Ask(source_, database, {"HELLO", "2"});
+    if (!hello) return Fail(hello.error());
+    const auto is_role = [](const RedisReply& name, const RedisReply& value) {
+      return name.text == "role" && value.text == "replica";
+    };
+    return std::ranges::adjacent_find(hello->items, is_role) != hello->items.end();
+  }
+
   // A replica that is cut off from its master answers with old keys, or with none.
   Status CheckLinkOfReplica() {
     if (cut_off_) return {};
-    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "replication"});
+    const int database = import_.source.database.value_or(0);
+    const auto info = Ask(source_, database, {"INFO", "replication"});
     if (!info) return Fail(info.error());
-    cut_off_ = FieldOfInfo(info->text, "master_link_status") == "down";
+    const bool refused = info->kind == RedisReply::Kind::kError;
+    const auto cut_off =
+        refused ? SaysItIsReplica(database) : Result<bool>(FieldOfInfo(info->text, "master_link_status") == "down");
+    if (!cut_off) return Fail(cut_off.error());
+    cut_off_ = *cut_off;
     if (!cut_off_) return {};
     Report(
-        "dynamoctl: the source is a replica that is not connected to its master, so its keys may be outdated or "
-        "missing: import from the master, or send the replica REPLICAOF NO ONE");
+        fmt::format("dynamoctl: the source is a replica that {}, so its keys may be outdated or missing: import from "
+                    "the master, or {}",
+                    refused ? "does not show whether it is connected to its master" : "is not connected to its master",
+                    refused ? "allow the user INFO (+info)" : "send the replica REPLICAOF NO ONE"));
     ++counts_->failed;
     return {};
   }
@@ -270,16 +298,27 @@ class RedisImporter {
     return ReportDatabasesFrom(kSourceDatabasesMax, fmt::format("the store has the databases 0 to {}", kDatabases - 1));
   }
 
-  // Counts the databases that cannot be selected as failed, unless INFO shows that they are empty.
+  // Counts the databases that cannot be selected as failed, unless INFO shows that they are empty. A user's rights can
+  // name single ones.
   Status ReportDatabasesFrom(int first, const std::string& why) {
+    std::vector<int> allowed;
+    for (int database = first + 1; database < kDatabases; ++database) {
+      const auto refusal = RefusalOf(database);
+      if (!refusal) return Fail(refusal.error());
+      if (*refusal) continue;
+      if (Status added = AddDatabase(database); !added) return added;
+      allowed.push_back(database);
+    }
     const auto info = Ask(source_, 0, {"INFO", "keyspace"});
     if (!info) return Fail(info.error());
-    const auto keys = KeysInInfo(info->text, first);
+    const auto keys = KeysInInfo(info->text, first, allowed);
     if (keys == 0) return {};
-    Report(keys ? fmt::format("{} keys of the databases from {} on were not copied: {}", *keys, first, why)
-                : fmt::format("The databases from {} on could not be looked at: {}; if only database 0 is in use, end "
-                              "the address with /0",
-                              first, why));
+    std::string which = fmt::format("databases from {} on", first);
+    if (!allowed.empty()) which += fmt::format(", except {},", fmt::join(allowed, ", "));
+    Report(keys
+               ? fmt::format("{} keys of the {} were not copied: {}", *keys, which, why)
+               : fmt::format("The {} could not be looked at: {}; if only database 0 is in use, end the address with /0",
+                             which, why));
     counts_->failed += keys.value_or(1);
     return {};
   }
