@@ -529,10 +529,11 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
+  const bool scans = needed && needed->page;
   // Also a read of all fields, since only an owner knows beforehand how many there are.
   const bool may_pass = !origin.forwarded;
   // One node serves the pages of a scan, since another one would have to search for the cursor.
-  if (may_pass && needed && needed->page && needed->page->cursor != 0) {
+  if (may_pass && scans && needed->page->cursor != 0) {
     if (auto reply = co_await PassRead(FirstOwnerOf(*key), request, /*key_bytes=*/0, deadline))
       co_return *std::move(reply);
   }
@@ -589,6 +590,12 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     co_return co_await ReadForCommands(std::move(key), std::move(request), origin);
   }
   if (!found) co_return Fail(found.error());
+  // This owner lacks the key, so it cannot read a page of it.
+  if (may_pass && scans && redis::HeadOf(found->joined)) {
+    *room = {};
+    if (auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline))
+      co_return *std::move(reply);
+  }
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
   co_return ReplyOfRead(parts_, key->partition, request, *object, /*some=*/nullptr, now);

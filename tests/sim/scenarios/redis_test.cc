@@ -576,6 +576,21 @@ TEST(Redis, AnOwnerThatLostTheHeadOfAHashDeletesItsFields) {
   EXPECT_TRUE(cluster.RunUntil([&] { return records.empty(); })) << records.size() << " records";
 }
 
+TEST(Redis, AnOwnerThatLacksALargeHashScansItInPages) {
+  SimClusterConfig config = WithoutAntiEntropy(3, 0, kNoBug);
+  config.service.hint_bytes_max = 0;
+  RedisCluster cluster(config);
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kHash));
+  cluster.Crash({walk[2]});
+  cluster.Do(walk[0], kHash, {ManyFields("0")});
+  cluster.RunFor(std::chrono::seconds(30));
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  const std::string page = cluster.Do(walk[2], kHash, {{"hscan", "", "0"}});
+  EXPECT_LT(page.size(), 1000u);
+  EXPECT_EQ(page, cluster.Do(walk[0], kHash, {{"hscan", "", "0"}}));
+}
+
 TEST(Redis, CommandsSucceedWhileNShrinksBelowTheirR) {
   RedisCluster cluster;
   cluster.network().config().delay_min = cluster.network().config().delay_max = std::chrono::milliseconds(20);
