@@ -215,6 +215,9 @@ def an_object_without_a_position(trial: Trial) -> None:
 def a_put_into_no_database(trial: Trial) -> None:
     warned = ["Redis clients cannot read" in trial.put(f"redis/{bucket}/k") for bucket in ("15", "16", "00")]
     check("a put into no database warns", warned, [False, True, True])
+    rows = trial.folder / "rows.csv"
+    rows.write_text("id,v\nc,x\n")
+    trial.expect("so does an import", 0, "Imported 1 objects", "cannot read the bucket 16", url=str(rows), options=("--key", "id", "--into", "redis/16"))
 
 
 def one_keyspace(trial: Trial) -> None:

@@ -354,6 +354,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (*redis) return ImportFromRedis(settings, arguments, *std::move(*redis));
   auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
+  WarnOfNoDatabase(settings, options->type, options->bucket);
   const auto clock_ahead = ObjectClient(settings.http).ClockAhead();
   if (!clock_ahead) return Fail(clock_ahead.error());
   options->clock_ahead = *clock_ahead;

@@ -86,11 +86,7 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
   Status done = sets ? set(client, StoredName(*name), value, arguments.query)
                      : client.Put(StoredName(*name), value, arguments.context, arguments.query);
   if (!done) return done;
-  const bool is_number = name->bucket.find_first_not_of("0123456789") == std::string::npos;
-  if (name->type == redis::kBucketType && is_number && !redis::DatabaseNamed(name->type, name->bucket)) {
-    *settings.err << fmt::format("dynamoctl: Redis clients cannot read {}: their databases are 0 to 15\n",
-                                 arguments.object);
-  }
+  WarnOfNoDatabase(settings, name->type, name->bucket);
   *settings.out << (settings.json() ? R"({"stored":true})" : fmt::format("stored {} bytes", value.data.size())) << '\n';
   return {};
 }

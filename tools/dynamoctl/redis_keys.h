@@ -19,6 +19,8 @@ namespace dynamo::ctl {
 inline constexpr std::string_view kTypeOfRedisValues = "application/octet-stream";
 
 ObjectName StoredName(const ObjectName& given);
+// For writes to a bucket of the type redis that is a number, but no database.
+void WarnOfNoDatabase(const Settings& settings, std::string_view type, std::string_view bucket);
 ObjectName GivenName(const ObjectName& stored);
 
 // Whether a given bucket names a database, and an ordinary bucket of the same name has keys.
