@@ -81,7 +81,7 @@ size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
     group->replies.assign(group->count, RedisErrorOf(reply.error()));
     return 0;
   }
-  if (group->writes) client_->copies = reply->copies;
+  if (group->writes) client_->OnWrite(reply->copies);
   for (const std::string& name : reply->unknown) client_->shard->metrics.OnUnsupported(name);
   size_t bytes = 0;
   for (const redis::Reply& one : reply->replies) bytes += one.bytes();
@@ -107,7 +107,16 @@ Async<std::optional<redis::Reply>> RedisBatch::RunUnlessChanged(WatchedKey watch
 }
 
 Async<size_t> RedisBatch::RunGroup(Group* group) {
+  // WATCH may have seen a write that is still on its way to the replicas that answer this read. The check of EXEC
+  // would then pass although the client has read an older value.
+  std::optional<WatchedKey>& watched = client_->watched;
+  const bool reads_watched = watched && !group->writes && watched->key == group->key;
+  if (reads_watched) group->commands.insert(group->commands.begin(), {std::string(redis::kVersionCommand), ""});
   Result<CommandsReply> reply = co_await Send(group);
+  if (reads_watched && reply) {
+    if (reply->replies.front().text() != watched->version) watched->version.clear();
+    reply->replies.erase(reply->replies.begin());
+  }
   co_return Take(group, std::move(reply));
 }
 

@@ -48,7 +48,7 @@ struct RedisRequest {
 // The key that a client watches, and its version then.
 struct WatchedKey {
   RedisKeyspace::Key key;
-  Bytes version;
+  Bytes version;  // Empty: the client has read another one since.
 };
 
 struct RedisClient {
@@ -64,6 +64,8 @@ struct RedisClient {
   redis::Rights DeniedIn(int in_database) const;
   // After a script that has failed, perhaps at its limit: leaves the shard to others for as long as the script took.
   Async<> RestAfterScript(TimePoint began) const;
+  // 0: the command has changed nothing, so that an earlier write stays the last one.
+  void OnWrite(uint32_t stored_copies) { copies = stored_copies == 0 ? copies : stored_copies; }
   // As for a new connection.
   void Reset();
 

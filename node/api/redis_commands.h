@@ -45,6 +45,8 @@ Async<redis::Reply> Scan(RedisClient* client, redis::Command command);
 Async<redis::Reply> Keys(RedisClient* client, redis::Command command);
 Async<redis::Reply> DbSize(RedisClient* client);
 Async<redis::Reply> RandomKey(RedisClient* client);
+// Whether the words from `at` on are none, SYNC or ASYNC.
+bool HasOnlyModeOfFlush(const redis::Command& command, size_t at);
 // The databases from `first` to `last`.
 Async<redis::Reply> Flush(RedisClient* client, redis::Command command, int first, int last);
 

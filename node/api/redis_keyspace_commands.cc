@@ -63,7 +63,12 @@ Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* sou
   redis::Command restore{"restore", "", std::to_string(source->expires_at), "", "absttl"};
   restore[3] = *std::move(source->dump);
   if (replace) restore.emplace_back("replace");
-  Reply done = co_await client->keys.RunOne(std::move(to), std::move(restore));
+  std::vector<redis::Command> commands;
+  commands.push_back(std::move(restore));
+  Result<CommandsReply> written = co_await client->keys.Run(std::move(to), std::move(commands));
+  if (!written) co_return RedisErrorOf(written.error());
+  client->OnWrite(written->copies);
+  Reply done = std::move(written->replies.front());
   if (done.is_error() && !done.text().starts_with("BUSYKEY")) co_return done;
   co_return Reply::Flag(!done.is_error());
 }
@@ -121,13 +126,17 @@ Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t 
   }
   auto page = co_await client->keys.NamesFrom(client->database, cursor);
   if (!page) co_return page;
-  constexpr size_t kStepsAtOnce = 10'000'000;
-  size_t steps = 0;
+  constexpr int64_t kStepsAtOnce = 10'000'000;
+  int64_t turn_ends = kStepsAtOnce;
+  redis::GlobMatcher matcher(pattern);
   for (std::string& name : std::exchange(page->names, {})) {
-    steps += pattern.size() * name.size();
-    if (redis::MatchesGlob(pattern, name)) page->names.push_back(std::move(name));
-    if (steps < kStepsAtOnce) continue;
-    steps = 0;
+    if (matcher.Matches(name)) page->names.push_back(std::move(name));
+    if (matcher.gave_up()) {
+      co_return Fail(Errc::kInvalidArgument, fmt::format("the pattern exceeds the limit of {} steps: use a simpler one",
+                                                         redis::GlobMatcher::kStepsMax));
+    }
+    if (matcher.steps() < turn_ends) continue;
+    turn_ends = matcher.steps() + kStepsAtOnce;
     co_await client->env->scope->Yield();
   }
   co_return page;
@@ -248,9 +257,13 @@ Async<Reply> RandomKey(RedisClient* client) {
   co_return Reply::Null();
 }
 
+bool HasOnlyModeOfFlush(const redis::Command& command, size_t at) {
+  if (command.size() != at + 1) return command.size() == at;
+  return SameWord(command[at], "async") || SameWord(command[at], "sync");
+}
+
 Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int last) {
-  const bool option = command.size() == 2 && (SameWord(command[1], "async") || SameWord(command[1], "sync"));
-  if (command.size() > 1 && !option) co_return redis::SyntaxError();
+  if (!HasOnlyModeOfFlush(command, 1)) co_return redis::SyntaxError();
   for (int database = first; database <= last; ++database) {
     const Status done = co_await client->keys.Clear(database);
     if (!done) co_return AfterPartialEffect(RedisErrorOf(done.error()), "some of the keys may be deleted");

@@ -74,7 +74,7 @@ struct ScriptsAhead {
   bool flushed = false;
 
   void Note(const redis::Command& words) {
-    if (SameWord(words[1], "flush")) *this = {{}, true};
+    if (SameWord(words[1], "flush") && redis_command::HasOnlyModeOfFlush(words, 2)) *this = {{}, true};
     if (SameWord(words[1], "load") && words.size() == 3) loaded[redis::Sha1Hex(words[2])] = &words[2];
   }
 };

@@ -205,7 +205,10 @@ Async<Reply> Script(RedisClient* client, redis::Command command) {
   RedisScripts& scripts = client->shard->scripts;
   const auto is = [&command](std::string_view name) { return SameWord(command[1], name); };
   if (is("load") && command.size() == 3) co_return co_await scripts.Load(client->env, std::move(command[2]));
-  if (is("flush")) co_return co_await scripts.Flush(client->env);
+  if (is("flush")) {
+    if (!HasOnlyModeOfFlush(command, 2)) co_return Reply::Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+    co_return co_await scripts.Flush(client->env);
+  }
   // Each script ends by itself within its limit.
   if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");
   if (!is("exists") || command.size() == 2) co_return UnknownSubcommand(command);

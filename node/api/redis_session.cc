@@ -31,6 +31,11 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
   if (last.type->of_session() || request.type->of_session()) return false;
   if (last.type->needs == redis::CommandType::Needs::kAll && last.type->Has(redis::CommandType::kLargeReply))
     return false;
+  // Of a large key, the fields are drawn before the step adds any.
+  const auto may_add = [](const RedisRequest& one) {
+    return one.type->writes() && one.type->needs != redis::CommandType::Needs::kRandom;
+  };
+  if (request.type->needs == redis::CommandType::Needs::kRandom && std::ranges::any_of(step, may_add)) return false;
   const auto returns_value = [](const RedisRequest& one) { return one.type->Has(redis::CommandType::kLargeReply); };
   return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
 }
@@ -53,7 +58,7 @@ RedisSession::RedisSession(const ApiEnv* env, RedisShard* shard, RedisPeer peer)
 
 bool RedisSession::Reserve() {
   const size_t arriving = std::max(reader_.bytes(), awaited_bytes_);
-  return room_.Resize(arriving + running_bytes_ + (transaction_ ? transaction_->bytes : 0));
+  return room_.Resize(arriving + running_bytes_ + unsent_bytes_ + (transaction_ ? transaction_->bytes : 0));
 }
 
 bool RedisSession::NeedsRoomFor(size_t next_bytes) const {
@@ -61,7 +66,8 @@ bool RedisSession::NeedsRoomFor(size_t next_bytes) const {
   if (budget == nullptr || overflow_ || holds_memory() || room_.bytes() + next_bytes <= BodyReservation::kFree)
     return false;
   const size_t bytes = room_.bytes() + reader_.missing_bytes();
-  return bytes > BodyReservation::kFree && bytes + next_bytes <= budget->bytes_max() && !client_.RefuseSharedMemory();
+  return bytes > BodyReservation::kFree && bytes + next_bytes <= budget->bytes_max() && !client_.RefuseSharedMemory() &&
+         (client_.DeniedIn(client_.database) & redis::kMayPut) == 0;
 }
 
 Async<> RedisSession::AwaitRoom(size_t next_bytes) {
@@ -119,6 +125,7 @@ std::optional<RedisRequest> RedisSession::Next() {
 
 Async<Bytes> RedisSession::Answer() {
   client_.replies.Reset();
+  unsent_bytes_ = 0;
   Bytes out;
   std::vector<RedisRequest> step;
   TimePoint turn_ends = client_.env->clock->Now() + kTurn;
@@ -159,6 +166,9 @@ Async<Bytes> RedisSession::Answer() {
   if (!step.empty()) co_await Run(std::move(step), &out);
   running_bytes_ = 0;
   for (const RedisRequest& request : postponed_) running_bytes_ += BytesOfRequest(request);
+  // Short replies are never refused, and so not counted as replies. Many of them keep the room of their commands.
+  const size_t uncounted = out.size() - std::min(out.size(), client_.replies.bytes());
+  if (uncounted > 2 * RedisReplyBudget::kBytesAtATime) unsent_bytes_ = uncounted;
   // The connection stays until the client has sent its rest.
   if (ended()) {
     std::exchange(reader_, {});

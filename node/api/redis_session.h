@@ -24,7 +24,8 @@ class RedisSession {
   // May be called at any time. Once the bytes that wait exceed the memory budget, all further ones are dropped: the
   // commands before them are answered, and an error ends the session.
   void Receive(std::string_view bytes);
-  // Whether so many more bytes would be the first that count against the budget, and belong to a long word.
+  // Whether so many more bytes would be the first that count against the budget, and belong to a long word of a client
+  // that may write.
   bool NeedsRoomFor(size_t next_bytes) const;
   // Then waits for room for the whole word, since many that arrive together would all get stuck halfway. Without room
   // the next bytes end the session.
@@ -76,6 +77,7 @@ class RedisSession {
   BodyReservation room_;
   std::list<RedisRequest> postponed_;  // They come before what the reader has, and each runs alone.
   size_t running_bytes_ = 0;           // Includes the postponed ones.
+  size_t unsent_bytes_ = 0;            // Of the last replies, as far as the budget for replies does not count them.
   size_t awaited_bytes_ = 0;           // The room that the command that is arriving has waited for.
   std::optional<redis::Reply> overflow_;
   std::optional<Transaction> transaction_;

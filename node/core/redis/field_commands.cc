@@ -96,24 +96,23 @@ std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
 
 // If all fields are here, it returns all, since the next page would read all of them again.
 Reply ScanFields(Call& call, Kind kind) {
-  // Usual patterns take a few steps for each byte of a name. The limit is for the steps beyond these.
-  constexpr int64_t kUsualStepsOfAByte = 8, kStepsOfAWorkUnit = 8, kMatchStepsMax = 16'000'000;
+  constexpr int64_t kStepsOfAWorkUnit = 8;
   auto options = OptionsOfFieldScan(call.words);
   if (auto* error = std::get_if<Reply>(&options)) return std::move(*error);
   if (!call.Is(kind)) return WrongType();
   const SomeFields::Page page = call.key.is_part() ? call.terms.some->page.value() : SomeFields::Page();
   const Fields& fields = call.key.fields();
   Reply found = Reply::Array();
-  int64_t steps_left = kMatchStepsMax;
+  GlobMatcher matcher(std::get<ScanOptions>(options).pattern);
   for (auto at = fields.lower_bound(page.from); at != fields.end() && (!page.next || at->first < *page.next); ++at) {
-    const int64_t allowed = steps_left + kUsualStepsOfAByte * (std::ssize(at->first) + 1);
-    steps_left = allowed;
-    const bool matches = MatchesGlob(std::get<ScanOptions>(options).pattern, at->first, &steps_left);
-    call.step.work += static_cast<uint64_t>((allowed - steps_left) / kStepsOfAWorkUnit);
-    if (steps_left < 0) {
+    const int64_t before = matcher.steps();
+    const bool matches = matcher.Matches(at->first);
+    call.step.work += static_cast<uint64_t>((matcher.steps() - before) / kStepsOfAWorkUnit);
+    if (matcher.gave_up()) {
       call.step.work += found.bytes() / kReplyBytesOfAWorkUnit;
-      return Reply::Error(fmt::format(
-          "ERR the pattern exceeds the limit of {} steps: use a simpler one, or a lower COUNT", kMatchStepsMax));
+      return Reply::Error(
+          fmt::format("ERR the pattern exceeds the limit of {} steps: use a simpler one, or a lower COUNT",
+                      GlobMatcher::kStepsMax));
     }
     if (!matches) continue;
     found.AddBulk(at->first);

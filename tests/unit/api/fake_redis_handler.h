@@ -24,8 +24,9 @@ class FakeRedisHandler : public RedisHandler {
     if (!results) co_return Fail(results.error());
     if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max)
       co_return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
+    const uint32_t copies = after.object.vclock == CopyOf(request.key).object.vclock ? 0 : 3;
     CopyOf(request.key) = std::move(after);
-    co_return CommandsReply{std::move(results->replies), /*copies=*/3, std::move(results->unknown)};
+    co_return CommandsReply{std::move(results->replies), copies, std::move(results->unknown)};
   }
   WallMicros TrueTime() const override { return true_time; }
 

@@ -40,6 +40,9 @@ class RedisSessionTest : public SocketTest {
     for (Bytes more = co_await session->Answer(); !more.empty(); more = co_await session->Answer()) *all += more;
     *done = true;
   }
+  static Async<> AnswerOnce(RedisSession* session, std::optional<Bytes>* replies) {
+    *replies = co_await session->Answer();
+  }
   std::string Ask(const std::string& bytes) {
     session_->Receive(bytes);
     std::string all;
@@ -149,6 +152,49 @@ TEST_F(RedisSessionTest, WatchGuardsScriptsAndWhatFollowsACommandWithoutAKey) {
   redis_.steps.clear();
   Ask("WATCH k\r\nMULTI\r\nTIME\r\nEVAL \"redis.call('set', KEYS[1], 1)\" 1 k\r\nINCR k\r\nEXEC\r\n");
   EXPECT_THAT(redis_.steps, ElementsAre("k:1", "k:3"));
+}
+
+TEST_F(RedisSessionTest, ExecChangesNothingIfTheClientHasReadAnOlderValueThanItWatches) {
+  Ask("SET k old\r\n");
+  redis::KeyCopy& copy = redis_.CopyOf(redis::ObjectOf(0, "k"));
+  redis::KeyCopy lagging = copy;
+  Ask("SET k new\r\nWATCH k\r\n");
+  std::swap(copy, lagging);
+  EXPECT_EQ(Ask("GET k\r\n"), "$3\r\nold\r\n");
+  std::swap(copy, lagging);
+  EXPECT_THAT(Ask("MULTI\r\nSET k from-old\r\nEXEC\r\n"), EndsWith("*-1\r\n"));
+  EXPECT_THAT(Ask("WATCH k\r\nMGET k l\r\nMULTI\r\nSET k next\r\nEXEC\r\n"), EndsWith("*1\r\n+OK\r\n"));
+}
+
+TEST_F(RedisSessionTest, WaitCountsTheCopiesOfTheLastCommandThatHasChangedAKey) {
+  EXPECT_THAT(Ask("SET k 1\r\nDEL absent\r\nWAIT 1 0\r\n"), EndsWith(":2\r\n"));
+  for (const std::string command : {"COPY k l", "RENAME k m"}) {
+    Connect();
+    EXPECT_THAT(Ask(command + "\r\nWAIT 1 0\r\n"), EndsWith(":2\r\n")) << command;
+  }
+}
+
+TEST_F(RedisSessionTest, ADrawOfAPipelineComesAfterTheStepThatAddsMembers) {
+  Ask("SADD a 1 2 3\r\nSPOP a\r\nSPOP a\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:1", "a:2"));
+}
+
+TEST_F(RedisSessionTest, ScriptFlushRefusesAnUnknownOption) {
+  EXPECT_THAT(Ask("SCRIPT FLUSH 0123abcd\r\n"), StartsWith("-ERR SCRIPT FLUSH only support"));
+}
+
+TEST_F(RedisSessionTest, ManyShortRepliesHoldMemoryUntilTheyAreSent) {
+  const std::string word(100, 'x');
+  Ask("MULTI\r\n" + Repeated("ECHO " + word + "\r\n", 6000));
+  session_->Receive("EXEC\r\n");
+  std::optional<Bytes> replies;
+  scope_.Spawn(AnswerOnce(session_.get(), &replies));
+  io_.restart();
+  while (!replies) io_.run_one();
+  EXPECT_GT(replies->size(), 6000 * word.size());
+  EXPECT_TRUE(session_->holds_memory());
+  Ask("");
+  EXPECT_FALSE(session_->holds_memory());
 }
 
 TEST_F(RedisSessionTest, ATransactionThatWatchCannotGuardIsRefused) {
@@ -430,6 +476,19 @@ TEST_F(RedisSessionTest, EvalStoresAScriptThatAReaderHasRunBefore) {
   const std::string exists = "SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db\r\n";
   EXPECT_EQ(Ask(exists), "*1\r\n:0\r\n");
   EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n" + exists), ":1\r\n*1\r\n:1\r\n");
+}
+
+TEST_F(RedisSessionTest, AListingRefusesAPatternThatTakesTooManySteps) {
+  struct Listings : ListingHandler {
+    Async<Result<NamePage>> List(ListRequest /*request*/) override {
+      NamePage page;
+      page.names.push_back(redis::ObjectOf(0, std::string(4000, 'a')).key);
+      co_return page;
+    }
+  } listings;
+  env_.listings = &listings;
+  EXPECT_THAT(Ask("KEYS *[" + std::string(8000, 'b') + "]c\r\n"), HasSubstr("the limit of 16000000 steps"));
+  EXPECT_THAT(Ask("KEYS *a\r\n"), StartsWith("*1\r\n"));
 }
 
 TEST_F(RedisSessionTest, InfoKeepsTheLastCountsAndSaysThatCountingFails) {
