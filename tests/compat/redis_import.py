@@ -217,7 +217,8 @@ def a_put_into_no_database(trial: Trial) -> None:
     check("a put into no database warns", warned, [False, True, True])
     rows = trial.folder / "rows.csv"
     rows.write_text("id,v\nc,x\n")
-    trial.expect("so does an import", 0, "Imported 1 objects", "cannot read the bucket 16", url=str(rows), options=("--key", "id", "--into", "redis/16"))
+    into = ("--key", "id", "--into", "redis/16")
+    trial.expect("so does an import", 0, "Imported 1 objects", "cannot read the bucket 16", url=str(rows), options=into)
 
 
 def one_keyspace(trial: Trial) -> None:
