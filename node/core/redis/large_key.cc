@@ -4,11 +4,13 @@
 #include <iterator>
 
 #include "node/core/redis/key_metadata.h"
+#include "node/core/version/content_codec.h"
 
 namespace dynamo::redis {
 namespace {
 
-constexpr uint8_t kObjectVersion = 1, kHeadVersion = 4, kPatchVersion = 5;
+constexpr uint8_t kObjectVersion = 1, kHeadVersion = 4, kPatchVersion = 5, kObjectWithRemainsVersion = 6;
+constexpr uint8_t kValueSibling = 0, kPlainTombstone = 1;
 constexpr size_t kBodyAt = 9;
 constexpr size_t kChangeBytesMin = 2, kDotBytesMin = 9;
 
@@ -49,29 +51,37 @@ void SkipDot(ByteReader& in) {
   in.Varint();
 }
 
+// Reads what is between the checksum and the siblings. 0: the object has a register.
+uint64_t ReadSiblingCount(ByteReader& in) {
+  if (in.U8() != static_cast<uint8_t>(ConflictPolicy::kSiblings)) return 0;
+  for (size_t left = in.Count(kDotBytesMin); left > 0 && in.ok(); --left) SkipDot(in);
+  return in.Varint();
+}
+
+// Reads on after a sibling's value. nullopt: it is no hash or set.
+std::optional<KeyMetadata> ReadMetadataOfFields(ByteReader& in) {
+  for (int text = 0; text < 3; ++text) in.String();
+  if (in.Varint() != 1 || in.String() != kMetadataName) return std::nullopt;
+  std::optional<KeyMetadata> metadata = DecodeMetadata(in.String());
+  return in.ok() && metadata && metadata->kind != Kind::kString ? std::move(metadata) : std::nullopt;
+}
+
 std::optional<Frame> FrameOf(std::string_view encoded) {
   ByteReader in(encoded);
   const auto rest = [&] { return encoded.substr(encoded.size() - in.remaining()); };
   in.Raw(kBodyAt);
   const std::string_view body = rest();
-  if (in.U8() != static_cast<uint8_t>(ConflictPolicy::kSiblings)) return std::nullopt;
-  for (size_t left = in.Count(kDotBytesMin); left > 0 && in.ok(); --left) SkipDot(in);
-  if (in.Varint() != 1) return std::nullopt;
+  if (ReadSiblingCount(in) != 1) return std::nullopt;
   SkipDot(in);
-  if (in.U8() != 0) return std::nullopt;
+  if (in.U8() != kValueSibling) return std::nullopt;
   in.Varint();
   Frame frame;
   frame.before = body.substr(0, body.size() - in.remaining());
   frame.value = in.String();
   frame.after = rest();
-  for (int text = 0; text < 3; ++text) in.String();
-  if (in.Varint() != 1 || in.String() != kMetadataName) return std::nullopt;
-  std::optional<KeyMetadata> metadata = DecodeMetadata(in.String());
+  std::optional<KeyMetadata> metadata = ReadMetadataOfFields(in);
   const auto same_writer = [](const Stamp& a, const Stamp& b) { return a.writer >= b.writer; };
-  if (!in.ok() || !metadata || metadata->kind == Kind::kString ||
-      std::ranges::adjacent_find(metadata->seen, same_writer) != metadata->seen.end()) {
-    return std::nullopt;
-  }
+  if (!metadata || std::ranges::adjacent_find(metadata->seen, same_writer) != metadata->seen.end()) return std::nullopt;
   frame.metadata = std::move(*metadata);
   return frame;
 }
@@ -130,6 +140,24 @@ std::optional<Bytes> HeadOf(std::string_view object) {
   FieldsSummary summary;
   const std::optional<Frame> frame = FrameOfLarge(object, &summary);
   return frame ? std::optional(frame->Encode(kHeadVersion, EncodeSummary(summary))) : std::nullopt;
+}
+
+bool HasLargeSiblings(std::string_view object) {
+  if (object.size() <= kBytesOfOneValueMax) return false;
+  if (!HasVersion(object, kObjectVersion) && !HasVersion(object, kObjectWithRemainsVersion)) return false;
+  ByteReader in(object.substr(kBodyAt));
+  const uint64_t siblings = ReadSiblingCount(in);
+  for (uint64_t at = 0; siblings > 1 && at < siblings && in.ok(); ++at) {
+    SkipDot(in);
+    const uint8_t kind = in.U8();
+    in.Varint();
+    if (kind == kPlainTombstone) continue;
+    ByteReader content = in;
+    if (kind == kValueSibling && content.String().size() > kBytesOfOneValueMax && ReadMetadataOfFields(content))
+      return true;
+    SkipContent(in);
+  }
+  return false;
 }
 
 Bytes EncodeHead(const Object& head) {

@@ -29,6 +29,9 @@ bool IsLarge(const FieldsSummary& fields);
 bool IsHead(std::string_view encoded);
 // nullopt: the object is no large hash or set.
 std::optional<Bytes> HeadOf(std::string_view object);
+// Whether the object has several siblings, and one is a hash or set above kBytesOfOneValueMax. It is stored as one
+// value until a write merges them.
+bool HasLargeSiblings(std::string_view object);
 // Of an object whose value is a summary.
 Bytes EncodeHead(const Object& head);
 // kCorrupt, also for a whole object.

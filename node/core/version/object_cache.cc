@@ -98,6 +98,7 @@ std::optional<ObjectCache::Entry> ObjectCache::Pack(const Hash128& position, con
   entry.digest = state.digest;
   entry.bytes = state.bytes;
   entry.has_records = state.has_records;
+  entry.large_siblings = state.large_siblings;
   const ObjectHeader& header = state.header;
   if (header.merges) return std::nullopt;
   entry.has_value = header.has_value;
@@ -123,6 +124,7 @@ CachedState ObjectCache::Unpack(const Entry& entry) {
   state.digest = entry.digest;
   state.bytes = entry.bytes;
   state.has_records = entry.has_records;
+  state.large_siblings = entry.large_siblings;
   state.header.has_value = entry.has_value;
   if (entry.kind == Kind::kLww) {
     state.header.lww_dot = {{entry.actors[0]}, entry.actors[1]};

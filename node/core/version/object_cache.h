@@ -18,10 +18,13 @@ namespace dynamo {
 
 struct CachedState {
   ObjectHeader header;
-  Hash128 digest;            // DigestOf the encoding. Zero: the key is known to be absent.
-  uint32_t bytes = 0;        // Size of the encoding.
-  bool has_records = false;  // Only the head of a large hash or set is in `objects`.
+  Hash128 digest;               // DigestOf the encoding. Zero: the key is known to be absent.
+  uint32_t bytes = 0;           // Size of the encoding.
+  bool has_records = false;     // Only the head of a large hash or set is in `objects`.
+  bool large_siblings = false;  // See redis::HasLargeSiblings.
 
+  // Replicas compare it by its version vector, and fetch it in turns.
+  bool is_large_key() const { return has_records || large_siblings; }
   friend bool operator==(const CachedState&, const CachedState&) = default;
 };
 
@@ -62,7 +65,8 @@ class ObjectCache {
     uint32_t bytes = 0;
     Kind kind = Kind::kFree;
     bool has_value = false;
-    bool has_records = false;
+    bool has_records : 1 = false;
+    bool large_siblings : 1 = false;
     bool used = false;  // Read since the hand passed.
   };
   static_assert(sizeof(Entry) <= kEntryBytes);

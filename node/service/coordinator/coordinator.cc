@@ -142,6 +142,39 @@ NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan) {
   return first_full ? first_full : first_wrong_clock;
 }
 
+// Whether most owners of the key are up, but only other nodes reach them.
+bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {
+  const std::set<NodeId>& beyond = shard.view()->reached_by_others;
+  if (beyond.empty() || shard.TypeOf(key.key) == nullptr || !shard.IsOwner(shard.self, key)) return false;
+  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
+  const auto cut = std::ranges::count_if(owners, [&](NodeId node) { return beyond.contains(node); });
+  return 2 * static_cast<size_t>(cut) > owners.size();
+}
+
+Error CutOffFromOwners() {
+  return {Errc::kUnavailable, "this node does not reach the other owners of the large key: ask one of them"};
+}
+
+Async<bool> OwnsLargeKey(DataPath parts, KeyPtr key) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(std::move(key));
+  co_return own.has_value() && own->is_large_key();
+}
+
+Async<bool> OwnsLargeSiblings(DataPath parts, KeyPtr key) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(std::move(key));
+  co_return own.has_value() && own->large_siblings;
+}
+
+// A member that is up and no owner; none: there is none.
+NodeId MemberBesideOwners(ShardContext& shard, const PlacedKey& key) {
+  for (const NodeId member : shard.ListOf(key).fallbacks) {
+    if (member != shard.self && shard.IsUp(member)) return member;
+  }
+  return {};
+}
+
 // No node can coordinate the write.
 Error NoCoordinator(const WritePlan& plan) {
   using Which = QuorumShortfall::Which;
@@ -156,7 +189,8 @@ Coordinator::Coordinator(DataPath parts)
     : parts_(parts),
       room_(parts.shard->env.scope, parts.shard->env.clock,
             std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
-      answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()) {}
+      answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
+      merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -491,7 +525,10 @@ Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest re
 
 Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest request, Origin origin) {
   ShardContext& shard = *parts_.shard;
-  if (const NodeId intermediary = IntermediaryOf(*key)) {
+  NodeId intermediary = IntermediaryOf(*key);
+  if (!intermediary && MayPassOn(parts_) && IsCutOffFromOwners(shard, *key) && co_await OwnsLargeKey(parts_, key))
+    intermediary = MemberBesideOwners(shard, *key);
+  if (intermediary) {
     shard.metrics->forwards.Add();
     const SharedBytes body = EncodeForward(request, shard.env.random->rng().Next(), peer::ForwardCommands::RELAY);
     Result<peer::Response> response = co_await parts_.peers->Ask(intermediary, body, origin.deadline);
@@ -509,10 +546,7 @@ NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
   const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, may_run));
   if (!view.reached_by_others.contains(runner)) return {};
   if (const NodeId owner = AnotherOwnerOf(shard, key)) return owner;
-  for (const NodeId member : shard.ListOf(key).fallbacks) {
-    if (member != shard.self && shard.IsUp(member)) return member;
-  }
-  return {};
+  return MemberBesideOwners(shard, key);
 }
 
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
@@ -527,6 +561,8 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     properties->r = QuorumValue::Number(ReadQuorumOfCommands(*parts_.shard, *key, w, *properties));
   }
   if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
+  if (origin.forwarded && IsCutOffFromOwners(*parts_.shard, *key) && co_await OwnsLargeKey(parts_, key))
+    co_return Fail(CutOffFromOwners());
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
   const bool scans = needed && needed->page;
@@ -542,12 +578,12 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (expired) needed.emplace();
   if (needed) {
     const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
-    auto read = co_await ReadSomeFields(parts_, key, *properties, *needed, deadline,
-                                        others_can ? IfLagging::kRefuse : IfLagging::kFetch);
+    auto read = co_await ReadMergedFields(key, *properties, *needed, deadline,
+                                          others_can ? IfLagging::kRefuse : IfLagging::kFetch);
     if (may_pass && !read && read.error().code == Errc::kUnavailable) {
       auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline);
       if (reply) co_return *std::move(reply);
-      read = co_await ReadSomeFields(parts_, key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
+      read = co_await ReadMergedFields(key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
     }
     if (!read) co_return Fail(std::move(read.error()));
     std::optional<Replica::SomeFields>& some = *read;
@@ -559,7 +595,7 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   // A node with a full disk cannot catch up with a large hash or set.
   if (may_pass && parts_.replica->read_only()) {
     const std::optional<CachedState> own = co_await parts_.replica->ReadKnown(key);
-    if (own && own->has_records) {
+    if (own && own->is_large_key()) {
       auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, own->bytes, deadline);
       if (reply) co_return *std::move(reply);
     }
@@ -574,7 +610,10 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     const NodeId other = AnotherOwnerOf(*parts_.shard, *key, /*except=*/found->large_at);
     const auto purpose = other ? peer::ForwardCommands::READ_IF_CURRENT : peer::ForwardCommands::RUN;
     auto reply = co_await PassRead(found->large_at, request, key_bytes, deadline, purpose);
-    if (!reply) reply = co_await PassRead(other, request, key_bytes, deadline);
+    for (const NodeId owner : std::vector(parts_.shard->ListOf(*key).owners)) {
+      if (!reply && owner != found->large_at && shard.TakesWrites(owner))
+        reply = co_await PassRead(owner, request, key_bytes, deadline);
+    }
     if (reply) co_return *std::move(reply);
     const size_t memory = redis::MemoryToReadAtMost(key_bytes);
     if (memory > shard.config->step_memory_bytes_max && MayPassOn(parts_)) {
@@ -599,6 +638,33 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
   co_return ReplyOfRead(parts_, key->partition, request, *object, /*some=*/nullptr, now);
+}
+
+Async<Result<std::optional<Replica::SomeFields>>> Coordinator::ReadMergedFields(KeyPtr key, BucketProperties properties,
+                                                                                redis::FieldsNeeded needed,
+                                                                                TimePoint deadline,
+                                                                                IfLagging if_lagging) {
+  for (bool first = true;; first = false) {
+    const Status merged = co_await MergeLargeSiblings(key, deadline);
+    if (!merged) co_return Fail(merged.error());
+    auto read = co_await ReadSomeFields(parts_, key, properties, needed, deadline, if_lagging);
+    // Catching up may have made siblings.
+    if (!read || *read || !first || !co_await OwnsLargeSiblings(parts_, key)) co_return read;
+  }
+}
+
+Async<Status> Coordinator::MergeLargeSiblings(KeyPtr key, TimePoint deadline) {
+  if (!co_await OwnsLargeSiblings(parts_, key) || !MayPassOn(parts_) || parts_.replica->read_only()) co_return Status{};
+  const Result<KeyLocks::Guard> turn = co_await merges_.Acquire(key->position);
+  if (!turn) co_return Fail(turn.error());
+  if (parts_.shard->Now() < deadline && co_await OwnsLargeSiblings(parts_, key)) {
+    CommandsRequest merge;
+    merge.key = key->key;
+    // If that fails, the read merges the siblings for itself.
+    static_cast<void>(co_await Relay(key, std::move(merge), Origin{deadline}));
+  }
+  if (parts_.shard->Now() < deadline) co_return Status{};
+  co_return Fail(Errc::kTimeout, "timeout: the siblings of the key were not merged by the deadline");
 }
 
 Async<Result<ReadState>> Coordinator::ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
@@ -681,6 +747,9 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
 Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
+  // Here each change would send the whole key to a fallback, and make siblings.
+  if (IsCutOffFromOwners(*parts_.shard, *plan.key) && co_await OwnsLargeKey(parts_, plan.key))
+    co_return Fail(CutOffFromOwners());
   Result<ValueRoom::Share> room = co_await AwaitRoom(plan.key, &run->commands, plan.deadline);
   if (!room) co_return Fail(std::move(room.error()));
   run->room = std::move(*room);
@@ -698,7 +767,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
       co_return Fail(Errc::kUnavailable, merged.error().message);
     if (!merged) co_return Fail(merged.error());
     // Other owners of a large hash or set may have less of it.
-    if (*merged == CaughtUp::kWasCurrent && own && !own->has_records && r >= plan.quorum.w)
+    if (*merged == CaughtUp::kWasCurrent && own && !own->is_large_key() && r >= plan.quorum.w)
       run->on_w_nodes = own->digest;
   }
   PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);

@@ -13,6 +13,7 @@
 #include "node/service/base/service_metrics.h"
 #include "node/service/coordinator/bucket_table.h"
 #include "node/service/coordinator/get_operation.h"
+#include "node/service/coordinator/reads.h"
 #include "node/service/coordinator/write_plan.h"
 #include "node/service/replica/data_path.h"
 
@@ -60,6 +61,13 @@ class Coordinator {
   Async<std::optional<Result<CommandsReply>>> PassRead(
       NodeId owner, CommandsRequest request, size_t key_bytes, TimePoint deadline,
       peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
+  // As ReadSomeFields, but large siblings are merged first.
+  Async<Result<std::optional<Replica::SomeFields>>> ReadMergedFields(KeyPtr key, BucketProperties properties,
+                                                                     redis::FieldsNeeded needed, TimePoint deadline,
+                                                                     IfLagging if_lagging);
+  // If this node has large siblings of the key, asks for a write that merges them. kOverloaded, kTimeout: too many
+  // wait.
+  Async<Status> MergeLargeSiblings(KeyPtr key, TimePoint deadline);
   // As ReadReplicas. If a replica has a larger object than `room` holds, waits for more room and reads again.
   Async<Result<ReadState>> ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
                                       ValueRoom::Share* room, TimePoint deadline);
@@ -109,6 +117,7 @@ class Coordinator {
   ValueRoom room_;
   // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
   ValueRoom answer_room_;
+  KeyLocks merges_;  // Held by the read that waits for siblings to be merged.
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;
 };

@@ -62,7 +62,8 @@ Async<Result<Bytes>> SeenBy(DataPath parts, KeyPtr key, NodeId node) {
   co_return std::move(*state->mutable_seen());
 }
 
-// Whether a replica that has seen this has all of the state. `state`: a counter or set, or the head of a large hash.
+// Whether a replica that has seen this has all of the state. `state`: a counter or set, or the head or the siblings of
+// a large hash.
 bool HasAllChanges(const Bytes& seen, const Bytes& state) {
   if (IsData(state)) return HasSeen(seen, SeenOf(state));
   ByteReader in(seen);
@@ -92,7 +93,8 @@ Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, std::optional<Byte
 void RepairReplicas(const DataPath& parts, const KeyPtr& key, const ObjectAtGeneration& state,
                     std::vector<ReplicaTarget> behind) {
   std::optional<Bytes> head = redis::HeadOf(state.object);
-  if (!head && !IsData(state.object)) return SendRepair(parts, key, state, behind);
+  if (!head && !IsData(state.object) && !redis::HasLargeSiblings(state.object))
+    return SendRepair(parts, key, state, behind);
   // One repair at a time is enough for a key.
   if (parts.replica->comparisons().IsHeld(key->position)) return;
   std::optional<KeptBytes::Share> kept = parts.replica->kept_for_repairs().TryTake(state.object.size());

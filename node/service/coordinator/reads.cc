@@ -182,7 +182,7 @@ Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, T
   if (!plan) co_return false;
   const TimePoint began = parts.shard->Now();
   bool current = (co_await NodesWith(parts, &*plan, own->digest)).has_value();
-  if (!current && own->has_records) current = co_await HasAllOf(parts, &*plan);
+  if (!current && own->is_large_key()) current = co_await HasAllOf(parts, &*plan);
   if (current) parts.shard->admission.OnForeground(parts.shard->Now() - began);
   co_return current;
 }
@@ -194,7 +194,7 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
     if (!space) co_return Fail(space.error());
   }
   const std::optional<CachedState> own = co_await replica.ReadKnown(key);
-  if (!own || !own->has_records || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  if (!own || !own->is_large_key() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
   const Result<KeyLocks::Guard> turn = co_await replica.fetches().Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
   // Another request may have fetched it meanwhile.
@@ -227,7 +227,7 @@ Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts,
                                                                  IfLagging if_lagging) {
   if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
-  if (!own || !own->has_records) co_return std::nullopt;
+  if (!own || !own->is_large_key()) co_return std::nullopt;
   LaggingKeys& lagging = parts.replica->lagging();
   const auto refuses = [&] {
     return if_lagging == IfLagging::kRefuse && lagging.Has(key->position, parts.shard->Now());

@@ -58,9 +58,13 @@ NotesPlace NotesOfEarlierReleases() { return {ColumnFamily::kMeta, "expiry/"}; }
 
 std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, std::string_view object,
                                   WallMicros now) {
-  const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
-  if (!stored) return std::nullopt;
-  const uint64_t expiry = stored->has_siblings ? now / kSecondUs : stored->state.expires_at() / kSecondMs;
+  uint64_t expiry = now / kSecondUs;
+  // To decode large siblings takes longer than to store them.
+  if (!redis::IsRedisKey(key.key) || !redis::HasLargeSiblings(object)) {
+    const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
+    if (!stored) return std::nullopt;
+    if (!stored->has_siblings) expiry = stored->state.expires_at() / kSecondMs;
+  }
   if (expiry == 0) return std::nullopt;
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::max(kStepMin, std::bit_floor(left / 8));

@@ -85,6 +85,8 @@ StateDigest DigestStateOf(const Bytes& stored) {
     const auto fields = object ? redis::SummaryOf(*object) : std::nullopt;
     state.bytes += fields ? fields->bytes : 0;
     if (object) state.seen = Encoded(object->vclock);
+  } else if (redis::HasLargeSiblings(stored)) {
+    if (const Result<ObjectHeader> header = DecodeObjectHeader(stored)) state.seen = Encoded(header->vclock);
   }
   if (!IsData(stored)) return state;
   const Result<DataHead> head = DecodeHead(stored);
@@ -95,7 +97,8 @@ StateDigest DigestStateOf(const Bytes& stored) {
 
 CachedState CachedStateOf(ObjectHeader header, const Bytes& stored) {
   const StateDigest state = DigestStateOf(stored);
-  return {std::move(header), state.digest, static_cast<uint32_t>(state.bytes), redis::IsHead(stored)};
+  return {std::move(header), state.digest, static_cast<uint32_t>(state.bytes), redis::IsHead(stored),
+          redis::HasLargeSiblings(stored)};
 }
 
 // ---- Reads
@@ -190,7 +193,7 @@ std::optional<Result<Bytes>> Replica::TryStored(const PlacedKey& key) {
 std::optional<Result<StateDigest>> Replica::TryDigest(const PlacedKey& key) {
   if (!ReadsHints(key)) {
     if (const std::optional<CachedState> known = Cached(key.position)) {
-      return StateDigest{known->digest, known->bytes, known->has_records ? Encoded(known->header.vclock) : Bytes()};
+      return StateDigest{known->digest, known->bytes, known->is_large_key() ? Encoded(known->header.vclock) : Bytes()};
     }
   }
   auto found = TryStored(key);

@@ -40,7 +40,8 @@ namespace dynamo {
 struct StateDigest {
   Hash128 digest;    // Zero: nothing is there.
   size_t bytes = 0;  // Size of the object.
-  // Of a counter or set: the operations that it includes. Of a large hash or set of the Redis API: its version vector.
+  // Of a counter or set: the operations that it includes. Of a large hash or set of the Redis API, or of large
+  // siblings: the version vector.
   Bytes seen;
 };
 StateDigest DigestStateOf(const Bytes& stored);

@@ -78,13 +78,16 @@ Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoc
 void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Responder respond) {
   const bool owner = shard_->IsOwner(shard_->self, *key);
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
-  if (get.digest_only()) {
+  const bool unless_large = owner && get.unless_large();
+  const std::optional<CachedState> known = unless_large ? replica_->Known(*key) : std::nullopt;
+  if (get.digest_only() || (known && known->large_siblings)) {
     if (const auto digest = replica_->TryDigest(*key)) {
       return respond(EncodeDigest(*digest, owner, reap_generation, replica_->read_only()));
     }
   } else if (auto state = replica_->TryRead(*key)) {
+    const bool large = unless_large && *state && redis::HasLargeSiblings(**state);
     return respond(
-        EncodeState(std::move(*state), false, get.bytes_max(), owner, reap_generation, replica_->read_only()));
+        EncodeState(std::move(*state), large, get.bytes_max(), owner, reap_generation, replica_->read_only()));
   }
   const ReadLimits limits{get.unless_large(), get.bytes_max()};
   shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), limits, owner, std::move(respond)));
@@ -96,6 +99,7 @@ Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits l
     return shard->Now() < until;
   };
   Result<Bytes> state = co_await replica_->ReadInTurn(key, /*digest_only=*/true, in_time);
+  digest_only = digest_only || (limits.unless_large && owner && state && redis::HasLargeSiblings(*state));
   // Only a head is less than the object.
   if (state && IsHeadOfRecords(*state)) {
     digest_only = digest_only || limits.unless_large;

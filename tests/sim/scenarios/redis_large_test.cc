@@ -81,6 +81,12 @@ class BusyHash : public RedisCluster {
     return bytes;
   }
 
+  // Siblings are stored as one value.
+  bool StoresLargeValue(size_t place) {
+    const auto is_large = [](const auto& object) { return object.second.size() > kFields * kValueBytes; };
+    return std::ranges::any_of(node(at(place)).disk().applied(ColumnFamily::kObjects), is_large);
+  }
+
   bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
   // nullopt: the hash can be read.
   std::optional<Errc> ErrorOfRead() {
@@ -195,6 +201,53 @@ uint64_t WholesBesideACutLink(std::string_view bug) {
 TEST(RedisLarge, ACutLinkBetweenOwnersCostsFewWholeHashes) {
   EXPECT_LE(WholesBesideACutLink(kNoBug), kWholesMax);
   EXPECT_GT(WholesBesideACutLink("redis-lagging-owner-fetches"), 3 * kWholesMax);
+}
+
+// Only the nodes without a copy reach all owners. With R=1 the first owner could go on, with a fallback for W.
+uint64_t WholesBesideACutOffFirstOwner(std::string_view bug) {
+  BusyHash hash(5, 0, bug);
+  hash.SetQuorums(QuorumValue::One(), {});
+  hash.Fill();
+  hash.CutLink(hash.at(0), hash.at(1));
+  hash.CutLink(hash.at(0), hash.at(2));
+  for (const size_t writes_at : {0, 1, 4}) {
+    hash.AskAt(hash.at(writes_at));
+    hash.Write(15);
+    hash.AwaitAnswers();
+  }
+  const uint64_t wholes = hash.Wholes();
+  hash.network().HealAll();
+  EXPECT_TRUE(bug != kNoBug || hash.AllOwnersHaveAll());
+  return wholes;
+}
+
+TEST(RedisLarge, AFirstOwnerThatIsCutOffLeavesTheCommandsToTheNext) {
+  EXPECT_LE(WholesBesideACutOffFirstOwner(kNoBug), kWholesMax);
+  EXPECT_GT(WholesBesideACutOffFirstOwner("redis-cut-off-owner-runs"), 2 * kWholesMax);
+}
+
+// Both sides of a partition add fields. Then clients only read, at a node without a copy.
+bool DoReadsMergeSiblings(std::string_view bug) {
+  BusyHash hash(5, 0, bug);
+  hash.Fill();
+  hash.CutOffOneOwner({hash.at(0), hash.at(1), hash.at(2), hash.at(3)});
+  for (const size_t side : {0, 1}) {
+    hash.AskAt(hash.at(side));
+    hash.Write(1);
+    hash.AwaitAnswers();
+  }
+  hash.network().HealAll();
+  EXPECT_TRUE(
+      hash.RunUntil([&] { return hash.StoresLargeValue(0) && hash.StoresLargeValue(1) && hash.StoresLargeValue(2); }));
+  hash.AskAt(hash.at(4));
+  hash.ReadAll();
+  hash.RunFor(std::chrono::milliseconds(500));
+  return !hash.StoresLargeValue(0) && !hash.StoresLargeValue(1) && !hash.StoresLargeValue(2);
+}
+
+TEST(RedisLarge, AReadHasLargeSiblingsMerged) {
+  EXPECT_TRUE(DoReadsMergeSiblings(kNoBug));
+  EXPECT_FALSE(DoReadsMergeSiblings("redis-read-leaves-siblings"));
 }
 
 TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {
