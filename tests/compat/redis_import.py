@@ -80,6 +80,9 @@ class Trial:
         """Returns the messages."""
         return self._cluster.ctl("put", name, "v", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").stderr
 
+    def show(self, *command: str) -> str:
+        return self._cluster.ctl(*command, "--type", "redis", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").stdout
+
     def run(self, url: str, options: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
         target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
         return self._cluster.ctl("import", url, *target, *options)
@@ -177,6 +180,20 @@ def a_replica_without_its_master(trial: Trial) -> None:
     trial.expect("also without INFO", 1, "Imported 0 objects; 1 were there already; 1 failed", "a replica that does not show", "+info")
 
 
+def a_balancer_before_two_replicas(trial: Trial) -> None:
+    """Only the first connection reaches a replica that has its link."""
+    trial.redis.call(b"SET", b"one", b"1")
+    connections: list[threading.Thread] = []
+
+    def answer(command: Command) -> bytes | None:
+        connections.append(threading.current_thread())
+        text = b"role:slave\r\nmaster_link_status:down\r\n"
+        return b"$%d\r\n%s" % (len(text), text) if command[0] == b"INFO" and connections[-1] is not connections[0] else None
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        trial.expect("a balancer before two replicas", 1, "Imported 1 objects; 1 failed", "not connected to its master", url=FROM_STAND_IN)
+
+
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
@@ -209,6 +226,8 @@ def an_object_without_a_position(trial: Trial) -> None:
         listed = json.load(page)["keys"]
     replies = trial.ours.run([[b"KEYS", b"*"], [b"DBSIZE"]])
     check("an object without a position is no key", (replies, listed), ([[b"one"], 1], ["one"]))
+    shown = [trial.show("keys", "0"), trial.show("count", "0"), trial.show("count", "%000")]
+    check("dynamoctl counts it only as an object", shown, ["one\n", "1\n", "2\n"])
     urllib.request.urlopen(urllib.request.Request(url, method="DELETE")).close()
 
 
@@ -405,7 +424,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
-CASES += [a_replica_without_its_master]
+CASES += [a_replica_without_its_master, a_balancer_before_two_replicas]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database]
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -50,20 +51,21 @@ Result<std::string> BucketToList(const Settings& settings, const ListingArgument
   return redis::StoredBucketName(arguments.type, arguments.bucket);
 }
 
-// As JSON, one document: {"keys":["a","b"]}. `given`: the name to print for a stored one.
+// As JSON, one document: {"keys":["a","b"]}. `given`: the name to print for a stored one; nullopt: none.
 Status PrintNames(const Settings& settings, const char* what, Result<NameList> names,
-                  const std::function<std::string(const std::string&)>& given) {
+                  const std::function<std::optional<std::string>(const std::string&)>& given) {
   if (!names) return Fail(names.error());
   std::ostream& out = *settings.out;
   const char* separator = "";
   if (settings.json()) out << fmt::format("{{\"{}\":[", what);
   Status printed = names->ForEach([&](const std::string& stored) -> Status {
-    const std::string name = given(stored);
+    const std::optional<std::string> name = given(stored);
+    if (!name) return {};
     if (settings.json()) {
-      out << separator << json::serialize(NameToJson(name));
+      out << separator << json::serialize(NameToJson(*name));
       separator = ",";
     } else {
-      out << LineText(name) << '\n';
+      out << LineText(*name) << '\n';
     }
     return {};
   });
@@ -82,8 +84,10 @@ Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
                                  LineText(arguments.bucket), LineText(arguments.type));
   }
   const bool of_database = redis::DatabaseNamed(arguments.type, arguments.bucket).has_value();
-  return PrintNames(settings, "keys", std::move(keys), [&](const std::string& key) {
-    return of_database ? GivenName({arguments.type, *bucket, key}).key : key;
+  return PrintNames(settings, "keys", std::move(keys), [&](const std::string& key) -> std::optional<std::string> {
+    if (!of_database) return key;
+    if (!redis::HasPositionOfItsKey(key)) return std::nullopt;
+    return std::string(redis::KeyIn(key));
   });
 }
 
@@ -92,12 +96,13 @@ Status PrintBuckets(const Settings& settings, const ListingArguments& arguments)
                     [&](const std::string& bucket) { return redis::GivenBucketName(arguments.type, bucket); });
 }
 
-Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, const std::string& bucket) {
+Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, const std::string& given_bucket) {
+  const bool of_database = redis::DatabaseNamed(type, given_bucket).has_value();
   ObjectClient client(settings.http);
   Progress progress(settings.terminal, "keys");
   uint64_t count = 0;
-  const Status listed = client.List(type, bucket, [&](std::string_view) {
-    ++count;
+  const Status listed = client.List(type, redis::StoredBucketName(type, given_bucket), [&](std::string_view key) {
+    if (!of_database || redis::HasPositionOfItsKey(key)) ++count;
     progress.Step();
   });
   if (!listed) return Fail(listed.error());
@@ -107,7 +112,7 @@ Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, co
 Status PrintCount(const Settings& settings, const ListingArguments& arguments) {
   const auto bucket = BucketToList(settings, arguments);
   if (!bucket) return Fail(bucket.error());
-  const auto count = CountKeys(settings, arguments.type, *bucket);
+  const auto count = CountKeys(settings, arguments.type, arguments.bucket);
   if (!count) return Fail(count.error());
   *settings.out << (settings.json() ? fmt::format("{{\"keys\":{}}}\n", *count) : fmt::format("{}\n", *count));
   return {};
@@ -120,10 +125,10 @@ Status PrintCounts(const Settings& settings, const ListingArguments& arguments) 
   json::array list;
   uint64_t all = 0;
   Status counted = buckets->ForEach([&](const std::string& bucket) -> Status {
-    const auto count = CountKeys(settings, arguments.type, bucket);
+    const std::string given = redis::GivenBucketName(arguments.type, bucket);
+    const auto count = CountKeys(settings, arguments.type, given);
     if (!count) return Fail(count.error());
     all += *count;
-    const std::string given = redis::GivenBucketName(arguments.type, bucket);
     rows.push_back({LineText(given), std::to_string(*count)});
     list.push_back(json::object{{"bucket", NameToJson(given)}, {"keys", *count}});
     return {};

@@ -22,6 +22,7 @@
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
 #include "tools/dynamoctl/redis_key_copier.h"
+#include "tools/dynamoctl/redis_source.h"
 #include "tools/dynamoctl/redis_values.h"
 #include "tools/dynamoctl/retries.h"
 
@@ -58,15 +59,6 @@ std::optional<uint64_t> KeysInInfo(std::string_view info, int first, const std::
     all += keys;
   }
   return all;
-}
-
-// The value of a line of INFO; empty: there is none.
-std::string FieldOfInfo(std::string_view info, std::string_view name) {
-  const std::string start = fmt::format("\n{}:", name);
-  const size_t at = info.find(start);
-  if (at == std::string_view::npos) return {};
-  info.remove_prefix(at + start.size());
-  return std::string(info.substr(0, info.find('\r')));
 }
 
 // Whether this reply to SELECT says that there is no such database, and so none with a higher number.
@@ -121,7 +113,7 @@ class RedisImporter {
   };
 
   KeyCopier NewCopier() {
-    if (sources_.size() < kSourceConnections) sources_.emplace_back(import_.source);
+    if (sources_.size() < kSourceConnections) sources_.emplace_back(import_.source, &link_);
     return {import_, &gate_, &sources_[copiers_++ % kSourceConnections]};
   }
 
@@ -173,28 +165,13 @@ class RedisImporter {
     return checked;
   }
 
-  // Each user may send HELLO. A server that does not know it counts as a master.
-  Result<bool> SaysItIsReplica(int database) {
-    const auto hello = Ask(source_, database, {"HELLO", "2"});
-    if (!hello) return Fail(hello.error());
-    const auto is_role = [](const RedisReply& name, const RedisReply& value) {
-      return name.text == "role" && value.text == "replica";
-    };
-    return std::ranges::adjacent_find(hello->items, is_role) != hello->items.end();
-  }
-
-  // A replica that is cut off from its master answers with old keys, or with none.
+  // Also reports what the copiers' connections have found, once.
   Status CheckLinkOfReplica() {
-    if (cut_off_) return {};
     const int database = import_.source.database.value_or(0);
-    const auto info = Ask(source_, database, {"INFO", "replication"});
-    if (!info) return Fail(info.error());
-    const bool refused = info->kind == RedisReply::Kind::kError;
-    const auto cut_off =
-        refused ? SaysItIsReplica(database) : Result<bool>(FieldOfInfo(info->text, "master_link_status") == "down");
-    if (!cut_off) return Fail(cut_off.error());
-    cut_off_ = *cut_off;
-    if (!cut_off_) return {};
+    if (Status checked = retries_.Run([&] { return CheckSourceLink(source_, database, &link_); }); !checked)
+      return checked;
+    if (link_ == SourceLink::kSound || std::exchange(link_reported_, true)) return {};
+    const bool refused = link_ == SourceLink::kReplicaDoesNotTell;
     Report(
         fmt::format("dynamoctl: the source is a replica that {}, so its keys may be outdated or missing: import from "
                     "the master, or {}",
@@ -221,6 +198,7 @@ class RedisImporter {
       const uint64_t of_reply = source_.connections();
       const auto same = IsSameSource(database);
       if (!same) return Fail(same.error());
+      if (Status checked = *same ? Status() : CheckLinkOfReplica(); !checked) return Fail(checked.error());
       if (*same || (cursor == "0" && of_reply == source_connection_)) return reply;
       const char* advice = source_run_.empty() ? "; allow the user INFO (+info), which shows whether it has" : "";
       if (++listing_restarts_ > kListingRestartsMax) {
@@ -412,7 +390,8 @@ class RedisImporter {
   std::vector<int> databases_;  // To be copied.
   double keys_ = 0, taken_ = 0;
   uint64_t failures_ = 0;
-  bool cut_off_ = false;
+  std::atomic<SourceLink> link_ = SourceLink::kSound;
+  bool link_reported_ = false;
   std::map<std::string, Unsupported> unsupported_;
   Status state_;
   std::atomic<bool> stopped_ = false;
@@ -423,7 +402,7 @@ class RedisImporter {
   std::string source_run_;          // Its run_id; empty: unknown.
   int listing_restarts_ = 0;
   ByteGate gate_{kBytesOfAllCopiers};
-  std::deque<SharedClient> sources_;
+  std::deque<SharedSource> sources_;
   size_t copiers_ = 0;
   OrderedWork<KeyCopier, Done> work_;  // Last, since its threads use the others.
 };

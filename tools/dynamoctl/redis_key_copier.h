@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,6 +14,7 @@
 #include "tools/dynamoctl/byte_gate.h"
 #include "tools/dynamoctl/redis_client.h"
 #include "tools/dynamoctl/redis_import.h"
+#include "tools/dynamoctl/redis_source.h"
 #include "tools/dynamoctl/redis_values.h"
 
 namespace dynamo::ctl {
@@ -50,26 +50,11 @@ struct ImportedKey {
 
 std::vector<ImportedKey*> OpenKeys(std::span<ImportedKey> keys);
 
-// A connection that several threads use in turn.
-class SharedClient {
- public:
-  explicit SharedClient(RedisAddress address) : client_(std::move(address)) {}
-
-  Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands) {
-    const std::lock_guard lock(mutex_);
-    return client_.Run(database, commands);
-  }
-
- private:
-  std::mutex mutex_;
-  RedisClient client_;
-};
-
 // Copies keys over one connection to each server.
 class KeyCopier {
  public:
   // All outlive this.
-  KeyCopier(const RedisImport& import, ByteGate* gate, SharedClient* source)
+  KeyCopier(const RedisImport& import, ByteGate* gate, SharedSource* source)
       : import_(import), gate_(gate), source_(source), target_(import.target) {}
 
   // Gives each key a fate. After an error, which is one of RedisClient::Run, some have none, and it can be repeated.
@@ -119,7 +104,7 @@ class KeyCopier {
 
   const RedisImport& import_;
   ByteGate* gate_;
-  SharedClient* source_;
+  SharedSource* source_;
   RedisClient target_;
   int database_ = 0;
   bool fields_can_expire_ = true;  // Until the source shows that it lacks the commands.

@@ -1,0 +1,43 @@
+// Connections to the Redis that is imported, and whether the servers behind them have all keys.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/result.h"
+#include "tools/dynamoctl/redis_client.h"
+
+namespace dynamo::ctl {
+
+// The value of a line of INFO; empty: there is none.
+std::string FieldOfInfo(std::string_view info, std::string_view name);
+
+// A replica that is cut off from its master answers with old keys, or with none.
+enum class SourceLink : uint8_t { kSound, kReplicaIsCutOff, kReplicaDoesNotTell };
+
+// Asks the server, and changes `link` if the server may lack keys. Errors are those of RedisClient::Run.
+Status CheckSourceLink(RedisClient& client, int database, std::atomic<SourceLink>* link);
+
+// A connection that several threads use in turn. Each new connection has its link checked, since one address can lead
+// to several servers.
+class SharedSource {
+ public:
+  // `link` outlives this.
+  SharedSource(RedisAddress address, std::atomic<SourceLink>* link) : client_(std::move(address)), link_(link) {}
+
+  // As RedisClient::Run.
+  Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands);
+
+ private:
+  std::mutex mutex_;
+  RedisClient client_;
+  std::atomic<SourceLink>* link_;
+  uint64_t checked_connection_ = 0;
+};
+
+}  // namespace dynamo::ctl
