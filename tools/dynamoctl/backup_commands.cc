@@ -77,7 +77,7 @@ Result<admin::Backup> WaitForJob(const Settings& settings, admin::Client& client
 std::string NamesText(const admin::BackupOperation& operation) {
   std::string names;
   for (const std::string* name : {&operation.bucket_type, &operation.bucket, &operation.key}) {
-    if (!name->empty()) names += (names.empty() ? " under " : "/") + *name;
+    if (!name->empty()) names += (names.empty() ? " under " : "/") + LineText(*name);
   }
   return names;
 }

@@ -112,9 +112,9 @@ TEST_F(BackupCommandsTest, RestoreSaysWhatItDoesAndTakesTheLatest) {
 
 TEST_F(BackupCommandsTest, RestoreSaysThatTheBackupHasNoneOfTheNames) {
   ended_ = R"({"id":"a","type":"restore","state":"done","backup":"monday"})";
-  const Outcome restored = Run({"restore", "file:///b", "--type", "siblings", "--bucket", "cart"});
+  const Outcome restored = Run({"restore", "file:///b", "--type", "siblings", "--bucket", "ca\nrt"});
   EXPECT_EQ(restored.code, 1);
-  EXPECT_EQ(restored.err, "dynamoctl: backup monday has no objects under siblings/cart\n");
+  EXPECT_EQ(restored.err, "dynamoctl: backup monday has no objects under siblings/ca\\nrt\n");
   EXPECT_EQ(Run({"restore", "file:///b"}).code, 0);
 }
 
