@@ -380,6 +380,7 @@ void Node::TakeApart() {
     }
   };
   if (service_ == nullptr) return;
+  for (const auto& shard : shards_) shard->scope().StopAtYield();
   drain();
   for (const auto& shard : shards_) shard->scope().Kill();
   drain();

@@ -49,8 +49,12 @@ class Scope {
 
   // Suspends the calling coroutine until all that is ready now has run.
   auto Yield() {
-    return Suspend([this](Ticket ticket) { Resume(ticket); });
+    return Suspend([this](Ticket ticket) {
+      if (!stops_at_yield_) Resume(ticket);
+    });
   }
+  // From now on a coroutine that yields stays suspended, so that long work does not hold up Kill.
+  void StopAtYield() { stops_at_yield_ = true; }
 
   // Posts the resumption. Does nothing if the ticket was already resumed or the scope was killed.
   void Resume(Ticket ticket);
@@ -71,6 +75,7 @@ class Scope {
   std::vector<uint32_t> free_;
   size_t live_ = 0;
   std::optional<asio::executor_work_guard<Executor>> work_;  // While a coroutine is suspended.
+  bool stops_at_yield_ = false;
   bool killed_ = false;
 };
 

@@ -86,6 +86,27 @@ class TinyNode {
 // A repeated ticket would resume the wrong coroutine. 64 bits last for centuries.
 static_assert(std::numeric_limits<decltype(Scope::Ticket::generation)>::digits == 64);
 
+Async<> WorkInTurns(Scope* scope, int* turns) {
+  const Probe local;
+  for (; *turns < 100; ++*turns) {
+    if (*turns == 10) scope->StopAtYield();
+    co_await scope->Yield();
+  }
+}
+
+TEST(Scope, LongWorkStopsAtAYieldAndIsKilled) {
+  asio::io_context io{1};
+  Scope scope(io.get_executor());
+  int turns = 0;
+  scope.Spawn(WorkInTurns(&scope, &turns));
+  io.poll();
+  EXPECT_EQ(turns, 10);
+  scope.Kill();
+  io.restart();
+  io.poll();
+  EXPECT_EQ(Probe::live, 0);
+}
+
 TEST(Scope, KillDestroysAllFramesAndTimers) {
   asio::io_context io{1};
   ManualClock clock;
