@@ -123,8 +123,8 @@ Reply Client(RedisClient* client, const redis::Command& command) {
   // Libraries require the numbers that Redis has. Those of buffers and times are not kept.
   constexpr std::string_view kUnknown =
       "age=0 idle=0 sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0";
-  return Reply::Bulk(fmt::format("id={} addr={} name={} db={} resp={} {}\n", client->id, client->peer.address,
-                                 client->name, client->database, client->protocol, kUnknown));
+  return Reply::Verbatim(fmt::format("id={} addr={} name={} db={} resp={} {}\n", client->id, client->peer.address,
+                                     client->name, client->database, client->protocol, kUnknown));
 }
 
 // The write was acknowledged with these copies, so there is nothing to wait for.

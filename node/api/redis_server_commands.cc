@@ -160,7 +160,7 @@ Async<Reply> Info(RedisClient* client, redis::Command command) {
     if (!(section.by_default ? usual : all) && !names(section.name)) continue;
     text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section.name, section.lines);
   }
-  co_return Reply::Bulk(std::move(text));
+  co_return Reply::Verbatim(text);
 }
 
 Reply Config(const redis::Command& command) {

@@ -44,6 +44,8 @@ class Client:
             return None if rest == b"-1" else [self._reply() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
         if kind == b"$":
             return None if rest == b"-1" else self._replies.read(int(rest) + 2)[:-2]
+        if kind == b"=":
+            return self._replies.read(int(rest) + 2)[len(b"txt:") : -2]
         if kind == b":":
             return int(rest)
         if kind == b"_":

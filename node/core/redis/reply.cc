@@ -13,6 +13,13 @@ ReplyView ReplyView::TakeItem() {
   return item;
 }
 
+Reply Reply::Verbatim(std::string_view text, std::string_view format) {
+  Bytes whole(format);
+  whole.resize(kVerbatimPrefixBytes - 1, ' ');
+  whole.append(":").append(text);
+  return {ReplyKind::kVerbatim, 0, std::move(whole)};
+}
+
 Reply& Reply::Add(ReplyView item) {
   ByteWriter out(&text_);
   out.U8(static_cast<uint8_t>(item.kind));

@@ -16,12 +16,16 @@ enum class ReplyKind : uint8_t {
   kError,  // The text begins with a code in capitals, as "ERR syntax error".
   kInteger,
   kBulk,
-  kDouble,  // The text is the number.
+  kDouble,     // The text is the number.
+  kBigNumber,  // The text is the number.
+  kVerbatim,   // The text begins with its format and a colon, as "txt:".
   kBoolean,
   kArray,
   kSet,
   kMap,  // The items are names and values, in turn.
 };
+
+inline constexpr size_t kVerbatimPrefixBytes = 4;
 
 // Points into a Reply, which must outlive it.
 struct ReplyView {
@@ -54,6 +58,9 @@ class Reply {
   static Reply Flag(bool value) { return Integer(value ? 1 : 0); }
   static Reply Bulk(Bytes text) { return {ReplyKind::kBulk, 0, std::move(text)}; }
   static Reply Double(Bytes text) { return {ReplyKind::kDouble, 0, std::move(text)}; }
+  static Reply BigNumber(Bytes text) { return {ReplyKind::kBigNumber, 0, std::move(text)}; }
+  // The format is cut or padded to three characters.
+  static Reply Verbatim(std::string_view text, std::string_view format = "txt");
   static Reply Boolean(bool value) { return {ReplyKind::kBoolean, value ? 1 : 0, {}}; }
   // These three have no items yet.
   static Reply Array() { return {ReplyKind::kArray, 0, {}}; }

@@ -24,8 +24,8 @@ void WriteText(char kind, std::string_view text, Bytes* out) {
 
 void WriteNumber(char kind, int64_t number, Bytes* out) { WriteLine(kind, std::to_string(number), out); }
 
-void WriteBulk(std::string_view text, Bytes* out) {
-  WriteNumber('$', static_cast<int64_t>(text.size()), out);
+void WriteBulk(std::string_view text, Bytes* out, char kind = '$') {
+  WriteNumber(kind, static_cast<int64_t>(text.size()), out);
   // Once, because the line end could double the capacity for a large string.
   if (out->capacity() - out->size() < text.size() + kRespLineEnd.size()) {
     out->reserve(out->size() + text.size() + kRespLineEnd.size());
@@ -44,9 +44,10 @@ std::optional<Reply> TakeItems(Reply reply, int64_t items, std::string_view* lef
   return reply;
 }
 
-std::optional<Reply> TakeBulk(size_t bytes, std::string_view* left) {
+std::optional<Reply> TakeBulk(ReplyKind kind, size_t bytes, std::string_view* left) {
   if (left->size() < bytes + kRespLineEnd.size()) return std::nullopt;
-  Reply reply = Reply::Bulk(Bytes(left->substr(0, bytes)));
+  if (kind == ReplyKind::kVerbatim && bytes < kVerbatimPrefixBytes) return std::nullopt;
+  Reply reply(ReplyView{kind, 0, left->substr(0, bytes)});
   left->remove_prefix(bytes + kRespLineEnd.size());
   return reply;
 }
@@ -62,6 +63,7 @@ std::optional<Reply> TakeReply(std::string_view* left, int depth) {
     case '+': return Reply::Status(Bytes(line));
     case '-': return Reply::Error(Bytes(line));
     case ',': return Reply::Double(Bytes(line));
+    case '(': return Reply::BigNumber(Bytes(line));
     case '#': return Reply::Boolean(line == "t");
     default: break;
   }
@@ -71,7 +73,8 @@ std::optional<Reply> TakeReply(std::string_view* left, int depth) {
   if (*number < 0) return kind == '$' ? Reply::Null() : Reply::NullArray();
   if (static_cast<size_t>(*number) > left->size()) return std::nullopt;
   switch (kind) {
-    case '$': return TakeBulk(static_cast<size_t>(*number), left);
+    case '=': return TakeBulk(ReplyKind::kVerbatim, static_cast<size_t>(*number), left);
+    case '$': return TakeBulk(ReplyKind::kBulk, static_cast<size_t>(*number), left);
     case '*': return TakeItems(Reply::Array(), *number, left, depth);
     case '~': return TakeItems(Reply::Set(), *number, left, depth);
     case '%': return TakeItems(Reply::Map(), 2 * *number, left, depth);
@@ -91,6 +94,9 @@ void WriteResp(ReplyView reply, int version, Bytes* out) {
     case ReplyKind::kInteger: return WriteNumber(':', reply.number, out);
     case ReplyKind::kBulk: return WriteBulk(reply.text, out);
     case ReplyKind::kDouble: return typed ? WriteText(',', reply.text, out) : WriteBulk(reply.text, out);
+    case ReplyKind::kBigNumber: return typed ? WriteText('(', reply.text, out) : WriteBulk(reply.text, out);
+    case ReplyKind::kVerbatim:
+      return typed ? WriteBulk(reply.text, out, '=') : WriteBulk(reply.text.substr(kVerbatimPrefixBytes), out);
     case ReplyKind::kBoolean:
       return typed ? WriteLine('#', reply.number != 0 ? "t" : "f", out) : WriteNumber(':', reply.number, out);
     case ReplyKind::kArray: WriteNumber('*', reply.number, out); break;

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/adapter/asio_clock.h"
+#include "node/core/redis/resp_writer.h"
 #include "tests/unit/api/fake_redis_handler.h"
 #include "tests/unit/api/socket_fixture.h"
 
@@ -233,6 +234,18 @@ TEST_F(RedisSessionTest, RenameCountsNoIncrementOfABusyFieldTwice) {
   EXPECT_EQ(Ask("RENAME counts taken\r\n"), "+OK\r\n");
   redis_.before_step = nullptr;
   EXPECT_EQ(Ask("EXISTS counts\r\nHINCRBY taken hits 0\r\n"), fmt::format(":0\r\n:{}\r\n", added));
+}
+
+TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {
+  const std::string script = "EVAL \"return {{big_number='12'}, {verbatim_string={format='txt', string='a'}}}\" 0\r\n";
+  EXPECT_EQ(Ask(script), "*2\r\n$2\r\n12\r\n$1\r\na\r\n");
+  Ask("HELLO 3\r\n");
+  const std::string typed = Ask(script);
+  EXPECT_EQ(typed, "*2\r\n(12\r\n=5\r\ntxt:a\r\n");
+  EXPECT_EQ(redis::ReadResp(typed),
+            redis::Reply::Array().Add(redis::Reply::BigNumber("12")).Add(redis::Reply::Verbatim("a")));
+  EXPECT_THAT(Ask("INFO cluster\r\n"), HasSubstr("\r\ntxt:# Cluster"));
+  EXPECT_THAT(Ask("CLIENT INFO\r\n"), HasSubstr("\r\ntxt:id="));
 }
 
 TEST_F(RedisSessionTest, ClientInfoHasTheNumbersThatLibrariesRequire) {

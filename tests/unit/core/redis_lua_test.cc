@@ -18,6 +18,8 @@ std::string LuaShown(ReplyView reply) {
     case ReplyKind::kStatus: return "+" + std::string(reply.text);
     case ReplyKind::kError: return "-" + std::string(reply.text);
     case ReplyKind::kDouble: return "," + std::string(reply.text);
+    case ReplyKind::kBigNumber: return "(" + std::string(reply.text);
+    case ReplyKind::kVerbatim: return "=" + std::string(reply.text);
     case ReplyKind::kBulk: return std::string(reply.text);
     default: break;
   }
@@ -71,8 +73,8 @@ TEST_F(RedisLua, ReturnsEveryKindOfResult) {
       {"return {redis.status_reply('FINE'), redis.error_reply('MY fault')}", "[+FINE -MY fault]"},
       {"return redis.error_reply('oops')", "-ERR oops"},
       {"return {{map={a=1}}, {set={b=true}}, {double=0.1}}", "[map[a 1] set[b] ,0.1]"},
-      {"return {{big_number='123456789012345678901'}, {verbatim_string={format='txt', string='a'}}}",
-       "[123456789012345678901 a]"},
+      {"return {{big_number='123456789012345678901'}, {verbatim_string={format='md', string='a'}}}",
+       "[(123456789012345678901 =md :a]"},
       {"redis.setresp(3) return {true, false}", "[true false]"},
       {"error({err='MY fault'})", "-MY fault"},
       {"error({1})", "-ERR the script has failed"},

@@ -55,7 +55,9 @@ void PushReply(lua_State* lua, ReplyView reply, bool typed) {
     case ReplyKind::kStatus: PushTextInField(lua, "ok", reply.text); return;
     case ReplyKind::kError: PushTextInField(lua, "err", reply.text); return;
     case ReplyKind::kInteger: return lua_pushinteger(lua, reply.number);
-    case ReplyKind::kBulk: return PushText(lua, reply.text);
+    case ReplyKind::kBulk:
+    case ReplyKind::kBigNumber: return PushText(lua, reply.text);
+    case ReplyKind::kVerbatim: return PushText(lua, reply.text.substr(kVerbatimPrefixBytes));
     case ReplyKind::kBoolean:
       return typed ? lua_pushboolean(lua, reply.number != 0) : lua_pushinteger(lua, reply.number);
     case ReplyKind::kDouble:

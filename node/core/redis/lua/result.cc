@@ -9,8 +9,8 @@ namespace dynamo::redis::scripting {
 namespace {
 
 constexpr int kResultDepthMax = 100;
-constexpr const char* kResultFields[] = {"err", "ok",         "double",          "map",
-                                         "set", "big_number", "verbatim_string", "string"};
+constexpr const char* kResultFields[] = {"err",    "ok",    "double", "map", "set", "big_number", "verbatim_string",
+                                         "string", "format"};
 enum ResultField : uint8_t {
   kErrorField,
   kStatusField,
@@ -19,7 +19,8 @@ enum ResultField : uint8_t {
   kSetField,
   kBigNumberField,
   kVerbatimField,
-  kStringField
+  kStringField,
+  kFormatField
 };
 
 // Calls nothing of Lua that allocates, so no error jumps over its replies. For that the stack has room for the greatest
@@ -66,10 +67,12 @@ struct ResultReader {
     if (PushField(table, kErrorField, LUA_TSTRING)) return Reply::Error(TextAtTop());
     if (PushField(table, kStatusField, LUA_TSTRING)) return Reply::Status(TextAtTop());
     if (PushField(table, kDoubleField, LUA_TNUMBER)) return Reply::Double(ExactText(lua_tonumber(lua, -1)));
-    // Both are strings in RESP3 as well.
-    if (PushField(table, kBigNumberField, LUA_TSTRING)) return Reply::Bulk(TextAtTop());
-    if (PushField(table, kVerbatimField, LUA_TTABLE) && PushField(lua_gettop(lua), kStringField, LUA_TSTRING))
-      return Reply::Bulk(TextAtTop());
+    if (PushField(table, kBigNumberField, LUA_TSTRING)) return Reply::BigNumber(TextAtTop());
+    if (PushField(table, kVerbatimField, LUA_TTABLE)) {
+      const int verbatim = lua_gettop(lua);
+      const Bytes format = PushField(verbatim, kFormatField, LUA_TSTRING) ? TextAtTop() : "txt";
+      if (PushField(verbatim, kStringField, LUA_TSTRING)) return Reply::Verbatim(TextAtTop(), format);
+    }
     if (depth == kResultDepthMax) {
       too_deep = true;
       return {};
@@ -114,7 +117,7 @@ void StoreResult(lua_State* lua) {
   ResultReader reader{lua, SandboxOf(lua), value + 1};
   if (lua_istable(lua, value)) {
     for (const char* field : kResultFields) lua_pushstring(lua, field);
-    luaL_checkstack(lua, 4 * (kResultDepthMax + 2), "no room for the result");
+    luaL_checkstack(lua, 6 * (kResultDepthMax + 2), "no room for the result");
     lua_pushvalue(lua, value);
   }
   reader.sandbox.reply = reader.Take(0);
