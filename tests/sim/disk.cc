@@ -48,6 +48,7 @@ void SimDisk::ApplyTo(Families& families, const WriteOps& ops) const {
 }
 
 SimDisk::LogIndex SimDisk::Apply(const WriteOps& ops) {
+  for (const WriteOp& op : ops) ++written_ops_[static_cast<size_t>(op.family)];
   ApplyTo(applied_, ops);
   for (Contents::Block& block : contents_.rotten) LeaveOut(block.family, ops, block.applied);
   Compact();

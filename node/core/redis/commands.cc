@@ -289,4 +289,10 @@ bool ReplacesAll(const std::vector<Command>& commands) {
   return is("set") && (only.size() == 3 || (only.size() == 5 && (SameWord(only[3], "ex") || SameWord(only[3], "px"))));
 }
 
+bool EndsValue(const std::vector<Command>& commands) {
+  if (commands.empty() || commands.front().empty()) return false;
+  const Bytes& name = commands.front()[0];
+  return ReplacesAll(commands) || SameWord(name, "del") || SameWord(name, "unlink");
+}
+
 }  // namespace dynamo::redis

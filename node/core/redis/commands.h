@@ -188,5 +188,7 @@ bool IsRead(const Command& command);
 bool PrecedesWrite(const Command& command);
 // Whether the replies do not depend on what is there: the only command replaces it.
 bool ReplacesAll(const std::vector<Command>& commands);
+// Whether the first command replaces or deletes the value, so that no field of a hash or set is read or kept.
+bool EndsValue(const std::vector<Command>& commands);
 
 }  // namespace dynamo::redis

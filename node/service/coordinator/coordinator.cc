@@ -11,6 +11,7 @@
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/protocol/spoken_versions.h"
+#include "node/service/coordinator/command_runner.h"
 #include "node/service/coordinator/condition.h"
 #include "node/service/coordinator/forward_codec.h"
 #include "node/service/coordinator/put_operation.h"
@@ -106,73 +107,39 @@ std::optional<DataValue> ShownValue(const DataState& state) {
 // With these errors a write had no effect at that node: another one may coordinate it.
 bool MayTryAnother(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kReadOnly; }
 
+// A node that finds the write late has been held up, or its clock is ahead. So while the client waits, the write is
+// sent again by that node's clock. `request` outlives the call.
+template <class Request>
+Async<Result<peer::Response>> ForwardWrite(DataPath parts, NodeId to, const Request* request, TimePoint deadline,
+                                           peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN) {
+  ShardContext& shard = *parts.shard;
+  shard.metrics->forwards.Add();
+  for (WallMicros now = shard.TrueTime();;) {
+    SharedBytes body = EncodeForward(*request, {shard.env.random->rng().Next(), now, purpose});
+    Result<peer::Response> response = co_await parts.peers->Ask(to, std::move(body), deadline);
+    if (!response || !response->has_forward_late()) co_return response;
+    now = response->forward_late().now_us();
+  }
+}
+
 bool IsOutOfReach(ShardContext& shard, const WritePlan& plan, const std::set<NodeId>& unavailable) {
   return OutOfReach(PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable).plan, plan.quorum).has_value();
-}
-
-// An owner that is up, other than this node; none: there is none.
-NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {}) {
-  for (const NodeId owner : shard.ListOf(key).owners) {
-    if (owner != shard.self && owner != except && shard.TakesWrites(owner)) return owner;
-  }
-  return {};
-}
-
-// Members of the first release with Redis commands take only forwarded writes, and run them.
-bool MayPassOn(const DataPath& parts) {
-  return parts.replica->redis_format().Current() != redis::MetadataFormat::kFirst;
-}
-
-// The owner that runs the commands of a key; none: no owner is among the targets. A node with a full disk could run
-// only the commands that delete, so it comes after the others: otherwise two nodes would run the commands of one key.
-// A node with a wrong clock can run none, and comes last.
-NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan) {
-  NodeId first_full, first_wrong_clock;
-  for (const ReplicaTarget& target : plan.targets) {
-    if (target.fallback_for) continue;
-    // What is known of its disk and clock may be old.
-    if (!shard.IsUp(target.node)) return target.node;
-    if (shard.HasWrongClock(target.node)) {
-      if (!first_wrong_clock) first_wrong_clock = target.node;
-      continue;
-    }
-    if (!shard.HasFullDisk(target.node)) return target.node;
-    if (!first_full) first_full = target.node;
-  }
-  return first_full ? first_full : first_wrong_clock;
-}
-
-// Whether most owners of the key are up, but only other nodes reach them.
-bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {
-  const std::set<NodeId>& beyond = shard.view()->reached_by_others;
-  if (beyond.empty() || shard.TypeOf(key.key) == nullptr || !shard.IsOwner(shard.self, key)) return false;
-  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
-  const auto cut = std::ranges::count_if(owners, [&](NodeId node) { return beyond.contains(node); });
-  return 2 * static_cast<size_t>(cut) > owners.size();
 }
 
 Error CutOffFromOwners() {
   return {Errc::kUnavailable, "this node does not reach the other owners of the large key: ask one of them"};
 }
 
-Async<bool> OwnsLargeKey(DataPath parts, KeyPtr key) {
-  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
-  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(std::move(key));
-  co_return own.has_value() && own->is_large_key();
+// Empty if this node is no owner of the key, or has hints for it.
+Async<CachedState> OwnState(DataPath parts, KeyPtr key) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return CachedState{};
+  std::optional<CachedState> own = co_await parts.replica->ReadKnown(std::move(key));
+  co_return std::move(own).value_or(CachedState{});
 }
 
-Async<bool> OwnsLargeSiblings(DataPath parts, KeyPtr key) {
-  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
-  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(std::move(key));
-  co_return own.has_value() && own->large_siblings;
-}
-
-// A member that is up and no owner; none: there is none.
-NodeId MemberBesideOwners(ShardContext& shard, const PlacedKey& key) {
-  for (const NodeId member : shard.ListOf(key).fallbacks) {
-    if (member != shard.self && shard.IsUp(member)) return member;
-  }
-  return {};
+// Members of the first release with Redis commands take only forwarded writes, and run them.
+bool MayPassOn(const DataPath& parts) {
+  return parts.replica->redis_format().Current() != redis::MetadataFormat::kFirst;
 }
 
 // No node can coordinate the write.
@@ -281,7 +248,6 @@ template <class Reply, class Request>
 Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
   ShardContext& shard = *parts_.shard;
   std::optional<std::set<NodeId>> unavailable;
-  SharedBytes body;
   bool failed_here = false;
   std::optional<Error> no_space;  // Of a node that has refused the write for that reason.
   std::set<NodeId> full_disks;    // Those nodes.
@@ -320,9 +286,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
       co_return Fail(Errc::kUnavailable, "this node cannot coordinate requests for the key: ask another node");
     }
     if (!next) co_return Fail(no_space.value_or(too_few.value_or(NoCoordinator(*plan))));
-    if (body == nullptr) body = EncodeForward(request, shard.env.random->rng().Next());
-    shard.metrics->forwards.Add();
-    Result<peer::Response> response = co_await parts_.peers->Ask(next, body, origin.deadline);
+    Result<peer::Response> response = co_await ForwardWrite(parts_, next, &request, origin.deadline);
     if (response) co_return DecodeForwardReply(request, std::move(*response));
     if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
     if (response.error().code == Errc::kReadOnly) {
@@ -526,12 +490,12 @@ Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest re
 Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest request, Origin origin) {
   ShardContext& shard = *parts_.shard;
   NodeId intermediary = IntermediaryOf(*key);
-  if (!intermediary && MayPassOn(parts_) && IsCutOffFromOwners(shard, *key) && co_await OwnsLargeKey(parts_, key))
+  if (!intermediary && MayPassOn(parts_) && IsCutOffFromOwners(*parts_.shard, *key) &&
+      (co_await OwnState(parts_, key)).is_large_key())
     intermediary = MemberBesideOwners(shard, *key);
   if (intermediary) {
-    shard.metrics->forwards.Add();
-    const SharedBytes body = EncodeForward(request, shard.env.random->rng().Next(), peer::ForwardCommands::RELAY);
-    Result<peer::Response> response = co_await parts_.peers->Ask(intermediary, body, origin.deadline);
+    Result<peer::Response> response =
+        co_await ForwardWrite(parts_, intermediary, &request, origin.deadline, peer::ForwardCommands::RELAY);
     if (response) co_return DecodeForwardReply(request, std::move(*response));
     if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
   }
@@ -561,7 +525,7 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     properties->r = QuorumValue::Number(ReadQuorumOfCommands(*parts_.shard, *key, w, *properties));
   }
   if (Status fits = CheckWordsOf(shard, request); !fits) co_return Fail(std::move(fits.error()));
-  if (origin.forwarded && IsCutOffFromOwners(*parts_.shard, *key) && co_await OwnsLargeKey(parts_, key))
+  if (origin.forwarded && IsCutOffFromOwners(*parts_.shard, *key) && (co_await OwnState(parts_, key)).is_large_key())
     co_return Fail(CutOffFromOwners());
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
@@ -649,15 +613,16 @@ Async<Result<std::optional<Replica::SomeFields>>> Coordinator::ReadMergedFields(
     if (!merged) co_return Fail(merged.error());
     auto read = co_await ReadSomeFields(parts_, key, properties, needed, deadline, if_lagging);
     // Catching up may have made siblings.
-    if (!read || *read || !first || !co_await OwnsLargeSiblings(parts_, key)) co_return read;
+    if (!read || *read || !first || !(co_await OwnState(parts_, key)).large_siblings) co_return read;
   }
 }
 
 Async<Status> Coordinator::MergeLargeSiblings(KeyPtr key, TimePoint deadline) {
-  if (!co_await OwnsLargeSiblings(parts_, key) || !MayPassOn(parts_) || parts_.replica->read_only()) co_return Status{};
+  if (!(co_await OwnState(parts_, key)).large_siblings || !MayPassOn(parts_) || parts_.replica->read_only())
+    co_return Status{};
   const Result<KeyLocks::Guard> turn = co_await merges_.Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
-  if (parts_.shard->Now() < deadline && co_await OwnsLargeSiblings(parts_, key)) {
+  if (parts_.shard->Now() < deadline && (co_await OwnState(parts_, key)).large_siblings) {
     CommandsRequest merge;
     merge.key = key->key;
     // If that fails, the read merges the siblings for itself.
@@ -700,9 +665,8 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
     if (expected != 0) room = co_await answer_room_.Await(expected, until);
     if (!room) co_return Fail(std::move(room.error()));
     request.reply_bytes_max = room->bytes() + room->bytes() / 2;
-    // Without a number, since a read may run twice.
     Result<peer::Response> response =
-        co_await parts_.peers->Ask(owner, EncodeForward(request, /*request_id=*/0, purpose), until);
+        co_await parts_.peers->Ask(owner, EncodeForward(request, {.purpose = purpose}), until);
     if (!response) {
       // Reading all fields would add to the load, or meet the same limit.
       const Errc code = response.error().code;
@@ -748,7 +712,8 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
   // Here each change would send the whole key to a fallback, and make siblings.
-  if (IsCutOffFromOwners(*parts_.shard, *plan.key) && co_await OwnsLargeKey(parts_, plan.key))
+  if (IsCutOffFromOwners(*parts_.shard, *plan.key) && !redis::EndsValue(run->commands) &&
+      (co_await OwnState(parts_, plan.key)).is_large_key())
     co_return Fail(CutOffFromOwners());
   Result<ValueRoom::Share> room = co_await AwaitRoom(plan.key, &run->commands, plan.deadline);
   if (!room) co_return Fail(std::move(room.error()));

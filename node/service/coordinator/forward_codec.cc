@@ -101,11 +101,19 @@ std::optional<DataValue> DecodeValue(const peer::ForwardDataReply& message, Data
   return DataValue{type, message.counter(), {message.elements().begin(), message.elements().end()}};
 }
 
+template <class Message>
+SharedBytes BodyOfForward(Message forward, const Forwarding& forwarding) {
+  forward.set_request_id(forwarding.request_id);
+  peer::Request request;
+  Wrap(&forward, &request);
+  request.set_sent_at_us(forwarding.sent_at);
+  return EncodeRequest(request);
+}
+
 }  // namespace
 
-SharedBytes EncodeForward(const PutRequest& request, uint64_t request_id) {
+SharedBytes EncodeForward(const PutRequest& request, Forwarding forwarding) {
   peer::ForwardPut forward;
-  forward.set_request_id(request_id);
   ToProto(request.key, forward.mutable_key());
   forward.set_content(EncodeContent(request.content));
   forward.set_context(request.context);
@@ -113,17 +121,16 @@ SharedBytes EncodeForward(const PutRequest& request, uint64_t request_id) {
   forward.set_condition_value(request.condition.value);
   EncodeOptions(request.options, forward.mutable_options());
   forward.set_return_object(request.return_object);
-  return RequestBody(std::move(forward));
+  return BodyOfForward(std::move(forward), forwarding);
 }
 
-SharedBytes EncodeForward(const DeleteRequest& request, uint64_t request_id) {
+SharedBytes EncodeForward(const DeleteRequest& request, Forwarding forwarding) {
   peer::ForwardDelete forward;
-  forward.set_request_id(request_id);
   ToProto(request.key, forward.mutable_key());
   forward.set_context(request.context);
   EncodeOptions(request.read_options, forward.mutable_read_options());
   EncodeOptions(request.options, forward.mutable_options());
-  return RequestBody(std::move(forward));
+  return BodyOfForward(std::move(forward), forwarding);
 }
 
 Result<GetRequest> DecodeForward(const peer::ForwardGet& message) {
@@ -196,9 +203,8 @@ Status DecodeForwardReply(const DeleteRequest& /*request*/, peer::Response respo
 
 // ---- Counters and sets
 
-SharedBytes EncodeForward(const UpdateRequest& request, uint64_t request_id) {
+SharedBytes EncodeForward(const UpdateRequest& request, Forwarding forwarding) {
   peer::ForwardUpdate forward;
-  forward.set_request_id(request_id);
   ToProto(request.key, forward.mutable_key());
   forward.set_datatype(static_cast<uint32_t>(request.change.type));
   forward.set_increment(request.change.increment);
@@ -208,7 +214,7 @@ SharedBytes EncodeForward(const UpdateRequest& request, uint64_t request_id) {
   forward.set_context(request.context);
   EncodeOptions(request.options, forward.mutable_options());
   forward.set_return_value(request.return_value);
-  return RequestBody(std::move(forward));
+  return BodyOfForward(std::move(forward), forwarding);
 }
 
 Result<FetchRequest> DecodeForward(const peer::ForwardFetch& message) {
@@ -260,10 +266,9 @@ Result<UpdateReply> DecodeForwardReply(const UpdateRequest& request, peer::Respo
 
 // ---- Redis commands
 
-SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id, peer::ForwardCommands::Purpose purpose) {
+SharedBytes EncodeForward(const CommandsRequest& request, Forwarding forwarding) {
   peer::ForwardCommands forward;
-  forward.set_purpose(purpose);
-  forward.set_request_id(request_id);
+  forward.set_purpose(forwarding.purpose);
   ToProto(request.key, forward.mutable_key());
   for (const redis::Command& command : request.commands) {
     peer::RedisCommand* out = forward.add_commands();
@@ -273,7 +278,7 @@ SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id, p
   forward.set_denied(request.denied);
   forward.set_reply_bytes_max(request.reply_bytes_max);
   EncodeOptions(request.options, forward.mutable_options());
-  return RequestBody(std::move(forward));
+  return BodyOfForward(std::move(forward), forwarding);
 }
 
 Result<CommandsRequest> DecodeForward(const peer::ForwardCommands& message) {

@@ -10,11 +10,17 @@
 
 namespace dynamo {
 
-SharedBytes EncodeForward(const PutRequest& request, uint64_t request_id);
-SharedBytes EncodeForward(const DeleteRequest& request, uint64_t request_id);
-SharedBytes EncodeForward(const UpdateRequest& request, uint64_t request_id);
-SharedBytes EncodeForward(const CommandsRequest& request, uint64_t request_id,
-                          peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
+// One attempt to forward a request.
+struct Forwarding {
+  uint64_t request_id = 0;  // 0: the request may run twice.
+  WallMicros sent_at = 0;   // 0: the request may run late.
+  peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
+};
+
+SharedBytes EncodeForward(const PutRequest& request, Forwarding forwarding);
+SharedBytes EncodeForward(const DeleteRequest& request, Forwarding forwarding);
+SharedBytes EncodeForward(const UpdateRequest& request, Forwarding forwarding);
+SharedBytes EncodeForward(const CommandsRequest& request, Forwarding forwarding);
 
 // kInvalidArgument, kCorrupt: malformed.
 Result<GetRequest> DecodeForward(const peer::ForwardGet& message);

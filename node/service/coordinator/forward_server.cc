@@ -18,6 +18,18 @@ uint64_t NumberOf(const peer::Request& request) {
   return 0;
 }
 
+// How long the request has been on its way, as far as the two wall clocks tell.
+Duration AgeOf(const peer::Request& request, WallMicros now) {
+  const WallMicros sent_at = request.sent_at_us();
+  return Duration(sent_at == 0 ? 0 : now - std::min(now, sent_at));
+}
+
+SharedBytes EncodeLate(WallMicros now) {
+  peer::Response response;
+  response.mutable_forward_late()->set_now_us(now);
+  return EncodeResponse(response);
+}
+
 }  // namespace
 
 ForwardServer::ForwardServer(ShardContext* shard, Coordinator* coordinator)
@@ -47,7 +59,10 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
   // The answer must arrive before the forwarding node gives up.
   const TimePoint now = shard_->Now();
   const Duration margin = std::min(Duration(10'000), (deadline - now) / 10);
-  const Origin origin{deadline - margin, /*forwarded=*/true, request.forward_commands().purpose()};
+  // The deadline counts from the arrival. A write that ran after its client's timeout could undo the client's next one.
+  const WallMicros wall = shard_->TrueTime();
+  const Duration age = AgeOf(request, wall);
+  const Origin origin{deadline - margin - age, /*forwarded=*/true, request.forward_commands().purpose()};
   const uint64_t number = NumberOf(request);
   if (number == 0) {
     shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin, std::move(respond)));
@@ -62,6 +77,8 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
       return respond(EncodeFailure({Errc::kOverloaded, "overload: too many forwarded requests in progress"}));
     case ForwardedRequests::Admission::kNew: break;
   }
+  // The age may be a difference of the clocks, which must not take all the time.
+  if (age > Duration(0) && age > (deadline - now) * 3 / 4) return requests_.Finish(id, EncodeLate(wall));
   shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin,
                                       [this, id](SharedBytes answer) { requests_.Finish(id, std::move(answer)); }));
 }

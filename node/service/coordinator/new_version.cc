@@ -7,7 +7,6 @@
 #include <optional>
 #include <utility>
 
-#include "common/base/text.h"
 #include "node/core/datatype/data_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
@@ -188,13 +187,6 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
                           std::move(after));
 }
 
-// Whether no field of a hash or set is read or kept.
-bool EndsValue(const std::vector<redis::Command>& commands) {
-  if (commands.empty() || redis::ReplacesAll(commands)) return true;
-  const redis::Command& first = commands.front();
-  return !first.empty() && (SameWord(first[0], "del") || SameWord(first[0], "unlink"));
-}
-
 }  // namespace
 
 Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
@@ -223,7 +215,8 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   }
   Result<Replica::LockedState> state = co_await parts.replica->ReadLocked(key, std::move(needed), now);
   // A key that no owner has whole must not block its name.
-  if (!state && state.error().code == Errc::kCorrupt && run != nullptr && EndsValue((*run)->commands)) {
+  if (!state && state.error().code == Errc::kCorrupt && run != nullptr &&
+      ((*run)->commands.empty() || redis::EndsValue((*run)->commands))) {
     Result<Bytes> head = co_await parts.replica->ReadStored(key);
     if (head && redis::IsHead(*head)) state = Replica::LockedState{*std::move(head), true, true, redis::SomeFields()};
   }

@@ -18,6 +18,7 @@ constexpr std::string_view kDiscardedPrefix = "discarded/";
 constexpr size_t kDiscardPageItems = 1024, kDiscardPageBytes = 256u << 10;
 constexpr uint64_t kBytesOfADiscardedPage = 64u << 10;  // What it counts for the pace of background work.
 constexpr Duration kDiscardAgainAfter{5'000'000};
+constexpr Duration kMergeAwaited{30'000'000};
 
 Bytes NoteOfDiscarded(const Hash128& position) { return Bytes(kDiscardedPrefix) + ToBytes(position); }
 
@@ -55,7 +56,7 @@ Async<> DiscardedRecords::Resume() {
   }
 }
 
-Async<Result<WriteOps>> DiscardedRecords::Replace(KeyPtr key, WriteOps records) {
+Async<Result<WriteOps>> DiscardedRecords::Replace(KeyPtr key, WriteOps records, bool large_siblings) {
   Storage* storage = shard_->env.storage;
   if (!records.empty()) {
     while (left_.contains(key->position)) {
@@ -67,7 +68,11 @@ Async<Result<WriteOps>> DiscardedRecords::Replace(KeyPtr key, WriteOps records) 
   const auto page = co_await PageToDiscard(storage, key->position, HeadRecordKey(*key));
   if (!page) co_return Fail(page.error());
   if (IsLastToDiscard(*page)) co_return DeletionsOfRecords(*page);
-  Add(key->position);
+  if (large_siblings) {
+    shard_->env.scope->Spawn(AddAfterMerge(key->position));
+  } else {
+    Add(key->position);
+  }
   WriteOps ops;
   ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kElements, HeadRecordKey(*key), {}});
   ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, NoteOfDiscarded(key->position), {}});
@@ -77,6 +82,11 @@ Async<Result<WriteOps>> DiscardedRecords::Replace(KeyPtr key, WriteOps records) 
 void DiscardedRecords::Add(const Hash128& position) {
   left_[position].clear();
   if (!std::exchange(running_, true)) shard_->env.scope->Spawn(Run());
+}
+
+Async<> DiscardedRecords::AddAfterMerge(Hash128 position) {
+  co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kMergeAwaited);
+  if (!left_.contains(position)) Add(position);
 }
 
 // The keys take turns.

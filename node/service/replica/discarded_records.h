@@ -3,6 +3,9 @@
 // The write that ends the key deletes only the head of its records, without which they count for nothing, and leaves a
 // note in `meta`. The others follow page by page, each under the key's lock, and last the note. A start reads the
 // notes.
+//
+// A key that gets large siblings is one value, too, but only until a write merges them. Its records wait for that
+// write, which then stores only those that differ.
 #pragma once
 
 #include <map>
@@ -22,11 +25,12 @@ class DiscardedRecords {
   Async<> Resume();
 
   // The operations that leave exactly these records, or that lead to it if there are none. The caller holds the key's
-  // lock until they are written. New records wait for the deletion of discarded ones.
-  Async<Result<WriteOps>> Replace(KeyPtr key, WriteOps records);
+  // lock until they are written. New records wait for a deletion that has begun. `large_siblings`: what the key gets.
+  Async<Result<WriteOps>> Replace(KeyPtr key, WriteOps records, bool large_siblings);
 
  private:
   void Add(const Hash128& position);
+  Async<> AddAfterMerge(Hash128 position);
   Async<> Run();
   // The caller holds the key's lock.
   Async<Status> DeletePage(Hash128 position);

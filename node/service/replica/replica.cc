@@ -463,7 +463,8 @@ Async<Result<WriteSequence>> Replica::WriteObject(KeyPtr key, ObjectHeader heade
   StoredParts parts = PartsOf(*key, std::make_shared<const Bytes>(std::move(object)));
   WriteOps ops = ObjectOps(*key, *parts.stored);
   if (had_records || !parts.records.empty()) {
-    Result<WriteOps> records = co_await discarded_.Replace(key, std::move(parts.records));
+    const bool large_siblings = redis::HasLargeSiblings(*parts.stored);
+    Result<WriteOps> records = co_await discarded_.Replace(key, std::move(parts.records), large_siblings);
     if (!records) co_return Fail(std::move(records.error()));
     std::move(records->begin(), records->end(), std::back_inserter(ops));
   }
@@ -547,7 +548,7 @@ Async<Status> Replica::RemoveLocked(KeyPtr key, Bytes stored) {
   cache_.Forget(key->position);
   Result<WriteOps> ops;
   if (redis::IsHead(stored)) {
-    ops = co_await discarded_.Replace(key, /*records=*/{});
+    ops = co_await discarded_.Replace(key, /*records=*/{}, /*large_siblings=*/false);
   } else if (IsHeadOfRecords(stored)) {
     ops = co_await RemoveRecords(shard_->env.storage, key->position);
   }
@@ -822,7 +823,8 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
   std::vector<HintChange> changes;
   if (write.replica) ops = std::move(state.replica_ops);
   if (write.replica && state.records) {
-    Result<WriteOps> records = co_await discarded_.Replace(key, *std::move(state.records));
+    Result<WriteOps> records =
+        co_await discarded_.Replace(key, *std::move(state.records), state.replica.large_siblings);
     if (!records) {
       actors_.Invalidate(key->partition);
       co_return Fail(std::move(records.error()));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/elements.h"
 #include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {
@@ -37,6 +38,19 @@ class BusyHash : public RedisCluster {
     Must(Await(Send({fill})));
     RunFor(std::chrono::seconds(1));
     bytes_before_ = network().counts().bytes;
+    records_before_ = RecordsWritten();
+  }
+  // Both sides of a partition add fields to the filled hash.
+  void MakeSiblings() {
+    Fill();
+    CutOffOneOwner({at(0), at(1), at(2), at(3)});
+    for (const size_t side : {0, 1}) {
+      AskAt(at(side));
+      Write(1);
+      AwaitAnswers();
+    }
+    network().HealAll();
+    EXPECT_TRUE(RunUntil([&] { return StoresLargeValue(0) && StoresLargeValue(1) && StoresLargeValue(2); }));
   }
 
   // Each writer begins a write in each round, whether its last one has ended or not.
@@ -73,6 +87,12 @@ class BusyHash : public RedisCluster {
 
   // The bytes between nodes since Fill, in whole hashes. Small messages add up to a few.
   uint64_t Wholes() { return (network().counts().bytes - bytes_before_) / (kFields * kValueBytes); }
+  // Puts and deletions on all nodes since Fill.
+  uint64_t RecordsWritten() {
+    uint64_t records = 0;
+    for (size_t i = 0; i < size(); ++i) records += node(i).disk().written_ops(ColumnFamily::kElements);
+    return records - records_before_;
+  }
   size_t HintBytes() {
     size_t bytes = 0;
     for (size_t i = 0; i < size(); ++i) {
@@ -125,7 +145,7 @@ class BusyHash : public RedisCluster {
   std::optional<size_t> asked_;
   WriteOptions options_;
   std::vector<Answer<Result<CommandsReply>>> answers_;
-  uint64_t bytes_before_ = 0;
+  uint64_t bytes_before_ = 0, records_before_ = 0;
 };
 
 // Several hundred writes meet each event.
@@ -226,23 +246,45 @@ TEST(RedisLarge, AFirstOwnerThatIsCutOffLeavesTheCommandsToTheNext) {
   EXPECT_GT(WholesBesideACutOffFirstOwner("redis-cut-off-owner-runs"), 2 * kWholesMax);
 }
 
-// Both sides of a partition add fields. Then clients only read, at a node without a copy.
+TEST(RedisLarge, OwnersThatAreAllCutOffReplaceTheKey) {
+  BusyHash hash(5, 0, kNoBug);
+  hash.Fill();
+  hash.CutLink(hash.at(0), hash.at(1));
+  hash.CutLink(hash.at(0), hash.at(2));
+  hash.CutLink(hash.at(1), hash.at(2));
+  EXPECT_EQ(hash.Do(hash.at(4), "busy", {{"set", "", "small"}}), "+OK\r\n");
+}
+
+// Clients only read, at a node without a copy.
 bool DoReadsMergeSiblings(std::string_view bug) {
   BusyHash hash(5, 0, bug);
-  hash.Fill();
-  hash.CutOffOneOwner({hash.at(0), hash.at(1), hash.at(2), hash.at(3)});
-  for (const size_t side : {0, 1}) {
-    hash.AskAt(hash.at(side));
-    hash.Write(1);
-    hash.AwaitAnswers();
-  }
-  hash.network().HealAll();
-  EXPECT_TRUE(
-      hash.RunUntil([&] { return hash.StoresLargeValue(0) && hash.StoresLargeValue(1) && hash.StoresLargeValue(2); }));
+  hash.MakeSiblings();
   hash.AskAt(hash.at(4));
   hash.ReadAll();
   hash.RunFor(std::chrono::milliseconds(500));
   return !hash.StoresLargeValue(0) && !hash.StoresLargeValue(1) && !hash.StoresLargeValue(2);
+}
+
+uint64_t RecordsWrittenForSiblings(std::string_view bug) {
+  BusyHash hash(5, 0, bug);
+  hash.MakeSiblings();
+  hash.Write(1);
+  EXPECT_TRUE(hash.AllOwnersHaveAll());
+  hash.RunFor(std::chrono::minutes(1));
+  EXPECT_TRUE(hash.AllOwnersHaveAll());
+  return hash.RecordsWritten();
+}
+
+TEST(RedisLarge, TheMergeOfSiblingsWritesOnlyTheRecordsThatDiffer) {
+  EXPECT_LT(RecordsWrittenForSiblings(kNoBug), BusyHash::kFields / 2);
+  EXPECT_GT(RecordsWrittenForSiblings("redis-siblings-discard-records"), 3 * BusyHash::kFields);
+}
+
+TEST(RedisLarge, TheRecordsOfSiblingsGoIfASmallValueFollows) {
+  BusyHash hash(5, 0, kNoBug);
+  hash.MakeSiblings();
+  hash.DeleteAndCount();
+  EXPECT_TRUE(hash.RunUntil([&] { return CheckElements(hash).empty(); }));
 }
 
 TEST(RedisLarge, AReadHasLargeSiblingsMerged) {

@@ -284,6 +284,26 @@ TEST_F(LargeHash, HasOneValueIfAnotherClientWroteIt) {
   EXPECT_FALSE(HeadOf(EncodeObject(foreign)));
 }
 
+TEST_F(LargeHash, HasLargeSiblingsWhereverTheLargeOneStands) {
+  const auto beside = [](Object object, uint64_t actor, bool tombstone, Bytes value) {
+    Sibling other{.dot = {{actor}, 1}, .tombstone = tombstone, .content = {}};
+    other.content.value = std::move(value);
+    object.vclock.Add(other.dot);
+    object.siblings.insert(std::ranges::upper_bound(object.siblings, other), other);
+    return EncodeObject(object);
+  };
+  const Bytes long_text(kBytesOfOneValueMax + 1, 'v');
+  Object large;
+  RunOnWhole({{"hset", "k", "field", long_text}}, {kBegin, 2, 1u << 20}, {5}, &large);
+  EXPECT_FALSE(HasLargeSiblings(EncodeObject(large)));
+  for (const uint64_t actor : {4, 6}) {
+    EXPECT_TRUE(HasLargeSiblings(beside(large, actor, /*tombstone=*/false, "text")));
+    EXPECT_TRUE(HasLargeSiblings(beside(large, actor, /*tombstone=*/true, "")));
+    // A long string is no hash.
+    EXPECT_FALSE(HasLargeSiblings(beside(object_, actor, /*tombstone=*/false, long_text)));
+  }
+}
+
 TEST_F(LargeHash, AppendsOnlyAPatchOfTheResult) {
   Patch patch{Hash128{1, 2}, node_.stored, {{"f", "first"}}};
   EXPECT_FALSE(Append({Hash128{1, 2}, "other", {{"g", "lost"}}}, &patch));

@@ -111,7 +111,7 @@ TEST(ForwardCodec, PutRoundTrips) {
   put.options.sloppy_quorum = false;
   put.options.timeout = Duration(1234);
   put.return_object = true;
-  const auto request = ParseRequest(*EncodeForward(put, 99));
+  const auto request = ParseRequest(*EncodeForward(put, {99}));
   ASSERT_TRUE(request && request->has_forward_put());
   EXPECT_EQ(request->forward_put().request_id(), 99u);
   const auto decoded = DecodeForward(request->forward_put());
@@ -132,7 +132,7 @@ TEST(ForwardCodec, RejectsUnknownConditionsAndMalformedContents) {
   peer::ForwardPut put;
   put.set_content("junk");
   EXPECT_FALSE(DecodeForward(put).has_value());
-  const auto request = ParseRequest(*EncodeForward(PutRequest{}, 1));
+  const auto request = ParseRequest(*EncodeForward(PutRequest{}, {1}));
   put = request->forward_put();
   EXPECT_TRUE(DecodeForward(put).has_value());
   put.set_condition(200);
