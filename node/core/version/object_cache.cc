@@ -1,5 +1,6 @@
 #include "node/core/version/object_cache.h"
 
+#include <algorithm>
 #include <bit>
 #include <limits>
 #include <utility>
@@ -32,14 +33,25 @@ std::optional<size_t> ObjectCache::Find(const Hash128& position) const {
   return std::nullopt;
 }
 
+const CachedState* ObjectCache::FindWide(const Hash128& position) const {
+  const auto found = std::ranges::find(wide_, position, &std::pair<Hash128, CachedState>::first);
+  return found == wide_.end() ? nullptr : &found->second;
+}
+
+void ObjectCache::ForgetWide(const Hash128& position) {
+  std::erase_if(wide_, [&](const auto& wide) { return wide.first == position; });
+}
+
 std::optional<CachedState> ObjectCache::Lookup(const Hash128& position) const {
-  const std::optional<size_t> found = Find(position);
-  return found ? std::optional(Unpack(entries_[*found])) : std::nullopt;
+  if (const std::optional<size_t> found = Find(position)) return Unpack(entries_[*found]);
+  const CachedState* wide = FindWide(position);
+  return wide == nullptr ? std::nullopt : std::optional(*wide);
 }
 
 bool ObjectCache::Has(const Hash128& position, const Hash128& digest) const {
-  const std::optional<size_t> found = Find(position);
-  return found && entries_[*found].digest == digest;
+  if (const std::optional<size_t> found = Find(position)) return entries_[*found].digest == digest;
+  const CachedState* wide = FindWide(position);
+  return wide != nullptr && wide->digest == digest;
 }
 
 std::optional<ObjectCache::Found> ObjectCache::Read(const Hash128& position) {
@@ -54,7 +66,14 @@ std::optional<ObjectCache::Found> ObjectCache::Read(const Hash128& position) {
 void ObjectCache::Store(const Hash128& position, const CachedState& state, EncodedObject object) {
   if (entries_.empty()) return;
   std::optional<Entry> packed = Pack(position, state);
-  if (!packed) return Forget(position);
+  if (!packed) {
+    Forget(position);
+    if (!state.large_siblings) return;
+    if (wide_.size() == kWideMax) wide_.erase(wide_.begin());
+    wide_.emplace_back(position, state);
+    return;
+  }
+  ForgetWide(position);
   Entry& younger = entries_[SetOf(position)];
   Entry& older = entries_[SetOf(position) + 1];
   const bool pushes = !Holds(younger, position) && younger.kind != Kind::kFree;
@@ -71,6 +90,7 @@ void ObjectCache::Store(const Hash128& position, const CachedState& state, Encod
 }
 
 void ObjectCache::Forget(const Hash128& position) {
+  ForgetWide(position);
   const std::optional<size_t> found = Find(position);
   if (!found) return;
   DropObject(entries_[*found]);

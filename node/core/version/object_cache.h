@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/base/hash.h"
@@ -33,6 +34,7 @@ using EncodedObject = std::shared_ptr<const Bytes>;
 class ObjectCache {
  public:
   static constexpr size_t kActorsMax = 4;
+  static constexpr size_t kWideMax = 64;
   static constexpr size_t kEntryBytes = 112;  // Without the object.
 
   // `entries` is rounded up to a power of two. With less than two entries nothing is cached. `bytes_max`: of whole
@@ -50,6 +52,7 @@ class ObjectCache {
 
   // `object`: nullptr if only the header is to be kept. Forgets the key instead if it is a counter or set, has both a
   // vector and a timestamp, or if its vector has more than kActorsMax entries or a counter of more than 32 bits.
+  // The headers of up to kWideMax keys with large siblings are kept with any vector: to read one costs megabytes.
   void Store(const Hash128& position, const CachedState& state, EncodedObject object);
   void Forget(const Hash128& position);
 
@@ -82,10 +85,13 @@ class ObjectCache {
     return entry.kind != Kind::kFree && entry.position == position;
   }
   std::optional<size_t> Find(const Hash128& position) const;
+  const CachedState* FindWide(const Hash128& position) const;
+  void ForgetWide(const Hash128& position);
   void DropObject(Entry& entry);
   void MakeRoom();
 
   std::vector<Entry> entries_;
+  std::vector<std::pair<Hash128, CachedState>> wide_;  // Those that fit no Entry; the oldest comes first.
   uint64_t mask_ = 0;
   size_t bytes_max_;
   size_t bytes_ = 0;  // Memory of whole objects.

@@ -387,9 +387,13 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   if (!header) co_return Fail(std::move(header.error()));
   Result<Admission> admitted = co_await Admit(key, reap_generation, Writes::kObject);
   if (!admitted) co_return Fail(std::move(admitted.error()));
-  const Result<Bytes> stored = co_await ReadStored(key);
+  // No patch applies to siblings, so their header is enough.
+  const std::optional<CachedState> cached = cache_.Lookup(key->position);
+  const bool siblings = cached && cached->large_siblings;
+  Result<Bytes> stored;
+  if (!siblings) stored = co_await ReadStored(key);
   if (!stored) co_return Fail(stored.error());
-  const Result<ObjectHeader> known = DecodeObjectHeader(*stored);
+  const Result<ObjectHeader> known = siblings ? cached->header : DecodeObjectHeader(*stored);
   if (!known || !Dominates(*known, *header)) {
     const bool has_base = redis::IsHead(*stored) && DigestOf(*stored) == decoded->before;
     const Result<Object> head = redis::DecodeHead(decoded->head);

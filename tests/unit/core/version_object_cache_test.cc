@@ -119,6 +119,24 @@ TEST(ObjectCache, ForgetsAKeyWhoseNewStateDoesNotFit) {
   }
 }
 
+TEST(ObjectCache, KeepsTheHeadersOfTheLastLargeSiblingsWithAnyVector) {
+  ObjectCache cache(8, 0);
+  const CachedState narrow{ClockOf({{{1}, 1}}), {5, 5}};
+  CachedState wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}};
+  wide.large_siblings = true;
+  cache.Store({0, 0}, narrow, nullptr);
+  for (uint64_t i = 0; i < ObjectCache::kWideMax; ++i) cache.Store({i, 0}, wide, nullptr);
+  EXPECT_EQ(cache.Lookup({0, 0}), wide);
+  EXPECT_TRUE(cache.Has({0, 0}, wide.digest));
+  cache.Store({0, 1}, wide, nullptr);
+  EXPECT_EQ(cache.Lookup({0, 0}), std::nullopt);
+  cache.Forget({1, 0});
+  EXPECT_EQ(cache.Lookup({1, 0}), std::nullopt);
+  // The earlier state does not return when others push the later one out.
+  for (const uint64_t high : {2, 100, 101}) cache.Store({high, 0}, narrow, nullptr);
+  EXPECT_EQ(cache.Lookup({2, 0}), std::nullopt);
+}
+
 TEST(ObjectCache, KeepsOneEntryPerKey) {
   ObjectCache cache(2, 0);
   const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};
