@@ -19,7 +19,6 @@ constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
 constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
-constexpr size_t kUsersOfASearchedCursor = 1000;
 // A draw takes as long as this many fields do if all are read.
 constexpr uint64_t kFieldsOfADraw = 32, kDrawsOfAnyKey = 16;
 
@@ -161,11 +160,16 @@ Async<Result<bool>> FieldPlaces::Draw(KeyPtr key, Spans* spans, const redis::Fie
 
 Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
   if (cursor == 0) co_return Bytes();
-  if (const auto known = cursors_.find({key->position, cursor}); known != cursors_.end()) {
-    if (--known->second.users > 0) co_return known->second.name;
-    cursor_bytes_ -= kBytesOfAMapEntry + known->second.name.size();
-    co_return std::move(cursors_.extract(known).mapped().name);
+  if (const auto given = given_.all.find({key->position, cursor}); given != given_.all.end()) {
+    Bytes name = given->second.name;
+    if (--given->second.users == 0) {
+      given_.bytes -= kBytesOfAMapEntry + name.size();
+      given_.all.erase(given);
+    }
+    used_.Keep(key->position, name);
+    co_return name;
   }
+  if (const auto used = used_.all.find({key->position, cursor}); used != used_.all.end()) co_return used->second.name;
   // The second cursor of a scan is near the beginning, and may be from another node.
   size_t items = kSpanFields;
   for (Bytes begin = RecordKey(*key, "");; items = std::min(2 * items, kFieldsAtOnce)) {
@@ -175,8 +179,7 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
     for (const KeyValue& record : *page) {
       if (redis::CursorOfField(NameInRecord(record.key)) != cursor) continue;
       Bytes name(NameInRecord(record.key));
-      // For a client that sends it again.
-      KeepCursor(key->position, name, kUsersOfASearchedCursor);
+      used_.Keep(key->position, name);
       co_return name;
     }
     if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Bytes();
@@ -184,17 +187,14 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
   }
 }
 
-void FieldPlaces::KeepCursor(const Hash128& position, const Bytes& name, size_t users) {
-  const size_t bytes = kBytesOfAMapEntry + name.size();
-  if (bytes > kCursorMemoryBytesMax) return;
-  // Most are of scans that were given up.
-  if (cursor_bytes_ + bytes > kCursorMemoryBytesMax) {
-    cursors_.clear();
-    cursor_bytes_ = 0;
-  }
-  const auto [cursor, is_new] = cursors_.try_emplace({position, redis::CursorOfField(name)}, Cursor{name});
-  cursor->second.users += users;
-  if (is_new) cursor_bytes_ += bytes;
+void FieldPlaces::Cursors::Keep(const Hash128& position, const Bytes& name) {
+  const size_t more = kBytesOfAMapEntry + name.size();
+  if (more > kCursorMemoryBytesMax) return;
+  // Most are of scans that have gone on, or were given up.
+  if (bytes + more > kCursorMemoryBytesMax) *this = {};
+  const auto [cursor, is_new] = all.try_emplace({position, redis::CursorOfField(name)}, Cursor{name});
+  ++cursor->second.users;
+  if (is_new) bytes += more;
 }
 
 Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some) {
@@ -217,7 +217,7 @@ Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted
   if (!next) co_return Fail(next.error());
   if (next->empty()) co_return Status{};
   some->page->next = NameInRecord(next->front().key);
-  KeepCursor(key->position, *some->page->next, /*users=*/1);
+  given_.Keep(key->position, *some->page->next);
   co_return Status{};
 }
 

@@ -5,7 +5,8 @@
 // So all fields have the same chance, and deleted records are passed only within one span. A key begins as one span,
 // which the draws divide as they read it: together they read the key once.
 //
-// For pages, memory has the names for the cursors that it has given. Any other cursor is searched for, page by page.
+// For pages, memory has the names for the cursors that it has given, and apart from them for those that were used last,
+// since a read may be repeated. Any other cursor is searched for, page by page.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +54,13 @@ class FieldPlaces {
     Bytes name;
     size_t users = 0;  // Scans that have got it, and have not come back with it.
   };
+  struct Cursors {
+    std::map<std::pair<Hash128, uint64_t>, Cursor> all;
+    size_t bytes = 0;
+
+    // Forgets all others if there is no room.
+    void Keep(const Hash128& position, const Bytes& name);
+  };
 
   Spans TakeSpans(const Hash128& position, uint64_t count);
   void KeepSpans(const Hash128& position, Spans spans);
@@ -62,14 +70,12 @@ class FieldPlaces {
 
   // The name to go on with.
   Async<Result<Bytes>> FindCursor(KeyPtr key, uint64_t cursor);
-  void KeepCursor(const Hash128& position, const Bytes& name, size_t users);
   Async<Status> ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
 
   ShardContext* shard_;
   std::map<Hash128, Spans> spans_;
   size_t span_bytes_ = 0;
-  std::map<std::pair<Hash128, uint64_t>, Cursor> cursors_;
-  size_t cursor_bytes_ = 0;
+  Cursors given_, used_;
 };
 
 }  // namespace dynamo
