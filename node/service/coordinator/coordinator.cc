@@ -114,11 +114,11 @@ Async<Result<peer::Response>> ForwardWrite(DataPath parts, NodeId to, const Requ
                                            peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN) {
   ShardContext& shard = *parts.shard;
   shard.metrics->forwards.Add();
-  for (WallMicros now = shard.TrueTime();;) {
-    SharedBytes body = EncodeForward(*request, {shard.env.random->rng().Next(), now, purpose});
-    Result<peer::Response> response = co_await parts.peers->Ask(to, std::move(body), deadline);
+  for (Forwarding attempt{.sent_at = shard.TrueTime(), .purpose = purpose};; attempt.by_receivers_clock = true) {
+    attempt.request_id = shard.env.random->rng().Next();
+    Result<peer::Response> response = co_await parts.peers->Ask(to, EncodeForward(*request, attempt), deadline);
     if (!response || !response->has_forward_late()) co_return response;
-    now = response->forward_late().now_us();
+    attempt.sent_at = response->forward_late().now_us();
   }
 }
 

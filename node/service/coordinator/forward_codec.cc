@@ -107,6 +107,7 @@ SharedBytes BodyOfForward(Message forward, const Forwarding& forwarding) {
   peer::Request request;
   Wrap(&forward, &request);
   request.set_sent_at_us(forwarding.sent_at);
+  request.set_by_receivers_clock(forwarding.by_receivers_clock);
   return EncodeRequest(request);
 }
 

@@ -15,6 +15,7 @@ struct Forwarding {
   uint64_t request_id = 0;  // 0: the request may run twice.
   WallMicros sent_at = 0;   // 0: the request may run late.
   peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
+  bool by_receivers_clock = false;  // Of `sent_at`.
 };
 
 SharedBytes EncodeForward(const PutRequest& request, Forwarding forwarding);

@@ -77,8 +77,9 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
       return respond(EncodeFailure({Errc::kOverloaded, "overload: too many forwarded requests in progress"}));
     case ForwardedRequests::Admission::kNew: break;
   }
-  // The age may be a difference of the clocks, which must not take all the time.
-  if (age > Duration(0) && age > (deadline - now) * 3 / 4) return requests_.Finish(id, EncodeLate(wall));
+  // The age may be a difference of the clocks, which must take little of the write's time.
+  const Duration age_max = request.by_receivers_clock() ? (deadline - now) * 3 / 4 : (deadline - now) / 10;
+  if (age > Duration(0) && age > age_max) return requests_.Finish(id, EncodeLate(wall));
   shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin,
                                       [this, id](SharedBytes answer) { requests_.Finish(id, std::move(answer)); }));
 }

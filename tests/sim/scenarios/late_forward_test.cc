@@ -48,6 +48,22 @@ TEST(LateForward, AWriteRunsOnceIfItsClientStillWaits) {
   EXPECT_EQ(cluster.Do(walk[4], kKeyName, {{"get", ""}}), "$1\r\n1\r\n");
 }
 
+TEST(LateForward, AClockThatIsAheadLeavesAWriteItsTime) {
+  RedisCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  const Duration timeout = ServiceConfig().request_timeout;
+  cluster.node(walk[0]).SetSkew(timeout * 7 / 10);
+  for (size_t i = 1; i < 4; ++i) cluster.node(walk[i]).Pause();
+  const auto answer = cluster.Begin(cluster.Send(walk[4], kKeyName, {{"set", "", "v"}}));
+  // The forwarding node is the last one that could store a copy.
+  cluster.RunFor(timeout / 100);
+  cluster.node(walk[4]).Pause();
+  cluster.RunFor(timeout * 4 / 10);
+  for (size_t i = 1; i < 5; ++i) cluster.node(walk[i]).Resume();
+  ASSERT_TRUE(cluster.RunUntil([&] { return answer->has_value(); }));
+  EXPECT_EQ(Must(answer->value()).replies.at(0), redis::Reply::Ok());
+}
+
 TEST(LateForward, NoClockOfTheForwardingNodeFailsAWrite) {
   RedisCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
