@@ -37,10 +37,12 @@ HttpResponse Resources() {
 }
 
 // The body is exactly "OK", without a newline, since clients compare it.
-// An import judges by this date which keys have expired.
+// An import judges by the node's time which keys have expired. A proxy may replace the header Date.
 HttpResponse Ping(const ApiEnv& env) {
   HttpResponse response = TextResponse(HttpStatus::ok, "OK");
-  if (env.redis != nullptr) response.set(boost::beast::http::field::date, HttpDate(env.redis->TrueTime()));
+  if (env.redis != nullptr) {
+    for (const char* name : {"Date", "X-Dynamo-Date"}) response.set(name, HttpDate(env.redis->TrueTime()));
+  }
   response.body() = "OK";
   return response;
 }

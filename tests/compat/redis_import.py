@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import urllib.parse
 import urllib.request
 from collections.abc import Sequence
@@ -78,10 +79,10 @@ class Trial:
 
     def put(self, name: str) -> str:
         """Returns the messages."""
-        return self._cluster.ctl("put", name, "v", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").stderr
+        return self.ctl("put", name, "v").stderr
 
-    def show(self, *command: str) -> str:
-        return self._cluster.ctl(*command, "--type", "redis", "--http", f"{ADDRESSES[0]}:{HTTP_PORT}").stdout
+    def ctl(self, *command: str) -> subprocess.CompletedProcess[str]:
+        return self._cluster.ctl(*command, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
 
     def run(self, url: str, options: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
         target = [] if "--http" in options else ["--http", f"{ADDRESSES[0]}:{HTTP_PORT}"]
@@ -194,6 +195,22 @@ def a_balancer_before_two_replicas(trial: Trial) -> None:
         trial.expect("a balancer before two replicas", 1, "Imported 1 objects; 1 failed", "not connected to its master", url=FROM_STAND_IN)
 
 
+def a_write_that_is_held_up(trial: Trial) -> None:
+    trial.redis.call(b"SET", b"one", b"1", b"EX", b"5000")
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], lambda command: time.sleep(3 if command[0] == b"SET" else 0)):
+        trial.expect("a write that is held up", 0, "Imported 1 objects", options=TO_STAND_IN)
+    late = trial.ours.call(b"PEXPIRETIME", b"one") - trial.redis.call(b"PEXPIRETIME", b"one")
+    check("has the expiry of the source", abs(late) < 2000, True)
+
+
+def a_node_of_a_redis_cluster(trial: Trial) -> None:
+    trial.redis.call(b"SET", b"one", b"1")
+    info = b"# Cluster\r\ncluster_enabled:1\r\n"
+    reply = b"$%d\r\n%s" % (len(info), info)
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: reply if command == [b"INFO", b"cluster"] else None):
+        trial.expect("a node of a Redis Cluster", 0, "Imported 1 objects", "import each primary", url=FROM_STAND_IN)
+
+
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
@@ -226,14 +243,17 @@ def an_object_without_a_position(trial: Trial) -> None:
         listed = json.load(page)["keys"]
     replies = trial.ours.run([[b"KEYS", b"*"], [b"DBSIZE"]])
     check("an object without a position is no key", (replies, listed), ([[b"one"], 1], ["one"]))
-    shown = [trial.show("keys", "0"), trial.show("count", "0"), trial.show("count", "%000")]
+    shown = [trial.ctl(*command, "--type", "redis").stdout for command in (("keys", "0"), ("count", "0"), ("count", "%000"))]
     check("dynamoctl counts it only as an object", shown, ["one\n", "1\n", "2\n"])
     urllib.request.urlopen(urllib.request.Request(url, method="DELETE")).close()
 
 
 def a_put_into_no_database(trial: Trial) -> None:
-    warned = ["Redis clients cannot read" in trial.put(f"redis/{bucket}/k") for bucket in ("15", "16", "00")]
-    check("a put into no database warns", warned, [False, True, True])
+    warned = ["Redis clients cannot read" in trial.put(f"redis/{bucket}/k") for bucket in ("15", "16", "00", "db0")]
+    check("a put into no database warns", warned, [False, True, True, True])
+    whole = ("--type", "redis", "--bucket", "db0")
+    commands = [("delete", "redis/db0/k"), ("export", *whole), ("delete", *whole, "--yes")]
+    check("so do export and delete", ["cannot read the bucket db0" in trial.ctl(*command).stderr for command in commands], [True] * 3)
     rows = trial.folder / "rows.csv"
     rows.write_text("id,v\nc,x\n")
     into = ("--key", "id", "--into", "redis/16")
@@ -424,7 +444,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
-CASES += [a_replica_without_its_master, a_balancer_before_two_replicas]
+CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database]
 

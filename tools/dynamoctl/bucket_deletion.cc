@@ -32,6 +32,7 @@ struct Deleted {
 }  // namespace
 
 Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
+  WarnOfNoDatabase(settings, deletion.type, deletion.bucket);
   ObjectClient client(settings.http);
   const std::string bucket = redis::StoredBucketName(deletion.type, deletion.bucket);
   const auto ambiguous = HidesOrdinaryBucket(client, deletion.type, deletion.bucket);

@@ -21,6 +21,7 @@
 #include "tools/dynamoctl/output_file.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
+#include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
 #include "tools/dynamoctl/store_reader.h"
 
@@ -163,6 +164,7 @@ Status ExportTo(const Settings& settings, const ExportArguments& arguments, cons
 Status Export(const Settings& settings, const ExportArguments& arguments) {
   const auto selection = SelectionOf(settings, arguments);
   if (!selection) return Fail(selection.error());
+  WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
   ExportEnd end;
   if (arguments.file == "-" || IsStandardOutput(arguments.file)) {
     return ExportTo(settings, arguments, *selection, *settings.out, &end);

@@ -156,7 +156,7 @@ Result<Duration> ObjectClient::ClockAhead() {
   const auto reply = Check(Send({"GET", "/ping", {}, ""}), {200});
   if (!reply) return Fail(reply.error());
   const WallMicros after = WallTimeHere();
-  const std::optional<WallMicros> date = ParseHttpDate(reply->header("Date"));
+  const std::optional<WallMicros> date = ParseHttpDate(reply->header("X-Dynamo-Date"));
   if (!date || (*date <= after && *date + kPrecisionOfADate >= before)) return Duration(0);
   return Duration(static_cast<int64_t>(*date + kPrecisionOfADate / 2) - static_cast<int64_t>(after));
 }

@@ -101,6 +101,7 @@ Status Delete(const Settings& settings, const ObjectArguments& arguments) {
   if (!name) return Fail(name.error());
   Status done = ObjectClient(settings.http).Delete(StoredName(*name), arguments.context, arguments.query);
   if (!done) return done;
+  WarnOfNoDatabase(settings, name->type, name->bucket);
   *settings.out << (settings.json() ? R"({"deleted":true})" : "deleted") << '\n';
   return {};
 }

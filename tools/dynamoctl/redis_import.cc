@@ -81,6 +81,7 @@ class RedisImporter {
   Status Copy() {
     if (Status ready = CheckTarget(); !ready) return ready;
     if (Status reached = CheckSource(); !reached) return reached;
+    if (Status asked = WarnOfCluster(); !asked) return asked;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
@@ -141,7 +142,9 @@ class RedisImporter {
                   fmt::format("{}: {}", import_.target.server.host, Unexpected("EXISTS", *reply)));
     }
     const bool silent = reply.error().message.starts_with("no response");
-    return Fail(reply.error().code, reply.error().message + (silent ? " with --redis-port" : ""));
+    if (silent) return Fail(reply.error().code, reply.error().message + " with --redis-port");
+    const bool of_key = reply.error().message.find("redis/") != std::string::npos;
+    return Fail(reply.error().code, (of_key ? "a trial read of the store has failed: " : "") + reply.error().message);
   }
 
   // The source often has the usual port on the node's machine. No node has a run_id, or refuses INFO.
@@ -163,6 +166,14 @@ class RedisImporter {
       checked.error().message += "; if it asks for a client certificate, give --source-tls-cert and --source-tls-key";
     }
     return checked;
+  }
+
+  Status WarnOfCluster() {
+    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "cluster"});
+    if (!info) return Fail(info.error());
+    if (FieldOfInfo(info->text, "cluster_enabled") == "1")
+      Report("dynamoctl: the source is one node of a Redis Cluster, and has only its own keys: import each primary");
+    return {};
   }
 
   // Also reports what the copiers' connections have found, once.

@@ -362,6 +362,7 @@ void KeyCopier::CompareWith(std::optional<bool> same_value, const RedisReply& va
 Status KeyCopier::WriteSmall(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> writes;
   std::vector<ImportedKey*> small;
+  const auto began = ImportNow();
   for (ImportedKey* key : keys) {
     if (key->lacks != ImportedKey::Lacks::kAll || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
     key->NoteSent();
@@ -370,7 +371,15 @@ Status KeyCopier::WriteSmall(const std::vector<ImportedKey*>& keys) {
   }
   const auto replies = target_.Run(database_, writes);
   if (!replies) return Fail(replies.error());
-  for (size_t i = 0; i < small.size(); ++i) EndByReply((*replies)[i], small[i]);
+  // A time to live counts from when the node runs the write.
+  const bool held_up = (ImportNow() - began).count() > kSameExpiryMs;
+  for (size_t i = 0; i < small.size(); ++i) {
+    if (held_up && small[i]->expiry && (*replies)[i].kind == RedisReply::Kind::kText) {
+      small[i]->lacks = ImportedKey::Lacks::kExpiry;
+    } else {
+      EndByReply((*replies)[i], small[i]);
+    }
+  }
   return {};
 }
 

@@ -96,10 +96,10 @@ void PrintRedisText(std::ostream& out, const json::value& key) {
 }  // namespace
 
 void WarnOfNoDatabase(const Settings& settings, std::string_view type, std::string_view bucket) {
-  const bool is_number = !bucket.empty() && bucket.find_first_not_of("0123456789") == std::string_view::npos;
-  if (type != redis::kBucketType || !is_number || redis::DatabaseNamed(type, bucket)) return;
+  if (type != redis::kBucketType || bucket.empty() || bucket.starts_with('%') || redis::DatabaseNamed(type, bucket))
+    return;
   *settings.err << fmt::format("dynamoctl: Redis clients cannot read the bucket {}: their databases are 0 to 15\n",
-                               bucket);
+                               LineText(bucket));
 }
 
 ObjectName StoredName(const ObjectName& given) {

@@ -19,7 +19,7 @@ namespace dynamo::ctl {
 inline constexpr std::string_view kTypeOfRedisValues = "application/octet-stream";
 
 ObjectName StoredName(const ObjectName& given);
-// For writes to a bucket of the type redis that is a number, but no database.
+// For a given bucket of the type redis that is neither a database nor a stored name.
 void WarnOfNoDatabase(const Settings& settings, std::string_view type, std::string_view bucket);
 ObjectName GivenName(const ObjectName& stored);
 

@@ -27,8 +27,8 @@ void AppendEscaped(std::string_view part, bool escape_slash, std::string* out) {
       FindInvalidUtf8(part) == std::string_view::npos && std::ranges::adjacent_find(part, is_control) == part.end();
   for (const char c : part) {
     const bool printable = (c >= ' ' && c <= '~') || (is_text && static_cast<uint8_t>(c) >= 0x80);
-    if (printable && c != '\\' && !(escape_slash && c == '/')) {
-      *out += c;
+    if (printable && !(escape_slash && c == '/')) {
+      out->append(c == '\\' ? 2 : 1, c);
     } else {
       *out += "\\x" + ToHex(std::string_view(&c, 1));
     }

@@ -15,7 +15,8 @@ using http::verb;
 
 TEST_F(HttpApiTest, ServesPingResourcesAndStats) {
   EXPECT_EQ(Ask(verb::get, "/ping").body(), "OK");
-  EXPECT_EQ(Ask(verb::get, "/ping")["Date"], "Tue, 14 Nov 2023 22:13:20 GMT") << "the time of Redis commands";
+  for (const char* name : {"Date", "X-Dynamo-Date"})
+    EXPECT_EQ(Ask(verb::get, "/ping")[name], "Tue, 14 Nov 2023 22:13:20 GMT") << "the time of Redis commands";
   EXPECT_NE(Ask(verb::get, "/").body().find("riak_kv_wm_buckets"), std::string::npos);
   metrics_.counter("dynamo_gets_total", "Gets.").Add(3);
   metrics_.counter("dynamo_auth_failures_total", "", ApiLabels("pb")).Add(4);

@@ -71,7 +71,7 @@ TEST(ObjectKey, TextIsUnambiguous) {
   EXPECT_EQ(ToString(ObjectKey{"t", "b", "a/../b"}), "t/b/a/../b");
   EXPECT_EQ(ToString(ObjectKey{"t", "Köln", "\xc2\x9b"}), "t/Köln/\\xc2\\x9b");
   EXPECT_EQ(ToString(ObjectKey{"t", "x/y", std::string("n\0\xff", 3)}), "t/x\\x2fy/n\\x00\\xff");
-  EXPECT_EQ(ToString(ObjectKey{"t", "b", "\\x00"}), "t/b/\\x5cx00");
+  EXPECT_EQ(ToString(ObjectKey{"t", "b", "\\x00"}), "t/b/\\\\x00");
 }
 
 }  // namespace

@@ -238,7 +238,8 @@ TEST(RedisKeyBeyondTheLimitOfAProxy, IsRefusedWithTheProxysStatus) {
 TEST(RedisKeyOfAnExport, HasExpiredByTheClockOfTheNode) {
   ScriptedNode node;
   node.server.Get("/ping|/types/redis/props", [](const httplib::Request&, httplib::Response& answer) {
-    answer.set_header("Date", "Tue, 01 Jan 2222 00:00:00 GMT");
+    answer.set_header("Date", "Tue, 14 Nov 2023 22:13:20 GMT");
+    answer.set_header("X-Dynamo-Date", "Tue, 01 Jan 2222 00:00:00 GMT");
     answer.set_content(R"({"props":{"allow_mult":true}})", "application/json");
   });
   const Outcome imported = Ctl({"--http", node.endpoint(), "import", "-", "--existing", "replace"},
