@@ -64,7 +64,7 @@ void RedisClient::Reset() {
   database = 0;
   name.clear();
   user.reset();
-  watched.reset();
+  Unwatch();
 }
 
 }  // namespace dynamo

@@ -66,6 +66,10 @@ struct RedisClient {
   Async<> RestAfterScript(TimePoint began) const;
   // 0: the command has changed nothing, so that an earlier write stays the last one.
   void OnWrite(uint32_t stored_copies) { copies = stored_copies == 0 ? copies : stored_copies; }
+  void Unwatch() {
+    watched.reset();
+    failed_watch.reset();
+  }
   // As for a new connection.
   void Reset();
 
@@ -80,6 +84,8 @@ struct RedisClient {
   std::string name;
   std::optional<UserIdentity> user;
   std::optional<WatchedKey> watched;
+  // The error of a WATCH. Some libraries ignore it, so EXEC must not run without the guard.
+  std::optional<redis::Reply> failed_watch;
   uint32_t copies = 0;  // Of the last write.
   bool ended = false;   // No further command is answered.
 };

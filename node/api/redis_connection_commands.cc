@@ -86,7 +86,7 @@ Async<Reply> Hello(RedisClient* client, redis::Command command) {
     } else if (SameWord(command[at], "setname") && at + 1 < command.size()) {
       name = at + 1;
     } else {
-      co_return Reply::Error(fmt::format("ERR Syntax error in HELLO option '{}'", command[at]));
+      co_return Reply::Error(fmt::format("ERR Syntax error in HELLO option '{}'", command[at].substr(0, 128)));
     }
   }
   if (login != 0) {
@@ -137,10 +137,12 @@ Async<Reply> Watch(RedisClient* client, redis::Command command) {
   const RedisKeyspace::Key key{client->database, command[1]};
   const auto is_other = [&](const std::string& name) { return name != key.name; };
   if (std::any_of(command.begin() + 2, command.end(), is_other) || (client->watched && client->watched->key != key)) {
-    co_return Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md");
+    client->failed_watch = Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md");
+    co_return *client->failed_watch;
   }
   if (client->watched) co_return Reply::Ok();
   Reply version = co_await client->keys.RunOne(key, {std::string(redis::kVersionCommand), ""});
+  client->failed_watch = version.is_error() ? std::optional(version) : std::nullopt;
   if (version.is_error()) co_return version;
   client->watched = {key, std::move(version).TakeText()};
   co_return Reply::Ok();

@@ -176,7 +176,8 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
 //
 // Of a set that changes all the time, the members that were copied are removed, and later ones stay, as if they had
 // followed the command. A field or string that was changed since contains what was copied, so it has to move as a
-// whole. RENAMENX must not write its target twice, since others may have written it in between.
+// whole. So has a set with an expiry, since only the writers of later members know whether these are to expire.
+// RENAMENX must not write its target twice, since others may have written it in between.
 Async<Reply> Rename(RedisClient* client, redis::Command command) {
   constexpr std::string_view kBothThere = "the value was copied, but both keys are there";
   const bool replace = SameWord(command[0], "rename");
@@ -196,7 +197,7 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
     if (removed.is_error()) co_return AfterPartialEffect(removed, kBothThere);
     if (removed == Reply::Ok()) co_return done;
     if (replace && tries < kExactRenameTries) continue;
-    if (replace && !source->is_set) co_return co_await MoveBusySource(client, from, to);
+    if (replace && (!source->is_set || source->expires_at != 0)) co_return co_await MoveBusySource(client, from, to);
     const Reply rest = co_await client->keys.RunOne(from, {std::string(redis::kRemoveMarkedCommand), "", source->mark});
     co_return rest.is_error() ? AfterPartialEffect(rest, kBothThere) : done;
   }

@@ -200,7 +200,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
     case SessionCommand::kWait: co_return command::Wait(*client, words);
     case SessionCommand::kWatch: co_return co_await command::Watch(client, std::move(words));
     case SessionCommand::kQuit: client->ended = true; break;
-    case SessionCommand::kUnwatch: client->watched.reset(); break;
+    case SessionCommand::kUnwatch: client->Unwatch(); break;
     case SessionCommand::kDiscard:
     case SessionCommand::kExec:
     case SessionCommand::kMulti:

@@ -18,10 +18,20 @@ constexpr size_t kCommandsAtATime = 1024;
 constexpr Duration kTurn{2'000};
 // Of one step of a pipeline: its replies are built at once.
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
+// A transaction runs to its end, and holds its memory, also when its client has gone.
+constexpr ptrdiff_t kListingsOfATransactionMax = 100;
+// After so many other clients get their turn.
+constexpr size_t kEmptyCommandsAtATime = 10'000;
 // Before a client is authenticated, as in Redis.
 constexpr RespReader::Limits kUnauthenticated{.words_max = 10, .word_bytes_max = 16u << 10};
 
 bool HasOneKey(const RedisRequest& request) { return RunsOnKeys(request) && request.keys.size() == 1; }
+
+bool ListsADatabase(const RedisRequest& request) {
+  using enum redis::SessionCommand;
+  const auto is = [&](redis::SessionCommand command) { return request.type->Is(command); };
+  return !request.reply && (is(kDbSize) || is(kKeys) || is(kFlushDb) || is(kFlushAll));
+}
 
 // Whether the request of a pipeline takes effect together with these. A script, or a command that reads all fields,
 // may take the whole work of a step.
@@ -105,9 +115,10 @@ void RedisSession::Receive(std::string_view bytes) {
 
 // ---- Commands
 
-std::optional<RedisRequest> RedisSession::Next() {
+std::optional<RedisRequest> RedisSession::Next(bool* interrupted) {
   const auto last = [](redis::Reply error) { return RedisRequest{.words = {}, .reply = std::move(error)}; };
-  for (;;) {
+  *interrupted = false;
+  for (size_t skipped = 0; skipped < kEmptyCommandsAtATime; ++skipped) {
     const RespReader::Limits usual{.word_bytes_max = client_.env->limits.object_bytes_max};
     auto next = reader_.Next(client_.authenticated() ? usual : kUnauthenticated);
     if (!next) return last(redis::Reply::Error("ERR " + next.error().message));
@@ -121,6 +132,8 @@ std::optional<RedisRequest> RedisSession::Next() {
     }
     return CheckRedisRequest(client_, std::move(words), transaction_ ? transaction_->database : client_.database);
   }
+  *interrupted = true;
+  return std::nullopt;
 }
 
 Async<Bytes> RedisSession::Answer() {
@@ -137,7 +150,12 @@ Async<Bytes> RedisSession::Answer() {
       co_await client_.env->scope->Yield();
       turn_ends = client_.env->clock->Now() + kTurn;
     }
-    std::optional<RedisRequest> request = alone ? std::optional(std::move(postponed_.front())) : Next();
+    bool interrupted = false;
+    std::optional<RedisRequest> request = alone ? std::optional(std::move(postponed_.front())) : Next(&interrupted);
+    while (interrupted) {
+      co_await client_.env->scope->Yield();
+      request = Next(&interrupted);
+    }
     if (!request) break;
     if (alone) {
       postponed_.pop_front();
@@ -253,7 +271,7 @@ Async<std::optional<redis::Reply>> RedisSession::Control(const redis::CommandTyp
     case redis::SessionCommand::kDiscard:
       if (!transaction_) co_return Reply::Error("ERR DISCARD without MULTI");
       transaction_.reset();
-      client_.watched.reset();
+      client_.Unwatch();
       co_return Reply::Ok();
     case redis::SessionCommand::kWatch:
       if (transaction_) co_return Reply::Error("ERR WATCH inside MULTI is not allowed");
@@ -268,9 +286,18 @@ Async<std::optional<redis::Reply>> RedisSession::Control(const redis::CommandTyp
 
 Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
   std::optional<WatchedKey> watched = std::exchange(client_.watched, std::nullopt);
+  const std::optional<redis::Reply> failed_watch = std::exchange(client_.failed_watch, std::nullopt);
   if (transaction.aborted) {
     const std::string cause = transaction.refusal ? ": " + transaction.refusal->text() : " previous errors.";
     co_return redis::Reply::Error("EXECABORT Transaction discarded because of" + cause);
+  }
+  if (failed_watch) {
+    co_return redis::Reply::Error("EXECABORT Transaction discarded because WATCH has failed: " + failed_watch->text());
+  }
+  if (std::ranges::count_if(transaction.requests, ListsADatabase) > kListingsOfATransactionMax) {
+    co_return redis::Reply::Error(
+        fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, FLUSHDB and FLUSHALL together",
+                    kListingsOfATransactionMax));
   }
   // The user's grants may have changed since the commands were queued.
   for (const RedisRequest& request : transaction.requests) {

@@ -58,8 +58,9 @@ class RedisSession {
     }
   };
 
-  // nullopt: none has arrived as a whole. One without words has the error reply that ends the session.
-  std::optional<RedisRequest> Next();
+  // nullopt: none has arrived as a whole, or it is `interrupted` after many empty ones. One without words has the error
+  // reply that ends the session.
+  std::optional<RedisRequest> Next(bool* interrupted);
   // Runs the requests, and writes their replies; or postpones all, if they are too much for one step.
   Async<> Run(std::vector<RedisRequest> requests, Bytes* out);
   void Count(const RedisRequest& request, TimePoint began);

@@ -181,7 +181,6 @@ bool KeyState::RemoveMarked(std::string_view mark) {
   if (!metadata) return false;
   if (!exists()) return true;
   const Stamp removal = std::max(metadata->removed, value_.metadata.removed);
-  const bool expiry_was_marked = value_.metadata.expiry.set <= metadata->removed.time;
   std::vector<SiblingValue> both(2);
   both[0].metadata = *std::move(metadata);
   both[1] = std::move(value_);
@@ -189,7 +188,6 @@ bool KeyState::RemoveMarked(std::string_view mark) {
   CountFieldBytes();
   write_.time = std::max(write_.time, latest());
   Tick();
-  if (expiry_was_marked && expires_at() != 0) SetExpiry(0);
   return true;
 }
 

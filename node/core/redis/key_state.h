@@ -67,8 +67,7 @@ class KeyState {
 
   // What RemoveMarked needs to remove the present value later.
   Bytes Mark() const;
-  // Removes what the key had at the mark, also its expiry, and keeps what was written since. Needs all fields. False:
-  // it is no mark.
+  // Removes what the key had at the mark, and keeps what was written since. Needs all fields. False: it is no mark.
   bool RemoveMarked(std::string_view mark);
 
   // For the sibling that replaces all, or for its head, if this is_part(). It is a tombstone unless the key exists.

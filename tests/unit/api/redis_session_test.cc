@@ -204,6 +204,36 @@ TEST_F(RedisSessionTest, ATransactionThatWatchCannotGuardIsRefused) {
   EXPECT_THAT(Ask("WATCH l\r\nMULTI\r\nSET l 1\r\nRENAME k m\r\nEXEC\r\n"), EndsWith("*2\r\n+OK\r\n+OK\r\n"));
 }
 
+TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
+  const std::string transaction = "MULTI\r\nINCR k\r\nEXEC\r\n";
+  EXPECT_THAT(Ask("WATCH k l\r\n" + transaction),
+              HasSubstr("-EXECABORT Transaction discarded because WATCH has failed"));
+  EXPECT_THAT(Ask("WATCH k\r\nWATCH l\r\nWATCH k\r\n" + transaction), HasSubstr("-EXECABORT"));
+  redis_.before_step = [](const std::string& /*key*/) -> Status { return Fail(Errc::kUnavailable, "no quorum"); };
+  Ask("WATCH k\r\n");
+  redis_.before_step = nullptr;
+  EXPECT_THAT(Ask(transaction), HasSubstr("no quorum"));
+  EXPECT_THAT(Ask(transaction), EndsWith(":1\r\n"));
+  EXPECT_THAT(Ask("WATCH k l\r\nUNWATCH\r\n" + transaction), EndsWith(":2\r\n"));
+  EXPECT_THAT(Ask("WATCH k l\r\nWATCH k\r\n" + transaction), EndsWith(":3\r\n"));
+}
+
+TEST_F(RedisSessionTest, ATransactionHasAtMost100CommandsThatListADatabase) {
+  std::string transaction = "MULTI\r\nINCR k\r\n";
+  for (int i = 0; i < 50; ++i) transaction += "DBSIZE\r\nKEYS x\r\n";
+  EXPECT_THAT(Ask(transaction + "FLUSHDB\r\nEXEC\r\n"),
+              HasSubstr("-EXECABORT Transaction discarded: the limit is 100"));
+  EXPECT_THAT(Ask(transaction + "EXEC\r\n"), HasSubstr("*101\r\n:1\r\n"));
+}
+
+TEST_F(RedisSessionTest, AnswersTheCommandAfterManyEmptyLines) {
+  EXPECT_EQ(Ask(std::string(30'000, '\n') + "PING\r\n"), "+PONG\r\n");
+}
+
+TEST_F(RedisSessionTest, HelloRepeatsOnlyTheBeginningOfAWrongOption) {
+  EXPECT_LT(Ask("HELLO 2 " + std::string(10'000, 'x') + "\r\n").size(), 200);
+}
+
 TEST_F(RedisSessionTest, ATransactionWithAWrongCommandRunsNone) {
   for (const char* wrong : {"NONSENSE", "GET", "EVAL x 2 a b", "MSETNX a 1 b 2"}) {
     EXPECT_THAT(Ask(fmt::format("MULTI\r\nSET k 1\r\n{}\r\nEXEC\r\n", wrong)), HasSubstr("-EXECABORT")) << wrong;
@@ -221,6 +251,18 @@ TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
   redis_.before_step = nullptr;
   EXPECT_THAT(Ask("SUNION queue taken\r\n"), StartsWith(fmt::format("*{}\r\n", added)));
   EXPECT_EQ(Ask("SINTER queue taken\r\n"), "*0\r\n");
+}
+
+TEST_F(RedisSessionTest, RenameMovesABusySetWithItsExpiry) {
+  Ask("SADD queue first\r\nEXPIRE queue 100\r\n");
+  int added = 1;
+  redis_.before_step = [&](const std::string& key) {
+    if (key == "queue") redis_.CopyOf(redis::ObjectOf(0, key)).Do({{"sadd", key, std::to_string(++added)}});
+    return Status();
+  };
+  EXPECT_EQ(Ask("RENAME queue taken\r\n"), "+OK\r\n");
+  redis_.before_step = nullptr;
+  EXPECT_EQ(Ask("EXISTS queue\r\nSCARD taken\r\nTTL taken\r\n"), fmt::format(":0\r\n:{}\r\n:100\r\n", added));
 }
 
 TEST_F(RedisSessionTest, RenameCountsNoIncrementOfABusyFieldTwice) {

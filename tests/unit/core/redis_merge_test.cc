@@ -128,18 +128,6 @@ TEST_F(RedisMerge, TheMarkOfARenameLeavesLaterWrites) {
   EXPECT_EQ(MergedNames(), "c");
 }
 
-TEST_F(RedisMerge, TheMarkOfARenameRemovesTheExpiryUnlessItIsLater) {
-  const auto renamed_before = [&](const Command& later) {
-    a_.Do({{"sadd", "k", "copied"}, {"expire", "k", "10"}});
-    const Bytes mark = a_.Run({{Bytes(kMarkCommand), "k"}})->replies[0].text();
-    a_.Do({{"sadd", "k", later[0]}, later});
-    a_.Do({{Bytes(kRemoveMarkedCommand), "k", mark}});
-    return a_.Do({{"ttl", "k"}});
-  };
-  EXPECT_EQ(renamed_before({"scard", "k"}), ":-1\r\n");
-  EXPECT_EQ(renamed_before({"expire", "k", "20"}), ":20\r\n");
-}
-
 TEST_F(RedisMerge, ACopyOverTheOtherApisHasTheMergedValue) {
   Both({{"hset", "k", "a", "1"}});
   Later(a_, {{"del", "k"}});
