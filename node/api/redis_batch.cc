@@ -78,7 +78,7 @@ Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, re
 size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
   if (!reply) {
     group->too_large = reply.error().code == Errc::kTooLarge;
-    group->replies.assign(group->count, RedisErrorOf(reply.error()));
+    group->replies.assign(group->count, (group->writes ? RedisErrorOf : RedisErrorOfRead)(reply.error()));
     return 0;
   }
   if (group->writes) client_->OnWrite(reply->copies);

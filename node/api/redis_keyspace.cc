@@ -33,10 +33,11 @@ Async<Result<CommandsReply>> RedisKeyspace::Run(Key key, std::vector<redis::Comm
 }
 
 Async<redis::Reply> RedisKeyspace::RunOne(Key key, redis::Command command) const {
+  const auto error_of = redis::IsRead(command) ? RedisErrorOfRead : RedisErrorOf;
   std::vector<redis::Command> commands;
   commands.push_back(std::move(command));
   Result<CommandsReply> done = co_await Run(std::move(key), std::move(commands));
-  co_return done ? std::move(done->replies.front()) : RedisErrorOf(done.error());
+  co_return done ? std::move(done->replies.front()) : error_of(done.error());
 }
 
 Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint64_t cursor) const {
@@ -98,6 +99,16 @@ redis::Reply RedisErrorOf(const Error& error) {
     case Errc::kNotFound:
       return with("ERR", ": create it with dynamoctl type create redis --policy siblings --durability interval");
     default: return with("ERR");
+  }
+}
+
+redis::Reply RedisErrorOfRead(const Error& error) {
+  switch (error.code) {
+    case Errc::kTimeout:
+    case Errc::kQuorumUnmet: return RedisErrorOf({Errc::kUnavailable, error.message});
+    case Errc::kCorrupt:
+    case Errc::kStorage: return redis::Reply::Error("IOERR " + error.message);
+    default: return RedisErrorOf(error);
   }
 }
 

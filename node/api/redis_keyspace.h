@@ -48,6 +48,9 @@ class RedisKeyspace {
 
 // Clients repeat a request after some codes, so these are only for errors without any effect.
 redis::Reply RedisErrorOf(const Error& error);
+// For commands that write nothing. A failure of the store does not get the code ERR, since phpredis returns that as
+// false, like a missing key. Writes keep ERR, by which programs tell that they may have taken effect.
+redis::Reply RedisErrorOfRead(const Error& error);
 // The same error for a command of which a part has taken effect: it has no code that invites a repetition.
 redis::Reply AfterPartialEffect(const redis::Reply& error, std::string_view effect);
 

@@ -167,7 +167,7 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   if (from == to) co_return Reply::Error("ERR source and destination objects are the same");
   BodyReservation room(client->env->limits.answers);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
-  if (!source) co_return RedisErrorOf(source.error());
+  if (!source) co_return RedisErrorOfRead(source.error());
   if (!source->dump) co_return Reply::Flag(false);
   co_return co_await WriteCopy(client, to, &*source, replace);
 }
@@ -187,7 +187,7 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
     const auto failure = [&](const Reply& error) { return tries == 1 ? error : AfterPartialEffect(error, kBothThere); };
     BodyReservation room(client->env->limits.answers);
     Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
-    if (!source) co_return failure(RedisErrorOf(source.error()));
+    if (!source) co_return failure(RedisErrorOfRead(source.error()));
     if (!source->dump) co_return tries == 1 ? Reply::Error("ERR no such key") : done;
     if (from == to) co_return replace ? done : Reply::Flag(false);
     const Reply copied = co_await WriteCopy(client, to, &*source, replace);
@@ -210,10 +210,10 @@ Async<Reply> Scan(RedisClient* client, redis::Command command) {
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
   const auto& [pattern, type] = std::get<ScanOptions>(options);
   const auto page = co_await NamesMatching(client, static_cast<uint64_t>(*cursor), pattern);
-  if (!page) co_return RedisErrorOf(page.error());
+  if (!page) co_return RedisErrorOfRead(page.error());
   Result<std::vector<Reply>> types;
   if (type) types = co_await client->keys.RunOnEach(client->database, page->names, {"type", ""});
-  if (!types) co_return RedisErrorOf(types.error());
+  if (!types) co_return RedisErrorOfRead(types.error());
   Reply names = Reply::Array();
   for (size_t i = 0; i < page->names.size(); ++i) {
     if (!type || SameWord((*types)[i].text(), *type)) names.AddBulk(page->names[i]);
@@ -227,7 +227,7 @@ Async<Reply> Keys(RedisClient* client, redis::Command command) {
   uint64_t cursor = 0;
   do {
     const auto page = co_await NamesMatching(client, cursor, command[1]);
-    if (!page) co_return RedisErrorOf(page.error());
+    if (!page) co_return RedisErrorOfRead(page.error());
     for (const std::string& name : page->names) names.AddBulk(name);
     if (const Status room = so_far.Take(names.bytes() - so_far.bytes()); !room) co_return RedisErrorOf(room.error());
     cursor = page->next;
@@ -239,7 +239,7 @@ Async<Reply> DbSize(RedisClient* client) {
   uint64_t cursor = 0, count = 0;
   do {
     const auto page = co_await client->keys.NamesFrom(client->database, cursor);
-    if (!page) co_return RedisErrorOf(page.error());
+    if (!page) co_return RedisErrorOfRead(page.error());
     count += page->names.size();
     cursor = page->next;
   } while (cursor != 0);
@@ -251,7 +251,7 @@ Async<Reply> RandomKey(RedisClient* client) {
   uint64_t cursor = client->env->random->rng().Next() >> 16;
   for (int ends = 0; ends < 2; ends += cursor == 0 ? 1 : 0) {
     const auto page = co_await client->keys.NamesFrom(client->database, cursor);
-    if (!page) co_return RedisErrorOf(page.error());
+    if (!page) co_return RedisErrorOfRead(page.error());
     if (!page->names.empty()) co_return Reply::Bulk(page->names.front());
     cursor = page->next;
   }

@@ -20,7 +20,8 @@ class RedisMetrics {
   void OnConnection();
   // How long a command of keys took.
   void OnLatency(bool reads, Duration latency);
-  // A command that the store lacks. Counts only names that Redis has, so that clients cannot make new series.
+  // A command or "command|subcommand" that the store lacks. Counts only names that Redis has, so that clients cannot
+  // make new series.
   void OnUnsupported(std::string_view name);
 
   const Metrics& all() const { return *metrics_; }

@@ -178,8 +178,8 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
   switch (std::get<SessionCommand>(type->run)) {
     case SessionCommand::kAuth: co_return co_await command::Auth(client, std::move(words));
     case SessionCommand::kClient: co_return command::Client(client, words);
-    case SessionCommand::kCommand: co_return command::ListCommands(words);
-    case SessionCommand::kConfig: co_return command::Config(words);
+    case SessionCommand::kCommand: co_return command::ListCommands(*client, words);
+    case SessionCommand::kConfig: co_return command::Config(*client, words);
     case SessionCommand::kCopy: co_return co_await command::Copy(client, std::move(words));
     case SessionCommand::kDbSize: co_return co_await command::DbSize(client);
     case SessionCommand::kEval:

@@ -163,11 +163,12 @@ Async<Reply> Info(RedisClient* client, redis::Command command) {
   co_return Reply::Verbatim(text);
 }
 
-Reply Config(const redis::Command& command) {
+Reply Config(const RedisClient& client, const redis::Command& command) {
   if (SameWord(command[1], "set")) {
+    client.shard->metrics.OnUnsupported("config|set");
     return Reply::Error("ERR CONFIG SET is not supported: the settings are those of the node, see docs/redis.md");
   }
-  if (!SameWord(command[1], "get") || command.size() == 2) return UnknownSubcommand(command);
+  if (!SameWord(command[1], "get") || command.size() == 2) return UnknownSubcommand(client, command);
   constexpr size_t kPatternBytesMax = 4096;
   size_t bytes = 0;
   for (const Bytes& word : command) bytes += word.size();
@@ -180,7 +181,7 @@ Reply Config(const redis::Command& command) {
   return found;
 }
 
-Reply ListCommands(const redis::Command& command) {
+Reply ListCommands(const RedisClient& client, const redis::Command& command) {
   const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
   if (command.size() == 1 || (is("info") && command.size() == 2)) return ForEachCommand(EntryOf);
   if (is("count")) return Reply::Integer(ForEachCommand(EntryOf).number());
@@ -189,7 +190,7 @@ Reply ListCommands(const redis::Command& command) {
     return ForEachCommand([](const CommandType& type) { return Reply::Bulk(Bytes(type.name)); });
   }
   if (is("getkeys") && command.size() > 2) return KeysOfCommand({command.begin() + 2, command.end()});
-  if (!is("info")) return UnknownSubcommand(command);
+  if (!is("info")) return UnknownSubcommand(client, command);
   constexpr size_t kNamesMax = 1000;
   if (command.size() - 2 > kNamesMax)
     return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
@@ -211,7 +212,7 @@ Async<Reply> Script(RedisClient* client, redis::Command command) {
   }
   // Each script ends by itself within its limit.
   if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");
-  if (!is("exists") || command.size() == 2) co_return UnknownSubcommand(command);
+  if (!is("exists") || command.size() == 2) co_return UnknownSubcommand(*client, command);
   Reply flags = Reply::Array();
   for (size_t at = 2; at < command.size(); ++at) {
     Reply exists = co_await RedisScripts::Exists(client->env, command[at]);

@@ -347,6 +347,13 @@ def a_refused_piece(trial: Trial) -> None:
     check("and the first piece has the expiry", trial.ours.call(b"TTL", b"hash") > 0, True)
 
 
+def a_refused_piece_without_the_right_to_delete(trial: Trial) -> None:
+    trial.redis.call(*hash_of(b"hash", 100, b"v" * 100_000))
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], lambda command: b"-NOPERM no grant" if command[0] == b"DEL" else None):
+        trial.expect("no right to delete", 1, "Imported 0 objects; 1 failed", "the key is not in the store now", options=TO_STAND_IN)
+    check("and no key stays", trial.ours.call(b"EXISTS", b"hash"), 0)
+
+
 def keys_that_are_too_large(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"string", b"z" * 20_000_000], hash_of(b"hash", 100, b"z" * 100_000), *TWO_DATABASES])
     trial.expect("keys that are too large", 1, "Imported 2 objects; 2 failed", "0/string: ", "0/hash: ")
@@ -443,6 +450,7 @@ def addresses(trial: Trial) -> None:
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
+CASES += [a_refused_piece_without_the_right_to_delete]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]

@@ -91,6 +91,14 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
                                               LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
 
+void Importer::NoteIfScript(const ObjectName& name) {
+  if (options_.bucket.empty() || redis::DatabaseIn(name.type, name.bucket) != redis::kScriptsDatabase) return;
+  if (std::exchange(has_scripts_, true)) return;
+  Report(redis::DatabaseNamed(options_.type, options_.bucket)
+             ? "The objects include scripts. These belong to no database, and go to redis/scripts."
+             : "The objects include the scripts of redis/scripts. Their texts go to the same bucket as the keys.");
+}
+
 Status Importer::Check(const std::vector<StoredType>& types) {
   std::string missing;
   for (StoredType type : types) {
@@ -114,6 +122,7 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
+  NoteIfScript(object.name);
   if (const auto moved = MoveTo(&object); !moved || !*moved) {
     const Result<Written> result = moved.map([](bool) { return Written::kExpired; });
     writes_.Add("", 0, [where = std::move(where), result](Connections&) { return Done{where, result, 0}; });
@@ -128,6 +137,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
 }
 
 Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
+  NoteIfScript(name);
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
     Done done{LineText(name), Written::kGone, 0};
     auto object = retries_.Run([&] { return ReadObject(*connections.source, name, datatype); });

@@ -74,6 +74,8 @@ class Importer {
   void MoveTo(std::string* type, std::string* bucket) const;
   // False: it is a key of Redis that has expired. kUnsupported: the object cannot be stored under its new name.
   Result<bool> MoveTo(StoredObject* object) const;
+  // Says once where scripts go if all objects go to one bucket.
+  void NoteIfScript(const ObjectName& name);
 
   const Settings& settings_;
   ImportOptions options_;
@@ -81,6 +83,7 @@ class Importer {
   Progress progress_;
   ImportCounts counts_;
   Status state_;
+  bool has_scripts_ = false;
   ObjectClient client_;
   std::set<std::string, std::less<>> checked_types_;
   ObjectWriter buckets_;

@@ -434,7 +434,9 @@ Status KeyCopier::ChangePiece(const ImportedKey& key, Piece piece,
 bool KeyCopier::TakeBack(const ImportedKey& key, std::span<const Piece> pieces) {
   const auto remove = [&](Piece piece) { return ChangePiece(key, piece, RemovalOf).has_value(); };
   const auto remove_mark = [&key](const RedisReply& count) {
-    return std::vector<RedisCommand>(count.number == 1 ? 1 : 0, RedisCommand{"DEL", key.name});
+    // DEL would need a permission that an import does not have.
+    const RedisCommand removal{key.kind->remove, key.name, kUnfinishedMark};
+    return std::vector<RedisCommand>(count.number == 1 ? 1 : 0, removal);
   };
   return std::ranges::all_of(pieces, remove) && WriteUnfinished(key, {key.kind->count, key.name}, remove_mark);
 }

@@ -108,9 +108,7 @@ void PutOperation::Refuse(Error error) {
 
 Status PutOperation::Begin(const StateBefore& before) {
   ShardContext& shard = *parts_.shard;
-  if (shard.Now() >= plan_.deadline) {
-    return Fail(Errc::kTimeout, "timeout: the key was busy until the deadline; nothing was written");
-  }
+  if (shard.Now() >= plan_.deadline) return Fail(TimeoutBeforeWrite("the key was busy until the deadline"));
   const PreferenceList& list = shard.ListOf(*plan_.key);
   roles_ = PlanRoles(shard, list, plan_.sloppy, plan_.unavailable);
   // W was computed for another number of owners.

@@ -7,6 +7,7 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view kMayTakeEffect = "; the write may still take effect";
+constexpr std::string_view kNothingWritten = "; nothing was written";
 
 std::string_view Words(Effect effect) { return effect == Effect::kPossible ? kMayTakeEffect : ""; }
 
@@ -47,8 +48,13 @@ Error QuorumTimeout(const std::optional<QuorumShortfall>& shortfall, const Objec
                                       ToString(key), Words(effect))};
 }
 
+Error TimeoutBeforeWrite(std::string_view why) {
+  return {Errc::kTimeout, fmt::format("timeout: {}{}", why, kNothingWritten)};
+}
+
 Error OfForwardedWrite(Error error) {
-  if (error.code == Errc::kTimeout && !error.message.ends_with(kMayTakeEffect)) error.message += kMayTakeEffect;
+  const bool names_effect = error.message.ends_with(kMayTakeEffect) || error.message.ends_with(kNothingWritten);
+  if (error.code == Errc::kTimeout && !names_effect) error.message += kMayTakeEffect;
   return error;
 }
 

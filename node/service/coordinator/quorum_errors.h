@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "common/base/result.h"
 #include "node/core/replication/quorum.h"
@@ -27,7 +28,10 @@ Error DamagedOnAllOwners(const ObjectKey& key);
 Error NViolation(uint32_t n);
 // kTimeout, with the number of answers.
 Error QuorumTimeout(const std::optional<QuorumShortfall>& shortfall, const ObjectKey& key, Effect effect);
-// The error of a forwarded write. After a timeout it adds that the write may still take effect.
+// kTimeout of a write that has not begun.
+Error TimeoutBeforeWrite(std::string_view why);
+// The error of a forwarded write. After a timeout it adds that the write may still take effect, unless the other node
+// has answered with TimeoutBeforeWrite.
 Error OfForwardedWrite(Error error);
 
 }  // namespace dynamo

@@ -200,8 +200,7 @@ Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties 
   // Another request may have fetched it meanwhile.
   if (parts.shard->Now() < deadline && co_await IsCurrent(parts, key, properties, deadline)) co_return true;
   if (parts.shard->Now() >= deadline) {
-    co_return Fail(Errc::kTimeout,
-                   "timeout: this node could not catch up with the key's replicas; nothing was written");
+    co_return Fail(TimeoutBeforeWrite("this node could not catch up with the key's replicas"));
   }
   // The key may have grown since this node had it.
   for (size_t bytes = own->bytes;;) {

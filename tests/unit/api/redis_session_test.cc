@@ -312,6 +312,19 @@ TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
   EXPECT_EQ(Ask("MSET b 1 c 2\r\n"), "-TRYAGAIN busy\r\n");
 }
 
+TEST_F(RedisSessionTest, AFailedReadDoesNotHaveTheCodeOfAWriteThatMayTakeEffect) {
+  const std::pair<Errc, std::string> replies[] = {{Errc::kTimeout, "-CLUSTERDOWN why\r\n"},
+                                                  {Errc::kQuorumUnmet, "-CLUSTERDOWN why\r\n"},
+                                                  {Errc::kCorrupt, "-IOERR why\r\n"},
+                                                  {Errc::kStorage, "-IOERR why\r\n"}};
+  for (const auto& [code, reply] : replies) {
+    redis_.before_step = [code](const std::string&) { return Fail(code, "why"); };
+    for (const char* read : {"GET k\r\n", "SISMEMBER k m\r\n", "MGET k l\r\n", "COPY k l\r\n", "WATCH k\r\n"})
+      EXPECT_EQ(Ask(read), reply) << read;
+    EXPECT_THAT(Ask("SETNX k v\r\n"), StartsWith("-ERR "));
+  }
+}
+
 TEST_F(RedisSessionTest, ManyValuesAreAnsweredInAPipelineAndRefusedInOneReply) {
   constexpr size_t kBytes = 400'000;
   std::string keys;
@@ -479,6 +492,16 @@ TEST_F(RedisSessionTest, AReadOnlyScriptCannotWrite) {
 TEST_F(RedisSessionTest, ACommandThatAScriptMissesIsNamedAndCounted) {
   EXPECT_THAT(Ask("EVAL \"return redis.call('zadd', KEYS[1])\" 1 k\r\n"), HasSubstr("'zadd'"));
   EXPECT_EQ(metrics_.counter("dynamo_redis_unsupported_total", "", {{"command", "zadd"}}).value(), 1u);
+}
+
+TEST_F(RedisSessionTest, MissingSubcommandsAndCommandsOfLaterVersionsAreCounted) {
+  Ask("CLIENT Tracking on\r\nCONFIG SET a b\r\nSCRIPT DEBUG yes\r\nHEXPIRE h 1\r\nJSON.GET k\r\nCLIENT x\r\nx.y\r\n");
+  std::vector<std::string> counted;
+  for (const Metrics::Sample& sample : metrics_.Collect()) {
+    if (sample.name == "dynamo_redis_unsupported_total") counted.push_back(sample.labels.begin()->second);
+  }
+  EXPECT_THAT(counted,
+              ::testing::UnorderedElementsAre("client|tracking", "config|set", "script|debug", "hexpire", "json.*"));
 }
 
 TEST_F(RedisSessionTest, NeighboursThatPassALimitTogetherRunOneByOne) {

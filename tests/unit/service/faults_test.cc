@@ -1,4 +1,5 @@
 // Failing disks and peers: replies are correct, and no data is lost.
+#include "node/service/coordinator/quorum_errors.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -134,6 +135,10 @@ TEST(SilentPeers, LeaveTheOutcomeOfAWriteOpen) {
   EXPECT_EQ(put.error().code, Errc::kTimeout);
   EXPECT_THAT(put.error().message, HasSubstr("1 of 2"));
   EXPECT_THAT(put.error().message, HasSubstr("may still take effect"));
+}
+
+TEST(ForwardedWrite, ThatHasNotBegunDoesNotLeaveItsOutcomeOpen) {
+  EXPECT_EQ(OfForwardedWrite(TimeoutBeforeWrite("busy")).message, "timeout: busy; nothing was written");
 }
 
 TEST(SilentPeers, GetAForwardedWriteOnlyOnce) {

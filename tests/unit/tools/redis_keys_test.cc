@@ -259,7 +259,9 @@ TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {
   store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};
   const Outcome exported = Run({"export", "-", "--type", "redis"});
   store_.objects.clear();
-  EXPECT_EQ(Run({"import", "-", "--into", "redis/1"}, exported.out).code, 0);
+  const Outcome imported = Run({"import", "-", "--into", "redis/1"}, exported.out);
+  EXPECT_EQ(imported.code, 0);
+  EXPECT_THAT(imported.err, HasSubstr("go to redis/scripts"));
   EXPECT_TRUE(store_.objects.contains(Stored(redis::kScriptsDatabase, "sha")));
   EXPECT_FALSE(store_.objects.contains(Stored(1, "sha")));
 }
