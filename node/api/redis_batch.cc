@@ -54,13 +54,14 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
 
 Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
   const redis::Rights denied = group->has_script ? client_->DeniedIn(group->key.database) : 0;
-  if (group->repeats || (group->writes && group->returns_values)) return SendWithRoomForReplies(group, denied);
+  if (group->repeats || group->has_script || (group->writes && group->returns_values))
+    return SendWithRoomForReplies(group, denied);
   return client_->keys.Run(group->key, std::move(group->commands), client_->protocol, denied);
 }
 
 // The reply to a write cannot be dropped, and its size is known only when the commands have run. So they take effect
-// only if the reply fits, and otherwise run again once there is memory for it. Reads that repeat a value do the same,
-// since to build their replies and drop them would hold the shard.
+// only if the reply fits, and otherwise run again once there is memory for it. Scripts and reads that repeat a value
+// do the same, since their replies can be much longer than the value.
 Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, redis::Rights denied) {
   const std::vector<redis::Command> commands = std::move(group->commands);
   constexpr size_t kReadBytesBuiltAtOnce = 1u << 20;
@@ -161,7 +162,7 @@ redis::Reply RedisBatch::ReplyTo(const Added& added) {
   return in_part ? AfterPartialEffect(reply, "some of the keys may have changed") : std::move(reply);
 }
 
-Async<> RedisBatch::Run() {
+Async<> RedisBatch::Run(RedisTimeAllowance* time) {
   std::vector<Group*> left;
   for (Group& group : groups_) {
     if (group.replies.empty()) left.push_back(&group);
@@ -169,11 +170,11 @@ Async<> RedisBatch::Run() {
   std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
   for (auto begin = left.begin(); begin != left.end();) {
     const auto end = std::ranges::upper_bound(begin, left.end(), (*begin)->last, {}, &Group::last);
-    const Group& first = **begin;
-    const TimePoint began = first.has_script ? client_->env->clock->Now() : TimePoint();
-    co_await RunAtOnce({begin, end});
-    if (first.has_script && std::ranges::any_of(first.replies, &redis::Reply::is_error))
-      co_await client_->RestAfterScript(began);
+    if (time->Admits(client_->env->clock->Now())) {
+      co_await RunAtOnce({begin, end});
+    } else {
+      for (; begin != end; ++begin) (*begin)->replies.assign((*begin)->count, RedisTimeAllowance::Refusal());
+    }
     begin = end;
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/api/redis_client.h"
+#include "node/api/redis_time_allowance.h"
 #include "node/env/async.h"
 
 namespace dynamo {
@@ -23,8 +24,8 @@ class RedisBatch {
   // and this is the reply to the transaction.
   Async<std::optional<redis::Reply>> RunUnlessChanged(WatchedKey watched);
 
-  // Runs all others.
-  Async<> Run();
+  // Runs all others, as far as `time` admits them.
+  Async<> Run(RedisTimeAllowance* time);
 
  private:
   // The commands of one key.

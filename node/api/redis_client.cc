@@ -1,7 +1,5 @@
 #include "node/api/redis_client.h"
 
-#include <algorithm>
-
 #include "node/core/redis/key_name.h"
 
 namespace dynamo {
@@ -50,13 +48,6 @@ redis::Rights RedisClient::DeniedIn(int in_database) const {
     if (!user || !env->auth->Allows(*user, permission, {redis::kBucketType, bucket})) denied |= right;
   }
   return denied;
-}
-
-Async<> RedisClient::RestAfterScript(TimePoint began) const {
-  constexpr Duration kNoticed{10'000}, kRestMax{500'000};
-  const TimePoint now = env->clock->Now();
-  if (now - began > kNoticed)
-    co_await SleepUntil(*env->scope, *env->clock, now + std::min<Duration>(now - began, kRestMax));
 }
 
 void RedisClient::Reset() {

@@ -14,6 +14,7 @@
 #include "node/api/redis_reply_budget.h"
 #include "node/api/redis_scripts.h"
 #include "node/core/redis/commands.h"
+#include "node/env/long_steps.h"
 
 namespace dynamo {
 
@@ -25,6 +26,7 @@ struct RedisShard {
   RedisMetrics metrics;
   RedisScripts scripts;
   RedisKeyCounts key_counts;
+  LongSteps long_steps;  // Of scripts without a key.
   TimePoint started;
 };
 
@@ -62,8 +64,6 @@ struct RedisClient {
   // The error reply, which is counted as a denial; nullopt: the user has these rights.
   std::optional<redis::Reply> Refuse(redis::Rights needed, int in_database) const;
   redis::Rights DeniedIn(int in_database) const;
-  // After a script that has failed, perhaps at its limit: leaves the shard to others for as long as the script took.
-  Async<> RestAfterScript(TimePoint began) const;
   // 0: the command has changed nothing, so that an earlier write stays the last one.
   void OnWrite(uint32_t stored_copies) { copies = stored_copies == 0 ? copies : stored_copies; }
   void Unwatch() {

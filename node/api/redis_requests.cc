@@ -160,21 +160,26 @@ redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest
   return refusal;
 }
 
-redis::Reply RunWithoutKey(const RedisClient& client, redis::Command words) {
-  redis::Terms terms{client.env->redis->TrueTime(), client.protocol, client.env->limits.object_bytes_max};
-  terms.thread_time = client.env->clock->thread_time();
-  redis::KeyState none({}, terms.now);
+Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
+  constexpr Duration kWaitMax{5'000'000};
+  Clock* clock = client->env->clock;
+  LongSteps& long_steps = client->shard->long_steps;
   std::vector<redis::Command> commands;
   commands.push_back(std::move(words));
-  Result<redis::Results> results = redis::Run(commands, terms, &none);
-  if (!results) return RedisErrorOf(results.error());
-  for (const std::string& name : results->unknown) client.shard->metrics.OnUnsupported(name);
-  return std::move(results->replies.front());
+  const Status turn = co_await long_steps.Await(client->env->scope, clock, &commands, clock->Now() + kWaitMax);
+  if (!turn) co_return RedisErrorOf(turn.error());
+  redis::Terms terms{client->env->redis->TrueTime(), client->protocol, client->env->limits.object_bytes_max};
+  terms.thread_time = clock->thread_time();
+  redis::KeyState none({}, terms.now);
+  Result<redis::Results> results = long_steps.Run(*clock, commands, terms, &none);
+  if (!results) co_return RedisErrorOf(results.error());
+  for (const std::string& name : results->unknown) client->shard->metrics.OnUnsupported(name);
+  co_return std::move(results->replies.front());
 }
 
 Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* type, redis::Command words) {
   namespace command = redis_command;
-  if (!type->of_session()) co_return RunWithoutKey(*client, std::move(words));
+  if (!type->of_session()) co_return co_await RunWithoutKey(client, std::move(words));
   switch (std::get<SessionCommand>(type->run)) {
     case SessionCommand::kAuth: co_return co_await command::Auth(client, std::move(words));
     case SessionCommand::kClient: co_return command::Client(client, words);
@@ -184,7 +189,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
     case SessionCommand::kDbSize: co_return co_await command::DbSize(client);
     case SessionCommand::kEval:
       co_await client->env->scope->Yield();
-      co_return RunWithoutKey(*client, std::move(words));
+      co_return co_await RunWithoutKey(client, std::move(words));
     case SessionCommand::kFlushAll:
       co_return co_await command::Flush(client, std::move(words), 0, redis::kDatabases - 1);
     case SessionCommand::kFlushDb:
@@ -211,9 +216,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
 
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   constexpr size_t kLongReplyBytes = 256;
-  const TimePoint began = client->env->clock->Now();
   redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
-  if (request->type->Is(SessionCommand::kEval) && reply.is_error()) co_await client->RestAfterScript(began);
   if (reply.bytes() > kLongReplyBytes && client->replies.bytes() + reply.bytes() > BodyReservation::kFree) {
     if (auto refusal = client->RefuseSharedMemory()) reply = *std::move(refusal);
   }
@@ -266,6 +269,7 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
   }
   if (auto refusal = co_await ResolveScripts(client, requests)) co_return refusal;
+  RedisTimeAllowance time(client->env->clock->Now());
   auto next = requests->begin();
   do {
     const auto barrier = std::find_if(next, requests->end(), IsBarrier);
@@ -277,8 +281,9 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
       auto refusal = co_await batch.RunUnlessChanged(*std::exchange(watched, std::nullopt));
       if (refusal) co_return refusal;
     }
-    co_await batch.Run();
+    co_await batch.Run(&time);
     for (const auto end = barrier == requests->end() ? barrier : barrier + 1; next != end; ++next) {
+      if (!next->reply && !time.Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
       if (!next->reply) co_await RunAlone(client, &*next);
     }
   } while (next != requests->end());

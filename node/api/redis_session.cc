@@ -18,7 +18,7 @@ constexpr size_t kCommandsAtATime = 1024;
 constexpr Duration kTurn{2'000};
 // Of one step of a pipeline: its replies are built at once.
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
-// A transaction runs to its end, and holds its memory, also when its client has gone.
+// Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // After so many other clients get their turn.
 constexpr size_t kEmptyCommandsAtATime = 10'000;
@@ -30,7 +30,7 @@ bool HasOneKey(const RedisRequest& request) { return RunsOnKeys(request) && requ
 bool ListsADatabase(const RedisRequest& request) {
   using enum redis::SessionCommand;
   const auto is = [&](redis::SessionCommand command) { return request.type->Is(command); };
-  return !request.reply && (is(kDbSize) || is(kKeys) || is(kFlushDb) || is(kFlushAll));
+  return !request.reply && (is(kDbSize) || is(kKeys) || is(kScan) || is(kRandomKey) || is(kFlushDb) || is(kFlushAll));
 }
 
 // Whether the request of a pipeline takes effect together with these. A script, or a command that reads all fields,
@@ -296,7 +296,8 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
   }
   if (std::ranges::count_if(transaction.requests, ListsADatabase) > kListingsOfATransactionMax) {
     co_return redis::Reply::Error(
-        fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, FLUSHDB and FLUSHALL together",
+        fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, SCAN, RANDOMKEY, "
+                    "FLUSHDB and FLUSHALL together",
                     kListingsOfATransactionMax));
   }
   // The user's grants may have changed since the commands were queued.

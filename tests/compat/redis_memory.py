@@ -63,6 +63,16 @@ def list_large_strings_after_small_ones(node: Node) -> int:
     return node.peak_mib() - before
 
 
+def return_long_results_of_scripts(node: Node) -> int:
+    script = b"local s, t = string.rep('x', 100000), {} for i = 1, 100 do t[i] = s end return t"
+    before = node.peak_mib()
+    with ThreadPoolExecutor(CLIENTS) as pool:
+        calls = [pool.submit(Client(ADDRESS).call, b"EVAL_RO", script, b"1", b"key") for _ in range(CLIENTS)]
+    if not any(isinstance(call.result(), list) for call in calls):
+        raise SystemExit(f"EVAL_RO: {calls[0].result()!r}")
+    return node.peak_mib() - before
+
+
 def count_keys_at_once(node: Node) -> int:
     client, words = Client(ADDRESS), [word for number in range(1200) for word in (b"key%d" % number, b"1")]
     for database in range(16):
@@ -147,7 +157,7 @@ def main() -> int:
         return 2
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
-    cases = (list_at_once, list_large_strings_after_small_ones, count_keys_at_once, expire_together)
+    cases = (list_at_once, list_large_strings_after_small_ones, return_long_results_of_scripts, count_keys_at_once, expire_together)
     for case in (*cases, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike):
         with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
             growths[case.__name__] = case(cluster.nodes[0])

@@ -274,6 +274,16 @@ bool IsRead(const Command& command) {
   return type != nullptr && !type->writes();
 }
 
+std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands) {
+  for (const Command& command : commands) {
+    const CommandType* type = KeyCommandOf(command);
+    if (type == nullptr || !type->Takes(command.size())) continue;
+    if (type->Has(CommandType::kRunsScript)) return command[2];
+    if (type->Has(CommandType::kRepeats)) return type->name;
+  }
+  return std::nullopt;
+}
+
 bool PrecedesWrite(const Command& command) {
   const CommandType* type = KeyCommandOf(command);
   return type != nullptr && type->Has(CommandType::kPrecedesWrite);

@@ -68,7 +68,8 @@ void ObjectCache::Store(const Hash128& position, const CachedState& state, Encod
   std::optional<Entry> packed = Pack(position, state);
   if (!packed) {
     Forget(position);
-    if (!state.large_siblings) return;
+    const bool large_value = !state.header.merges && !state.has_records && state.bytes >= kWideBytesMin;
+    if (!state.large_siblings && !large_value) return;
     if (wide_.size() == kWideMax) wide_.erase(wide_.begin());
     wide_.emplace_back(position, state);
     return;

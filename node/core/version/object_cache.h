@@ -35,6 +35,7 @@ class ObjectCache {
  public:
   static constexpr size_t kActorsMax = 4;
   static constexpr size_t kWideMax = 64;
+  static constexpr size_t kWideBytesMin = 1u << 20;
   static constexpr size_t kEntryBytes = 112;  // Without the object.
 
   // `entries` is rounded up to a power of two. With less than two entries nothing is cached. `bytes_max`: of whole
@@ -52,7 +53,8 @@ class ObjectCache {
 
   // `object`: nullptr if only the header is to be kept. Forgets the key instead if it is a counter or set, has both a
   // vector and a timestamp, or if its vector has more than kActorsMax entries or a counter of more than 32 bits.
-  // The headers of up to kWideMax keys with large siblings are kept with any vector: to read one costs megabytes.
+  // The headers of up to kWideMax keys with large siblings, or with a value of kWideBytesMin, are kept with any vector:
+  // to read one costs megabytes.
   void Store(const Hash128& position, const CachedState& state, EncodedObject object);
   void Forget(const Hash128& position);
 

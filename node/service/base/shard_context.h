@@ -11,6 +11,7 @@
 #include "node/core/ring/ns_in_use.h"
 #include "node/core/ring/preference_list.h"
 #include "node/core/version/context.h"
+#include "node/env/long_steps.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
 #include "node/service/base/placed_key.h"
@@ -33,6 +34,7 @@ class ShardContext {
   const ServiceConfig* const config;
   ServiceMetrics* const metrics;
   AdmissionController admission;
+  LongSteps long_steps;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.
   // Another node knows a later start of this node than its volume: the volume is stale (restored

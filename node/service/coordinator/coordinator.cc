@@ -67,12 +67,16 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   terms.reap_generation = parts.replica->WatchedGeneration(partition);
   terms.thread_time = parts.shard->env.clock->thread_time();
   terms.reply_bytes_max = request.reply_bytes_max;
-  Result<redis::Results> results = redis::Run(request.commands, terms, &key);
+  Result<redis::Results> results = parts.shard->long_steps.Run(*parts.shard->env.clock, request.commands, terms, &key);
   if (!results) return Fail(std::move(results.error()));
   if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max) {
     return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
   }
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
+}
+
+Async<Status> AwaitEndOfRest(const DataPath& parts, const std::vector<redis::Command>* commands, TimePoint deadline) {
+  return parts.shard->long_steps.Await(parts.shard->env.scope, parts.shard->env.clock, commands, deadline);
 }
 
 Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
@@ -554,6 +558,10 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     // Another owner may have renewed it.
     if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
+    if (head && shard.long_steps.MustWait(request.commands, shard.Now())) {
+      if (Status turn = co_await AwaitEndOfRest(parts_, &request.commands, deadline); !turn)
+        co_return Fail(turn.error());
+    }
     if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);
   }
   // A node with a full disk cannot catch up with a large hash or set.
@@ -598,6 +606,9 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     *room = {};
     if (auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline))
       co_return *std::move(reply);
+  }
+  if (shard.long_steps.MustWait(request.commands, shard.Now())) {
+    if (Status turn = co_await AwaitEndOfRest(parts_, &request.commands, deadline); !turn) co_return Fail(turn.error());
   }
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());

@@ -164,7 +164,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   terms.thread_time = parts.shard->env.clock->thread_time();
   terms.memory_bytes_max = parts.shard->config->step_memory_bytes_max;
   terms.reply_bytes_max = run->reply_bytes_max;
-  Result<redis::Results> results = redis::Run(run->commands, terms, &value);
+  Result<redis::Results> results = parts.shard->long_steps.Run(*parts.shard->env.clock, run->commands, terms, &value);
   if (!results) return Fail(std::move(results.error()));
   if (run->reply_bytes_max != 0 && results->bytes > run->reply_bytes_max) {
     run->withheld_bytes = results->bytes;

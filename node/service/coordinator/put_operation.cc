@@ -62,6 +62,13 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   op->reap_generation_ = replica->generations().Of(key->partition);
   Result<StateBefore> before = co_await ReadBefore(op->parts_, &op->plan_);
   if (!before) co_return op->Refuse(std::move(before.error()));
+  ShardContext& shard = *op->parts_.shard;
+  const auto* run = std::get_if<CommandsWrite>(&op->plan_.value);
+  if (run != nullptr && shard.long_steps.MustWait((*run)->commands, shard.Now())) {
+    Status turn =
+        co_await shard.long_steps.Await(shard.env.scope, shard.env.clock, &(*run)->commands, op->plan_.deadline);
+    if (!turn) co_return op->Refuse(std::move(turn.error()));
+  }
   if (Status begun = op->Begin(*before); !begun) co_return op->Refuse(std::move(begun.error()));
   if (Status whole = co_await op->SendWholeIfNeeded(); !whole) co_return op->Refuse(std::move(whole.error()));
   if (op->plan_.of_commands()) op->write_.PreferOwners();

@@ -48,6 +48,7 @@ Replica::Replica(ShardContext* shard)
       comparisons_(shard->env.scope, /*waiters_max=*/0),
       fetches_(shard->env.scope, shard->config->key_waiters_max),
       whole_reads_(shard->env.scope, shard->config->key_waiters_max),
+      header_reads_(shard->env.scope, shard->config->key_waiters_max),
       cache_(shard->config->vclock_cache_entries, shard->config->object_cache_bytes),
       hints_(shard),
       generations_(shard, &hints_),
@@ -125,6 +126,11 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   if (std::optional<CachedState> known = Known(*key)) co_return known;
   const BucketType* type = shard_->TypeOf(key->key);
   if (hints_.Has(key->position) || (type != nullptr && type->datatype)) co_return std::nullopt;
+  // The value may be large, and one read serves all that wait.
+  const Result<KeyLocks::Guard> turn = co_await header_reads_.Acquire(key->position);
+  if (!hints_.Has(key->position)) {
+    if (std::optional<CachedState> known = cache_.Lookup(key->position)) co_return known;
+  }
   // With the lock, what is read is still there afterwards, and the next read finds it in memory.
   const std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key->position);
   Result<Bytes> stored = co_await ReadStored(key);

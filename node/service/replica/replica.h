@@ -332,6 +332,7 @@ class Replica {
   KeyLocks comparisons_;
   KeyLocks fetches_;
   KeyLocks whole_reads_;
+  KeyLocks header_reads_;
   LaggingKeys lagging_;
   KeptBytes kept_for_answers_, kept_for_repairs_;
   std::set<std::pair<Hash128, NodeId>> references_waiting_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/protocol/messages.h"
 
 namespace dynamo {
@@ -76,24 +77,37 @@ Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoc
 }
 
 void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Responder respond) {
-  const bool owner = shard_->IsOwner(shard_->self, *key);
-  const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
-  const bool unless_large = owner && get.unless_large();
-  const std::optional<CachedState> known = unless_large ? replica_->Known(*key) : std::nullopt;
-  if (get.digest_only() || (known && known->large_siblings)) {
-    if (const auto digest = replica_->TryDigest(*key)) {
-      return respond(EncodeDigest(*digest, owner, reap_generation, replica_->read_only()));
-    }
-  } else if (auto state = replica_->TryRead(*key)) {
-    const bool large = unless_large && *state && redis::HasLargeSiblings(**state);
-    return respond(
-        EncodeState(std::move(*state), large, get.bytes_max(), owner, reap_generation, replica_->read_only()));
-  }
   const ReadLimits limits{get.unless_large(), get.bytes_max()};
+  if (SharedBytes answer = AnswerFromMemory(*key, get.digest_only(), limits)) return respond(std::move(answer));
+  const bool owner = shard_->IsOwner(shard_->self, *key);
   shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), limits, owner, std::move(respond)));
 }
 
+SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_only, const ReadLimits& limits) {
+  const bool owner = shard_->IsOwner(shard_->self, key);
+  const ReapGeneration reap_generation = replica_->generations().Of(key.partition);
+  const bool unless_large = owner && limits.unless_large;
+  const bool by_size = !digest_only && (unless_large || limits.bytes_max != 0);
+  const std::optional<CachedState> known = by_size ? replica_->Known(key) : std::nullopt;
+  digest_only = digest_only || (unless_large && known && known->large_siblings);
+  const bool withheld =
+      !digest_only && known && !known->has_records && limits.bytes_max != 0 && known->bytes > limits.bytes_max;
+  if (digest_only || withheld) {
+    const auto digest = replica_->TryDigest(key);
+    return digest ? EncodeDigest(*digest, owner, reap_generation, replica_->read_only(), withheld) : nullptr;
+  }
+  auto state = replica_->TryRead(key);
+  if (!state) return nullptr;
+  const bool large = unless_large && *state && redis::HasLargeSiblings(**state);
+  return EncodeState(std::move(*state), large, limits.bytes_max, owner, reap_generation, replica_->read_only());
+}
+
 Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond) {
+  // Many requests for the size or digest of one value share a read of it.
+  const std::optional<KeyLocks::Guard> alone = disk_reads_.TryAcquire(key->position);
+  if (!alone && redis::IsRedisKey(key->key) && co_await replica_->ReadKnown(key)) {
+    if (SharedBytes answer = AnswerFromMemory(*key, digest_only, limits)) co_return respond(std::move(answer));
+  }
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
   const auto in_time = [shard = shard_, until = shard_->Now() + shard_->config->request_timeout] {
     return shard->Now() < until;

@@ -17,7 +17,8 @@ Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoc
 class ReplicaServer {
  public:
   // Both outlive it.
-  ReplicaServer(ShardContext* shard, Replica* replica) : shard_(shard), replica_(replica) {}
+  ReplicaServer(ShardContext* shard, Replica* replica)
+      : shard_(shard), replica_(replica), disk_reads_(shard->env.scope, /*waiters_max=*/0) {}
 
   // ReplicaState. Answers at once if memory has what is asked for.
   void OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Responder respond);
@@ -27,6 +28,8 @@ class ReplicaServer {
   Async<> Put(KeyPtr key, peer::ReplicaPut put, Responder respond);
 
  private:
+  // nullptr: the disk has to be read.
+  SharedBytes AnswerFromMemory(const PlacedKey& key, bool digest_only, const ReadLimits& limits);
   Async<> ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond);
   Async<Result<Replica::Patched>> Store(KeyPtr key, NodeId hint_for, Bytes object, ReapGeneration reap_generation,
                                         bool sync);
@@ -35,6 +38,7 @@ class ReplicaServer {
 
   ShardContext* shard_;
   Replica* replica_;
+  KeyLocks disk_reads_;
 };
 
 }  // namespace dynamo

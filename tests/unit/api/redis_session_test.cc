@@ -218,11 +218,38 @@ TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
   EXPECT_THAT(Ask("WATCH k l\r\nWATCH k\r\n" + transaction), EndsWith(":3\r\n"));
 }
 
+// Its time passes only when the test says so.
+struct SteppedClock : AsioClock {
+  using AsioClock::AsioClock;
+  TimePoint Now() const override { return now; }
+  TimePoint now = AsioClock::Now();
+};
+
+TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  const auto steps_run = [&](int keys, Duration each) {
+    redis_.steps.clear();
+    redis_.before_step = [&](const std::string&) {
+      clock.now += each;
+      return Status();
+    };
+    std::string transaction = "MULTI\r\n";
+    for (int i = 0; i < keys; ++i) transaction += fmt::format("INCR k{}\r\n", i);
+    const std::string replies = Ask(transaction + "PING\r\nEXEC\r\n");
+    EXPECT_THAT(replies, EndsWith(std::ssize(redis_.steps) == keys ? "+PONG\r\n" : "past its time limit\r\n"));
+    return redis_.steps.size();
+  };
+  EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(25)), 3000u);
+  EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(225)), 301u);
+  EXPECT_EQ(steps_run(10, std::chrono::minutes(5)), 10u);
+}
+
 TEST_F(RedisSessionTest, ATransactionHasAtMost100CommandsThatListADatabase) {
   std::string transaction = "MULTI\r\nINCR k\r\n";
   for (int i = 0; i < 50; ++i) transaction += "DBSIZE\r\nKEYS x\r\n";
-  EXPECT_THAT(Ask(transaction + "FLUSHDB\r\nEXEC\r\n"),
-              HasSubstr("-EXECABORT Transaction discarded: the limit is 100"));
+  for (const char* last : {"FLUSHDB\r\n", "RANDOMKEY\r\n", "SCAN 0\r\n"})
+    EXPECT_THAT(Ask(transaction + last + "EXEC\r\n"), HasSubstr("-EXECABORT Transaction discarded: the limit is 100"));
   EXPECT_THAT(Ask(transaction + "EXEC\r\n"), HasSubstr("*101\r\n:1\r\n"));
 }
 

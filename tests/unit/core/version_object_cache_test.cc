@@ -137,6 +137,16 @@ TEST(ObjectCache, KeepsTheHeadersOfTheLastLargeSiblingsWithAnyVector) {
   EXPECT_EQ(cache.Lookup({2, 0}), std::nullopt);
 }
 
+TEST(ObjectCache, KeepsTheHeaderOfALargeValueWithAnyVector) {
+  ObjectCache cache(2, 0);
+  CachedState wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}, ObjectCache::kWideBytesMin};
+  cache.Store({0, 0}, wide, nullptr);
+  EXPECT_EQ(cache.Lookup({0, 0}), wide);
+  --wide.bytes;
+  cache.Store({0, 0}, wide, nullptr);
+  EXPECT_EQ(cache.Lookup({0, 0}), std::nullopt);
+}
+
 TEST(ObjectCache, KeepsOneEntryPerKey) {
   ObjectCache cache(2, 0);
   const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};

@@ -1,0 +1,70 @@
+#include "node/env/long_steps.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/sim/cluster/test_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Each reading is later than the one before by kMs.
+template <int kMs>
+Duration ThreadTimeThatAdvances() {
+  static Duration time{0};
+  return time += std::chrono::milliseconds(kMs);
+}
+
+class LongStepsTest : public ::testing::Test {
+ protected:
+  using Commands = std::vector<redis::Command>;
+
+  static Commands ScriptOf(const char* text) { return {{std::string(redis::kScriptCommand), "key", text}}; }
+  void Run(const Commands& commands, Clock::ThreadTime thread_time = ThreadTimeThatAdvances<100>) {
+    redis::Terms terms;
+    terms.thread_time = thread_time;
+    redis::KeyState none({}, terms.now);
+    ASSERT_TRUE(steps_.Run(cluster_.client_clock(), commands, terms, &none));
+  }
+  bool MustWait(const Commands& commands) { return steps_.MustWait(commands, cluster_.client_clock().Now()); }
+  Status Await(const Commands& commands, Duration limit) {
+    Clock& clock = cluster_.client_clock();
+    return cluster_.Await(steps_.Await(&cluster_.clients(), &clock, &commands, clock.Now() + limit));
+  }
+
+  TestCluster cluster_{SimClusterConfig()};
+  LongSteps steps_;
+};
+
+TEST_F(LongStepsTest, OnlyStepsOfTheSameKindWaitAfterALongOne) {
+  const Commands random{{"srandmember", "key", "-5"}};
+  Run(random, ThreadTimeThatAdvances<1>);
+  EXPECT_FALSE(MustWait(random));
+  Run(random);
+  EXPECT_TRUE(MustWait(random));
+  EXPECT_FALSE(MustWait(ScriptOf("return 1")));
+
+  const TimePoint began = cluster_.client_clock().Now();
+  EXPECT_EQ(Await(random, 50ms).error().code, Errc::kOverloaded);
+  EXPECT_TRUE(Await(random, 1s));
+  EXPECT_GE(cluster_.client_clock().Now() - began, 100ms);
+  EXPECT_FALSE(MustWait(random));
+}
+
+TEST_F(LongStepsTest, AllScriptsWaitAfterLongOnesWithDifferentTexts) {
+  for (const char* text : {"return 1", "return 2", "return 3"}) {
+    EXPECT_FALSE(MustWait(ScriptOf("return 4")));
+    Run(ScriptOf(text));
+  }
+  EXPECT_TRUE(MustWait(ScriptOf("return 4")));
+  EXPECT_FALSE(MustWait({{"get", "key"}}));
+
+  ASSERT_TRUE(Await(ScriptOf("return 4"), 1min));
+  cluster_.RunFor(1min);
+  Run(ScriptOf("return 4"));
+  EXPECT_FALSE(MustWait(ScriptOf("return 1")));
+}
+
+}  // namespace
+}  // namespace dynamo::sim
