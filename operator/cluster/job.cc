@@ -49,7 +49,7 @@ std::string FiguresOf(const admin::Backup& job) {
   std::string text = fmt::format("{} objects", job.objects);
   if (job.kept > 0) text += fmt::format("; {} were there already, and keep their values", job.kept);
   if (job.younger > 0) text += fmt::format("; {} stay as clients have written or deleted them meanwhile", job.younger);
-  if (job.expired > 0) text += fmt::format("; {} keys of Redis have expired since the backup", job.expired);
+  if (job.expired > 0) text += fmt::format("; {} keys of Redis have expired", job.expired);
   return text;
 }
 

@@ -94,12 +94,12 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
   if (job.type == "restore" && admin::RestoredNothing(job)) {
     const bool may_expire = operation.bucket_type.empty() || operation.bucket_type == redis::kBucketType;
     return fmt::format("backup {} has no objects{}{}", job.backup, NamesText(operation),
-                       may_expire ? ", or only keys of Redis that have expired since" : "");
+                       may_expire ? ", or only keys of Redis that have expired" : "");
   }
   if (job.type == "restore") {
     return fmt::format("backup {}: {} {}; {} were there already, {} were written or deleted since the restore began{}",
                        job.backup, objects, operation.dry_run ? "would be restored" : "restored", job.kept, job.younger,
-                       job.expired == 0 ? "" : fmt::format(", {} have expired since the backup", job.expired));
+                       job.expired == 0 ? "" : fmt::format(", {} have expired", job.expired));
   }
   return fmt::format("backup {}: {}, {} written", job.backup, objects, BytesText(job.bytes_written));
 }

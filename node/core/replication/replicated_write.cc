@@ -41,7 +41,9 @@ void SpareFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan) {
 ReplicatedWrite::Actions ReplicatedWrite::Start(const ReplicaPlan& plan, WriteOwners now) {
   planned_for_ = plan.without_fallback;
   fallbacks_ = plan.fallbacks;
+  asked_owners_.reserve(plan.targets.size());
   for (const ReplicaTarget& target : plan.targets) {
+    if (CountsAsOwner(target)) asked_owners_.emplace_back(target.node, Verdict::kUndecided);
     planned_for_.push_back(OwnerOf(target));
     tally_.OnAsked(CountsAsOwner(target));
   }
@@ -108,7 +110,8 @@ void ReplicatedWrite::SendToNewOwner(NodeId owner, Actions* actions) {
 ReplicatedWrite::Actions ReplicatedWrite::Stored(const Send& request, bool durable) {
   const bool known = decided();
   tally_.OnStored(CountsAsOwner(request.to), durable);
-  return known || !decided() ? Actions{} : Actions{Decided{}};
+  const Verdict of_node = durable || !needs_durable_ ? Verdict::kMet : Verdict::kUnreachable;
+  return Decides(request.to, of_node, known) ? Actions{Decided{}} : Actions{};
 }
 
 ReplicatedWrite::Actions ReplicatedWrite::Failed(const Send& request) {
@@ -124,8 +127,28 @@ ReplicatedWrite::Actions ReplicatedWrite::Failed(const Send& request) {
     actions.emplace_back(KeepHint{owner});
   }
   tally_.OnFailed(CountsAsOwner(request.to));
-  if (!known && decided()) actions.emplace_back(Decided{});
+  if (Decides(request.to, Verdict::kUnreachable, known)) actions.emplace_back(Decided{});
   return actions;
+}
+
+bool ReplicatedWrite::Decides(const ReplicaTarget& to, Verdict of_node, bool was_decided) {
+  if (was_decided) return false;
+  for (auto& [node, verdict] : asked_owners_) {
+    if (node == to.node && CountsAsOwner(to)) verdict = of_node;
+  }
+  by_all_owners_ = now_.all_suffice && tally_.verdict() != Verdict::kMet ? VerdictOfAllOwners() : std::nullopt;
+  return decided();
+}
+
+// nullopt: one of them will not be counted.
+std::optional<Verdict> ReplicatedWrite::VerdictOfAllOwners() const {
+  Verdict all = Verdict::kMet;
+  for (const NodeId owner : now_.owners) {
+    const auto asked = std::ranges::find(asked_owners_, owner, &std::pair<NodeId, Verdict>::first);
+    if (asked == asked_owners_.end() || asked->second == Verdict::kUnreachable) return std::nullopt;
+    if (asked->second == Verdict::kUndecided) all = Verdict::kUndecided;
+  }
+  return all;
 }
 
 // If this node has failed, it keeps no hint in place of the fallback.

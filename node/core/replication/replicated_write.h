@@ -28,6 +28,8 @@
 // Guarantees:
 //  - Each request is counted once: when it is stored, or has failed. The fallback that replaces a failed node is
 //    counted as asked before the failure. So the verdict is final, and "unreachable" means that no node is left to ask.
+//  - If N falls below the quorum meanwhile and WriteOwners::all_suffice, the write is met once all owners have stored
+//  it.
 //  - An owner that did not store the write gets it by a hint, on a fallback or here. The only exception is the last
 //    line of the first table.
 //  - All pending owners of an epoch are sent the write, or get a hint, before any replica is sent it at that epoch: a
@@ -38,6 +40,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -60,6 +63,8 @@ struct WriteOwners {
   std::vector<NodeId> owners;
   std::vector<NodeId> pending;  // See PendingOwners.
   std::vector<NodeId> down;     // Those of them that cannot be reached.
+  // N has fallen since the write was planned, and a new write would ask for no more nodes than the owners.
+  bool all_suffice = false;
 };
 
 struct ReplicaReply {
@@ -101,7 +106,8 @@ class ReplicatedWrite {
   using Action = std::variant<Send, SendAtEpoch, SendFresh, KeepHint, MergeHere, Decided>;
   using Actions = std::vector<Action>;
 
-  ReplicatedWrite(NodeId self, const WriteQuorum& quorum) : self_(self), tally_(quorum) {}
+  ReplicatedWrite(NodeId self, const WriteQuorum& quorum)
+      : self_(self), tally_(quorum), needs_durable_(quorum.dw > 0) {}
 
   // Must be called first, and once. `self` is a target of the plan; the coordinator performs that write itself and
   // reports it to OnReply.
@@ -119,9 +125,11 @@ class ReplicatedWrite {
   void OnDeadline() { late_ = true; }
 
   uint64_t epoch() const { return now_.epoch; }
-  Verdict verdict() const { return tally_.verdict(); }
+  Verdict verdict() const { return by_all_owners_ ? *by_all_owners_ : tally_.verdict(); }
   // nullopt: the quorum is met, also if the verdict still waits for owners.
-  std::optional<QuorumShortfall> shortfall() const { return tally_.shortfall(); }
+  std::optional<QuorumShortfall> shortfall() const {
+    return by_all_owners_ == Verdict::kMet ? std::nullopt : tally_.shortfall();
+  }
 
   // Once the client has its answer, a further copy is worth only a few attempts: with all hint stores full, each write
   // would otherwise be sent to every node.
@@ -131,6 +139,9 @@ class ReplicatedWrite {
   Send SendTo(const ReplicaTarget& target) const { return {.to = target, .epoch = now_.epoch}; }
   Actions Stored(const Send& request, bool durable);
   Actions Failed(const Send& request);
+  // After the tally has counted the request. Returns whether that has decided the write.
+  bool Decides(const ReplicaTarget& to, Verdict of_node, bool was_decided);
+  std::optional<Verdict> VerdictOfAllOwners() const;
   bool IsFallbackSpared(const ReplicaTarget& failed) const;
   bool MayAskAnotherFor(NodeId owner);
   bool MayTakeLonger(NodeId node);
@@ -139,6 +150,9 @@ class ReplicatedWrite {
 
   NodeId self_;
   WriteTally tally_;
+  bool needs_durable_;
+  std::vector<std::pair<NodeId, Verdict>> asked_owners_;
+  std::optional<Verdict> by_all_owners_;  // Overrides the tally.
   WriteOwners now_;
   bool late_ = false;
   bool spares_fallbacks_ = false;

@@ -144,6 +144,7 @@ WriteOwners PutOperation::OwnersNow() const {
     std::ranges::copy_if(*owners, std::back_inserter(now.down),
                          [&](NodeId node) { return !shard.IsUp(node) || plan_.unavailable.contains(node); });
   }
+  now.all_suffice = now.owners.size() < plan_.quorum.n && now.owners.size() >= plan_.n_min;
   return now;
 }
 

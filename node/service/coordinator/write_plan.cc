@@ -32,6 +32,9 @@ Result<WritePlan> PlanWrite(ShardContext& shard, const KeyPtr& key, const Bucket
   plan.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
   plan.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
   plan.deadline = deadline;
+  plan.n_min =
+      std::max({Resolve(options.w, properties.w, 1), Resolve(options.pw, properties.pw, 1),
+                Resolve(options.dw, properties.dw, 1), Resolve(options.node_confirms, properties.node_confirms, 1)});
   return plan;
 }
 

@@ -60,6 +60,7 @@ struct WritePlan {
   bool sloppy = true;
   bool sync = true;  // Every ack is of stable storage.
   TimePoint deadline;
+  uint32_t n_min = 0;                 // With fewer owners the request's quorums, if given as numbers, cannot be met.
   std::set<NodeId> unavailable = {};  // Found unreachable by this request.
   std::set<NodeId> full_disks = {};   // Found by this request, perhaps before a probe has told.
   // An operation is that of a restored counter or set.

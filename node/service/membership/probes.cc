@@ -41,6 +41,7 @@ Async<> Probes::Loop() {
   const ShardEnv& env = context_->env;
   for (;;) {
     Perform(context_->detector.Tick(env.clock->Now()));
+    AnnounceHealth();
     context_->Refresh();
     // A failed request may give the detector earlier work in the meantime, so do not sleep for long.
     const TimePoint now = env.clock->Now();
@@ -48,6 +49,20 @@ Async<> Probes::Loop() {
     co_await SleepUntil(*env.scope, *env.clock,
                         std::clamp(context_->detector.NextWake(), now + Duration(1000), latest));
   }
+}
+
+// Nodes choose the owner that runs a key's commands by these flags. Probes alone would take a second for each member to
+// spread them, and for so long two owners would run the commands.
+void Probes::AnnounceHealth() {
+  peer::Request request;
+  ReportHealth(*context_, request.mutable_ping());
+  const peer::Ping& ping = request.ping();
+  const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong()};
+  if (health == announced_) return;
+  announced_ = health;
+  const SharedBytes body = EncodeRequest(request);
+  for (const NodeId member : std::vector(context_->up_peers()))
+    context_->env.transport->Call(member, body, ReplyDeadline(), [](const Result<Bytes>&) {});
 }
 
 void Probes::OnUpdates(NodeId from, const EncodedUpdates& encoded) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+
 #include "common/base/ids.h"
 #include "node/core/membership/failure_detector.h"
 #include "node/env/async.h"
@@ -33,6 +35,10 @@ class Probes {
   void HandlePingRequest(NodeId from, const peer::PingRequest& request, Responder respond);
 
  private:
+  using Health = std::array<bool, 3>;
+
+  // Tells all members if this node's disk or clock has failed or recovered.
+  void AnnounceHealth();
   void Perform(const DetectorActions& actions);
   peer::Request PingTo(NodeId to);
   void SendProbe(const SendPing& ping);
@@ -43,6 +49,7 @@ class Probes {
   MembershipContext* context_;
   MemberUpdates* updates_;
   ClockCheck* clocks_;
+  Health announced_{};
 };
 
 }  // namespace dynamo

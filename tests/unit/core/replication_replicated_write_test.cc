@@ -1,7 +1,7 @@
 // Each line of a case has an event on the left and the actions that must follow on the right. Nodes are letters.
 //
 //   write ABC then DE down B at A w 2     A begins a write to the owners A, B and C, with the fallbacks D and E
-//   epoch 2 owners ABD pending E down E   the topology changes
+//   epoch 2 owners ABD pending E down E   the topology changes; `all suffice` if N has fallen
 //   deadline
 //   B durable | stored | failed | timed out | epoch 2 | generation 7 | ready | not ready
 #include <gtest/gtest.h>
@@ -122,7 +122,8 @@ class Script {
   }
 
   static WriteOwners OwnersOf(std::map<std::string, std::string>& words) {
-    return {std::stoul(words["epoch"]), NodesOf(words["owners"]), NodesOf(words["pending"]), NodesOf(words["down"])};
+    return {std::stoul(words["epoch"]), NodesOf(words["owners"]), NodesOf(words["pending"]), NodesOf(words["down"]),
+            words["all"] == "suffice"};
   }
 
   static ReplicaReply ReplyOf(const std::string& word, const std::string& event) {
@@ -148,6 +149,30 @@ TEST(ReplicatedWrite, IsDecidedByWNodes) {
     B stored                   |
     A stored                   | decided: met
     C stored                   |
+)");
+}
+
+TEST(ReplicatedWrite, IsMetByAllOwnersOnceNIsBelowW) {
+  ExpectActions(R"(
+    write ABCDE w 3                 | send B, send C, send D, send E
+    epoch 2 owners AB all suffice   |
+    C failed                        | hint for C
+    D failed                        | hint for D
+    E failed                        | hint for E
+    A stored                        |
+    B stored                        | decided: met
+    write ABCDE w 3                 | send B, send C, send D, send E
+    C stored                        |
+    epoch 2 owners AB all suffice   |
+    A stored                        |
+    D failed                        | hint for D
+    E failed                        | hint for E
+    B failed                        | hint for B, decided: unreachable
+    write ABC w 2 dw 2              | send B, send C
+    epoch 2 owners B all suffice    |
+    C failed                        | hint for C
+    B stored                        |
+    A failed                        | decided: unreachable
 )");
 }
 

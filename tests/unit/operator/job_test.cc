@@ -590,7 +590,7 @@ TEST_F(JobTest, RestoreSaysWhatItHasLeftOut) {
   Restore();
   EXPECT_EQ(Said("restores", "back"),
             "True Complete: 7 objects; 1 were there already, and keep their values; 2 stay as clients have written or "
-            "deleted them meanwhile; 3 keys of Redis have expired since the backup");
+            "deleted them meanwhile; 3 keys of Redis have expired");
   EXPECT_EQ(kube::IntAt(Get("restores", "back"), "status.expired"), 3);
 }
 

@@ -122,7 +122,7 @@ TEST_F(BackupCommandsTest, RestoreTakesANameThatIsNoTextAndCountsExpiredKeys) {
   ended_ = R"({"id":"a","type":"restore","state":"done","backup":"monday","objects":1,"expired":2})";
   const Outcome restored = Run({"restore", "file:///b", "--type", "redis", "--bucket", "0", "--key", "k\xf6"});
   EXPECT_THAT(started_.at(0), HasSubstr(R"("key":"k%F6","percentEncoded":true)"));
-  EXPECT_THAT(restored.out, HasSubstr(", 2 have expired since the backup"));
+  EXPECT_THAT(restored.out, HasSubstr(", 2 have expired"));
 }
 
 TEST_F(BackupCommandsTest, CancelWaitsForTheEnd) {
