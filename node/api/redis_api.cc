@@ -19,7 +19,9 @@ struct RedisLink {
   RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
       : connection(std::move(socket)),
         env(std::move(api)),
-        session(&env, shard, {connection->stream().Client(), connection->stream().secured()}),
+        session(&env, shard,
+                {connection->stream().Client(), connection->stream().secured(),
+                 [this] { return connection->stream().PeerHasClosed(); }}),
         read_ended(*env.scope) {}
 
   std::shared_ptr<Connection> connection;

@@ -12,6 +12,8 @@ namespace {
 // The size of a value is known only when it has been read. So few keys are read at first, and more while their values
 // are small.
 constexpr size_t kKeysAtFirst = 2, kKeysAtOnce = 128, kValueBytesAtOnce = 4u << 20;
+// Beyond it each connection runs one key at a time, so that together they stay far below requests-in-flight-max.
+constexpr size_t kKeysOfAShard = 512;
 
 }  // namespace
 
@@ -129,6 +131,8 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   size_t width = values ? kKeysAtFirst : widest, largest = 1;
   for (size_t next = 0; next < groups.size();) {
     std::vector<Async<size_t>> work;
+    size_t& of_shard = client_->shard->keys_at_once;
+    width = std::clamp<size_t>(kKeysOfAShard - std::min(of_shard, kKeysOfAShard), 1, width);
     // A key that is named twice returns its value twice.
     for (size_t commands = 0; next < groups.size() && commands < width; ++next) {
       Group* group = groups[next];
@@ -141,7 +145,11 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
     }
     std::vector<size_t> done;
     if (work.size() == 1) done.push_back(co_await std::move(work.front()));
-    if (work.size() > 1) done = co_await AwaitAll(client_->env->scope, std::move(work));
+    if (const size_t count = work.size(); count > 1) {
+      of_shard += count;
+      done = co_await AwaitAll(client_->env->scope, std::move(work));
+      of_shard -= count;
+    }
     for (const size_t bytes : done) largest = std::max(largest, bytes);
     width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(widest, 8 * width));
     if (next < groups.size()) co_await client_->env->scope->Yield();

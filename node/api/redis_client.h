@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,14 +27,16 @@ struct RedisShard {
   RedisMetrics metrics;
   RedisScripts scripts;
   RedisKeyCounts key_counts;
-  LongSteps long_steps;  // Of scripts without a key.
+  LongSteps long_steps;     // Of scripts without a key.
+  size_t keys_at_once = 0;  // That commands of several keys are running.
   TimePoint started;
 };
 
 // The other end of a connection.
 struct RedisPeer {
   std::string address;
-  bool secured = false;  // By TLS.
+  bool secured = false;                 // By TLS.
+  std::function<bool()> has_gone = {};  // Whether it has closed the connection. May be empty.
 };
 
 // A command of a client on its way to the reply.

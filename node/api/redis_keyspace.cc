@@ -105,9 +105,9 @@ redis::Reply RedisErrorOf(const Error& error) {
 redis::Reply RedisErrorOfRead(const Error& error) {
   switch (error.code) {
     case Errc::kTimeout:
-    case Errc::kQuorumUnmet: return RedisErrorOf({Errc::kUnavailable, error.message});
+    case Errc::kQuorumUnmet:
     case Errc::kCorrupt:
-    case Errc::kStorage: return redis::Reply::Error("IOERR " + error.message);
+    case Errc::kStorage: return redis::Reply::Error("IO" + RedisErrorOf(error).text());
     default: return RedisErrorOf(error);
   }
 }

@@ -48,8 +48,9 @@ class RedisKeyspace {
 
 // Clients repeat a request after some codes, so these are only for errors without any effect.
 redis::Reply RedisErrorOf(const Error& error);
-// For commands that write nothing. A failure of the store does not get the code ERR, since phpredis returns that as
-// false, like a missing key. Writes keep ERR, by which programs tell that they may have taken effect.
+// For commands that write nothing. A failure of the store gets the code IOERR: phpredis returns ERR as false, like a
+// missing key, and after CLUSTERDOWN go-redis repeats the writes of the whole pipeline. Writes keep ERR, by which
+// programs tell that they may have taken effect.
 redis::Reply RedisErrorOfRead(const Error& error);
 // The same error for a command of which a part has taken effect: it has no code that invites a repetition.
 redis::Reply AfterPartialEffect(const redis::Reply& error, std::string_view effect);

@@ -118,7 +118,8 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, const Scri
 }
 
 // Before anything runs, so that a script is in the step of its key. Returns the reply to the whole transaction.
-Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vector<RedisRequest>* requests) {
+Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vector<RedisRequest>* requests,
+                                                  RedisTimeAllowance* time) {
   ScriptsAhead ahead;
   for (RedisRequest& request : *requests) {
     if (request.reply) continue;
@@ -127,7 +128,9 @@ Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vect
       co_await client->env->scope->Yield();
     }
     if (!request.type->Is(SessionCommand::kEval)) continue;
-    request.reply = co_await ResolveScript(client, &ahead, &request);
+    request.reply =
+        time->Admits(client->env->clock->Now()) ? std::nullopt : std::optional(RedisTimeAllowance::Refusal());
+    if (!request.reply) request.reply = co_await ResolveScript(client, &ahead, &request);
     if (request.reply && !request.reply->text().starts_with("NOSCRIPT")) co_return request.reply;
     // Neither compiling nor running a script need suspend.
     co_await client->env->scope->Yield();
@@ -161,12 +164,12 @@ redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest
 }
 
 Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
-  constexpr Duration kWaitMax{5'000'000};
   Clock* clock = client->env->clock;
   LongSteps& long_steps = client->shard->long_steps;
   std::vector<redis::Command> commands;
   commands.push_back(std::move(words));
-  const Status turn = co_await long_steps.Await(client->env->scope, clock, &commands, clock->Now() + kWaitMax);
+  const Status turn =
+      co_await long_steps.Await(client->env->scope, clock, &commands, clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
   redis::Terms terms{client->env->redis->TrueTime(), client->protocol, client->env->limits.object_bytes_max};
   terms.thread_time = clock->thread_time();
@@ -268,8 +271,8 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     const bool fits = co_await room.Await(client->env->scope->executor(), bytes);
     if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
   }
-  if (auto refusal = co_await ResolveScripts(client, requests)) co_return refusal;
-  RedisTimeAllowance time(client->env->clock->Now());
+  RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
+  if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
   auto next = requests->begin();
   do {
     const auto barrier = std::find_if(next, requests->end(), IsBarrier);

@@ -41,9 +41,19 @@ void RedisScripts::Remember(std::string sha, std::string text, TimePoint now, St
   if (is_new) bytes_ += bytes;
 }
 
+Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text) {
+  Clock* clock = env->clock;
+  const Status turn =
+      co_await compilations_.AwaitKind(env->scope, clock, HashOf(*text), clock->Now() + LongSteps::kWaitMax);
+  if (!turn) co_return RedisErrorOf(turn.error());
+  std::optional<redis::Reply> error;
+  const Clock::ThreadTime thread_time = clock->thread_time();
+  compilations_.Measure(*clock, thread_time, *text, [&] { error = redis::CheckScript(*text, thread_time); });
+  co_return error;
+}
+
 Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
-  if (std::optional<redis::Reply> error = redis::CheckScript(text, env->clock->thread_time()))
-    co_return *std::move(error);
+  if (std::optional<redis::Reply> error = co_await Compile(env, &text)) co_return *std::move(error);
   const std::string sha = redis::Sha1Hex(text);
   const RedisKeyspace keys(env);
   redis::Reply stored = co_await keys.RunOne(KeyOfScript(sha), StoreScript(text, kKeptAfterUse));
@@ -56,7 +66,7 @@ Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
   const std::string sha = redis::Sha1Hex(text);
   if (const Known* known = Recall(sha, env->clock->Now())) {
     if (!stores || known->stored != Stored::kNot) co_return;
-  } else if (redis::CheckScript(text, env->clock->thread_time())) {
+  } else if (co_await Compile(env, &text)) {
     co_return;
   }
   std::vector<redis::Command> store{StoreScript(text, kKeptAfterEval),
@@ -76,7 +86,7 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   // The renewal comes first, since the text is not counted against the memory budget while this waits.
   if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
     redis::Reply left = co_await keys.RunOne(KeyOfScript(sha), {"ttl", ""});
-    if (left.is_error()) co_return left;
+    if (left.is_error()) co_return WithoutStore(sha, std::move(left), env->clock->Now());
     if (left.number() == kTtlOfNoKey) co_return NoScript();
     if (left.number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
   } else if (known->stored == Stored::kAfterEval) {
@@ -85,10 +95,18 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   }
   if (const Known* known = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(known->text);
   redis::Reply text = co_await keys.RunOne(KeyOfScript(sha), {"get", ""});
-  if (text.is_error()) co_return text;
+  if (text.is_error()) co_return WithoutStore(sha, std::move(text), env->clock->Now());
   if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return NoScript();
   Remember(sha, text.text(), env->clock->Now(), Stored::kAfterUse);
   co_return text;
+}
+
+// The keys of a script have other owners than its text, and libraries send the text again only after NOSCRIPT.
+redis::Reply RedisScripts::WithoutStore(const std::string& sha, redis::Reply error, TimePoint now) {
+  const auto known = known_.find(sha);
+  if (known == known_.end()) return error.text().starts_with("IOERR ") ? NoScript() : std::move(error);
+  known->second.until = now + kScriptKnownFor;
+  return redis::Reply::Bulk(known->second.text);
 }
 
 Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {

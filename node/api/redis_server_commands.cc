@@ -13,6 +13,9 @@
 namespace dynamo::redis_command {
 namespace {
 
+// Of COMMAND INFO and SCRIPT EXISTS.
+constexpr size_t kNamesMax = 1000;
+
 using redis::CommandType;
 using redis::Reply;
 
@@ -191,7 +194,6 @@ Reply ListCommands(const RedisClient& client, const redis::Command& command) {
   }
   if (is("getkeys") && command.size() > 2) return KeysOfCommand({command.begin() + 2, command.end()});
   if (!is("info")) return UnknownSubcommand(client, command);
-  constexpr size_t kNamesMax = 1000;
   if (command.size() - 2 > kNamesMax)
     return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
   Reply entries = Reply::Array();
@@ -213,6 +215,8 @@ Async<Reply> Script(RedisClient* client, redis::Command command) {
   // Each script ends by itself within its limit.
   if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");
   if (!is("exists") || command.size() == 2) co_return UnknownSubcommand(*client, command);
+  if (command.size() - 2 > kNamesMax)
+    co_return Reply::Error(fmt::format("ERR SCRIPT EXISTS takes {} names at most", kNamesMax));
   Reply flags = Reply::Array();
   for (size_t at = 2; at < command.size(); ++at) {
     Reply exists = co_await RedisScripts::Exists(client->env, command[at]);

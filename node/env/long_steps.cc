@@ -2,19 +2,28 @@
 
 #include <algorithm>
 #include <optional>
-#include <string_view>
 
 namespace dynamo {
+
+bool LongSteps::Holds(const Hash128& kind, TimePoint now) const {
+  return now < rest_ends_ && (kinds_.size() >= kKindsMax || std::ranges::count(kinds_, kind) > 0);
+}
 
 bool LongSteps::MustWait(const std::vector<redis::Command>& commands, TimePoint now) const {
   if (now >= rest_ends_) return false;
   const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
-  return kind && (kinds_.size() >= kKindsMax || std::ranges::count(kinds_, HashOf(*kind)) > 0);
+  return kind && Holds(HashOf(*kind), now);
 }
 
 Async<Status> LongSteps::Await(Scope* scope, Clock* clock, const std::vector<redis::Command>* commands,
                                TimePoint deadline) const {
-  while (MustWait(*commands, clock->Now())) {
+  const std::optional<std::string_view> kind = redis::KindOfLongStep(*commands);
+  if (!kind) co_return Status{};
+  co_return co_await AwaitKind(scope, clock, HashOf(*kind), deadline);
+}
+
+Async<Status> LongSteps::AwaitKind(Scope* scope, Clock* clock, Hash128 kind, TimePoint deadline) const {
+  while (Holds(kind, clock->Now())) {
     if (rest_ends_ >= deadline) {
       co_return Fail(Errc::kOverloaded,
                      "overload: long scripts and commands get half of a shard's time; try again later");
@@ -26,19 +35,29 @@ Async<Status> LongSteps::Await(Scope* scope, Clock* clock, const std::vector<red
 
 Result<redis::Results> LongSteps::Run(const Clock& clock, const std::vector<redis::Command>& commands,
                                       const redis::Terms& terms, redis::KeyState* key) {
-  const std::optional<std::string_view> kind =
-      terms.thread_time == nullptr ? std::nullopt : redis::KindOfLongStep(commands);
+  const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
   if (!kind) return redis::Run(commands, terms, key);
-  const Duration before = terms.thread_time();
-  Result<redis::Results> results = redis::Run(commands, terms, key);
-  const Duration taken = terms.thread_time() - before;
-  if (taken < kLong) return results;
-  const TimePoint now = clock.Now();
-  if (now - taken >= rest_ends_) kinds_.clear();
-  if (kinds_.size() < kKindsMax && std::ranges::count(kinds_, HashOf(*kind)) == 0) kinds_.push_back(HashOf(*kind));
-  // The time of this step is no rest.
-  rest_ends_ = std::max(now, rest_ends_ + taken) + taken;
+  Result<redis::Results> results;
+  Measure(clock, terms.thread_time, *kind, [&] { results = redis::Run(commands, terms, key); });
   return results;
+}
+
+void LongSteps::Measure(const Clock& clock, Clock::ThreadTime thread_time, std::string_view kind,
+                        const std::function<void()>& step) {
+  if (thread_time == nullptr) return step();
+  const TimePoint began = clock.Now();
+  const Duration before = thread_time();
+  step();
+  const Duration used = thread_time() - before;
+  if (used < kLong) return;
+  // With a part of a core the step holds the shard for longer. A process that was paused need not rest.
+  constexpr int kSlowdownMax = 10;
+  const TimePoint now = clock.Now();
+  const Duration taken = std::clamp<Duration>(now - began, used, kSlowdownMax * used);
+  if (began >= rest_ends_) kinds_.clear();
+  if (kinds_.size() < kKindsMax && std::ranges::count(kinds_, HashOf(kind)) == 0) kinds_.push_back(HashOf(kind));
+  // What was left of a rest when the step began is still owed.
+  rest_ends_ = now + std::max<Duration>(rest_ends_ - began, Duration(0)) + taken;
 }
 
 }  // namespace dynamo

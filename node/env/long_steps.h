@@ -1,8 +1,9 @@
-// Leaves half of a shard's time to other clients while many connections repeat a Redis script, or a command that
-// repeats fields, that takes long. After such a step the shard rests for as long from steps of the same kind. A kind is
-// the text of a script, or the name of a command.
+// Leaves half of a shard's time to other clients while many connections repeat Redis scripts or commands that take
+// long. After such a step the shard rests for as long from steps of the same kind (redis::KindOfLongStep).
 #pragma once
 
+#include <functional>
+#include <string_view>
 #include <vector>
 
 #include "common/base/hash.h"
@@ -14,9 +15,12 @@ namespace dynamo {
 
 class LongSteps {
  public:
+  // Of processor time, so that a step does not count as long because its thread had to wait.
   static constexpr Duration kLong{20'000};
   // With so many kinds in one rest, it holds for all kinds: the text of a script may differ in each call.
   static constexpr size_t kKindsMax = 3;
+  // For steps that have no deadline.
+  static constexpr Duration kWaitMax{5'000'000};
 
   bool MustWait(const std::vector<redis::Command>& commands, TimePoint now) const;
   // kOverloaded: the rest lasts until the deadline. `commands` outlives the call.
@@ -26,7 +30,14 @@ class LongSteps {
   Result<redis::Results> Run(const Clock& clock, const std::vector<redis::Command>& commands, const redis::Terms& terms,
                              redis::KeyState* key);
 
+  // The same for other work. AwaitKind takes the HashOf a kind.
+  Async<Status> AwaitKind(Scope* scope, Clock* clock, Hash128 kind, TimePoint deadline) const;
+  void Measure(const Clock& clock, Clock::ThreadTime thread_time, std::string_view kind,
+               const std::function<void()>& step);
+
  private:
+  bool Holds(const Hash128& kind, TimePoint now) const;
+
   TimePoint rest_ends_;
   std::vector<Hash128> kinds_;  // Of the long steps that have caused this rest.
 };

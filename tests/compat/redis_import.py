@@ -107,6 +107,7 @@ def hash_of(name: bytes, fields: int, value: bytes = b"v") -> Command:
 def errors_of_the_store(trial: Trial) -> None:
     failures = [b"-ERR timeout: 1 of 2 (r) answered", b"-ERR {r_val_unsatisfied,2,1} too few replicas", b"-TRYAGAIN later", b""]
     failures.append(b"-ERR no answer from 10.0.0.2:8099 by the deadline")
+    failures += [b"-IOERR timeout: 1 of 2 (r) answered", b"-IOERR {r_val_unsatisfied,2,1} too few replicas"]
     names = [b"%d" % number for number in range(len(failures))]
     trial.redis.run([[b"SET", name, b"v"] for name in [*names, b"unreadable", b"fatal", b"k" * 5000, b"other kind"]])
     trial.ours.call(b"SADD", b"other kind", b"a")
@@ -117,7 +118,7 @@ def errors_of_the_store(trial: Trial) -> None:
         return always.get(tuple(command[:2]), pending.pop(tuple(command[:2]), None))
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], answer):
-        counts = "Imported 5 objects; 1 have another value, and keep it (see --existing); 3 failed"
+        counts = "Imported 7 objects; 1 have another value, and keep it (see --existing); 3 failed"
         said = "0/unreadable: ERR the disk", "0/fatal: ", "0/kkkk"
         trial.expect("errors of the store", 1, counts, *said, options=(*TO_STAND_IN, "--retry-seconds", "3"))
     check("keys that failed once", trial.ours.call(b"MGET", *names), [b"v"] * len(names))

@@ -200,6 +200,8 @@ Status RedisClient::CheckReply(const RedisReply& reply) {
       {"ERR timeout", Errc::kTimeout},
       {"ERR no answer from ", Errc::kTimeout},
       {"ERR {", Errc::kTimeout},  // A node names a missing quorum by a term of Riak.
+      {"IOERR timeout", Errc::kTimeout},
+      {"IOERR {", Errc::kTimeout},
       {"ERR Protocol error", Errc::kTooLarge},
       {"NOAUTH ", Errc::kInvalidArgument}};
   for (const auto& [begin, code] : kMeanings) {

@@ -13,6 +13,8 @@
 namespace dynamo {
 namespace {
 
+Error BusyUntilDeadline() { return TimeoutBeforeWrite("the key was busy until the deadline"); }
+
 ReplicaReply ReplyOf(const Result<peer::Response>& response) {
   using Kind = ReplicaReply::Kind;
   if (!response) return {response.error().code == Errc::kTimeout ? Kind::kTimedOut : Kind::kFailed};
@@ -115,7 +117,7 @@ void PutOperation::Refuse(Error error) {
 
 Status PutOperation::Begin(const StateBefore& before) {
   ShardContext& shard = *parts_.shard;
-  if (shard.Now() >= plan_.deadline) return Fail(TimeoutBeforeWrite("the key was busy until the deadline"));
+  if (shard.Now() >= plan_.deadline) return Fail(BusyUntilDeadline());
   const PreferenceList& list = shard.ListOf(*plan_.key);
   roles_ = PlanRoles(shard, list, plan_.sloppy, plan_.unavailable);
   // W was computed for another number of owners.
@@ -288,6 +290,8 @@ Async<bool> PutOperation::RefreshMessage(std::shared_ptr<PutOperation> op) {
 
 Result<std::shared_ptr<const NewVersion>> PutOperation::Written() const {
   if (refused_) return Fail(*refused_);
+  // It does not begin after its deadline.
+  if (new_version_ == nullptr && parts_.shard->Now() >= plan_.deadline) return Fail(BusyUntilDeadline());
   const Verdict verdict = write_.verdict();
   if (!write_.shortfall()) return new_version_;
   // At the deadline pending replicas count as failed: time is the cause, not their number.

@@ -58,11 +58,16 @@ void Probes::AnnounceHealth() {
   ReportHealth(*context_, request.mutable_ping());
   const peer::Ping& ping = request.ping();
   const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong()};
-  if (health == announced_) return;
-  announced_ = health;
+  const std::vector<NodeId>& up = context_->up_peers();
+  if (health == announced_ && up == told_) return;
+  if (std::exchange(announced_, health) != health) told_.clear();
+  // A member may remember the flags from before it lost sight of this node, or from before this node's start.
+  const std::vector<NodeId> before = std::exchange(told_, up);
   const SharedBytes body = EncodeRequest(request);
-  for (const NodeId member : std::vector(context_->up_peers()))
-    context_->env.transport->Call(member, body, ReplyDeadline(), [](const Result<Bytes>&) {});
+  for (const NodeId member : told_) {
+    if (std::ranges::find(before, member) == before.end())
+      context_->env.transport->Call(member, body, ReplyDeadline(), [](const Result<Bytes>&) {});
+  }
 }
 
 void Probes::OnUpdates(NodeId from, const EncodedUpdates& encoded) {

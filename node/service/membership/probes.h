@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <vector>
 
 #include "common/base/ids.h"
 #include "node/core/membership/failure_detector.h"
@@ -37,7 +38,7 @@ class Probes {
  private:
   using Health = std::array<bool, 3>;
 
-  // Tells all members if this node's disk or clock has failed or recovered.
+  // Tells the state of this node's disk and clock to each member that is up and may not know it.
   void AnnounceHealth();
   void Perform(const DetectorActions& actions);
   peer::Request PingTo(NodeId to);
@@ -50,6 +51,7 @@ class Probes {
   MemberUpdates* updates_;
   ClockCheck* clocks_;
   Health announced_{};
+  std::vector<NodeId> told_;  // Up since they were sent `announced_`.
 };
 
 }  // namespace dynamo

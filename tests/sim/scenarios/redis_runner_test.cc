@@ -29,13 +29,17 @@ std::set<int64_t> IncrementAtEachNode(RedisCluster* cluster) {
   return numbers;
 }
 
-bool OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(std::string_view bug) {
+bool OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(std::string_view bug, bool restarts) {
   RedisCluster cluster(WithoutAntiEntropy(12, 0, bug));
-  SimNode& first = cluster.node(cluster.WalkOf(redis::ObjectOf(0, kKeyName)).front());
+  const size_t owner = cluster.WalkOf(redis::ObjectOf(0, kKeyName)).front();
+  SimNode& first = cluster.node(owner);
   cluster.RunFor(15s);
   first.SetSkew(2h);
   cluster.RunFor(30s);
+  if (restarts) cluster.Crash({owner});
   first.SetSkew(0s);
+  cluster.StartAll();
+  EXPECT_TRUE(cluster.AwaitWhole());
   cluster.RunFor(300ms);
   for (int round = 0; round < 20; ++round) {
     if (IncrementAtEachNode(&cluster).size() != cluster.size()) return false;
@@ -44,8 +48,9 @@ bool OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(std::string_view bug) {
 }
 
 TEST(RedisRunner, AllNodesLearnAtOnceThatTheFirstOwnerHasRecovered) {
-  EXPECT_TRUE(OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(kNoBug));
-  EXPECT_FALSE(OneOwnerRunsTheCommandsSoonAfterItsClockIsRight("health-not-announced"));
+  for (const bool restarts : {false, true})
+    EXPECT_TRUE(OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(kNoBug, restarts));
+  EXPECT_FALSE(OneOwnerRunsTheCommandsSoonAfterItsClockIsRight("health-not-announced", /*restarts=*/false));
 }
 
 Async<> IncrementUntil(RedisCluster* cluster, size_t at, std::string key, const bool* stop, int* acknowledged,

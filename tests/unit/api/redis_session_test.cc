@@ -243,6 +243,8 @@ TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
   EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(25)), 3000u);
   EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(225)), 301u);
   EXPECT_EQ(steps_run(10, std::chrono::minutes(5)), 10u);
+  session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, [] { return true; }});
+  EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(25)), 2401u) << "its client has gone";
 }
 
 TEST_F(RedisSessionTest, ATransactionHasAtMost100CommandsThatListADatabase) {
@@ -333,6 +335,22 @@ TEST_F(RedisSessionTest, RenameNxWritesItsTargetOnce) {
   EXPECT_EQ(std::ranges::count_if(redis_.steps, [](const std::string& step) { return step.starts_with("taken"); }), 1);
 }
 
+TEST_F(RedisSessionTest, CommandsOfSeveralKeysShareTheKeysThatAShardRunsAtOnce) {
+  size_t most = 0;
+  redis_.before_step = [&](const std::string&) {
+    most = std::max(most, shard_.keys_at_once);
+    return Status();
+  };
+  std::string command = "MSET";
+  for (int i = 0; i < 200; ++i) command += fmt::format(" k{} v", i);
+  for (const size_t of_others : {0, 500, 600}) {
+    shard_.keys_at_once = of_others;
+    EXPECT_EQ(Ask(command + "\r\n"), "+OK\r\n");
+    EXPECT_EQ(most, std::max<size_t>(of_others, std::min<size_t>(of_others + 128, 512)));
+    EXPECT_EQ(shard_.keys_at_once, of_others);
+  }
+}
+
 TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
   redis_.before_step = [](const std::string& key) { return key == "a" ? Status() : Fail(Errc::kOverloaded, "busy"); };
   EXPECT_EQ(Ask("MSET a 1 b 2\r\n"), "-ERR some of the keys may have changed: busy\r\n");
@@ -340,8 +358,8 @@ TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
 }
 
 TEST_F(RedisSessionTest, AFailedReadDoesNotHaveTheCodeOfAWriteThatMayTakeEffect) {
-  const std::pair<Errc, std::string> replies[] = {{Errc::kTimeout, "-CLUSTERDOWN why\r\n"},
-                                                  {Errc::kQuorumUnmet, "-CLUSTERDOWN why\r\n"},
+  const std::pair<Errc, std::string> replies[] = {{Errc::kTimeout, "-IOERR timeout: why\r\n"},
+                                                  {Errc::kQuorumUnmet, "-IOERR why\r\n"},
                                                   {Errc::kCorrupt, "-IOERR why\r\n"},
                                                   {Errc::kStorage, "-IOERR why\r\n"}};
   for (const auto& [code, reply] : replies) {
@@ -408,6 +426,7 @@ TEST(RedisStep, CountsRepliesBeyondItsRoomWithoutKeepingThem) {
 TEST_F(RedisSessionTest, CommandInfoTakesAThousandNames) {
   EXPECT_THAT(Ask("COMMAND INFO" + Repeated(" get", 1000) + "\r\n"), StartsWith("*1000"));
   EXPECT_THAT(Ask("COMMAND INFO" + Repeated(" get", 1001) + "\r\n"), StartsWith("-ERR COMMAND INFO takes"));
+  EXPECT_THAT(Ask("SCRIPT EXISTS" + Repeated(" a", 1001) + "\r\n"), StartsWith("-ERR SCRIPT EXISTS takes"));
 }
 
 TEST_F(RedisSessionTest, EachUseOfAScriptRenewsItsText) {
@@ -465,6 +484,17 @@ TEST_F(RedisSessionTest, AWriteWhoseReplyHasNoRoomChangesNothing) {
     EXPECT_GT(Ask(command + "\r\n").size(), kBytes) << command;
     EXPECT_NE(Ask("STRLEN k\r\n"), ":400000\r\n") << command;
   }
+}
+
+TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  const std::string run = "EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0\r\n";
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kQuorumUnmet, "too few"); };
+  EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
+  EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n"), ":1\r\n");
+  clock.now += std::chrono::minutes(5);
+  EXPECT_EQ(Ask(run), ":1\r\n");
 }
 
 TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {

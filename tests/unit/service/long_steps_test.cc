@@ -66,5 +66,21 @@ TEST_F(LongStepsTest, AllScriptsWaitAfterLongOnesWithDifferentTexts) {
   EXPECT_FALSE(MustWait(ScriptOf("return 1")));
 }
 
+TEST_F(LongStepsTest, CountsTheKindsAlsoWithAPartOfACore) {
+  const auto slowly = [this] { cluster_.RunFor(400ms); };
+  for (const char* text : {"return 1", "return 2", "return 3"})
+    steps_.Measure(cluster_.client_clock(), ThreadTimeThatAdvances<100>, text, slowly);
+  cluster_.RunFor(1100ms);
+  EXPECT_TRUE(MustWait(ScriptOf("return 4")));
+}
+
+TEST_F(LongStepsTest, PatternsAndManyReadsOfOneValueMayBeLong) {
+  for (const Commands& commands : {Commands{{"sscan", "key", "0"}}, Commands(9, redis::Command{"get", "key"})}) {
+    Run(commands);
+    EXPECT_TRUE(MustWait(commands));
+  }
+  EXPECT_FALSE(MustWait(Commands(8, redis::Command{"get", "key"})));
+}
+
 }  // namespace
 }  // namespace dynamo::sim

@@ -55,6 +55,7 @@ class FakeStore {
   std::set<std::string> listing_timeouts;  // Of the requests for lists.
   bool is_riak = false;                    // Riak ignores percent_encoded_names=true.
   std::string node_id;                     // Of the only member; empty: not told.
+  std::string failure_text = "out of order\n";
 
  private:
   static constexpr size_t kConnections = 140;
@@ -66,7 +67,7 @@ class FakeStore {
     if (unavailable > 0 || failing != status.end()) {
       response.status = failing != status.end() ? failing->second : unavailable_status;
       unavailable = std::max(unavailable - 1, 0);
-      return response.set_content("out of order\n", "text/plain");
+      return response.set_content(failure_text, "text/plain");
     }
     // As a release that has keys of Redis only under their stored names.
     if (request.path.starts_with("/redis/")) {

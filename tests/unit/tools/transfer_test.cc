@@ -146,6 +146,17 @@ TEST_F(TransferTest, ObjectsThatCannotBeReadAreNamed) {
   EXPECT_THAT(Contents(File("part.incomplete")), HasSubstr("eggs"));
 }
 
+TEST_F(TransferTest, AnExportGoesOnAfterAnObjectWithoutAQuorum) {
+  from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
+  from_.objects[{"siblings", "carts", "bob"}] = {Text("eggs")};
+  from_.status["/types/siblings/buckets/carts/keys/ann"] = 503;
+  from_.failure_text = "R-value unsatisfied: 1/2\n";
+  const Outcome part = Export({"--type", "siblings"});
+  EXPECT_EQ(part.code, 1);
+  EXPECT_THAT(part.err, HasSubstr("siblings/carts/ann: R-value unsatisfied"));
+  EXPECT_THAT(part.out, HasSubstr("eggs"));
+}
+
 // As root, a device that is replaced by a file is lost to all programs.
 TEST_F(TransferTest, AnExportLeavesLinksPipesAndDevicesInPlace) {
   from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
