@@ -63,13 +63,13 @@ Async<> IncrementUntil(RedisCluster* cluster, size_t at, std::string key, const 
 
 // Also expects that the keys have each acknowledged increment.
 int WritesThatFailWhileNFallsFromFiveToTwo(std::string_view bug) {
-  constexpr size_t kKeys = 20;
+  constexpr size_t kCounters = 20;
   RedisCluster cluster(bug);
   Must(cluster.Change(0, ChangeBucketType{"redis", 5}));
   EXPECT_EQ(cluster.AwaitRest(), "");
   bool stop = false;
   int acknowledged = 0, failed = 0;
-  for (size_t i = 0; i < kKeys; ++i)
+  for (size_t i = 0; i < kCounters; ++i)
     cluster.clients().Spawn(IncrementUntil(&cluster, i % 5, std::to_string(i), &stop, &acknowledged, &failed));
   Must(cluster.Change(0, ChangeBucketType{"redis", 2}));
   EXPECT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->types.at("redis").n_val == 2; }));
@@ -77,7 +77,7 @@ int WritesThatFailWhileNFallsFromFiveToTwo(std::string_view bug) {
   stop = true;
   cluster.RunFor(10s);
   int64_t sum = 0;
-  for (size_t i = 0; i < kKeys; ++i)
+  for (size_t i = 0; i < kCounters; ++i)
     sum += Must(cluster.Await(cluster.Send(0, std::to_string(i), {{"incrby", "", "0"}}))).replies.at(0).number();
   EXPECT_GE(sum, acknowledged);
   EXPECT_LE(sum, acknowledged + failed);
