@@ -30,7 +30,9 @@ std::set<int64_t> IncrementAtEachNode(RedisCluster* cluster) {
 }
 
 bool OneOwnerRunsTheCommandsSoonAfterItsClockIsRight(std::string_view bug, bool restarts) {
-  RedisCluster cluster(WithoutAntiEntropy(12, 0, bug));
+  SimClusterConfig config = WithoutAntiEntropy(12, 0, bug);
+  config.partitions = 16;
+  RedisCluster cluster(config);
   const size_t owner = cluster.WalkOf(redis::ObjectOf(0, kKeyName)).front();
   SimNode& first = cluster.node(owner);
   cluster.RunFor(15s);
