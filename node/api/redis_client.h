@@ -15,7 +15,6 @@
 #include "node/api/redis_reply_budget.h"
 #include "node/api/redis_scripts.h"
 #include "node/core/redis/commands.h"
-#include "node/env/long_steps.h"
 
 namespace dynamo {
 
@@ -27,7 +26,6 @@ struct RedisShard {
   RedisMetrics metrics;
   RedisScripts scripts;
   RedisKeyCounts key_counts;
-  LongSteps long_steps;     // Of scripts without a key.
   size_t keys_at_once = 0;  // That commands of several keys are running.
   TimePoint started;
 };

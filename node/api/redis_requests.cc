@@ -165,7 +165,7 @@ redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest
 
 Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
   Clock* clock = client->env->clock;
-  LongSteps& long_steps = client->shard->long_steps;
+  LongSteps& long_steps = client->env->redis->long_steps();
   std::vector<redis::Command> commands;
   commands.push_back(std::move(words));
   const Status turn =

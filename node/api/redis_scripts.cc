@@ -43,12 +43,13 @@ void RedisScripts::Remember(std::string sha, std::string text, TimePoint now, St
 
 Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text) {
   Clock* clock = env->clock;
+  LongSteps& long_steps = env->redis->long_steps();
   const Status turn =
-      co_await compilations_.AwaitKind(env->scope, clock, HashOf(*text), clock->Now() + LongSteps::kWaitMax);
+      co_await long_steps.AwaitKind(env->scope, clock, HashOf(*text), clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
   std::optional<redis::Reply> error;
   const Clock::ThreadTime thread_time = clock->thread_time();
-  compilations_.Measure(*clock, thread_time, *text, [&] { error = redis::CheckScript(*text, thread_time); });
+  long_steps.Measure(*clock, thread_time, *text, [&] { error = redis::CheckScript(*text, thread_time); });
   co_return error;
 }
 
@@ -87,7 +88,7 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
     redis::Reply left = co_await keys.RunOne(KeyOfScript(sha), {"ttl", ""});
     if (left.is_error()) co_return WithoutStore(sha, std::move(left), env->clock->Now());
-    if (left.number() == kTtlOfNoKey) co_return NoScript();
+    if (left.number() == kTtlOfNoKey) co_return Forget(sha);
     if (left.number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
   } else if (known->stored == Stored::kAfterEval) {
     known_.at(sha).stored = Stored::kAfterUse;
@@ -96,17 +97,23 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (const Known* known = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(known->text);
   redis::Reply text = co_await keys.RunOne(KeyOfScript(sha), {"get", ""});
   if (text.is_error()) co_return WithoutStore(sha, std::move(text), env->clock->Now());
-  if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return NoScript();
+  if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return Forget(sha);
   Remember(sha, text.text(), env->clock->Now(), Stored::kAfterUse);
   co_return text;
 }
 
 // The keys of a script have other owners than its text, and libraries send the text again only after NOSCRIPT.
 redis::Reply RedisScripts::WithoutStore(const std::string& sha, redis::Reply error, TimePoint now) {
+  if (!error.text().starts_with("IOERR ") && !error.text().starts_with("CLUSTERDOWN ")) return error;
   const auto known = known_.find(sha);
   if (known == known_.end()) return error.text().starts_with("IOERR ") ? NoScript() : std::move(error);
   known->second.until = now + kScriptKnownFor;
   return redis::Reply::Bulk(known->second.text);
+}
+
+redis::Reply RedisScripts::Forget(const std::string& sha) {
+  if (const auto known = known_.extract(sha)) bytes_ -= known.mapped().text.size() + kBytesOfAKnownScript;
+  return NoScript();
 }
 
 Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {

@@ -8,7 +8,6 @@
 
 #include "common/base/time.h"
 #include "node/api/redis_keyspace.h"
-#include "node/env/long_steps.h"
 
 namespace dynamo {
 
@@ -38,15 +37,16 @@ class RedisScripts {
 
   // What Find replies if the stored text cannot be read.
   redis::Reply WithoutStore(const std::string& sha, redis::Reply error, TimePoint now);
+  // What Find replies if the cluster has no such text.
+  redis::Reply Forget(const std::string& sha);
   // The error reply; nullopt: it is a script. `text` outlives the call.
-  Async<std::optional<redis::Reply>> Compile(const ApiEnv* env, const std::string* text);
+  static Async<std::optional<redis::Reply>> Compile(const ApiEnv* env, const std::string* text);
   // nullptr: it is not remembered.
   const Known* Recall(const std::string& sha, TimePoint now) const;
   void Remember(std::string sha, std::string text, TimePoint now, Stored stored);
 
   std::map<std::string, Known> known_;
   size_t bytes_ = 0;
-  LongSteps compilations_;
 };
 
 }  // namespace dynamo

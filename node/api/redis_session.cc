@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/text.h"
 #include "node/api/redis_commands.h"
@@ -16,8 +17,6 @@ namespace {
 constexpr size_t kCommandsAtATime = 1024;
 // Commands that are answered from memory do not suspend. After so long other clients get their turn.
 constexpr Duration kTurn{2'000};
-// Of one step of a pipeline: its replies are built at once.
-constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // After so many other clients get their turn.
@@ -47,7 +46,8 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
   };
   if (request.type->needs == redis::CommandType::Needs::kRandom && std::ranges::any_of(step, may_add)) return false;
   const auto returns_value = [](const RedisRequest& one) { return one.type->Has(redis::CommandType::kLargeReply); };
-  return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
+  return !returns_value(request) ||
+         std::cmp_less(std::ranges::count_if(step, returns_value), redis::kValuesOfAShortStepMax);
 }
 
 size_t BytesOfRequest(const RedisRequest& request) {

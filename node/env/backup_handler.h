@@ -42,7 +42,7 @@ struct BackupProgress {
   uint64_t bytes = 0;             // Of these objects, not compressed.
   uint64_t bytes_written = 0;     // kCreate: compressed.
   uint64_t kept = 0;              // kRestore: the cluster had an object under the key.
-  uint64_t expired = 0;           // kRestore: keys of Redis whose time to live has ended since the backup.
+  uint64_t expired = 0;           // kRestore: keys of Redis whose time to live has ended.
   uint64_t younger = 0;           // kRestore: written or deleted since the restore began.
   std::vector<std::string> gaps;  // What may be missing, or is damaged; empty: nothing.
   // kDelete: ids of backups. Those in use would have been deleted, but are being restored or verified.

@@ -9,6 +9,7 @@
 #include "node/core/redis/commands.h"
 #include "node/core/version/object_key.h"
 #include "node/env/async.h"
+#include "node/env/long_steps.h"
 #include "node/env/request_handler.h"
 
 namespace dynamo {
@@ -42,6 +43,8 @@ class RedisHandler {
   virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
   // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
   virtual WallMicros TrueTime() const = 0;
+  // Of the shard. Scripts without a key and compilations count there, too.
+  virtual LongSteps& long_steps() = 0;
 };
 
 }  // namespace dynamo

@@ -275,14 +275,13 @@ bool IsRead(const Command& command) {
 }
 
 std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands) {
-  constexpr size_t kFewValues = 8;
   size_t values = 0;
   for (const Command& command : commands) {
     const CommandType* type = KeyCommandOf(command);
     if (type == nullptr || !type->Takes(command.size())) continue;
     if (type->Has(CommandType::kRunsScript)) return command[2];
     if (type->Has(CommandType::kRepeats) || type->needs == CommandType::Needs::kPage) return type->name;
-    if (MayReturnValue(*type, command) && ++values > kFewValues) return type->name;
+    if (MayReturnValue(*type, command) && ++values > kValuesOfAShortStepMax) return type->name;
   }
   return std::nullopt;
 }

@@ -186,6 +186,8 @@ uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
 bool PrecedesWrite(const Command& command);
+// The replies of a step are built at once.
+constexpr size_t kValuesOfAShortStepMax = 8;
 // If few bytes can make these commands take long on a small key: the text of their script, or the name of a command
 // that repeats fields, matches a pattern, or is one of many that return the value.
 std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands);

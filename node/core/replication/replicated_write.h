@@ -28,8 +28,7 @@
 // Guarantees:
 //  - Each request is counted once: when it is stored, or has failed. The fallback that replaces a failed node is
 //    counted as asked before the failure. So the verdict is final, and "unreachable" means that no node is left to ask.
-//  - If N falls below the quorum meanwhile and WriteOwners::all_suffice, the write is met once all owners have stored
-//  it.
+//  - With WriteOwners::all_suffice the write is also met once all owners have stored it.
 //  - An owner that did not store the write gets it by a hint, on a fallback or here. The only exception is the last
 //    line of the first table.
 //  - All pending owners of an epoch are sent the write, or get a hint, before any replica is sent it at that epoch: a

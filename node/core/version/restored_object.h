@@ -29,7 +29,7 @@ enum class RestoreOutcome : uint8_t {
   kRestored,  // There is something to write.
   kDone,      // This restore has written the key already.
   kKept,      // The key has a value.
-  kExpired,   // The backup has a key of Redis whose time to live has ended since.
+  kExpired,   // The backup has a key of Redis whose time to live has ended.
   kYounger,   // The key was written or deleted since the restore began.
   kNoValue,   // The key was deleted when the backup was made.
 };

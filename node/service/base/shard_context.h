@@ -123,6 +123,12 @@ class ShardContext {
 
   const ContextSigner& signer() const { return *signer_; }
 
+  // See LongSteps. MustRest spares most commands the cost of a coroutine.
+  bool MustRest(const std::vector<redis::Command>& commands) const { return long_steps.MustWait(commands, Now()); }
+  Async<Status> AwaitEndOfRest(const std::vector<redis::Command>* commands, TimePoint deadline) const {
+    return long_steps.Await(env.scope, env.clock, commands, deadline);
+  }
+
   TimePoint Now() const { return env.clock->Now(); }
   // Deadline of a request sent to a replica now. It allows extra time to send and store `bytes`.
   TimePoint ReplicaDeadline(size_t bytes = 0) const { return DeadlineAfter(config->replica_timeout, bytes); }

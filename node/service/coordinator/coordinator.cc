@@ -75,10 +75,6 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
 }
 
-Async<Status> AwaitEndOfRest(const DataPath& parts, const std::vector<redis::Command>* commands, TimePoint deadline) {
-  return parts.shard->long_steps.Await(parts.shard->env.scope, parts.shard->env.clock, commands, deadline);
-}
-
 Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
   return {Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, options.bytes_max)};
 }
@@ -558,9 +554,8 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     // Another owner may have renewed it.
     if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
-    if (head && shard.long_steps.MustWait(request.commands, shard.Now())) {
-      if (Status turn = co_await AwaitEndOfRest(parts_, &request.commands, deadline); !turn)
-        co_return Fail(turn.error());
+    if (head && shard.MustRest(request.commands)) {
+      if (Status turn = co_await shard.AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
     }
     if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);
   }
@@ -607,8 +602,8 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     if (auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline))
       co_return *std::move(reply);
   }
-  if (shard.long_steps.MustWait(request.commands, shard.Now())) {
-    if (Status turn = co_await AwaitEndOfRest(parts_, &request.commands, deadline); !turn) co_return Fail(turn.error());
+  if (shard.MustRest(request.commands)) {
+    if (Status turn = co_await shard.AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
   }
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());

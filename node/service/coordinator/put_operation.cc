@@ -66,9 +66,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (!before) co_return op->Refuse(std::move(before.error()));
   ShardContext& shard = *op->parts_.shard;
   const auto* run = std::get_if<CommandsWrite>(&op->plan_.value);
-  if (run != nullptr && shard.long_steps.MustWait((*run)->commands, shard.Now())) {
-    Status turn =
-        co_await shard.long_steps.Await(shard.env.scope, shard.env.clock, &(*run)->commands, op->plan_.deadline);
+  if (run != nullptr && shard.MustRest((*run)->commands)) {
+    Status turn = co_await shard.AwaitEndOfRest(&(*run)->commands, op->plan_.deadline);
     if (!turn) co_return op->Refuse(std::move(turn.error()));
   }
   if (Status begun = op->Begin(*before); !begun) co_return op->Refuse(std::move(begun.error()));

@@ -119,6 +119,8 @@ Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
 
 WallMicros ClientRequests::TrueTime() const { return shard_->context().TrueTime(); }
 
+LongSteps& ClientRequests::long_steps() { return shard_->context().long_steps; }
+
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (request.type.empty()) co_return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
   if (Status serving = CheckServing(); !serving) co_return Fail(std::move(serving.error()));

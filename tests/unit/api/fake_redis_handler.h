@@ -29,6 +29,7 @@ class FakeRedisHandler : public RedisHandler {
     co_return CommandsReply{std::move(results->replies), copies, std::move(results->unknown)};
   }
   WallMicros TrueTime() const override { return true_time; }
+  LongSteps& long_steps() override { return long_steps_; }
 
   redis::KeyCopy& CopyOf(const ObjectKey& key) {
     return copies_.try_emplace(key, redis::KeyCopy{.actor = {1}, .value_bytes_max = 1u << 20}).first->second;
@@ -40,6 +41,7 @@ class FakeRedisHandler : public RedisHandler {
 
  private:
   std::map<ObjectKey, redis::KeyCopy> copies_;
+  LongSteps long_steps_;
 };
 
 }  // namespace dynamo

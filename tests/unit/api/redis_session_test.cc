@@ -225,6 +225,22 @@ struct SteppedClock : AsioClock {
   TimePoint now = AsioClock::Now();
 };
 
+TEST_F(RedisSessionTest, CompilationsAndScriptsWithoutAKeyShareTheRestOfTheShard) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n"), ":1\r\n");
+  for (const char* text : {"return 1", "return 2"}) {
+    const Clock::ThreadTime takes_long = [] {
+      static Duration time{0};
+      return time += 2 * LongSteps::kWaitMax;
+    };
+    redis_.long_steps().Measure(clock, takes_long, text, [] {});
+  }
+  EXPECT_THAT(Ask("EVAL \"return 1\" 0\r\n"), StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(Ask("SCRIPT LOAD \"return 2\"\r\n"), StartsWith("-TRYAGAIN"));
+  EXPECT_EQ(Ask("EVAL \"return 3\" 0\r\n"), ":3\r\n");
+}
+
 TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
   SteppedClock clock(io_.get_executor());
   env_.clock = &clock;
@@ -495,6 +511,21 @@ TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
   EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n"), ":1\r\n");
   clock.now += std::chrono::minutes(5);
   EXPECT_EQ(Ask(run), ":1\r\n");
+}
+
+TEST_F(RedisSessionTest, AScriptThatAnotherNodeHasFlushedIsGoneAfterAMinute) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", run = "EVALSHA " + sha + " 0\r\n";
+  Ask("SCRIPT LOAD \"return 1\"\r\n");
+  redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha)).Do({{"del", ""}});
+  clock.now += std::chrono::minutes(5);
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kOverloaded, "overload"); };
+  EXPECT_THAT(Ask(run), StartsWith("-TRYAGAIN"));
+  redis_.before_step = nullptr;
+  EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kQuorumUnmet, "too few"); };
+  EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
 }
 
 TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {

@@ -411,7 +411,11 @@ class RandomWrite {
   }
 
   void ChangeTopology() {
-    now_ = {now_.epoch + 1, now_.owners, Some(others_), Some(others_)};
+    now_ = {now_.epoch + 1, now_.owners, Some(others_), Some(others_), now_.all_suffice};
+    if (now_.owners.size() > 1 && rng_.Chance(0.3)) {
+      now_.owners.pop_back();
+      now_.all_suffice = true;
+    }
     Perform(write_->OnTopology(now_));
   }
 
@@ -422,7 +426,10 @@ class RandomWrite {
     ReplicaReply reply{kReplies[rng_.Below(own ? 3 : 6)], rng_.Below(now_.epoch + 2)};
     // The coordinator then asks for it.
     if (reply.stored() && quorum_.dw > 0) reply.kind = ReplyKind::kDurable;
-    After(request, write_->OnReply(request, reply), reply);
+    const ReplicatedWrite::Actions actions = write_->OnReply(request, reply);
+    // A coordinator that no longer owns the key is not counted.
+    if (own && !request.to.fallback_for && !Has(now_.owners, request.to.node)) reply.kind = ReplyKind::kFailed;
+    After(request, actions, reply);
   }
 
   void After(const Send& request, const ReplicatedWrite::Actions& actions, const ReplicaReply& reply) {
@@ -467,6 +474,7 @@ class RandomWrite {
   void Perform(const ReplicatedWrite::Decided& /*action*/) {
     EXPECT_FALSE(verdict_) << "decided twice";
     verdict_ = write_->verdict();
+    at_verdict_ = now_;
   }
 
   // The same outcomes give the same verdict in another order.
@@ -484,6 +492,16 @@ class RandomWrite {
       } else {
         tally.OnFailed(!to.fallback_for);
       }
+    }
+    const auto has_stored = [this](NodeId owner) {
+      return std::ranges::any_of(outcomes_, [owner](const auto& outcome) {
+        return outcome.first == ReplicaTarget{owner, {}} && outcome.second.stored();
+      });
+    };
+    if (at_verdict_.all_suffice && std::ranges::all_of(at_verdict_.owners, has_stored)) {
+      EXPECT_EQ(write_->verdict(), Verdict::kMet);
+      EXPECT_EQ(write_->shortfall(), std::nullopt);
+      return;
     }
     EXPECT_EQ(write_->verdict(), tally.verdict());
     EXPECT_EQ(write_->shortfall(), tally.shortfall());
@@ -511,6 +529,7 @@ class RandomWrite {
   std::set<NodeId> has_;         // Owners that stored the write, or for which there is a hint.
   std::set<NodeId> new_owners_;  // That were sent the write, or for which there is a hint.
   std::optional<Verdict> verdict_;
+  WriteOwners at_verdict_;
 };
 
 TEST(ReplicatedWrite, KeepsItsGuaranteesForRandomEvents) {
