@@ -424,10 +424,11 @@ Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {
   for (int pages = 0; more && pages < kPagesSearchedMax && names.size() < kMatchesWanted; ++pages) {
     const auto page = co_await env->listings->List(request);
     if (!page) co_return ErrorResponse(page.error());
+    redis::GlobMatcher matcher(pattern);
     for (const std::string& stored : page->names) {
       const std::string_view name = redis::KeyIn(stored);
-      if (redis::HasPositionOfItsKey(stored) && redis::MatchesGlob(pattern, name))
-        names.emplace_back(PercentEncode(name));
+      if (redis::HasPositionOfItsKey(stored) && matcher.Matches(name)) names.emplace_back(PercentEncode(name));
+      if (matcher.gave_up()) co_return ErrorResponse(redis::GlobMatcher::TooManySteps());
     }
     more = page->more;
     request.after = page->through;

@@ -131,10 +131,7 @@ Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t 
   redis::GlobMatcher matcher(pattern);
   for (std::string& name : std::exchange(page->names, {})) {
     if (matcher.Matches(name)) page->names.push_back(std::move(name));
-    if (matcher.gave_up()) {
-      co_return Fail(Errc::kInvalidArgument, fmt::format("the pattern exceeds the limit of {} steps: use a simpler one",
-                                                         redis::GlobMatcher::kStepsMax));
-    }
+    if (matcher.gave_up()) co_return Fail(redis::GlobMatcher::TooManySteps());
     if (matcher.steps() < turn_ends) continue;
     turn_ends = matcher.steps() + kStepsAtOnce;
     co_await client->env->scope->Yield();

@@ -25,6 +25,19 @@ redis::Command StoreScript(std::string text, std::chrono::seconds kept) {
 
 redis::Command RenewScript() { return {"expire", "", std::to_string(kKeptAfterUse.count())}; }
 
+// Less the time that a command and the difference between two clocks may take.
+WallMicros SureFor(const ApiEnv* env, std::chrono::seconds kept) {
+  return env->redis->TrueTime() + Duration(kept - kScriptKnownFor).count();
+}
+
+bool OwnersAreDown(const Error& error) {
+  return error.code == Errc::kQuorumUnmet || error.code == Errc::kTimeout || error.code == Errc::kUnavailable;
+}
+
+bool OwnersAreDown(const redis::Reply& of_read) {
+  return of_read.is_error() && (of_read.text().starts_with("IOERR ") || of_read.text().starts_with("CLUSTERDOWN "));
+}
+
 }  // namespace
 
 const RedisScripts::Known* RedisScripts::Recall(const std::string& sha, TimePoint now) const {
@@ -32,13 +45,12 @@ const RedisScripts::Known* RedisScripts::Recall(const std::string& sha, TimePoin
   return known == known_.end() || known->second.until <= now ? nullptr : &known->second;
 }
 
-void RedisScripts::Remember(std::string sha, std::string text, TimePoint now, Stored stored) {
-  const size_t bytes = text.size() + kBytesOfAKnownScript;
+void RedisScripts::Remember(std::string sha, Known known, TimePoint now) {
+  const size_t bytes = known.text.size() + kBytesOfAKnownScript;
   if (bytes > kKnownScriptBytesMax) return;
   if (bytes_ + bytes > kKnownScriptBytesMax) *this = {};
-  const bool is_new =
-      known_.insert_or_assign(std::move(sha), Known{std::move(text), now + kScriptKnownFor, stored}).second;
-  if (is_new) bytes_ += bytes;
+  known.until = now + kScriptKnownFor;
+  if (known_.insert_or_assign(std::move(sha), std::move(known)).second) bytes_ += bytes;
 }
 
 Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text) {
@@ -57,9 +69,11 @@ Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
   if (std::optional<redis::Reply> error = co_await Compile(env, &text)) co_return *std::move(error);
   const std::string sha = redis::Sha1Hex(text);
   const RedisKeyspace keys(env);
-  redis::Reply stored = co_await keys.RunOne(KeyOfScript(sha), StoreScript(text, kKeptAfterUse));
-  if (stored.is_error()) co_return stored;
-  Remember(sha, std::move(text), env->clock->Now(), Stored::kAfterUse);
+  std::vector<redis::Command> store{StoreScript(text, kKeptAfterUse)};
+  Result<CommandsReply> stored = co_await keys.Run(KeyOfScript(sha), std::move(store));
+  if (!stored && !OwnersAreDown(stored.error())) co_return RedisErrorOf(stored.error());
+  if (stored && stored->replies.front().is_error()) co_return std::move(stored->replies.front());
+  Remember(sha, {std::move(text), Stored::kAfterUse, stored ? SureFor(env, kKeptAfterUse) : 0}, env->clock->Now());
   co_return redis::Reply::Bulk(sha);
 }
 
@@ -74,8 +88,12 @@ Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
                                     {"expire", "", std::to_string(kKeptAfterEval.count()), "gt"}};
   store.front().emplace_back("nx");
   const RedisKeyspace keys(env);
-  if (stores) static_cast<void>(co_await keys.Run(KeyOfScript(sha), std::move(store)));
-  Remember(sha, std::move(text), env->clock->Now(), stores ? Stored::kAfterEval : Stored::kNot);
+  Known known{std::move(text), stores ? Stored::kAfterEval : Stored::kNot};
+  if (stores) {
+    const Result<CommandsReply> stored = co_await keys.Run(KeyOfScript(sha), std::move(store));
+    if (stored) known.kept_until = SureFor(env, kKeptAfterEval);
+  }
+  Remember(sha, std::move(known), env->clock->Now());
 }
 
 redis::Reply RedisScripts::NoScript() { return redis::Reply::Error("NOSCRIPT No matching script. Please use EVAL."); }
@@ -88,7 +106,7 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
     redis::Reply left = co_await keys.RunOne(KeyOfScript(sha), {"ttl", ""});
     if (left.is_error()) co_return WithoutStore(sha, std::move(left), env->clock->Now());
-    if (left.number() == kTtlOfNoKey) co_return Forget(sha);
+    if (left.number() == kTtlOfNoKey) co_return WithoutText(env, sha);
     if (left.number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
   } else if (known->stored == Stored::kAfterEval) {
     known_.at(sha).stored = Stored::kAfterUse;
@@ -97,29 +115,38 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (const Known* known = Recall(sha, env->clock->Now())) co_return redis::Reply::Bulk(known->text);
   redis::Reply text = co_await keys.RunOne(KeyOfScript(sha), {"get", ""});
   if (text.is_error()) co_return WithoutStore(sha, std::move(text), env->clock->Now());
-  if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return Forget(sha);
-  Remember(sha, text.text(), env->clock->Now(), Stored::kAfterUse);
+  if (text.kind() != redis::ReplyKind::kBulk || redis::Sha1Hex(text.text()) != sha) co_return WithoutText(env, sha);
+  Remember(sha, {text.text(), Stored::kAfterUse, SureFor(env, kKeptAfterUse / 2)}, env->clock->Now());
   co_return text;
 }
 
 // The keys of a script have other owners than its text, and libraries send the text again only after NOSCRIPT.
 redis::Reply RedisScripts::WithoutStore(const std::string& sha, redis::Reply error, TimePoint now) {
-  if (!error.text().starts_with("IOERR ") && !error.text().starts_with("CLUSTERDOWN ")) return error;
+  if (!OwnersAreDown(error)) return error;
   const auto known = known_.find(sha);
   if (known == known_.end()) return error.text().starts_with("IOERR ") ? NoScript() : std::move(error);
   known->second.until = now + kScriptKnownFor;
   return redis::Reply::Bulk(known->second.text);
 }
 
-redis::Reply RedisScripts::Forget(const std::string& sha) {
-  if (const auto known = known_.extract(sha)) bytes_ -= known.mapped().text.size() + kBytesOfAKnownScript;
+redis::Reply RedisScripts::WithoutText(const ApiEnv* env, const std::string& sha) {
+  const auto known = known_.find(sha);
+  if (known == known_.end()) return NoScript();
+  if (env->redis->TrueTime() >= known->second.kept_until) {
+    known->second.until = env->clock->Now() + kScriptKnownFor;
+    return redis::Reply::Bulk(known->second.text);
+  }
+  bytes_ -= known->second.text.size() + kBytesOfAKnownScript;
+  known_.erase(known);
   return NoScript();
 }
 
 Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {
   if (sha.size() != kShaDigits) co_return redis::Reply::Flag(false);
   const RedisKeyspace keys(env);
-  co_return co_await keys.RunOne(KeyOfScript(redis::LowerCase(sha)), {"exists", ""});
+  sha = redis::LowerCase(sha);
+  redis::Reply exists = co_await keys.RunOne(KeyOfScript(sha), {"exists", ""});
+  co_return OwnersAreDown(exists) ? redis::Reply::Flag(known_.contains(sha)) : std::move(exists);
 }
 
 Async<redis::Reply> RedisScripts::Flush(const ApiEnv* env) {

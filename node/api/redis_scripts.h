@@ -11,19 +11,21 @@
 
 namespace dynamo {
 
-// Of one shard, which remembers recent scripts for a minute. Errors are replies. `sha`: in any letter case.
+// Of one shard, which keeps recent texts, and asks the cluster once a minute whether one was flushed. It goes on with
+// its own text if the cluster's has expired or cannot be read: some libraries send a text once for each connection.
+// Errors are replies. `sha`: in any letter case.
 class RedisScripts {
  public:
   // SCRIPT LOAD: replies the SHA-1.
   Async<redis::Reply> Load(const ApiEnv* env, std::string text);
-  // EVAL: as Load, but the script is kept for a shorter time, and it can run even if it cannot be stored. `stores`:
-  // false: only this shard remembers it.
+  // EVAL: as Load, but the script is kept for a shorter time, and no error of the store keeps it from running.
+  // `stores`: false: only this shard remembers it.
   Async<> OnEval(const ApiEnv* env, std::string text, bool stores);
   // Replies the text, or NOSCRIPT.
   Async<redis::Reply> Find(const ApiEnv* env, std::string sha);
   static redis::Reply NoScript();
-  // Replies 1 if the cluster has the script, or 0.
-  static Async<redis::Reply> Exists(const ApiEnv* env, std::string sha);
+  // Replies 1 if the cluster has the script, or 0. While its owners are down, whether this shard has it.
+  Async<redis::Reply> Exists(const ApiEnv* env, std::string sha);
   Async<redis::Reply> Flush(const ApiEnv* env);
 
  private:
@@ -31,19 +33,20 @@ class RedisScripts {
   enum class Stored : uint8_t { kNot, kAfterEval, kAfterUse };
   struct Known {
     std::string text;
-    TimePoint until;
     Stored stored = Stored::kNot;
+    WallMicros kept_until = 0;  // If the cluster lacks the text before this time, it was flushed.
+    TimePoint until = {};       // Of its use without asking the cluster.
   };
 
   // What Find replies if the stored text cannot be read.
   redis::Reply WithoutStore(const std::string& sha, redis::Reply error, TimePoint now);
   // What Find replies if the cluster has no such text.
-  redis::Reply Forget(const std::string& sha);
+  redis::Reply WithoutText(const ApiEnv* env, const std::string& sha);
   // The error reply; nullopt: it is a script. `text` outlives the call.
   static Async<std::optional<redis::Reply>> Compile(const ApiEnv* env, const std::string* text);
   // nullptr: it is not remembered.
   const Known* Recall(const std::string& sha, TimePoint now) const;
-  void Remember(std::string sha, std::string text, TimePoint now, Stored stored);
+  void Remember(std::string sha, Known known, TimePoint now);
 
   std::map<std::string, Known> known_;
   size_t bytes_ = 0;

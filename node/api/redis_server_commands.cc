@@ -219,7 +219,7 @@ Async<Reply> Script(RedisClient* client, redis::Command command) {
     co_return Reply::Error(fmt::format("ERR SCRIPT EXISTS takes {} names at most", kNamesMax));
   Reply flags = Reply::Array();
   for (size_t at = 2; at < command.size(); ++at) {
-    Reply exists = co_await RedisScripts::Exists(client->env, command[at]);
+    Reply exists = co_await scripts.Exists(client->env, command[at]);
     if (exists.is_error()) co_return exists;
     flags.Add(exists);
     // An answer from memory does not suspend.

@@ -16,7 +16,7 @@ inline bool IsTransient(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kTimeout || code == Errc::kOverloaded;
 }
 
-// Thread-safe. Once a call has failed for `longest`, all further ones fail with its error.
+// Thread-safe. Once a call has failed for `longest`, no call is repeated, and further ones fail at once.
 class Retries {
  public:
   explicit Retries(std::chrono::seconds longest) : longest_(longest) {}
@@ -24,14 +24,15 @@ class Retries {
   // `call` returns a Result, and may be repeated.
   template <class Call>
   auto Run(const Call& call) -> decltype(call()) {
+    if (const auto error = gave_up()) return Fail(error->code, "not tried after another error: " + error->message);
     const auto last = std::chrono::steady_clock::now() + longest_;
     std::chrono::milliseconds wait{50};
     for (;; wait = std::min<std::chrono::milliseconds>(2 * wait, std::chrono::seconds(5))) {
-      if (const auto error = gave_up()) return Fail(*error);
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
       if (std::chrono::steady_clock::now() + wait > last) GiveUp(result.error());
-      if (!gave_up()) std::this_thread::sleep_for(wait);
+      if (gave_up()) return result;
+      std::this_thread::sleep_for(wait);
     }
   }
 

@@ -1,5 +1,7 @@
 #include "node/core/redis/glob.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <limits>
@@ -74,6 +76,11 @@ bool MatchesGlob(std::string_view pattern, std::string_view text, int64_t* steps
   const size_t end = std::min(pattern.find_first_not_of('*', at), pattern.size());
   *steps -= static_cast<int64_t>(end - at);
   return end == pattern.size();
+}
+
+Error GlobMatcher::TooManySteps() {
+  return {Errc::kInvalidArgument,
+          fmt::format("the pattern exceeds the limit of {} steps: use a simpler one", kStepsMax)};
 }
 
 }  // namespace dynamo::redis

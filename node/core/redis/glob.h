@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "common/base/result.h"
+
 namespace dynamo::redis {
 
 // Takes time in proportion to the product of both lengths at most.
@@ -28,6 +30,7 @@ class GlobMatcher {
   }
   // Then the last result means nothing.
   bool gave_up() const { return left_ < 0; }
+  static Error TooManySteps();
   int64_t steps() const { return steps_; }
 
  private:

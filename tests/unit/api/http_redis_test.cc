@@ -195,5 +195,12 @@ TEST_F(HttpRedisTest, SearchesSeveralPagesButNotAll) {
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys?match=a*&after=5").body(), R"({"keys":[],"next":"25"})");
 }
 
+TEST_F(HttpRedisTest, RefusesAPatternThatTakesTooManySteps) {
+  listings_.pages = {FakeListingHandler::Names(100, redis::ObjectOf(0, std::string(4000, 'a')).key)};
+  const auto refused = Ask(verb::get, "/redis/0/keys?match=*" + std::string(250, 'a') + "b");
+  EXPECT_EQ(refused.result_int(), 400u);
+  EXPECT_THAT(refused.body(), ::testing::HasSubstr("steps"));
+}
+
 }  // namespace
 }  // namespace dynamo

@@ -511,6 +511,25 @@ TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
   EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n"), ":1\r\n");
   clock.now += std::chrono::minutes(5);
   EXPECT_EQ(Ask(run), ":1\r\n");
+
+  const std::string sha = "7f923f79fe76194c868d7e1d0820de36700eb649";
+  EXPECT_EQ(Ask("SCRIPT EXISTS " + sha + "\r\n"), "*1\r\n:0\r\n");
+  EXPECT_EQ(Ask("SCRIPT LOAD \"return 2\"\r\n"), "$40\r\n" + sha + "\r\n");
+  EXPECT_EQ(Ask("SCRIPT EXISTS " + sha + "\r\n"), "*1\r\n:1\r\n");
+  redis_.before_step = nullptr;
+  clock.now += std::chrono::minutes(5);
+  EXPECT_EQ(Ask(run + "EVALSHA " + sha + " 0\r\n"), ":1\r\n:2\r\n") << "the owners are back, without the texts";
+}
+
+TEST_F(RedisSessionTest, AShardRunsItsTextAfterThatOfTheClusterHasExpired) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  const std::string sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  Ask("EVAL \"return 1\" 0\r\n");
+  redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, sha)).Do({{"del", ""}});
+  clock.now += std::chrono::hours(2);
+  redis_.true_time += Duration(std::chrono::hours(2)).count();
+  EXPECT_THAT(Ask("MULTI\r\nEVALSHA " + sha + " 0\r\nEXEC\r\n"), EndsWith("*1\r\n:1\r\n"));
 }
 
 TEST_F(RedisSessionTest, AScriptThatAnotherNodeHasFlushedIsGoneAfterAMinute) {
