@@ -81,6 +81,11 @@ void ClientStream::SendCloseNotify() {
   if (size > 0) ::send(socket_.native_handle(), bytes, static_cast<size_t>(size), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+bool ClientStream::HasBytes() const {
+  boost::system::error_code ignored;
+  return socket_.available(ignored) > 0;
+}
+
 bool ClientStream::PeerHasClosed() {
   pollfd watched{.fd = socket_.native_handle(), .events = POLLRDHUP, .revents = 0};
   return !socket_.is_open() || ::poll(&watched, 1, 0) > 0;

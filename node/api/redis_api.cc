@@ -13,6 +13,10 @@ namespace {
 constexpr size_t kReadBytes = 16u << 10;
 // As in Redis, since pools do not test their connections. TCP's keep-alive finds clients that are gone.
 constexpr std::chrono::hours kIdleWithoutEnd{100 * 365 * 24};
+// An ending connection serves for so long after it was opened, since libraries begin with a handshake.
+constexpr std::chrono::seconds kHandshakeTime{1};
+// And for so long while commands follow without a pause: clients send a pipeline again as a whole if it was cut.
+constexpr std::chrono::seconds kLastPipelineTime{3};
 
 // Many clients send a whole pipeline before they read. So the node reads on while it waits to write.
 struct RedisLink {
@@ -30,12 +34,28 @@ struct RedisLink {
   std::array<char, kReadBytes> received{};
   bool writing = false, reading_ahead = false;
   bool closed = false;  // The client sends no more.
+  bool filled = false;  // By the last read, so that TLS may have more bytes than the socket shows.
   Event read_ended;
+  std::chrono::steady_clock::time_point opened = std::chrono::steady_clock::now();
+  std::optional<std::chrono::steady_clock::time_point> ending_since;
 };
+
+// Before they are sent, so that what has arrived is no answer to them.
+bool AreLastReplies(RedisLink* link) {
+  Connection& connection = *link->connection;
+  if (link->env.handler->Leaving()) connection.EndSoon();
+  if (!connection.ending()) return false;
+  const auto now = std::chrono::steady_clock::now();
+  if (!link->ending_since) link->ending_since = now;
+  if (now < link->opened + kHandshakeTime) return false;
+  if (now >= *link->ending_since + kLastPipelineTime) return true;
+  return link->session.idle() && !link->session.in_transaction() && !link->filled && !connection.stream().HasBytes();
+}
 
 Async<> ReadOnce(RedisLink* link) {
   const auto [error, came] = co_await link->connection->stream().ReadSome(asio::buffer(link->received));
   link->closed = bool(error);
+  link->filled = came == link->received.size();
   link->session.Receive({link->received.data(), came});
 }
 
@@ -104,10 +124,11 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
       Bytes replies = co_await session.Answer();
       if (replies.empty()) break;
       began = true;
-      if (link->env.handler->Leaving()) connection->EndSoon();
+      const bool last = AreLastReplies(link.get());
       if (!co_await SendReplies(link, std::move(replies))) co_return;
-      if (session.ended() || (connection->ending() && !session.idle())) co_return co_await EndAfterReplies(link.get());
-      if (connection->ending()) co_return;
+      const bool sends_more = last && (!session.idle() || connection->stream().HasBytes());
+      if (session.ended() || sends_more) co_return co_await EndAfterReplies(link.get());
+      if (last) co_return;
       if (!session.idle()) co_await link->env.scope->Yield();
     }
     if (session.idle() && !session.holds_memory()) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "common/base/text.h"
 #include "node/api/redis_commands.h"
@@ -17,6 +16,11 @@ namespace {
 constexpr size_t kCommandsAtATime = 1024;
 // Commands that are answered from memory do not suspend. After so long other clients get their turn.
 constexpr Duration kTurn{2'000};
+// After so long the replies are sent. That shows whether the client has gone, and keeps it from taking the node for
+// dead.
+constexpr Duration kAnswerTime{100'000};
+// Of one step of a pipeline: its replies are built at once.
+constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // After so many other clients get their turn.
@@ -46,8 +50,7 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
   };
   if (request.type->needs == redis::CommandType::Needs::kRandom && std::ranges::any_of(step, may_add)) return false;
   const auto returns_value = [](const RedisRequest& one) { return one.type->Has(redis::CommandType::kLargeReply); };
-  return !returns_value(request) ||
-         std::cmp_less(std::ranges::count_if(step, returns_value), redis::kValuesOfAShortStepMax);
+  return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
 }
 
 size_t BytesOfRequest(const RedisRequest& request) {
@@ -141,7 +144,8 @@ Async<Bytes> RedisSession::Answer() {
   unsent_bytes_ = 0;
   Bytes out;
   std::vector<RedisRequest> step;
-  TimePoint turn_ends = client_.env->clock->Now() + kTurn;
+  const TimePoint began = client_.env->clock->Now();
+  TimePoint turn_ends = began + kTurn;
   for (size_t taken = 0; taken < kCommandsAtATime && out.size() < RedisReplyBudget::kBytesAtATime && !ended();
        ++taken) {
     const bool alone = !postponed_.empty();
@@ -150,6 +154,7 @@ Async<Bytes> RedisSession::Answer() {
       co_await client_.env->scope->Yield();
       turn_ends = client_.env->clock->Now() + kTurn;
     }
+    if (!out.empty() && turn_ends >= began + kAnswerTime) break;
     bool interrupted = false;
     std::optional<RedisRequest> request = alone ? std::optional(std::move(postponed_.front())) : Next(&interrupted);
     while (interrupted) {

@@ -6,7 +6,8 @@
 namespace dynamo {
 
 bool LongSteps::Holds(const Hash128& kind, TimePoint now) const {
-  return now < rest_ends_ && (kinds_.size() >= kKindsMax || std::ranges::count(kinds_, kind) > 0);
+  if (now >= rest_ends_) return false;
+  return std::ranges::count(kinds_, kind) > 0 || (kinds_.size() >= kKindsMax && !short_.contains(kind));
 }
 
 bool LongSteps::MustWait(const std::vector<redis::Command>& commands, TimePoint now) const {
@@ -28,7 +29,10 @@ Async<Status> LongSteps::AwaitKind(Scope* scope, Clock* clock, Hash128 kind, Tim
       co_return Fail(Errc::kOverloaded,
                      "overload: long scripts and commands get half of a shard's time; try again later");
     }
-    co_await SleepUntil(*scope, *clock, rest_ends_);
+    // A quarter of a millisecond at most, which puts the timers in order.
+    constexpr int kTimeLeftOfAMicrosecond = 20'000;
+    const Duration later = std::min<Duration>(deadline - rest_ends_, kWaitMax) / kTimeLeftOfAMicrosecond;
+    co_await SleepUntil(*scope, *clock, rest_ends_ + later);
   }
   co_return Status{};
 }
@@ -49,13 +53,21 @@ void LongSteps::Measure(const Clock& clock, Clock::ThreadTime thread_time, std::
   const Duration before = thread_time();
   step();
   const Duration used = thread_time() - before;
-  if (used < kLong) return;
+  const Hash128 hash = HashOf(kind);
+  if (used < kLong) {
+    constexpr size_t kShortKindsMax = 256;
+    if (short_.size() >= kShortKindsMax) short_.clear();
+    short_.insert(hash);
+    return;
+  }
+  // The others may have become long, too.
+  if (short_.erase(hash) > 0 && began < rest_ends_) short_.clear();
   // With a part of a core the step holds the shard for longer. A process that was paused need not rest.
   constexpr int kSlowdownMax = 10;
   const TimePoint now = clock.Now();
   const Duration taken = std::clamp<Duration>(now - began, used, kSlowdownMax * used);
   if (began >= rest_ends_) kinds_.clear();
-  if (kinds_.size() < kKindsMax && std::ranges::count(kinds_, HashOf(kind)) == 0) kinds_.push_back(HashOf(kind));
+  if (kinds_.size() < kKindsMax && std::ranges::count(kinds_, hash) == 0) kinds_.push_back(hash);
   // What was left of a rest when the step began is still owed.
   rest_ends_ = now + std::max<Duration>(rest_ends_ - began, Duration(0)) + taken;
 }

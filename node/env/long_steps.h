@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -16,14 +17,16 @@ namespace dynamo {
 class LongSteps {
  public:
   // Of processor time, so that a step does not count as long because its thread had to wait.
-  static constexpr Duration kLong{20'000};
-  // With so many kinds in one rest, it holds for all kinds: the text of a script may differ in each call.
+  static constexpr Duration kLong{1'000};
+  // With so many kinds in one rest, it holds for all kinds that are not known to be short: the text of a script may
+  // differ in each call.
   static constexpr size_t kKindsMax = 3;
   // For steps that have no deadline.
   static constexpr Duration kWaitMax{5'000'000};
 
   bool MustWait(const std::vector<redis::Command>& commands, TimePoint now) const;
-  // kOverloaded: the rest lasts until the deadline. `commands` outlives the call.
+  // The earliest deadline has the next turn. kOverloaded: the rest lasts until the deadline. `commands` outlives the
+  // call.
   Async<Status> Await(Scope* scope, Clock* clock, const std::vector<redis::Command>* commands,
                       TimePoint deadline) const;
   // As redis::Run. Measures by `terms.thread_time`.
@@ -40,6 +43,7 @@ class LongSteps {
 
   TimePoint rest_ends_;
   std::vector<Hash128> kinds_;  // Of the long steps that have caused this rest.
+  std::set<Hash128> short_;     // Kinds whose last step was short.
 };
 
 }  // namespace dynamo

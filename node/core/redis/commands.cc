@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
@@ -249,6 +250,16 @@ size_t BytesForManyFields(const std::vector<Command>& commands) {
   return BytesForFields(words);
 }
 
+size_t BytesOfPadding(const std::vector<Command>& commands, size_t value_bytes_max) {
+  size_t bytes = 0;
+  for (const Command& command : commands) {
+    if (command.size() != 4 || !SameWord(command[0], "setrange")) continue;
+    const int64_t offset = ParseInteger(command[2]).value_or(0);
+    if (offset > 0 && std::cmp_less(offset, value_bytes_max)) bytes = std::max(bytes, static_cast<size_t>(offset));
+  }
+  return bytes;
+}
+
 uint64_t MemoryToReadAtMost(uint64_t bytes) {
   // Shorter names are too few to matter.
   constexpr uint64_t kBytesOfAShortField = 3;
@@ -281,7 +292,7 @@ std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& comma
     if (type == nullptr || !type->Takes(command.size())) continue;
     if (type->Has(CommandType::kRunsScript)) return command[2];
     if (type->Has(CommandType::kRepeats) || type->needs == CommandType::Needs::kPage) return type->name;
-    if (MayReturnValue(*type, command) && ++values > kValuesOfAShortStepMax) return type->name;
+    if (MayReturnValue(*type, command) && ++values > 1) return type->name;
   }
   return std::nullopt;
 }

@@ -181,15 +181,15 @@ constexpr size_t BytesForFields(size_t count) { return 400 * count; }
 // kTooLarge: a node would take more memory for the step, as far as that is known before it runs. Run checks what
 // scripts and RESTORE add, and how strings grow. `whole`: of the key, if the commands read all its fields.
 Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max);
+// The length to which SETRANGE among the commands may fill a string with zeros.
+size_t BytesOfPadding(const std::vector<Command>& commands, size_t value_bytes_max);
 // The memory to read all fields of a key, if only their bytes are known and not their number.
 uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
 bool PrecedesWrite(const Command& command);
-// The replies of a step are built at once.
-constexpr size_t kValuesOfAShortStepMax = 8;
 // If few bytes can make these commands take long on a small key: the text of their script, or the name of a command
-// that repeats fields, matches a pattern, or is one of many that return the value.
+// that repeats fields, matches a pattern, or is one of several that return the value.
 std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands);
 // Whether the replies do not depend on what is there: the only command replaces it.
 bool ReplacesAll(const std::vector<Command>& commands);

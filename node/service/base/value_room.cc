@@ -33,6 +33,7 @@ ValueRoom::Share& ValueRoom::Share::operator=(Share&& other) noexcept {
   const Share before(std::move(*this));
   state_ = std::move(other.state_);
   bytes_ = other.bytes_;
+  kept_ = std::move(other.kept_);
   return *this;
 }
 

@@ -35,6 +35,8 @@ class ValueRoom {
 
     // Holds so many bytes from now on, if that is more. False: others have them.
     bool Grow(size_t bytes);
+    // Holds a share of another room for as long as this one.
+    void Keep(Share other) { kept_ = std::make_unique<Share>(std::move(other)); }
     // The largest value that it has room for.
     size_t bytes() const { return bytes_ == 0 ? kUncountedBytes : bytes_; }
 
@@ -44,6 +46,7 @@ class ValueRoom {
 
     std::shared_ptr<State> state_;
     size_t bytes_ = 0;
+    std::unique_ptr<Share> kept_;
   };
 
   // `scope` and `clock` outlive it.

@@ -29,11 +29,13 @@ NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) 
   return {};
 }
 
-NodeId MemberBesideOwners(ShardContext& shard, const PlacedKey& key) {
+std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& key) {
+  constexpr size_t kMembersMax = 4;
+  std::vector<NodeId> members;
   for (const NodeId member : shard.ListOf(key).fallbacks) {
-    if (member != shard.self && shard.IsUp(member)) return member;
+    if (members.size() < kMembersMax && member != shard.self && shard.IsUp(member)) members.push_back(member);
   }
-  return {};
+  return members;
 }
 
 bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {

@@ -15,8 +15,8 @@ NodeId RunnerOfCommands(const ShardContext& shard, const ReplicaPlan& plan);
 // An owner that takes writes, other than this node.
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {});
 
-// A member that is up and no owner, other than this node.
-NodeId MemberBesideOwners(ShardContext& shard, const PlacedKey& key);
+// A few members that are up and no owners, other than this node.
+std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& key);
 
 // Whether this node owns the key, and most owners are up, but only other nodes reach them.
 bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/base/text.h"
@@ -156,6 +157,7 @@ Coordinator::Coordinator(DataPath parts)
     : parts_(parts),
       room_(parts.shard->env.scope, parts.shard->env.clock,
             std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
+      part_of_long_steps_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max() / 4),
       answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
       merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max) {}
 
@@ -480,20 +482,25 @@ Async<Result<CommandsReply>> Coordinator::Execute(KeyPtr key, CommandsRequest re
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
   if (reads) return Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin));
   const ClusterViewPtr& view = parts_.shard->view();
-  if (!origin.forwarded && view != nullptr && !view->reached_by_others.empty()) {
+  const bool relayed = origin.purpose == peer::ForwardCommands::RELAY;
+  if ((!origin.forwarded || relayed) && view != nullptr && !view->reached_by_others.empty()) {
     return Serve(Operation::kPut, key, origin, Relay(key, std::move(request), origin));
   }
-  const Origin taken_as = origin.purpose == peer::ForwardCommands::RELAY ? Origin{origin.deadline} : origin;
+  const Origin taken_as = relayed ? Origin{origin.deadline} : origin;
   return Serve(Operation::kPut, key, origin, Write<Result<CommandsReply>>(key, std::move(request), taken_as));
 }
 
 Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest request, Origin origin) {
   ShardContext& shard = *parts_.shard;
-  NodeId intermediary = IntermediaryOf(*key);
-  if (!intermediary && MayPassOn(parts_) && IsCutOffFromOwners(*parts_.shard, *key) &&
-      (co_await OwnState(parts_, key)).is_large_key())
-    intermediary = MemberBesideOwners(shard, *key);
-  if (intermediary) {
+  std::vector<NodeId> intermediaries = IntermediariesOf(*key);
+  if (origin.forwarded) {
+    if (!intermediaries.empty()) co_return Fail(Errc::kUnavailable, "this node does not reach the first owner either");
+    origin = Origin{origin.deadline};
+  } else if (intermediaries.empty() && MayPassOn(parts_) && IsCutOffFromOwners(*parts_.shard, *key) &&
+             (co_await OwnState(parts_, key)).is_large_key()) {
+    intermediaries = MembersBesideOwners(shard, *key);
+  }
+  for (const NodeId intermediary : intermediaries) {
     Result<peer::Response> response =
         co_await ForwardWrite(parts_, intermediary, &request, origin.deadline, peer::ForwardCommands::RELAY);
     if (response) co_return DecodeForwardReply(request, std::move(*response));
@@ -502,15 +509,18 @@ Async<Result<CommandsReply>> Coordinator::Relay(KeyPtr key, CommandsRequest requ
   co_return co_await Write<Result<CommandsReply>>(std::move(key), std::move(request), origin);
 }
 
-NodeId Coordinator::IntermediaryOf(const PlacedKey& key) const {
+std::vector<NodeId> Coordinator::IntermediariesOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;
   const ClusterView& view = *shard.view();
   if (view.reached_by_others.empty() || shard.TypeOf(key.key) == nullptr || !MayPassOn(parts_)) return {};
   const auto may_run = [&](NodeId node) { return shard.TakesWrites(node) || view.reached_by_others.contains(node); };
   const NodeId runner = RunnerOfCommands(shard, PlanReplicas(shard.ListOf(key), /*sloppy=*/false, may_run));
   if (!view.reached_by_others.contains(runner)) return {};
-  if (const NodeId owner = AnotherOwnerOf(shard, key)) return owner;
-  return MemberBesideOwners(shard, key);
+  std::vector<NodeId> nodes;
+  std::ranges::copy_if(shard.ListOf(key).owners, std::back_inserter(nodes),
+                       [&shard](NodeId owner) { return owner != shard.self && shard.TakesWrites(owner); });
+  std::ranges::copy(MembersBesideOwners(shard, key), std::back_inserter(nodes));
+  return nodes;
 }
 
 Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin) {
@@ -690,11 +700,22 @@ Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::ve
                                                        TimePoint deadline) {
   const Result<size_t> bytes = co_await BytesOfStep(parts_, std::move(key), commands);
   if (!bytes) co_return Fail(bytes.error());
-  co_return co_await room_.Await(*bytes, deadline);
+  co_return co_await AwaitRoomFor(commands, *bytes, deadline);
+}
+
+Async<Result<ValueRoom::Share>> Coordinator::AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
+                                                          TimePoint deadline) {
+  if (bytes <= ValueRoom::kUncountedBytes || !redis::KindOfLongStep(*commands))
+    co_return co_await room_.Await(bytes, deadline);
+  Result<ValueRoom::Share> part = co_await part_of_long_steps_.Await(bytes, deadline);
+  if (!part) co_return part;
+  Result<ValueRoom::Share> room = co_await room_.Await(bytes, deadline);
+  if (room) room->Keep(*std::move(part));
+  co_return room;
 }
 
 bool Coordinator::RunsCommandsOf(const PlacedKey& key) const {
-  return FirstOwnerOf(key) == parts_.shard->self && !IntermediaryOf(key);
+  return FirstOwnerOf(key) == parts_.shard->self && IntermediariesOf(key).empty();
 }
 
 NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
@@ -744,7 +765,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);
   while (run->room_needed != 0) {
     run->room = {};
-    room = co_await room_.Await(std::exchange(run->room_needed, 0), plan.deadline);
+    room = co_await AwaitRoomFor(&run->commands, std::exchange(run->room_needed, 0), plan.deadline);
     if (!room) co_return Fail(std::move(room.error()));
     run->room = std::move(*room);
     done = co_await PutOperation::CarryOut(parts_, plan);

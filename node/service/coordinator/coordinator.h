@@ -80,8 +80,8 @@ class Coordinator {
   Async<Reply> Write(KeyPtr key, Request request, Origin origin);
   // As Write, but through the intermediary, if there is one.
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
-  // If an owner that may run the key's commands is down only for this node: another owner, or else another member.
-  NodeId IntermediaryOf(const PlacedKey& key) const;
+  // If an owner that may run the key's commands is down only for this node: the other owners, then other members.
+  std::vector<NodeId> IntermediariesOf(const PlacedKey& key) const;
   std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
   NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
@@ -112,9 +112,13 @@ class Coordinator {
   // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.
   Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                             TimePoint deadline);
+  Async<Result<ValueRoom::Share>> AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
+                                               TimePoint deadline);
 
   DataPath parts_;
   ValueRoom room_;
+  // How much of it those steps may have that can wait for the end of a rest (LongSteps).
+  ValueRoom part_of_long_steps_;
   // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
   ValueRoom answer_room_;
   KeyLocks merges_;  // Held by the read that waits for siblings to be merged.

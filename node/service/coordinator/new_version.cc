@@ -175,6 +175,10 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   const bool merges = run->commands.empty() && before.siblings.size() > 1;
   if (!value.changed() && !merges) return VersionOfUnchanged(parts, key, run, state);
 
+  // Before the copy, which would be made for nothing.
+  if (value.exists() && value.kind() == redis::Kind::kString) {
+    if (Status room = GrowRoom(run, value.value().size()); !room) return Fail(std::move(room.error()));
+  }
   Write change{actor, !value.exists(), value.ToContent(now), now};
   // A script, a transaction or RESTORE can make many fields of few words.
   const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));

@@ -9,9 +9,10 @@
 namespace dynamo {
 
 Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands) {
-  constexpr size_t kRoomOfAFieldRead = 64;
+  constexpr size_t kRoomOfAFieldRead = 64, kFewDraws = 16;
   ShardContext& shard = *parts.shard;
-  const size_t of_words = redis::BytesForManyFields(*commands);
+  const size_t of_words =
+      redis::BytesForManyFields(*commands) + redis::BytesOfPadding(*commands, shard.config->object_bytes_max);
   if (!shard.IsOwner(shard.self, *key)) co_return of_words;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (own && !own->has_records) co_return of_words + own->bytes;
@@ -22,9 +23,14 @@ Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<
   // The key has a hint, which is read as well.
   if (!redis::IsHead(*stored)) co_return of_words + 2 * stored->size();
   const Result<Object> head = redis::DecodeHead(*stored);
-  const std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
+  std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
   if (!all || HasExpired(*key, *stored, shard.TrueTime())) co_return of_words;
-  if (needed && (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count))) co_return of_words;
+  if (needed && needed->random <= kFewDraws && (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count)))
+    co_return of_words;
+  if (needed && FieldPlaces::DrawsFew(*needed, all->count)) {
+    all->bytes = all->bytes / all->count * needed->random;
+    all->count = static_cast<decltype(all->count)>(needed->random);
+  }
   Status fits = redis::CheckMemoryOfStep(*commands, *all, shard.config->step_memory_bytes_max);
   if (!fits) co_return Fail(std::move(fits.error()));
   co_return of_words + kDecodedFieldsFactor * all->bytes + kRoomOfAFieldRead * all->count;

@@ -19,8 +19,8 @@ constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
 constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
-// A draw takes as long as this many fields do if all are read.
-constexpr uint64_t kFieldsOfADraw = 32, kDrawsOfAnyKey = 16;
+// A draw takes as long as this many fields do in a pass over all.
+constexpr uint64_t kFieldsOfADraw = 256, kDrawsOfAnyKey = 16;
 
 std::string_view NameInRecord(std::string_view record_key) { return record_key.substr(kHash128Bytes + 1); }
 
@@ -37,12 +37,20 @@ Status AddField(const KeyValue& record, redis::Fields* fields) {
   return {};
 }
 
+Error TooManyDraws(uint64_t found, uint64_t wanted) {
+  return {Errc::kTooLarge,
+          fmt::format("only {} of {} random fields were found in the time of a request: ask for fewer", found, wanted)};
+}
+
 }  // namespace
 
 Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
                                       redis::SomeFields* some) {
-  if (needed->random > 0) {
-    if (!DrawsFew(*needed, count)) co_return false;
+  if (needed->random > 0 && !DrawsFew(*needed, count)) co_return false;
+  if (needed->random > std::max(kDrawsOfAnyKey, count / kFieldsOfADraw)) {
+    Result<bool> drawn = co_await DrawInOnePass(key, count, needed, some);
+    if (!drawn || !*drawn) co_return drawn;
+  } else if (needed->random > 0) {
     Spans spans = TakeSpans(key->position, count);
     Result<bool> drawn = co_await Draw(key, &spans, needed, some);
     if (drawn ? *drawn : drawn.error().code == Errc::kTooLarge) KeepSpans(key->position, std::move(spans));
@@ -57,8 +65,7 @@ Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::F
 // ---- Random fields
 
 bool FieldPlaces::DrawsFew(const redis::FieldsNeeded& needed, uint64_t count) {
-  return needed.random <= std::max(kDrawsOfAnyKey, count / kFieldsOfADraw) &&
-         2 * (needed.random + needed.names.size()) <= count;
+  return 2 * (needed.random + needed.names.size()) <= count;
 }
 
 void FieldPlaces::Spans::Divide(size_t at, uint64_t count, Bytes from) {
@@ -135,14 +142,10 @@ Async<Result<std::optional<KeyValue>>> FieldPlaces::DrawOne(KeyPtr key, Spans* s
 Async<Result<bool>> FieldPlaces::Draw(KeyPtr key, Spans* spans, const redis::FieldsNeeded* needed,
                                       redis::SomeFields* some) {
   const uint64_t fields_min = 2 * (needed->random + needed->names.size());
-  // Before the timeout, which would not tell the client that nothing has changed.
-  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout * 4 / 5;
+  const TimePoint deadline = EndOfDraws();
   for (uint64_t missing = needed->random; missing > 0;) {
-    if (some->drawn.size() >= kDrawsOfAnyKey && shard_->Now() >= deadline) {
-      co_return Fail(Errc::kTooLarge,
-                     fmt::format("only {} of {} random fields were found in the time of a request: ask for fewer",
-                                 needed->random - missing, needed->random));
-    }
+    if (some->drawn.size() >= kDrawsOfAnyKey && shard_->Now() >= deadline)
+      co_return Fail(TooManyDraws(needed->random - missing, needed->random));
     // Records are lost.
     if (spans->places < fields_min) co_return false;
     const auto record = co_await DrawOne(key, spans);
@@ -154,6 +157,39 @@ Async<Result<bool>> FieldPlaces::Draw(KeyPtr key, Spans* spans, const redis::Fie
     --missing;
   }
   co_return true;
+}
+
+Async<Result<bool>> FieldPlaces::DrawInOnePass(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
+                                               redis::SomeFields* some) {
+  const TimePoint deadline = EndOfDraws();
+  std::vector<std::pair<uint64_t, size_t>> draws;  // The place, and the number of the draw.
+  std::vector<bool> taken(count);
+  // Any of them may be a field that a command names.
+  for (uint64_t missing = needed->random + needed->names.size(); missing > 0;) {
+    const uint64_t place = shard_->env.random->rng().Below(count);
+    draws.emplace_back(place, draws.size());
+    if (!taken[place]) --missing;
+    taken[place] = true;
+  }
+  std::ranges::sort(draws);
+  some->drawn.resize(draws.size());
+  auto next = draws.begin();
+  uint64_t place = 0;
+  for (Bytes begin = RecordKey(*key, "");;) {
+    const auto page = co_await shard_->env.storage->Scan(ColumnFamily::kElements, begin, EndOfRecords(key->position),
+                                                         kFieldsAtOnce, kFieldBytesAtOnce);
+    if (!page) co_return Fail(page.error());
+    for (const KeyValue& record : *page) {
+      if (!taken[place++]) continue;
+      if (Status added = AddField(record, &some->fields); !added) co_return Fail(std::move(added.error()));
+      for (; next != draws.end() && next->first < place; ++next) some->drawn[next->second] = NameInRecord(record.key);
+      if (next == draws.end()) co_return true;
+    }
+    // Records are lost.
+    if (!IsFull(*page, kFieldsAtOnce, kFieldBytesAtOnce)) co_return false;
+    if (shard_->Now() >= deadline) co_return Fail(TooManyDraws(needed->random * place / count, needed->random));
+    begin = page->back().key + '\0';
+  }
 }
 
 // ---- Pages

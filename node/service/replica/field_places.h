@@ -3,7 +3,8 @@
 // For random fields, memory divides the records of a key into *spans*, and knows how many each has at most. A draw
 // chooses one of all these places and reads up to it. If the span has fewer records, it notes that and chooses again.
 // So all fields have the same chance, and deleted records are passed only within one span. A key begins as one span,
-// which the draws divide as they read it: together they read the key once.
+// which the draws divide as they read it: together they read the key once. Many fields are drawn in one pass over the
+// records instead.
 //
 // For pages, memory has the names for the cursors that it has given, and apart from them for those that were used last,
 // since a read may be repeated. Any other cursor is searched for, page by page.
@@ -30,7 +31,7 @@ class FieldPlaces {
   // `needed` and `some` outlive the call.
   Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
 
-  // Whether random fields of a key with `count` fields are drawn one by one. If not, all fields are read.
+  // Whether random fields of a key with `count` fields are drawn. If not, all fields are read.
   static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);
 
   // Precedes each write of the key's records.
@@ -67,6 +68,10 @@ class FieldPlaces {
   // nullopt: the place has no record.
   Async<Result<std::optional<KeyValue>>> DrawOne(KeyPtr key, Spans* spans);
   Async<Result<bool>> Draw(KeyPtr key, Spans* spans, const redis::FieldsNeeded* needed, redis::SomeFields* some);
+  Async<Result<bool>> DrawInOnePass(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
+                                    redis::SomeFields* some);
+  // Before the timeout, which would not tell the client that nothing has changed.
+  TimePoint EndOfDraws() const { return shard_->Now() + shard_->config->request_timeout * 4 / 5; }
 
   // The name to go on with.
   Async<Result<Bytes>> FindCursor(KeyPtr key, uint64_t cursor);

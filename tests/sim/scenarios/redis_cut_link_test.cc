@@ -70,6 +70,18 @@ TEST(RedisCutLink, OneOwnerRunsTheCommands) {
   EXPECT_FALSE(OneOwnerRunsTheCommands(/*spares=*/0, "redis-commands-not-relayed"));
 }
 
+bool OneOwnerRunsTheCommandsOfTwoThatAreCutFromIt(std::string_view bug) {
+  CutKey key(5, 0, bug);
+  key.CutLink(key.at(0), key.at(1));
+  key.CutLink(key.at(0), key.at(3));
+  return key.GivesEachNumberOnce(/*third=*/3);
+}
+
+TEST(RedisCutLink, OnlyANodeThatReachesTheFirstOwnerRelays) {
+  EXPECT_TRUE(OneOwnerRunsTheCommandsOfTwoThatAreCutFromIt(kNoBug));
+  EXPECT_FALSE(OneOwnerRunsTheCommandsOfTwoThatAreCutFromIt("redis-relay-runs-commands"));
+}
+
 TEST(RedisCutLink, AMemberWithoutACopyRelaysWhileTheThirdOwnerIsDown) {
   CutKey key(4, 0, kNoBug);
   key.Crash({key.at(2)});

@@ -97,7 +97,7 @@ class RedisParts : public testing::Test {
 };
 
 TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
-  Do(0, {"srandmember", "", "100"});
+  for (int i = 0; i < 5; ++i) Do(0, {"srandmember", "", "20"});
   redis::Command remove{"srem", ""};
   std::set<Bytes> added;
   for (int i = 0; i < 2000; ++i) {
@@ -108,21 +108,39 @@ TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
   Add(added);
   members_.merge(added);
   constexpr size_t kDrawsOfEach = 20;
-  std::map<Bytes, double> drawn;
-  for (size_t i = 0; i < kMembers * kDrawsOfEach / 100; ++i) {
-    for (const Bytes& member : Texts(Do(0, {"srandmember", "", "-100"}).view())) ++drawn[member];
+  // One by one, and in one pass.
+  for (const size_t count : {20, 1000}) {
+    std::map<Bytes, double> drawn;
+    for (size_t i = 0; i < kMembers * kDrawsOfEach / count; ++i) {
+      for (const Bytes& member : Texts(Do(0, {"srandmember", "", fmt::format("-{}", count)}).view())) ++drawn[member];
+    }
+    ASSERT_EQ(drawn.size(), kMembers);
+    double chi_squared = 0;
+    for (const Bytes& member : members_) {
+      const double off = drawn[member] - kDrawsOfEach;
+      chi_squared += off * off / kDrawsOfEach;
+    }
+    // Five standard deviations.
+    EXPECT_LT(chi_squared, kMembers + 550) << count;
   }
-  ASSERT_EQ(drawn.size(), kMembers);
-  double chi_squared = 0;
-  for (const Bytes& member : members_) {
-    const double off = drawn[member] - kDrawsOfEach;
-    chi_squared += off * off / kDrawsOfEach;
-  }
-  // Five standard deviations.
-  EXPECT_LT(chi_squared, kMembers + 550);
+}
+
+TEST_F(RedisParts, TakingManyMembersReadsTheSetOnceAndSendsOnlyThose) {
+  const uint64_t before = cluster_.network().counts().bytes;
+  for (const Bytes& member : Texts(Do(0, {"spop", "", "400"}).view())) EXPECT_EQ(members_.erase(member), 1u);
+  EXPECT_EQ(members_.size(), kMembers - 400);
+  EXPECT_LE(TakeScanned(), 1.1);
+  EXPECT_LT(cluster_.network().counts().bytes - before, whole_ / 2);
+  EXPECT_EQ(Texts(Do(1, {"smembers", ""}).view()), std::vector(members_.begin(), members_.end()));
 }
 
 TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
+  // So many that the members are drawn one by one.
+  for (size_t added = 0; added < 7 * kMembers;) {
+    std::set<Bytes> more;
+    while (more.size() < 1000) more.insert(std::to_string(added++));
+    Add(more);
+  }
   for (const char* command : {"srandmember", "spop"}) {
     NodeAt(0).disk().SetSlowness(50);
     const TimePoint began = cluster_.now();
@@ -131,7 +149,7 @@ TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
     EXPECT_EQ(drawn.error().code, Errc::kTooLarge) << drawn.error().message;
     EXPECT_LT(cluster_.now() - began, std::chrono::seconds(6));
     NodeAt(0).disk().SetSlowness(1);
-    EXPECT_EQ(Do(0, {"scard", ""}).number(), kMembers);
+    EXPECT_EQ(Do(0, {"scard", ""}).number(), 8 * kMembers);
   }
 }
 

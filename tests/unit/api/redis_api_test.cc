@@ -72,6 +72,16 @@ TEST_F(RedisApiTest, AnswersAPipelineThatIsSentWholeBeforeAnyReplyIsRead) {
   for (size_t i = 0; i < kCommands; ++i) ASSERT_EQ(client.Read(reply.size()), reply);
 }
 
+TEST_F(RedisApiTest, ALeavingNodeServesAHandshakeAndAWholePipelineAndThenCloses) {
+  handler_.leaving = true;
+  RawClient client(ServeRedisApi());
+  EXPECT_EQ(Ask(client, "SELECT 1\r\n"), "+OK\r\n");
+  std::string pipeline;
+  for (int i = 0; i < 300; ++i) pipeline += "INCR " + std::string(100, 'k') + "\r\n";
+  client.Send(pipeline);
+  EXPECT_THAT(client.ReadToEnd(), ::testing::EndsWith(":299\r\n:300\r\n"));
+}
+
 TEST_F(RedisApiTest, WatchesOneKey) {
   RawClient client(ServeRedisApi());
   EXPECT_EQ(Ask(client, "WATCH k k\r\nWATCH k\r\n"), "+OK\r\n+OK\r\n");

@@ -225,6 +225,21 @@ struct SteppedClock : AsioClock {
   TimePoint now = AsioClock::Now();
 };
 
+TEST_F(RedisSessionTest, TheRepliesOfASlowPipelineAreSentInParts) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  redis_.before_step = [&](const std::string&) {
+    clock.now += std::chrono::seconds(1);
+    return Status();
+  };
+  session_->Receive("GET a\r\nGET b\r\nGET c\r\nGET d\r\n");
+  std::optional<Bytes> replies;
+  scope_.Spawn(AnswerOnce(session_.get(), &replies));
+  while (!replies) io_.run_one();
+  EXPECT_THAT(redis_.steps, ElementsAre("a:1", "b:1"));
+  EXPECT_EQ(*replies + Ask(""), Repeated("$-1\r\n", 4));
+}
+
 TEST_F(RedisSessionTest, CompilationsAndScriptsWithoutAKeyShareTheRestOfTheShard) {
   SteppedClock clock(io_.get_executor());
   env_.clock = &clock;

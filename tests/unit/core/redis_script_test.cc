@@ -111,6 +111,11 @@ TEST(RedisCommands, ManyTinyFieldsNeedRoom) {
   EXPECT_GT(BytesForManyFields({Command(10'000, "sadd")}), 2'000'000u);
 }
 
+TEST(RedisCommands, TheZerosOfSetrangeNeedRoom) {
+  EXPECT_EQ(BytesOfPadding({{"SETRANGE", "k", "900", "x"}, {"setrange", "k", "70", "x"}}, 1000), 900u);
+  EXPECT_EQ(BytesOfPadding({{"setrange", "k", "2000", "x"}, {"setrange", "k", "-1", "x"}}, 1000), 0u) << "refused";
+}
+
 TEST(RedisScript, ManyScriptsOfOneStepShareALimit) {
   KeyCopy copy{{1}};
   const Command endless{std::string(kScriptCommand), "k", "redis.call('incr', 'k') while true do end"};

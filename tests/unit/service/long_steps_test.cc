@@ -39,7 +39,7 @@ class LongStepsTest : public ::testing::Test {
 
 TEST_F(LongStepsTest, OnlyStepsOfTheSameKindWaitAfterALongOne) {
   const Commands random{{"srandmember", "key", "-5"}};
-  Run(random, ThreadTimeThatAdvances<1>);
+  Run(random, ThreadTimeThatAdvances<0>);
   EXPECT_FALSE(MustWait(random));
   Run(random);
   EXPECT_TRUE(MustWait(random));
@@ -66,6 +66,24 @@ TEST_F(LongStepsTest, AllScriptsWaitAfterLongOnesWithDifferentTexts) {
   EXPECT_FALSE(MustWait(ScriptOf("return 1")));
 }
 
+TEST_F(LongStepsTest, AScriptThatWasShortPassesUntilOneOfThemIsLong) {
+  for (const char* text : {"return 4", "return 5"}) Run(ScriptOf(text), ThreadTimeThatAdvances<0>);
+  for (const char* text : {"return 1", "return 2", "return 3"}) Run(ScriptOf(text));
+  EXPECT_FALSE(MustWait(ScriptOf("return 4")));
+  Run(ScriptOf("return 5"));
+  EXPECT_TRUE(MustWait(ScriptOf("return 4")));
+}
+
+TEST_F(LongStepsTest, TheEarliestDeadlineHasTheNextTurn) {
+  const Commands script = ScriptOf("return 1");
+  Run(script);
+  Clock& clock = cluster_.client_clock();
+  const auto later = cluster_.Begin(steps_.Await(&cluster_.clients(), &clock, &script, clock.Now() + 4s));
+  ASSERT_TRUE(Await(script, 1s));
+  EXPECT_FALSE(later->has_value());
+  EXPECT_TRUE(cluster_.RunUntil([&] { return later->has_value(); }));
+}
+
 TEST_F(LongStepsTest, CountsTheKindsAlsoWithAPartOfACore) {
   const auto slowly = [this] { cluster_.RunFor(400ms); };
   for (const char* text : {"return 1", "return 2", "return 3"})
@@ -74,12 +92,12 @@ TEST_F(LongStepsTest, CountsTheKindsAlsoWithAPartOfACore) {
   EXPECT_TRUE(MustWait(ScriptOf("return 4")));
 }
 
-TEST_F(LongStepsTest, PatternsAndManyReadsOfOneValueMayBeLong) {
-  for (const Commands& commands : {Commands{{"sscan", "key", "0"}}, Commands(9, redis::Command{"get", "key"})}) {
+TEST_F(LongStepsTest, PatternsAndSeveralReadsOfOneValueMayBeLong) {
+  for (const Commands& commands : {Commands{{"sscan", "key", "0"}}, Commands(2, redis::Command{"get", "key"})}) {
     Run(commands);
     EXPECT_TRUE(MustWait(commands));
   }
-  EXPECT_FALSE(MustWait(Commands(8, redis::Command{"get", "key"})));
+  EXPECT_FALSE(MustWait(Commands(1, redis::Command{"get", "key"})));
 }
 
 }  // namespace

@@ -108,7 +108,7 @@ TEST_F(RedisMemory, AKeyThatIsTooLargeToReadWholeIsServedInParts) {
   Fill(4100);
   for (const size_t place : {0, 1, 3}) {
     EXPECT_TRUE(IsRefused({{"smembers", ""}}, place)) << place;
-    EXPECT_TRUE(IsRefused({{"spop", "", "1000"}}, place)) << place;
+    EXPECT_TRUE(IsRefused({{"spop", "", "2040"}}, place)) << place;
     EXPECT_TRUE(IsRefused({ScriptOf("return 1")}, place)) << place;
     const redis::Reply page = Do({"sscan", "", "0", "count", "5000"}, place);
     redis::ReplyView parts = page.view();
@@ -116,7 +116,7 @@ TEST_F(RedisMemory, AKeyThatIsTooLargeToReadWholeIsServedInParts) {
     EXPECT_EQ(parts.TakeItem().number, 4100);
   }
   EXPECT_FALSE(Must(cluster_.Get(0, key_)).object.siblings.empty());
-  EXPECT_EQ(Do({"spop", "", "10"}).number(), 10);
+  EXPECT_EQ(Do({"spop", "", "1000"}).number(), 1000);
   EXPECT_EQ(Do({"sadd", "", "new"}).number(), 1);
   EXPECT_EQ(Do({"del", ""}).number(), 1);
 }

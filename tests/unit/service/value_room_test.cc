@@ -7,8 +7,9 @@
 namespace dynamo::sim {
 namespace {
 
+constexpr size_t kMiB = 1u << 20;
+
 TEST(ValueRoom, AdmitsInOrderAsSharesEnd) {
-  constexpr size_t kMiB = 1u << 20;
   TestCluster cluster{SimClusterConfig()};
   ValueRoom room(&cluster.clients(), &cluster.client_clock(), 10 * kMiB);
   const auto ask = [&](size_t bytes, int seconds = 60) {
@@ -28,6 +29,21 @@ TEST(ValueRoom, AdmitsInOrderAsSharesEnd) {
   huge->reset();
   cluster.RunFor(std::chrono::seconds(1));
   EXPECT_TRUE(later->has_value());
+}
+
+TEST(ValueRoom, AShareKeepsThatOfAnotherRoomUntilItEnds) {
+  TestCluster cluster{SimClusterConfig()};
+  ValueRoom room(&cluster.clients(), &cluster.client_clock(), 4 * kMiB);
+  ValueRoom part(&cluster.clients(), &cluster.client_clock(), kMiB);
+  const auto ask = [&](ValueRoom& of) {
+    return cluster.Await(of.Await(kMiB, cluster.client_clock().Now() + std::chrono::seconds(1)));
+  };
+  ValueRoom::Share first = ask(room).value(), moved;
+  first.Keep(ask(part).value());
+  moved = std::move(first);
+  EXPECT_FALSE(ask(part));
+  moved = {};
+  EXPECT_TRUE(ask(part));
 }
 
 TEST(ValueRoom, SmallValuesWaitOnlyForEachOther) {
