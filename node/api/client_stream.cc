@@ -82,6 +82,8 @@ void ClientStream::SendCloseNotify() {
 }
 
 bool ClientStream::HasBytes() const {
+  const SSL* ssl = tls_ == nullptr ? nullptr : tls_->native_handle();
+  if (ssl != nullptr && (SSL_has_pending(ssl) != 0 || BIO_ctrl_pending(SSL_get_rbio(ssl)) > 0)) return true;
   boost::system::error_code ignored;
   return socket_.available(ignored) > 0;
 }

@@ -51,7 +51,7 @@ class ClientStream {
   bool is_admin() const { return is_admin_; }
   // The address of the client: "10.0.0.1:4711".
   std::string Client() const;
-  // Whether the socket has bytes to read.
+  // Whether there are bytes to read, in the socket or in the buffers of TLS.
   bool HasBytes() const;
   // Whether the client sends no more, also if some of its bytes are still to be read.
   bool PeerHasClosed();

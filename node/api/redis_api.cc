@@ -34,7 +34,6 @@ struct RedisLink {
   std::array<char, kReadBytes> received{};
   bool writing = false, reading_ahead = false;
   bool closed = false;  // The client sends no more.
-  bool filled = false;  // By the last read, so that TLS may have more bytes than the socket shows.
   Event read_ended;
   std::chrono::steady_clock::time_point opened = std::chrono::steady_clock::now();
   std::optional<std::chrono::steady_clock::time_point> ending_since;
@@ -49,13 +48,12 @@ bool AreLastReplies(RedisLink* link) {
   if (!link->ending_since) link->ending_since = now;
   if (now < link->opened + kHandshakeTime) return false;
   if (now >= *link->ending_since + kLastPipelineTime) return true;
-  return link->session.idle() && !link->session.in_transaction() && !link->filled && !connection.stream().HasBytes();
+  return link->session.idle() && !link->session.in_transaction() && !connection.stream().HasBytes();
 }
 
 Async<> ReadOnce(RedisLink* link) {
   const auto [error, came] = co_await link->connection->stream().ReadSome(asio::buffer(link->received));
   link->closed = bool(error);
-  link->filled = came == link->received.size();
   link->session.Receive({link->received.data(), came});
 }
 
@@ -86,7 +84,9 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
 
 // Drops what the client is still sending: to close a socket with unread bytes would lose the last replies.
 Async<> EndAfterReplies(RedisLink* link) {
-  link->connection->EndSending(link->env.limits.transfer_timeout);
+  // An idle client of a pool notices the end only at its next command, and must not hold up the node's stop.
+  const bool sends = link->session.ended() || !link->session.idle() || link->connection->stream().HasBytes();
+  link->connection->EndSending(sends ? link->env.limits.transfer_timeout : std::chrono::seconds(1));
   while (!link->closed) co_await AwaitBytes(link);
 }
 
@@ -126,9 +126,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
       began = true;
       const bool last = AreLastReplies(link.get());
       if (!co_await SendReplies(link, std::move(replies))) co_return;
-      const bool sends_more = last && (!session.idle() || connection->stream().HasBytes());
-      if (session.ended() || sends_more) co_return co_await EndAfterReplies(link.get());
-      if (last) co_return;
+      if (session.ended() || last) co_return co_await EndAfterReplies(link.get());
       if (!session.idle()) co_await link->env.scope->Yield();
     }
     if (session.idle() && !session.holds_memory()) {

@@ -164,6 +164,8 @@ redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest
 }
 
 Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
+  // Load balancers ask with PING.
+  if (Status member = client->env->redis->CheckNotRemoved(); !member) co_return RedisErrorOf(member.error());
   Clock* clock = client->env->clock;
   LongSteps& long_steps = client->env->redis->long_steps();
   std::vector<redis::Command> commands;

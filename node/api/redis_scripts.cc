@@ -30,9 +30,7 @@ WallMicros SureFor(const ApiEnv* env, std::chrono::seconds kept) {
   return env->redis->TrueTime() + Duration(kept - kScriptKnownFor).count();
 }
 
-bool OwnersAreDown(const Error& error) {
-  return error.code == Errc::kQuorumUnmet || error.code == Errc::kTimeout || error.code == Errc::kUnavailable;
-}
+bool OwnersAreDown(const Error& error) { return error.code == Errc::kQuorumUnmet || error.code == Errc::kTimeout; }
 
 bool OwnersAreDown(const redis::Reply& of_read) {
   return of_read.is_error() && (of_read.text().starts_with("IOERR ") || of_read.text().starts_with("CLUSTERDOWN "));
@@ -106,7 +104,13 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
     redis::Reply left = co_await keys.RunOne(KeyOfScript(sha), {"ttl", ""});
     if (left.is_error()) co_return WithoutStore(sha, std::move(left), env->clock->Now());
-    if (left.number() == kTtlOfNoKey) co_return WithoutText(env, sha);
+    if (left.number() == kTtlOfNoKey) {
+      redis::Reply own = WithoutText(env, sha);
+      // It was loaded while its owners were down.
+      if (!own.is_error() && known_.at(sha).stored == Stored::kAfterUse && known_.at(sha).kept_until == 0)
+        co_await Load(env, own.text());
+      co_return own;
+    }
     if (left.number() < kKeptAfterUse.count() / 2) co_await keys.RunOne(KeyOfScript(sha), RenewScript());
   } else if (known->stored == Stored::kAfterEval) {
     known_.at(sha).stored = Stored::kAfterUse;

@@ -38,7 +38,8 @@ class RedisSession {
   bool ended() const { return client_.ended; }
   // Nothing of a further command has arrived.
   bool idle() const { return reader_.empty() && postponed_.empty(); }
-  bool in_transaction() const { return transaction_.has_value(); }
+  // From WATCH on: ioredis does not notice that a new connection watches nothing.
+  bool in_transaction() const { return transaction_ || client_.watched; }
   // It has a part of the budget that all clients share, for a transaction or a command that is still arriving.
   bool holds_memory() const { return room_.bytes() > BodyReservation::kFree; }
 

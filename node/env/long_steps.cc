@@ -10,6 +10,14 @@ bool LongSteps::Holds(const Hash128& kind, TimePoint now) const {
   return std::ranges::count(kinds_, kind) > 0 || (kinds_.size() >= kKindsMax && !short_.contains(kind));
 }
 
+bool LongSteps::MayBeLong(const std::vector<redis::Command>& commands) const {
+  const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
+  if (!kind) return false;
+  const Hash128 hash = HashOf(*kind);
+  const bool is_script = redis::TypeOf(*kind) == nullptr;
+  return !short_.contains(hash) && (is_script || std::ranges::count(kinds_, hash) > 0);
+}
+
 bool LongSteps::MustWait(const std::vector<redis::Command>& commands, TimePoint now) const {
   if (now >= rest_ends_) return false;
   const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);

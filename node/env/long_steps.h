@@ -24,6 +24,8 @@ class LongSteps {
   // For steps that have no deadline.
   static constexpr Duration kWaitMax{5'000'000};
 
+  // Their last step was not short. Commands other than scripts count as short unless they have caused the last rest.
+  bool MayBeLong(const std::vector<redis::Command>& commands) const;
   bool MustWait(const std::vector<redis::Command>& commands, TimePoint now) const;
   // The earliest deadline has the next turn. kOverloaded: the rest lasts until the deadline. `commands` outlives the
   // call.

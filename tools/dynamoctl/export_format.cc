@@ -104,6 +104,13 @@ json::object RedisToJson(const RedisKeySummary& key) {
   json::object out{{"database", key.database}, {"kind", key.kind}};
   SetText("name", key.name, &out);
   if (key.expires_at_ms != 0) out["expiresAtMs"] = key.expires_at_ms;
+  if (key.count != 0) out["count"] = key.count;
+  if (key.kind == "hash") SetOptional("fields", PairsToJson(key.fields, "name"), &out);
+  if (key.kind != "set") return out;
+  json::array members;
+  for (const auto& [name, nothing] : key.fields)
+    SetText("name", name, &members.emplace_back(json::object()).get_object());
+  SetOptional("members", std::move(members), &out);
   return out;
 }
 

@@ -285,7 +285,14 @@ std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const
   const char* kind = "string";
   if (key.kind() == redis::Kind::kHash) kind = "hash";
   if (key.kind() == redis::Kind::kSet) kind = "set";
-  return RedisKeySummary{std::move(given.bucket), std::move(given.key), key.exists() ? kind : "none", key.expires_at()};
+  RedisKeySummary summary{std::move(given.bucket), std::move(given.key), key.exists() ? kind : "none", key.expires_at(),
+                          key.fields().size()};
+  constexpr size_t kListedBytesMax = 1u << 20;
+  size_t bytes = 0;
+  for (const auto& [name, field] : key.fields()) bytes += name.size() + field.value.size();
+  if (bytes > kListedBytesMax) return summary;
+  for (const auto& [name, field] : key.fields()) summary.fields.emplace_back(name, field.value);
+  return summary;
 }
 
 }  // namespace dynamo::ctl

@@ -67,6 +67,9 @@ WallMicros WallTimeHere(Duration ahead = {});
 struct RedisKeySummary {
   std::string database, name, kind;
   uint64_t expires_at_ms = 0;  // 0: never.
+  size_t count = 0;            // Of the fields or members.
+  // Empty if they have more than 1 MiB: an import holds each line in memory several times.
+  std::vector<std::pair<std::string, std::string>> fields = {};
 };
 // nullopt: the object is no key of Redis. One that has expired is described as it was before.
 std::optional<RedisKeySummary> SummarizeRedisKey(const ObjectName& stored, const std::vector<Value>& siblings);

@@ -159,6 +159,7 @@ Coordinator::Coordinator(DataPath parts)
             std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
       part_of_long_steps_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max() / 4),
       answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
+      fields_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
       merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max) {}
 
 template <class Reply>
@@ -552,11 +553,16 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (expired) needed.emplace();
   if (needed) {
     const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
+    Result<ValueRoom::Share> held = co_await fields_room_.Await(RoomForFields(*needed), deadline);
+    if (!held) co_return Fail(held.error());
     auto read = co_await ReadMergedFields(key, *properties, *needed, deadline,
                                           others_can ? IfLagging::kRefuse : IfLagging::kFetch);
     if (may_pass && !read && read.error().code == Errc::kUnavailable) {
+      *held = {};
       auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline);
       if (reply) co_return *std::move(reply);
+      held = co_await fields_room_.Await(RoomForFields(*needed), deadline);
+      if (!held) co_return Fail(held.error());
       read = co_await ReadMergedFields(key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
     }
     if (!read) co_return Fail(std::move(read.error()));
@@ -705,7 +711,7 @@ Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::ve
 
 Async<Result<ValueRoom::Share>> Coordinator::AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
                                                           TimePoint deadline) {
-  if (bytes <= ValueRoom::kUncountedBytes || !redis::KindOfLongStep(*commands))
+  if (bytes <= ValueRoom::kUncountedBytes || !parts_.shard->long_steps.MayBeLong(*commands))
     co_return co_await room_.Await(bytes, deadline);
   Result<ValueRoom::Share> part = co_await part_of_long_steps_.Await(bytes, deadline);
   if (!part) co_return part;

@@ -121,6 +121,8 @@ class Coordinator {
   ValueRoom part_of_long_steps_;
   // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
   ValueRoom answer_room_;
+  // For reads of some fields, until their commands have run. It is not held while another node runs the read.
+  ValueRoom fields_room_;
   KeyLocks merges_;  // Held by the read that waits for siblings to be merged.
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;

@@ -36,6 +36,11 @@ Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<
   co_return of_words + kDecodedFieldsFactor * all->bytes + kRoomOfAFieldRead * all->count;
 }
 
+size_t RoomForFields(const redis::FieldsNeeded& needed) {
+  constexpr size_t kBytesOfAPage = 1u << 20;
+  return redis::BytesForFields(needed.names.size() + needed.random) + (needed.page ? kBytesOfAPage : 0);
+}
+
 Async<bool> HasExpiredFields(DataPath parts, KeyPtr key, WallMicros now) {
   if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);

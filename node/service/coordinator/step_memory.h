@@ -15,6 +15,9 @@ inline constexpr size_t kDecodedFieldsFactor = 4;
 // call.
 Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands);
 
+// For a read of these fields, whose sizes are not known beforehand.
+size_t RoomForFields(const redis::FieldsNeeded& needed);
+
 // Whether this node's copy is a large hash or set that has expired, so that no command needs its fields.
 Async<bool> HasExpiredFields(DataPath parts, KeyPtr key, WallMicros now);
 

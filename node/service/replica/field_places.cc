@@ -19,8 +19,14 @@ constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
 constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
-// A draw takes as long as this many fields do in a pass over all.
-constexpr uint64_t kFieldsOfADraw = 256, kDrawsOfAnyKey = 16;
+constexpr uint64_t kDrawsOfAnyKey = 16;
+
+// Of a key with `count` fields. A draw takes as long as 256 fields do in a pass over all, but the pass also pays for
+// removed fields that no compaction has dropped. So it must gain much before it replaces draws that are quick enough.
+uint64_t SingleDrawsMax(uint64_t count) {
+  constexpr uint64_t kQuickDraws = 1024;
+  return std::max(kDrawsOfAnyKey, std::clamp(kQuickDraws, count / 256, count / 32));
+}
 
 std::string_view NameInRecord(std::string_view record_key) { return record_key.substr(kHash128Bytes + 1); }
 
@@ -47,7 +53,7 @@ Error TooManyDraws(uint64_t found, uint64_t wanted) {
 Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed,
                                       redis::SomeFields* some) {
   if (needed->random > 0 && !DrawsFew(*needed, count)) co_return false;
-  if (needed->random > std::max(kDrawsOfAnyKey, count / kFieldsOfADraw)) {
+  if (needed->random > SingleDrawsMax(count)) {
     Result<bool> drawn = co_await DrawInOnePass(key, count, needed, some);
     if (!drawn || !*drawn) co_return drawn;
   } else if (needed->random > 0) {

@@ -115,10 +115,15 @@ Result<WriteOps> MendFields(const std::vector<KeyValue>& records, const PlacedKe
   return ops;
 }
 
-Async<Result<std::optional<redis::Fields>>> ReadFields(Storage* storage, KeyPtr key, Bytes head,
+Async<Result<std::optional<redis::Fields>>> ReadFields(const ShardEnv* env, KeyPtr key, Bytes head,
                                                        std::vector<Bytes> names) {
+  constexpr size_t kNamesAtOnce = 256;
+  Storage* storage = env->storage;
   redis::Fields fields;
+  size_t read = 0;
   for (Bytes& name : names) {
+    // A read from memory does not suspend.
+    if (++read % kNamesAtOnce == 0) co_await env->scope->Yield();
     const auto record = co_await ReadRecord(storage, RecordKey(*key, name));
     if (!record) co_return Fail(record.error());
     if (!*record) continue;

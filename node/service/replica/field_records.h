@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/core/redis/large_key.h"
+#include "node/env/shard_env.h"
 #include "node/env/storage.h"
 #include "node/env/transport.h"
 #include "node/service/base/placed_key.h"
@@ -34,7 +35,7 @@ Result<WriteOps> MendFields(const std::vector<KeyValue>& records, const PlacedKe
 
 // Those of the fields that exist. `head`: what `objects` has. nullopt: it has changed since, or some records may be
 // lost.
-Async<Result<std::optional<redis::Fields>>> ReadFields(Storage* storage, KeyPtr key, Bytes head,
+Async<Result<std::optional<redis::Fields>>> ReadFields(const ShardEnv* env, KeyPtr key, Bytes head,
                                                        std::vector<Bytes> names);
 
 }  // namespace dynamo

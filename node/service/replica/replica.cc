@@ -169,7 +169,7 @@ Async<Result<std::optional<redis::SomeFields>>> Replica::ReadNeeded(KeyPtr key, 
   const Result<ValueRoom::Share> room = co_await field_reads_.Await(
       RoomToRead(*needed, all, field_reads_.bytes_max()), shard_->Now() + shard_->config->request_timeout_max);
   if (!room) co_return Fail(room.error());
-  auto named = co_await ReadFields(shard_->env.storage, key, head, needed->names);
+  auto named = co_await ReadFields(&shard_->env, key, head, needed->names);
   if (!named) co_return Fail(std::move(named.error()));
   if (!*named) co_return std::nullopt;
   redis::SomeFields some{std::move(**named)};
@@ -405,7 +405,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
     const Result<Object> head = redis::DecodeHead(decoded->head);
     const bool has_cut_entries = !head || WithoutCut(*key, *head).vclock.size() != head->vclock.size();
     if (!has_base || has_cut_entries) co_return Patched{.needs_whole = true};
-    const auto complete = co_await ReadFields(shard_->env.storage, key, *stored, /*names=*/{});
+    const auto complete = co_await ReadFields(&shard_->env, key, *stored, /*names=*/{});
     if (!complete) co_return Fail(complete.error());
     if (!*complete) co_return Patched{.needs_whole = true};
     StoredParts parts = PartsOf(*key, *decoded);

@@ -119,6 +119,10 @@ Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
 
 WallMicros ClientRequests::TrueTime() const { return shard_->context().TrueTime(); }
 
+Status ClientRequests::CheckNotRemoved() const {
+  return shard_->context().removed() ? Fail(shard_->context().WhyNotServing()) : Status();
+}
+
 LongSteps& ClientRequests::long_steps() { return shard_->context().long_steps; }
 
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {

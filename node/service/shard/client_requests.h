@@ -29,6 +29,7 @@ class ClientRequests : public RequestHandler, public DataHandler, public RedisHa
   Async<Result<UpdateReply>> Update(UpdateRequest request) override;
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override;
   WallMicros TrueTime() const override;
+  Status CheckNotRemoved() const override;
   LongSteps& long_steps() override;
   Async<Result<NamePage>> List(ListRequest request) override;
   Async<Result<BucketProperties>> GetProperties(std::string type, std::string bucket) override;

@@ -34,6 +34,7 @@ struct ServedClient : RedisHandler {
     return store->Execute(std::move(request));
   }
   WallMicros TrueTime() const override { return store->TrueTime(); }
+  Status CheckNotRemoved() const override { return store->CheckNotRemoved(); }
   LongSteps& long_steps() override { return store->long_steps(); }
 
   RedisHandler* store;

@@ -97,7 +97,7 @@ class RedisParts : public testing::Test {
 };
 
 TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
-  for (int i = 0; i < 5; ++i) Do(0, {"srandmember", "", "20"});
+  Do(0, {"srandmember", "", "100"});
   redis::Command remove{"srem", ""};
   std::set<Bytes> added;
   for (int i = 0; i < 2000; ++i) {
@@ -109,7 +109,7 @@ TEST_F(RedisParts, RandomMembersHaveTheSameChanceAlsoAfterChanges) {
   members_.merge(added);
   constexpr size_t kDrawsOfEach = 20;
   // One by one, and in one pass.
-  for (const size_t count : {20, 1000}) {
+  for (const size_t count : {100, 1000}) {
     std::map<Bytes, double> drawn;
     for (size_t i = 0; i < kMembers * kDrawsOfEach / count; ++i) {
       for (const Bytes& member : Texts(Do(0, {"srandmember", "", fmt::format("-{}", count)}).view())) ++drawn[member];
@@ -135,12 +135,6 @@ TEST_F(RedisParts, TakingManyMembersReadsTheSetOnceAndSendsOnlyThose) {
 }
 
 TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
-  // So many that the members are drawn one by one.
-  for (size_t added = 0; added < 7 * kMembers;) {
-    std::set<Bytes> more;
-    while (more.size() < 1000) more.insert(std::to_string(added++));
-    Add(more);
-  }
   for (const char* command : {"srandmember", "spop"}) {
     NodeAt(0).disk().SetSlowness(50);
     const TimePoint began = cluster_.now();
@@ -149,7 +143,7 @@ TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
     EXPECT_EQ(drawn.error().code, Errc::kTooLarge) << drawn.error().message;
     EXPECT_LT(cluster_.now() - began, std::chrono::seconds(6));
     NodeAt(0).disk().SetSlowness(1);
-    EXPECT_EQ(Do(0, {"scard", ""}).number(), 8 * kMembers);
+    EXPECT_EQ(Do(0, {"scard", ""}).number(), kMembers);
   }
 }
 

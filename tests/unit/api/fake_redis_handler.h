@@ -29,6 +29,7 @@ class FakeRedisHandler : public RedisHandler {
     co_return CommandsReply{std::move(results->replies), copies, std::move(results->unknown)};
   }
   WallMicros TrueTime() const override { return true_time; }
+  Status CheckNotRemoved() const override { return membership; }
   LongSteps& long_steps() override { return long_steps_; }
 
   redis::KeyCopy& CopyOf(const ObjectKey& key) {
@@ -37,6 +38,7 @@ class FakeRedisHandler : public RedisHandler {
 
   std::vector<std::string> steps;  // The key and the number of commands.
   std::function<Status(const std::string& key)> before_step;
+  Status membership;
   WallMicros true_time = redis::KeyCopy::kStart;
 
  private:

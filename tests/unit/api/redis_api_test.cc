@@ -82,6 +82,14 @@ TEST_F(RedisApiTest, ALeavingNodeServesAHandshakeAndAWholePipelineAndThenCloses)
   EXPECT_THAT(client.ReadToEnd(), ::testing::EndsWith(":299\r\n:300\r\n"));
 }
 
+// After a failed write, ioredis drops the replies that it has not read, and sends their commands again.
+TEST_F(RedisApiTest, AClientCanStillWriteAfterTheLastReply) {
+  handler_.leaving = true;
+  RawClient client(ServeRedisApi());
+  while (client.Send("PING\r\n") && client.Read(7) == "+PONG\r\n") continue;
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(client.Send("PING\r\n"));
+}
+
 TEST_F(RedisApiTest, WatchesOneKey) {
   RawClient client(ServeRedisApi());
   EXPECT_EQ(Ask(client, "WATCH k k\r\nWATCH k\r\n"), "+OK\r\n+OK\r\n");

@@ -534,6 +534,7 @@ TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
   redis_.before_step = nullptr;
   clock.now += std::chrono::minutes(5);
   EXPECT_EQ(Ask(run + "EVALSHA " + sha + " 0\r\n"), ":1\r\n:2\r\n") << "the owners are back, without the texts";
+  EXPECT_EQ(Ask("SCRIPT EXISTS " + sha + "\r\n"), "*1\r\n:1\r\n");
 }
 
 TEST_F(RedisSessionTest, AShardRunsItsTextAfterThatOfTheClusterHasExpired) {
@@ -569,6 +570,18 @@ TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {
   EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
   EXPECT_THAT(Ask("MULTI\r\nSCRIPT FLUSH\r\n" + load + run + "EXEC\r\n" + run), EndsWith(":1\r\n:1\r\n"));
   EXPECT_THAT(Ask("MULTI\r\n" + run + "SCRIPT FLUSH\r\n" + run + "EXEC\r\n"), HasSubstr(":1\r\n+OK\r\n-NOSCRIPT"));
+}
+
+TEST_F(RedisSessionTest, ATransactionIsOpenFromWatchToExec) {
+  Ask("WATCH k\r\n");
+  EXPECT_TRUE(session_->in_transaction());
+  Ask("MULTI\r\nEXEC\r\n");
+  EXPECT_FALSE(session_->in_transaction());
+}
+
+TEST_F(RedisSessionTest, ANodeThatWasRemovedFailsPing) {
+  redis_.membership = Fail(Errc::kWrongCluster, "removed");
+  EXPECT_EQ(Ask("PING\r\n"), "-ERR removed\r\n");
 }
 
 TEST_F(RedisSessionTest, ATransactionEndsAtTheMemoryBudget) {

@@ -70,6 +70,9 @@ TEST_F(LongStepsTest, AScriptThatWasShortPassesUntilOneOfThemIsLong) {
   for (const char* text : {"return 4", "return 5"}) Run(ScriptOf(text), ThreadTimeThatAdvances<0>);
   for (const char* text : {"return 1", "return 2", "return 3"}) Run(ScriptOf(text));
   EXPECT_FALSE(MustWait(ScriptOf("return 4")));
+  EXPECT_FALSE(steps_.MayBeLong(ScriptOf("return 4")));
+  EXPECT_TRUE(steps_.MayBeLong(ScriptOf("return 1")));
+  EXPECT_FALSE(steps_.MayBeLong({{"hmget", "key", "field"}}));
   Run(ScriptOf("return 5"));
   EXPECT_TRUE(MustWait(ScriptOf("return 4")));
 }

@@ -285,6 +285,13 @@ TEST_F(RedisKeysTest, ReachesAnOrdinaryBucketWithTheNameOfADatabase) {
   EXPECT_EQ(store_.objects.size(), 1u);
 }
 
+TEST(RedisKeys, AnExportShowsFieldsAndMembersUnlessTheyAreLarge) {
+  EXPECT_THAT(ExportLineOf("h", {"hset", "", "town", "Bonn", "x", "\xff"}),
+              HasSubstr(R"("count":2,"fields":[{"name":"town","value":"Bonn"},{"name":"x","valueBase64":"/w=="}]})"));
+  EXPECT_THAT(ExportLineOf("s", {"sadd", "", "blue"}), HasSubstr(R"("count":1,"members":[{"name":"blue"}]})"));
+  EXPECT_THAT(ExportLineOf("l", {"hset", "", "f", std::string(1u << 20, 'x')}), HasSubstr(R"("count":1})"));
+}
+
 TEST_F(RedisKeysTest, ExportsNamesAndLosesNothing) {
   AddOrdinaryBucket();
   const auto before = store_.objects;
