@@ -20,7 +20,7 @@ using ::testing::HasSubstr;
 
 // Of the key of database 0 that the command makes.
 std::string ExportLineOf(const std::string& name, const redis::Command& command) {
-  redis::KeyCopy copy{{1}};
+  redis::KeyCopy copy{.actor = {1}, .value_bytes_max = 2u << 20};
   copy.Do({command});
   const ObjectKey key = redis::ObjectOf(0, name);
   return ToJson(StoredObject{{key.type, key.bucket, key.key}, {ValueOfRedisKey({copy.object, 0})}, "", {}}) + "\n";
