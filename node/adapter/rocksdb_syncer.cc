@@ -62,20 +62,20 @@ bool RocksdbSyncer::HasHalfOfItsReserve() const {
   return static_cast<uint64_t>(free_bytes_->value()) > settings_.free_bytes_min / 2;
 }
 
-bool RocksdbSyncer::HasWork(Clock::time_point now) const {
-  if (health_->stopped()) return false;
-  if (health_->read_only() && now >= next_recovery_) return true;
+bool RocksdbSyncer::MustSync(Clock::time_point now) const {
   return !health_->out_of_space() && (!requests_.empty() || now >= dirty_deadline_);
 }
 
 void RocksdbSyncer::WaitForWork(std::unique_lock<std::mutex>& lock) {
-  while (!stop_ && !HasWork(Clock::now())) {
-    auto until = health_->out_of_space() ? Clock::time_point::max() : dirty_deadline_;
-    if (health_->read_only()) until = std::min(until, next_recovery_);
-    if (health_->stopped() || until == Clock::time_point::max()) {
+  while (!stop_) {
+    const auto now = Clock::now();
+    if (health_->stopped()) {
       wake_.wait(lock);
+    } else if (MustSync(now) || now >= NextLookAtSpace()) {
+      return;
     } else {
-      wake_.wait_until(lock, until);
+      wake_.wait_until(lock,
+                       health_->out_of_space() ? NextLookAtSpace() : std::min(dirty_deadline_, NextLookAtSpace()));
     }
   }
 }
@@ -87,7 +87,7 @@ void RocksdbSyncer::Run() {
     WaitForWork(lock);
     if (stop_) return;
     if (!health_->read_only() || Clock::now() < next_recovery_) {
-      SyncRound(lock);
+      if (MustSync(Clock::now())) SyncRound(lock);
       lock.unlock();
       CheckSpace();
       lock.lock();
@@ -136,6 +136,7 @@ std::optional<uint64_t> RocksdbSyncer::FreeBytes() {
 }
 
 void RocksdbSyncer::CheckSpace() {
+  next_idle_check_ = Clock::now() + settings_.idle_check_interval;
   if (Clock::now() < next_space_check_) return;
   next_space_check_ = Clock::now() + kSpaceCheckInterval;
   const std::optional<uint64_t> free = FreeBytes();

@@ -23,6 +23,8 @@ namespace dynamo {
 struct SyncerSettings {
   // Maximum time from a write to its sync if no request waits for it; zero: unlimited.
   Duration interval = std::chrono::seconds(1);
+  // How often a store without writes checks for free space: other files on the disk may grow.
+  Duration idle_check_interval = std::chrono::seconds(1);
   // How often a read-only store checks for free space.
   Duration recovery_interval = std::chrono::seconds(1);
   // Time limit for becoming writable once there is space. After it the process stops, and its next start replays
@@ -59,7 +61,8 @@ class RocksdbSyncer {
 
   void Run();
   void WaitForWork(std::unique_lock<std::mutex>& lock);
-  bool HasWork(Clock::time_point now) const;
+  bool MustSync(Clock::time_point now) const;
+  Clock::time_point NextLookAtSpace() const { return health_->read_only() ? next_recovery_ : next_idle_check_; }
   void SyncRound(std::unique_lock<std::mutex>& lock);
   bool SyncNow();
   // nullopt: unknown.
@@ -82,7 +85,9 @@ class RocksdbSyncer {
   Clock::time_point dirty_deadline_ = Clock::time_point::max();
   Clock::time_point next_recovery_{};
 
-  Clock::time_point next_space_check_{};  // Used by the thread only.
+  // Used by the thread only.
+  Clock::time_point next_space_check_{};
+  Clock::time_point next_idle_check_ = Clock::now() + settings_.idle_check_interval;
   std::thread thread_;
 };
 

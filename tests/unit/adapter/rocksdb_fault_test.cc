@@ -221,6 +221,17 @@ TEST_F(RocksdbFault, ReservesSpaceForFlushes) {
   EXPECT_EQ(fixture_.stopped(), "");
 }
 
+TEST_F(RocksdbFault, NoticesAFullDiskWithoutAWrite) {
+  fixture_.Close();
+  fixture_.settings().syncer.idle_check_interval = std::chrono::milliseconds(10);
+  ASSERT_TRUE(fixture_.Open());
+  const int checks = disk_->space_checks;
+  Await([&] { return disk_->space_checks >= checks + 2; });
+  disk_->free_bytes = 1;
+  Await([&] { return shard().storage().disk_full(); });
+  EXPECT_EQ(GaugeValue(fixture_.metrics(), "dynamo_storage_free_bytes"), 1);
+}
+
 TEST_F(RocksdbFault, NearlyFullDiskAcceptsDeletes) {
   const uint64_t least = kWriteBuffersMax * fixture_.settings().memory.write_buffer_bytes;
   Write erase;

@@ -38,6 +38,7 @@ StoreSettings SettingsFor(const std::string& directory) {
   settings.directory = directory;
   settings.memory = {.write_buffer_bytes = 1 << 20, .block_cache_bytes = 1 << 20};
   settings.syncer.recovery_interval = std::chrono::milliseconds(10);
+  settings.syncer.idle_check_interval = std::chrono::hours(1);
   settings.compactor_pause = Duration::zero();
   settings.reader_threads = 2;
   return settings;
