@@ -95,6 +95,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::sha
   // processor time per read.
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
+  // Otherwise the top levels, which stay in memory, have the whole last key, and that may be a long member of a set.
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kShortenSeparatorsAndSuccessor;
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   // After its first sequential read a scan reads ahead by the maximum, because the service's pages are that large.
