@@ -28,13 +28,13 @@ constexpr KeepAlive kKeepAlive{.idle = std::chrono::seconds(60),
 }  // namespace
 
 void Connection::SetIdle(std::chrono::milliseconds timeout) {
-  SetDeadline(ending_ ? std::min(timeout, kLastRequestTime) : timeout);
+  SetDeadline(ending_ ? std::min(timeout, last_request_timeout_) : timeout);
   idle_ = true;
 }
 
 void Connection::EndSoon() {
   ending_ = true;
-  if (idle_) SetIdle(kLastRequestTime);
+  if (idle_) SetIdle(last_request_timeout_);
 }
 
 Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
@@ -177,7 +177,7 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
   if (place == ConnectionShare::Slot::kNone) return;
   socket.set_option(asio::ip::tcp::no_delay(true), error);
   SetKeepAlive(descriptor, kKeepAlive);
-  auto connection = std::make_shared<Connection>(std::move(socket));
+  auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();
   if (place == ConnectionShare::Slot::kRefused) connection->Refuse();

@@ -30,7 +30,8 @@ class Connection {
  public:
   using Socket = ClientStream::Socket;
 
-  explicit Connection(Socket socket) : stream_(std::move(socket)) {}
+  explicit Connection(Socket socket, const ApiLimits& limits = {})
+      : stream_(std::move(socket)), last_request_timeout_(limits.last_request_timeout) {}
 
   ClientStream& stream() { return stream_; }
   // Of the last HTTP request that had the right password; nullptr: there was none.
@@ -47,7 +48,7 @@ class Connection {
     deadline_ = std::chrono::steady_clock::time_point::max();
     idle_ = false;
   }
-  // Closes the connection after the current request, or after one that arrives within kLastRequestTime.
+  // Closes the connection after the current request, or after one that arrives within `last_request_timeout`.
   void EndSoon();
   // Whether the current response is the last one.
   bool ending() const { return ending_; }
@@ -73,13 +74,11 @@ class Connection {
   void EndSending(std::chrono::milliseconds timeout);
   void Close();
 
-  // For a request that the client sent before it could know that the connection ends.
-  static constexpr std::chrono::milliseconds kLastRequestTime{1000};
-
  private:
   static constexpr std::chrono::milliseconds kRefusalTime{5000};
 
   ClientStream stream_;
+  std::chrono::milliseconds last_request_timeout_;
   std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;

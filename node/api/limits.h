@@ -22,6 +22,8 @@ struct ApiLimits {
   std::chrono::milliseconds idle_timeout{std::chrono::minutes(10)};
   // Maximum time to receive a whole request, and to send a whole response, or each part of one that is sent in parts.
   std::chrono::milliseconds transfer_timeout{std::chrono::seconds(60)};
+  // For a request that the client sent before it could know that the connection ends.
+  std::chrono::milliseconds last_request_timeout{std::chrono::seconds(1)};
   // Maximum time for a TLS handshake.
   std::chrono::milliseconds handshake_timeout{std::chrono::seconds(10)};
 };

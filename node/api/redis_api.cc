@@ -35,8 +35,8 @@ struct RedisLink {
   bool writing = false, reading_ahead = false;
   bool closed = false;  // The client sends no more.
   Event read_ended;
-  std::chrono::steady_clock::time_point opened = std::chrono::steady_clock::now();
-  std::optional<std::chrono::steady_clock::time_point> ending_since;
+  TimePoint opened = env.clock->Now();
+  std::optional<TimePoint> ending_since;
 };
 
 // Before they are sent, so that what has arrived is no answer to them.
@@ -44,7 +44,7 @@ bool AreLastReplies(RedisLink* link) {
   Connection& connection = *link->connection;
   if (link->env.handler->Leaving()) connection.EndSoon();
   if (!connection.ending()) return false;
-  const auto now = std::chrono::steady_clock::now();
+  const TimePoint now = link->env.clock->Now();
   if (!link->ending_since) link->ending_since = now;
   if (now < link->opened + kHandshakeTime) return false;
   if (now >= *link->ending_since + kLastPipelineTime) return true;
@@ -86,7 +86,7 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
 Async<> EndAfterReplies(RedisLink* link) {
   // An idle client of a pool notices the end only at its next command, and must not hold up the node's stop.
   const bool sends = link->session.ended() || !link->session.idle() || link->connection->stream().HasBytes();
-  link->connection->EndSending(sends ? link->env.limits.transfer_timeout : std::chrono::seconds(1));
+  link->connection->EndSending(sends ? link->env.limits.transfer_timeout : link->env.limits.last_request_timeout);
   while (!link->closed) co_await AwaitBytes(link);
 }
 

@@ -4,13 +4,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "node/adapter/asio_clock.h"
 #include "tests/unit/api/fake_redis_handler.h"
 #include "tests/unit/api/socket_fixture.h"
+#include "tests/unit/api/stepped_clock.h"
 
 namespace dynamo {
 namespace {
@@ -24,11 +28,12 @@ class RedisApiTest : public SocketTest {
   RedisApiTest() { limits_.object_bytes_max = 1u << 20; }
   ~RedisApiTest() override { StopServing(); }
 
-  uint16_t ServeRedisApi() {
-    return Serve([this](std::shared_ptr<Connection> connection) {
+  uint16_t ServeRedisApi() { return ServeRedisApi(&clock_); }
+  uint16_t ServeRedisApi(Clock* clock) {
+    return Serve([this, clock](std::shared_ptr<Connection> connection) {
       ApiEnv env = Env();
       env.redis = &redis_;
-      env.clock = &clock_;
+      env.clock = clock;
       env.scope = &scope_;
       return ServeRedis(std::move(connection), std::move(env), &redis_shard_);
     });
@@ -72,22 +77,56 @@ TEST_F(RedisApiTest, AnswersAPipelineThatIsSentWholeBeforeAnyReplyIsRead) {
   for (size_t i = 0; i < kCommands; ++i) ASSERT_EQ(client.Read(reply.size()), reply);
 }
 
-TEST_F(RedisApiTest, ALeavingNodeServesAHandshakeAndAWholePipelineAndThenCloses) {
-  handler_.leaving = true;
-  RawClient client(ServeRedisApi());
-  EXPECT_EQ(Ask(client, "SELECT 1\r\n"), "+OK\r\n");
+class LeavingNodeTest : public RedisApiTest {
+ protected:
+  LeavingNodeTest() {
+    handler_.leaving = true;
+    limits_.last_request_timeout = std::chrono::minutes(1);
+    client_.emplace(ServeRedisApi(&stepped_));
+    EXPECT_EQ(Ask(*client_, "SELECT 1\r\n"), "+OK\r\n");
+  }
+  ~LeavingNodeTest() override { StopServing(); }
+
+  void Pass(Duration time) {
+    std::promise<void> passed;
+    asio::post(io_, [&] {
+      stepped_.now += time;
+      passed.set_value();
+    });
+    passed.get_future().wait();
+  }
+  bool HasClosed() { return client_->HasDataWithin(std::chrono::seconds(10)) && client_->Read(1).empty(); }
+
+  SteppedClock stepped_{io_.get_executor()};
+  std::optional<RawClient> client_;
+};
+
+TEST_F(LeavingNodeTest, ServesAHandshakeAndAWholePipelineAndThenCloses) {
+  EXPECT_EQ(Ask(*client_, "PING\r\n"), "+PONG\r\n");
+  Pass(std::chrono::seconds(2));
+  // 128 bytes each, so that a read of the node ends between two commands.
   std::string pipeline;
-  for (int i = 0; i < 300; ++i) pipeline += "INCR " + std::string(100, 'k') + "\r\n";
-  client.Send(pipeline);
-  EXPECT_THAT(client.ReadToEnd(), ::testing::EndsWith(":299\r\n:300\r\n"));
+  for (int i = 0; i < 200; ++i) pipeline += "INCR " + std::string(121, 'k') + "\r\n";
+  client_->Send(pipeline);
+  EXPECT_THAT(client_->ReadUntil(":200\r\n"), ::testing::EndsWith(":199\r\n:200\r\n"));
+  EXPECT_TRUE(HasClosed());
+}
+
+TEST_F(LeavingNodeTest, WaitsForAnOpenTransactionOnlyForAWhile) {
+  Pass(std::chrono::seconds(2));
+  EXPECT_EQ(Ask(*client_, "WATCH k\r\n"), "+OK\r\n");
+  EXPECT_EQ(Ask(*client_, "GET k\r\n"), "$-1\r\n");
+  Pass(std::chrono::seconds(2));
+  EXPECT_EQ(Ask(*client_, "GET k\r\n"), "$-1\r\n");
+  EXPECT_TRUE(HasClosed());
 }
 
 // After a failed write, ioredis drops the replies that it has not read, and sends their commands again.
-TEST_F(RedisApiTest, AClientCanStillWriteAfterTheLastReply) {
-  handler_.leaving = true;
-  RawClient client(ServeRedisApi());
-  while (client.Send("PING\r\n") && client.Read(7) == "+PONG\r\n") continue;
-  for (int i = 0; i < 3; ++i) EXPECT_TRUE(client.Send("PING\r\n"));
+TEST_F(LeavingNodeTest, AClientCanStillWriteAfterTheLastReply) {
+  Pass(std::chrono::seconds(2));
+  EXPECT_EQ(Ask(*client_, ""), "");
+  ASSERT_TRUE(HasClosed());
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(client_->Send("PING\r\n"));
 }
 
 TEST_F(RedisApiTest, WatchesOneKey) {
