@@ -88,7 +88,7 @@ class ListingBody {
     follows_ = false;
     std::string documents = list.empty() ? "" : Document(list);
     // As in Riak, the last list is empty.
-    if (listing_.ended()) documents += Document("");
+    if (listing_.ended()) documents += Document("", percent_encoded_ && listing_.no_majority());
     co_return documents;
   }
 
@@ -105,7 +105,9 @@ class ListingBody {
   bool ended() const { return listing_.ended(); }
 
  private:
-  std::string Document(std::string_view list) const { return fmt::format("{{{}{}]}}", list_begin_, list); }
+  std::string Document(std::string_view list, bool no_majority = false) const {
+    return fmt::format("{{{}{}]{}}}", list_begin_, list, no_majority ? ",\"no_majority\":true" : "");
+  }
 
   Listing listing_;
   std::string list_begin_;  // What each document has before its names, without the brace.

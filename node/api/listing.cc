@@ -18,6 +18,7 @@ Async<Result<std::vector<std::string>>> Listing::Next() {
   if (!page) co_return Fail(std::move(page.error()));
   request_.after = std::move(page->through);
   ended_ = !page->more;
+  no_majority_ |= page->no_majority;
   co_return std::move(page->names);
 }
 

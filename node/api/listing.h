@@ -22,12 +22,14 @@ class Listing {
   Async<Result<std::vector<std::string>>> Next();
   // Whether Next has returned the last names.
   bool ended() const { return ended_; }
+  // As in NamePage, of any page so far.
+  bool no_majority() const { return no_majority_; }
 
  private:
   ListingHandler* handler_;
   ListRequest request_;
   std::optional<std::chrono::steady_clock::time_point> deadline_;
-  bool ended_ = false;
+  bool ended_ = false, no_majority_ = false;
 };
 
 }  // namespace dynamo

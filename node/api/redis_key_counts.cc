@@ -39,7 +39,7 @@ Async<Status> RedisKeyCounts::Count(const ApiEnv* env) {
     if (!page) co_return Fail(page.error());
   }
   for (size_t database = 0; database < pages.size(); ++database) {
-    const auto& [names, next] = *pages[database];
+    const auto& [names, next, no_majority] = *pages[database];
     const double part = next == 0 ? 1 : std::ldexp(static_cast<double>(next), -8 * int{kPositionInKeyBytes});
     counts_[database] = static_cast<uint64_t>(static_cast<double>(names.size()) / part);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/replication/quorum.h"
 #include "node/env/task_group.h"
 
 namespace dynamo {
@@ -45,6 +46,7 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
       {std::string(redis::kBucketType), redis::BucketOf(database), redis::NameBefore(cursor), std::nullopt});
   if (!page) co_return Fail(page.error());
   Names names;
+  names.no_majority = page->no_majority;
   size_t count = page->names.size();
   if (page->more) {
     const uint64_t last = redis::CursorAt(count == 0 ? page->through : page->names.back());
@@ -61,14 +63,22 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
 
 Async<Status> RedisKeyspace::Clear(int database) const {
   uint64_t cursor = 0;
+  bool no_majority = false;
   do {
     Result<Names> page = co_await NamesFrom(database, cursor);
     if (!page) co_return Fail(page.error());
     const auto deleted = co_await RunOnEach(database, std::move(page->names), {"del", ""});
     if (!deleted) co_return Fail(deleted.error());
     cursor = page->next;
+    no_majority |= page->no_majority;
   } while (cursor != 0);
-  co_return Status{};
+  if (!no_majority) co_return Status{};
+  // With R=1 each command trusts one owner.
+  const auto properties =
+      co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
+  if (properties && Resolve({}, properties->r, properties->n_val) <= 1) co_return Status{};
+  co_return Fail(Errc::kQuorumUnmet,
+                 "no majority of the owners of some keys has answered, so the listing may lack keys");
 }
 
 Async<Result<std::vector<redis::Reply>>> RedisKeyspace::RunOnEach(int database, std::vector<std::string> names,

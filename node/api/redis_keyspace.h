@@ -34,9 +34,11 @@ class RedisKeyspace {
   // Names in the order of cursors, each once if it exists all the time.
   struct Names {
     std::vector<std::string> names;
-    uint64_t next = 0;  // The cursor to go on with; 0: these are the last ones.
+    uint64_t next = 0;         // The cursor to go on with; 0: these are the last ones.
+    bool no_majority = false;  // As in NamePage.
   };
   Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
+  // kQuorumUnmet also if the listing may have missed keys; the others are then deleted.
   Async<Status> Clear(int database) const;
   // The replies to one command on each of these keys. The replies must be short.
   Async<Result<std::vector<redis::Reply>>> RunOnEach(int database, std::vector<std::string> names,

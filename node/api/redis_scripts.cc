@@ -32,9 +32,7 @@ WallMicros SureFor(const ApiEnv* env, std::chrono::seconds kept) {
 
 bool OwnersAreDown(const Error& error) { return error.code == Errc::kQuorumUnmet || error.code == Errc::kTimeout; }
 
-bool OwnersAreDown(const redis::Reply& of_read) {
-  return of_read.is_error() && (of_read.text().starts_with("IOERR ") || of_read.text().starts_with("CLUSTERDOWN "));
-}
+bool OwnersAreDown(const redis::Reply& of_read) { return of_read.is_error() && of_read.text().starts_with("IOERR "); }
 
 }  // namespace
 
@@ -54,12 +52,14 @@ void RedisScripts::Remember(std::string sha, Known known, TimePoint now) {
 Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text) {
   Clock* clock = env->clock;
   LongSteps& long_steps = env->redis->long_steps();
+  // Not the kind of the script's runs, which may be long although the compilation is short.
+  const std::string kind = redis::Sha1Hex(*text);
   const Status turn =
-      co_await long_steps.AwaitKind(env->scope, clock, HashOf(*text), clock->Now() + LongSteps::kWaitMax);
+      co_await long_steps.AwaitKind(env->scope, clock, HashOf(kind), clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
   std::optional<redis::Reply> error;
   const Clock::ThreadTime thread_time = clock->thread_time();
-  long_steps.Measure(*clock, thread_time, *text, [&] { error = redis::CheckScript(*text, thread_time); });
+  long_steps.Measure(*clock, thread_time, kind, [&] { error = redis::CheckScript(*text, thread_time); });
   co_return error;
 }
 
@@ -128,7 +128,7 @@ Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
 redis::Reply RedisScripts::WithoutStore(const std::string& sha, redis::Reply error, TimePoint now) {
   if (!OwnersAreDown(error)) return error;
   const auto known = known_.find(sha);
-  if (known == known_.end()) return error.text().starts_with("IOERR ") ? NoScript() : std::move(error);
+  if (known == known_.end()) return NoScript();
   known->second.until = now + kScriptKnownFor;
   return redis::Reply::Bulk(known->second.text);
 }

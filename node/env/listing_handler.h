@@ -23,6 +23,8 @@ struct NamePage {
   std::vector<std::string> names;
   bool more = false;
   std::string through;  // To go on, pass it as `after`.
+  // No majority of the owners of some partition has answered, so acknowledged names may be missing.
+  bool no_majority = false;
 };
 
 // A listing is a sequence of independent pages: nothing of it is kept between them, so that a slow client costs

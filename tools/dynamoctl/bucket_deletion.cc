@@ -81,7 +81,7 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   *settings.out << (settings.json() ? fmt::format("{{\"deleted\":{}}}\n", deleted)
                                     : fmt::format("deleted {} keys\n", deleted));
   if (!state || !read) return state ? read : state;
-  if (failed == 0) return {};
+  if (failed == 0) return keys->perhaps_in_part() ? Fail(Errc::kQuorumUnmet, kListedInPart) : Status();
   return Fail(Errc::kCorrupt, fmt::format("{} keys could not be deleted: see the messages above", failed));
 }
 

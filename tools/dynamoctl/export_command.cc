@@ -17,6 +17,7 @@
 #include "common/admin/client.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/export_format.h"
+#include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_file.h"
 #include "tools/dynamoctl/output_text.h"
@@ -113,10 +114,18 @@ class Exporter {
       reads_.Add(name.key, 0, [this, name, datatype](ObjectClient& reader) { return Read(reader, name, datatype); });
       return state_;
     };
+    visitor.gap = [this](const std::string& where) {
+      progress_.Clear();
+      *settings_.err << fmt::format("dynamoctl: {}: {}\n", where, kListedInPart);
+      has_gap_ = true;
+      return state_;
+    };
     Status visited = Visit(client, retries_, selection, visitor);
     reads_.Finish();
     if (!state_) return state_;
     if (!visited) return visited;
+    // Without its last line, the file is known to be incomplete.
+    if (has_gap_ && end_.failed == 0) return Fail(Errc::kQuorumUnmet, kListedInPart);
     out_ << ToJson(end_) << '\n';
     return {};
   }
@@ -166,6 +175,7 @@ class Exporter {
   Progress progress_;
   Status state_;
   ExportEnd end_;
+  bool has_gap_ = false;
   OrderedWork<ObjectClient, ReadLine> reads_;  // Last, since its threads use the others.
 };
 

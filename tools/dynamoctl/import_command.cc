@@ -27,6 +27,7 @@
 #include "tools/dynamoctl/export_format.h"
 #include "tools/dynamoctl/importer.h"
 #include "tools/dynamoctl/line_reader.h"
+#include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/redis_import.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
@@ -236,6 +237,7 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
     importer.progress().Step(one_bucket ? share : 0);
     return importer.Copy(name, datatype);
   };
+  visitor.gap = [&importer](const std::string& where) { return importer.AddFailure(where, kListedInPart); };
   const std::string type = arguments.type.empty() ? "default" : arguments.type;
   return Visit(client, retries, {{type}, arguments.bucket}, visitor);
 }
@@ -354,7 +356,6 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if (*redis) return ImportFromRedis(settings, arguments, *std::move(*redis));
   auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
-  WarnOfNoDatabase(settings, options->type, options->bucket);
   const auto clock_ahead = ObjectClient(settings.http).ClockAhead();
   if (!clock_ahead) return Fail(clock_ahead.error());
   options->clock_ahead = *clock_ahead;

@@ -99,6 +99,14 @@ void Importer::NoteIfScript(const ObjectName& name) {
              : "The objects include the scripts of redis/scripts. Their texts go to the same bucket as the keys.");
 }
 
+void Importer::NoteIfNoDatabase(ObjectName name) {
+  MoveTo(&name.type, &name.bucket);
+  if (name.type != redis::kBucketType || redis::DatabaseIn(name.type, name.bucket)) return;
+  if (std::exchange(has_no_database_, true)) return;
+  Report(fmt::format("Redis clients cannot read the bucket {}; for one of their databases use --into redis/0 to 15.",
+                     LineText(redis::GivenBucketName(name.type, name.bucket))));
+}
+
 Status Importer::Check(const std::vector<StoredType>& types) {
   std::string missing;
   for (StoredType type : types) {
@@ -123,6 +131,7 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
   NoteIfScript(object.name);
+  NoteIfNoDatabase(object.name);
   if (const auto moved = MoveTo(&object); !moved || !*moved) {
     const Result<Written> result = moved.map([](bool) { return Written::kExpired; });
     writes_.Add("", 0, [where = std::move(where), result](Connections&) { return Done{where, result, 0}; });
@@ -138,6 +147,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
 
 Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
   NoteIfScript(name);
+  NoteIfNoDatabase(name);
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
     Done done{LineText(name), Written::kGone, 0};
     auto object = retries_.Run([&] { return ReadObject(*connections.source, name, datatype); });

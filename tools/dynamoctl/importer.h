@@ -76,6 +76,8 @@ class Importer {
   Result<bool> MoveTo(StoredObject* object) const;
   // Says once where scripts go if all objects go to one bucket.
   void NoteIfScript(const ObjectName& name);
+  // Says once that objects go to an ordinary bucket of the type redis.
+  void NoteIfNoDatabase(ObjectName name);
 
   const Settings& settings_;
   ImportOptions options_;
@@ -83,7 +85,7 @@ class Importer {
   Progress progress_;
   ImportCounts counts_;
   Status state_;
-  bool has_scripts_ = false;
+  bool has_scripts_ = false, has_no_database_ = false;
   ObjectClient client_;
   std::set<std::string, std::less<>> checked_types_;
   ObjectWriter buckets_;

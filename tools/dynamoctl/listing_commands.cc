@@ -36,10 +36,17 @@ json::value NameToJson(const std::string& name) {
   return json::object{{"base64", Base64Encode(name)}};
 }
 
+void WarnOfPart(const Settings& settings, Progress* progress) {
+  progress->Clear();
+  *settings.err << "dynamoctl: " << kListedInPart << '\n';
+}
+
 Result<NameList> ListWithProgress(const Settings& settings, const std::string& type, const std::string& bucket) {
   ObjectClient client(settings.http);
   Progress progress(settings.terminal, bucket.empty() ? "buckets" : "keys");
-  return ListNames(client, type, bucket, [&] { progress.Step(); });
+  auto names = ListNames(client, type, bucket, [&] { progress.Step(); });
+  if (names && names->perhaps_in_part()) WarnOfPart(settings, &progress);
+  return names;
 }
 
 // The stored name of the bucket in the arguments. Tells of an ordinary bucket that its name hides.
@@ -101,11 +108,12 @@ Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, co
   ObjectClient client(settings.http);
   Progress progress(settings.terminal, "keys");
   uint64_t count = 0;
-  const Status listed = client.List(type, redis::StoredBucketName(type, given_bucket), [&](std::string_view key) {
+  const auto listed = client.List(type, redis::StoredBucketName(type, given_bucket), [&](std::string_view key) {
     if (!of_database || redis::HasPositionOfItsKey(key)) ++count;
     progress.Step();
   });
   if (!listed) return Fail(listed.error());
+  if (*listed == ObjectClient::Listed::kPerhapsInPart) WarnOfPart(settings, &progress);
   return count;
 }
 

@@ -55,6 +55,7 @@ Status ListingParser::Take(const json::value& document) {
     const std::string reason = error->is_string() ? std::string(error->get_string()) : json::serialize(*error);
     return Fail(Errc::kUnavailable, "the node has stopped the listing: " + reason);
   }
+  no_majority_ |= fields->contains("no_majority");
   const bool encoded = fields->contains("percent_encoded_names");
   for (const char* field : {"keys", "buckets"}) {
     const json::value* names = fields->if_contains(field);

@@ -21,6 +21,8 @@ class ListingParser {
   // `complete`: the response has ended as it should. kUnavailable: it names an error, or has broken off; kCorrupt:
   // malformed.
   Status Finish(bool complete);
+  // Whether a document has "no_majority".
+  bool no_majority() const { return no_majority_; }
 
  private:
   Status Take(const boost::json::value& document);
@@ -28,7 +30,7 @@ class ListingParser {
   std::function<void(std::string_view)> on_name_;
   boost::json::stream_parser parser_;
   bool within_ = false;  // Within a document.
-  bool may_end_ = false;
+  bool may_end_ = false, no_majority_ = false;
   Status status_;
 };
 

@@ -49,11 +49,12 @@ Status NameList::ForEach(const std::function<Status(const std::string&)>& use) {
 Result<NameList> ListNames(ObjectClient& client, const std::string& type, const std::string& bucket,
                            const std::function<void()>& on_name) {
   NameList names;
-  const Status listed = client.List(type, bucket, [&](std::string_view name) {
+  const auto listed = client.List(type, bucket, [&](std::string_view name) {
     names.Add(name);
     on_name();
   });
   if (!listed) return Fail(listed.error());
+  if (*listed == ObjectClient::Listed::kPerhapsInPart) names.MarkAsPerhapsInPart();
   return names;
 }
 

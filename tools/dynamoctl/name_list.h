@@ -13,6 +13,9 @@
 
 namespace dynamo::ctl {
 
+// For a listing that is kPerhapsInPart.
+inline constexpr char kListedInPart[] = "the listing may lack names, since most owners of some keys have not answered";
+
 // Names in the order in which they were added, in an unnamed temporary file.
 class NameList {
  public:
@@ -20,6 +23,8 @@ class NameList {
 
   void Add(std::string_view name);
   uint64_t size() const { return size_; }
+  void MarkAsPerhapsInPart() { perhaps_in_part_ = true; }
+  bool perhaps_in_part() const { return perhaps_in_part_; }
   // Calls `use` for all names, until it fails. kStorage: the file cannot be written or read.
   Status ForEach(const std::function<Status(const std::string&)>& use);
 
@@ -32,6 +37,7 @@ class NameList {
 
   std::unique_ptr<std::FILE, Close> file_;
   uint64_t size_ = 0;
+  bool perhaps_in_part_ = false;
   int error_ = 0;  // The errno of the first failure.
 };
 

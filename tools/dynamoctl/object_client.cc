@@ -310,22 +310,24 @@ Status ObjectClient::SetProperties(const std::string& type, const std::string& b
   return WithoutReply(Check(Send({"PUT", PropertiesPath(type, bucket), headers, body}), {204}));
 }
 
-Status ObjectClient::List(const std::string& type, const std::string& bucket, const OnName& on_name) {
+Result<ObjectClient::Listed> ObjectClient::List(const std::string& type, const std::string& bucket,
+                                                const OnName& on_name) {
   std::string target = PathOf(type, bucket) + (bucket.empty() ? "/buckets?buckets=stream" : "/keys?keys=stream");
   // Riak ends a listing after a minute, or what it is told.
   target += "&timeout=86400000";
   // Without the parameter, a node cannot list names that are not UTF-8. Riak ignores it; other servers may reject it.
-  Status listed = ListFrom(target + "&percent_encoded_names=true", on_name);
+  Result<Listed> listed = ListFrom(target + "&percent_encoded_names=true", on_name);
   if (!listed && listed.error().code == Errc::kInvalidArgument) listed = ListFrom(target, on_name);
   return listed;
 }
 
-Status ObjectClient::ListFrom(const std::string& target, const OnName& on_name) {
+Result<ObjectClient::Listed> ObjectClient::ListFrom(const std::string& target, const OnName& on_name) {
   ListingParser parser(on_name);
   const auto reply = Check(Send({"GET", target, {}, ""}, [&](std::string_view piece) { parser.Add(piece); }), {200});
   // The reason of a broken stream is in its last document.
-  if (Status parsed = parser.Finish(reply.has_value()); !parsed) return parsed;
-  return WithoutReply(reply);
+  if (Status parsed = parser.Finish(reply.has_value()); !parsed) return Fail(std::move(parsed.error()));
+  if (!reply) return Fail(reply.error());
+  return parser.no_majority() ? Listed::kPerhapsInPart : Listed::kByMajorities;
 }
 
 }  // namespace dynamo::ctl

@@ -82,14 +82,15 @@ class ObjectClient {
   Result<boost::json::object> GetProperties(const std::string& type, const std::string& bucket);
   Status SetProperties(const std::string& type, const std::string& bucket, const boost::json::object& properties);
 
+  enum class Listed : uint8_t { kByMajorities, kPerhapsInPart };
   // Lists the keys of a bucket, or the buckets of a type if `bucket` is empty. An error may follow after some names.
   using OnName = std::function<void(std::string_view)>;
-  Status List(const std::string& type, const std::string& bucket, const OnName& on_name);
+  Result<Listed> List(const std::string& type, const std::string& bucket, const OnName& on_name);
 
  private:
   // If a proxy refuses the stored name of a Redis key or database, sends it in the query. kUnsupported: that cannot be.
   Result<http::Answer> Send(const http::Request& request, const admin::HttpClient::OnPiece& on_piece = nullptr);
-  Status ListFrom(const std::string& target, const OnName& on_name);
+  Result<Listed> ListFrom(const std::string& target, const OnName& on_name);
 
   admin::HttpClient http_;
   bool proxy_refuses_paths_ = false;

@@ -113,7 +113,7 @@ ObjectName GivenName(const ObjectName& stored) {
 Result<bool> HidesOrdinaryBucket(ObjectClient& client, const std::string& type, const std::string& bucket) {
   if (!redis::DatabaseNamed(type, bucket)) return false;
   bool has_keys = false;
-  const Status listed = client.List(type, bucket, [&has_keys](std::string_view) { has_keys = true; });
+  const auto listed = client.List(type, bucket, [&has_keys](std::string_view) { has_keys = true; });
   if (!listed) return Fail(listed.error());
   return has_keys;
 }

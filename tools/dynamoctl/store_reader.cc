@@ -40,6 +40,10 @@ Status VisitBucket(ObjectClient& client, Retries& retries, const ObjectName& buc
   }
   auto keys = retries.Run([&] { return ListNames(client, bucket.type, bucket.bucket, [] {}); });
   if (!keys) return Fail(keys.error());
+  if (keys->perhaps_in_part()) {
+    const std::string name = bucket.type + "/" + redis::GivenBucketName(bucket.type, bucket.bucket);
+    if (Status noted = visitor.gap(LineText(name)); !noted) return noted;
+  }
   uint64_t visited = 0;
   return keys->ForEach([&](const std::string& key) {
     const double share = static_cast<double>(++visited) / static_cast<double>(keys->size());
@@ -87,6 +91,9 @@ Status Visit(ObjectClient& client, Retries& retries, const Selection& selection,
     if (!type) return Fail(type.error());
     auto buckets = retries.Run([&] { return SelectedBuckets(client, name, selection.bucket); });
     if (!buckets) return Fail(buckets.error());
+    if (buckets->perhaps_in_part()) {
+      if (Status noted = visitor.gap(LineText(name)); !noted) return noted;
+    }
     if (buckets->size() == 0) continue;
     types.push_back(std::move(*type));
     lists.push_back(std::move(*buckets));

@@ -25,6 +25,8 @@ struct Visitor {
   std::function<Status(StoredBucket)> bucket;
   // `datatype`: see StoredObject; `share`: of the bucket's keys up to this one.
   std::function<Status(ObjectName, const std::string& datatype, double share)> key;
+  // Called for each listing that may lack names, with its type or bucket as people name it.
+  std::function<Status(std::string)> gap;
 };
 
 // kUnsupported: it has neither objects nor counters nor sets.

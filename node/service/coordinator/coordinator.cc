@@ -553,7 +553,9 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   if (expired) needed.emplace();
   if (needed) {
     const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
-    Result<ValueRoom::Share> held = co_await fields_room_.Await(RoomForFields(*needed), deadline);
+    size_t bytes = RoomForFields(*needed);
+    if (bytes > ValueRoom::kUncountedBytes && !(co_await OwnState(parts_, key)).is_large_key()) bytes = 0;
+    Result<ValueRoom::Share> held = co_await fields_room_.Await(bytes, deadline);
     if (!held) co_return Fail(held.error());
     auto read = co_await ReadMergedFields(key, *properties, *needed, deadline,
                                           others_can ? IfLagging::kRefuse : IfLagging::kFetch);
@@ -561,7 +563,7 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
       *held = {};
       auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline);
       if (reply) co_return *std::move(reply);
-      held = co_await fields_room_.Await(RoomForFields(*needed), deadline);
+      held = co_await fields_room_.Await(bytes, deadline);
       if (!held) co_return Fail(held.error());
       read = co_await ReadMergedFields(key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
     }

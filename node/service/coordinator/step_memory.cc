@@ -9,7 +9,7 @@
 namespace dynamo {
 
 Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands) {
-  constexpr size_t kRoomOfAFieldRead = 64, kFewDraws = 16;
+  constexpr size_t kRoomOfAFieldRead = 64;
   ShardContext& shard = *parts.shard;
   const size_t of_words =
       redis::BytesForManyFields(*commands) + redis::BytesOfPadding(*commands, shard.config->object_bytes_max);
@@ -25,7 +25,8 @@ Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<
   const Result<Object> head = redis::DecodeHead(*stored);
   std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
   if (!all || HasExpired(*key, *stored, shard.TrueTime())) co_return of_words;
-  if (needed && needed->random <= kFewDraws && (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count)))
+  if (needed && needed->random <= FieldPlaces::kDrawsOfAnyKey &&
+      (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count)))
     co_return of_words;
   if (needed && FieldPlaces::DrawsFew(*needed, all->count)) {
     all->bytes = all->bytes / all->count * needed->random;

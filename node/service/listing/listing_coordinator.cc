@@ -154,7 +154,9 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
     auto answer = answers.begin();
     for (const auto& [node, partitions] : plan) OnAnswer(node, partitions, *answer++, &progress);
   }
-  co_return PlainPage(JoinPages(std::move(progress.pages)), buckets);
+  NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
+  page.no_majority = 2 * progress.round.fewest_answers() <= shard.OwnersOf(/*partition=*/0, shard.NOf(type)).size();
+  co_return page;
 }
 
 }  // namespace dynamo

@@ -19,13 +19,12 @@ constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
 constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
-constexpr uint64_t kDrawsOfAnyKey = 16;
 
 // Of a key with `count` fields. A draw takes as long as 256 fields do in a pass over all, but the pass also pays for
 // removed fields that no compaction has dropped. So it must gain much before it replaces draws that are quick enough.
 uint64_t SingleDrawsMax(uint64_t count) {
-  constexpr uint64_t kQuickDraws = 1024;
-  return std::max(kDrawsOfAnyKey, std::clamp(kQuickDraws, count / 256, count / 32));
+  constexpr uint64_t kQuickDraws = 128;
+  return std::max(FieldPlaces::kDrawsOfAnyKey, std::clamp(kQuickDraws, count / 256, count / 32));
 }
 
 std::string_view NameInRecord(std::string_view record_key) { return record_key.substr(kHash128Bytes + 1); }

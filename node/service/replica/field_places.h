@@ -25,6 +25,9 @@ namespace dynamo {
 // have taken the time of a request.
 class FieldPlaces {
  public:
+  // So many random fields are drawn one by one, whatever the size of the key.
+  static constexpr uint64_t kDrawsOfAnyKey = 16;
+
   explicit FieldPlaces(ShardContext* shard) : shard_(shard) {}
 
   // Adds the random fields and the page to `some`. `count`: of all fields. False: it is better to read all of them.

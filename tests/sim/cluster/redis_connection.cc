@@ -19,6 +19,7 @@ struct RedisPort {
 struct ServedClient : RedisHandler {
   ServedClient(SimNode* node, ShardIndex shard, RedisShard* shared, const WriteOptions& of_writes)
       : store(&node->service().redis_requests(shard)), options(of_writes) {
+    env.handler = &node->service().requests(shard);
     env.redis = this;
     env.listings = &node->service().listings(shard);
     env.scope = &node->scope(shard);

@@ -134,11 +134,22 @@ TEST_F(RedisParts, TakingManyMembersReadsTheSetOnceAndSendsOnlyThose) {
   EXPECT_EQ(Texts(Do(1, {"smembers", ""}).view()), std::vector(members_.begin(), members_.end()));
 }
 
+TEST_F(RedisParts, AHugeCountForAKeyWithoutRecordsDoesNotWaitForOtherReads) {
+  NodeAt(0).disk().SetSlowness(20);
+  const auto slow = cluster_.Begin(Send(0, {"srandmember", "", "900"}));
+  cluster_.RunFor(std::chrono::milliseconds(20));
+  for (int key = 0; key < 4; ++key) {
+    CommandsRequest request{redis::ObjectOf(0, fmt::format("absent{}", key)), {{"srandmember", "", "1000000"}}, 2, {}};
+    EXPECT_TRUE(cluster_.Await(NodeAt(0).service().redis_requests(0).Execute(std::move(request))));
+  }
+  EXPECT_FALSE(slow->has_value());
+}
+
 TEST_F(RedisParts, DrawsEndWithTheTimeOfARequestAndChangeNothing) {
   for (const char* command : {"srandmember", "spop"}) {
-    NodeAt(0).disk().SetSlowness(50);
+    NodeAt(0).disk().SetSlowness(75);
     const TimePoint began = cluster_.now();
-    const auto drawn = cluster_.Await(Send(0, {command, "", "180"}));
+    const auto drawn = cluster_.Await(Send(0, {command, "", "120"}));
     ASSERT_FALSE(drawn);
     EXPECT_EQ(drawn.error().code, Errc::kTooLarge) << drawn.error().message;
     EXPECT_LT(cluster_.now() - began, std::chrono::seconds(6));

@@ -76,6 +76,24 @@ TEST(RedisSessions, RenameLosesNoMemberThatIsAddedMeanwhile) {
   EXPECT_EQ(WrongAfter(Race::kRename, "redis-rename-deletes-unchecked"), "members are lost");
 }
 
+TEST(RedisSessions, FlushDbNeedsAMajorityOfOwnersUnlessOneIsEnoughToRead) {
+  constexpr Duration kLimit = std::chrono::seconds(10);
+  for (const QuorumValue r : {QuorumValue::Number(2), QuorumValue::One()}) {
+    SessionCluster cluster(kNoBug, 3);
+    SimCluster::BucketChange quorums{"redis", redis::BucketOf(0), {}};
+    quorums.change.r = r;
+    Must(cluster.Await(cluster.SetProperties(0, quorums, kLimit)));
+    RedisConnection client(&cluster, 0, cluster.world().MakeRng("client"));
+    const auto flushes_without = [&](size_t node) {
+      cluster.Crash({node});
+      cluster.RunFor(kLimit);
+      return !Must(cluster.Await(client.Send({{"flushdb"}}, kLimit))).front().is_error();
+    };
+    EXPECT_TRUE(flushes_without(1));
+    EXPECT_EQ(flushes_without(2), r == QuorumValue::One());
+  }
+}
+
 TEST(RedisSessions, ATransactionEndsWithItsNode) {
   constexpr Duration kLimit = std::chrono::seconds(10);
   SessionCluster cluster;

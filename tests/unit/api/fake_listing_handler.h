@@ -24,12 +24,13 @@ class FakeListingHandler : public ListingHandler {
     if (pages.empty()) co_return NamePage{};
     const Result<Names>& page = pages.at(at);
     if (!page) co_return Fail(page.error());
-    co_return NamePage{*page, at + 1 < pages.size(), std::to_string(at + 1)};
+    co_return NamePage{*page, at + 1 < pages.size(), std::to_string(at + 1), at == page_without_majority};
   }
 
   std::vector<Result<Names>> pages;  // An error can be the last one only.
   static constexpr size_t kEndless = 10'000'000;
   std::optional<Names> endless;  // If set, each of kEndless pages.
+  std::optional<size_t> page_without_majority;
   ListRequest last;
   size_t requests = 0;
 };

@@ -142,6 +142,14 @@ TEST_F(HttpListingTest, PercentEncodedNamesCanHaveAnyBytes) {
   EXPECT_EQ(List("/buckets/b/keys?keys=true&percent_encoded_names=1").status, 400u);
 }
 
+TEST_F(HttpListingTest, TheLastDocumentTellsOfAPageWithoutAMajority) {
+  listings_.pages = {Names{}, Names{}};
+  listings_.page_without_majority = 0;
+  EXPECT_EQ(BodyOf("/buckets?buckets=stream&percent_encoded_names=true"),
+            R"({"percent_encoded_names":true,"buckets":[],"no_majority":true})");
+  EXPECT_EQ(BodyOf("/buckets?buckets=stream"), R"({"buckets":[]})");
+}
+
 TEST_F(HttpListingTest, AnErrorOfTheFirstPageIsTheResponse) {
   listings_.pages = {Fail(Errc::kUnavailable, "no owner is up")};
   EXPECT_EQ(List("/buckets/b/keys?keys=stream").status, 503u);

@@ -9,9 +9,11 @@
 #include <string>
 
 #include "node/adapter/asio_clock.h"
+#include "node/core/redis/lua/script.h"
 #include "node/core/redis/resp_writer.h"
 #include "tests/unit/api/fake_redis_handler.h"
 #include "tests/unit/api/socket_fixture.h"
+#include "tests/unit/api/stepped_clock.h"
 
 namespace dynamo {
 namespace {
@@ -219,12 +221,6 @@ TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
 }
 
 // Its time passes only when the test says so.
-struct SteppedClock : AsioClock {
-  using AsioClock::AsioClock;
-  TimePoint Now() const override { return now; }
-  TimePoint now = AsioClock::Now();
-};
-
 TEST_F(RedisSessionTest, TheRepliesOfASlowPipelineAreSentInParts) {
   SteppedClock clock(io_.get_executor());
   env_.clock = &clock;
@@ -244,16 +240,21 @@ TEST_F(RedisSessionTest, CompilationsAndScriptsWithoutAKeyShareTheRestOfTheShard
   SteppedClock clock(io_.get_executor());
   env_.clock = &clock;
   EXPECT_EQ(Ask("EVAL \"return 1\" 0\r\n"), ":1\r\n");
-  for (const char* text : {"return 1", "return 2"}) {
+  for (const std::string& kind : {std::string("return 1"), redis::Sha1Hex("return 2")}) {
     const Clock::ThreadTime takes_long = [] {
       static Duration time{0};
       return time += 2 * LongSteps::kWaitMax;
     };
-    redis_.long_steps().Measure(clock, takes_long, text, [] {});
+    redis_.long_steps().Measure(clock, takes_long, kind, [] {});
   }
   EXPECT_THAT(Ask("EVAL \"return 1\" 0\r\n"), StartsWith("-TRYAGAIN"));
   EXPECT_THAT(Ask("SCRIPT LOAD \"return 2\"\r\n"), StartsWith("-TRYAGAIN"));
   EXPECT_EQ(Ask("EVAL \"return 3\" 0\r\n"), ":3\r\n");
+}
+
+TEST_F(RedisSessionTest, AShortCompilationSaysNothingOfTheScriptsRuns) {
+  Ask("SCRIPT LOAD \"return 0\"\r\nSCRIPT LOAD \"while true do end\"\r\n");
+  EXPECT_TRUE(redis_.long_steps().MayBeLong({{std::string(redis::kScriptCommand), "key", "while true do end"}}));
 }
 
 TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
@@ -535,6 +536,11 @@ TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
   clock.now += std::chrono::minutes(5);
   EXPECT_EQ(Ask(run + "EVALSHA " + sha + " 0\r\n"), ":1\r\n:2\r\n") << "the owners are back, without the texts";
   EXPECT_EQ(Ask("SCRIPT EXISTS " + sha + "\r\n"), "*1\r\n:1\r\n");
+}
+
+TEST_F(RedisSessionTest, ANodeThatDoesNotServeCannotTellWhetherAScriptExists) {
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kUnavailable, "not joined"); };
+  EXPECT_THAT(Ask("SCRIPT EXISTS " + std::string(40, 'a') + "\r\n"), HasSubstr("-CLUSTERDOWN not joined"));
 }
 
 TEST_F(RedisSessionTest, AShardRunsItsTextAfterThatOfTheClusterHasExpired) {

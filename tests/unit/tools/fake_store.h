@@ -53,6 +53,7 @@ class FakeStore {
   int n_val = 3;
   std::set<std::string> missing_types{"unknown"};
   std::set<std::string> listing_timeouts;  // Of the requests for lists.
+  bool no_majority = false;                // Of listings.
   bool is_riak = false;                    // Riak ignores percent_encoded_names=true.
   std::string node_id;                     // Of the only member; empty: not told.
   std::string failure_text = "out of order\n";
@@ -144,6 +145,7 @@ class FakeStore {
       body += boost::json::serialize(document);
     }
     document[field] = boost::json::array();
+    if (no_majority) document["no_majority"] = true;
     body += boost::json::serialize(document);
     response.set_content(body, "application/json");
   }

@@ -146,6 +146,32 @@ TEST_F(TransferTest, ObjectsThatCannotBeReadAreNamed) {
   EXPECT_THAT(Contents(File("part.incomplete")), HasSubstr("eggs"));
 }
 
+TEST_F(TransferTest, AListingWithoutAMajorityIsNotTakenForAllKeys) {
+  from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
+  from_.no_majority = true;
+  const auto expect = [](int code, const Outcome& outcome) {
+    EXPECT_EQ(outcome.code, code);
+    EXPECT_THAT(outcome.err, HasSubstr("the listing may lack names"));
+  };
+  expect(1, Export({File("part"), "--type", "siblings", "--bucket", "carts"}));
+  EXPECT_THAT(Contents(File("part.incomplete")), HasSubstr("milk"));
+  expect(1, Export({"--type", "sets"}));
+  expect(1, Import({"http://" + from_.endpoint(), "--type", "siblings"}));
+  EXPECT_EQ(to_.objects, from_.objects);
+  for (const char* command : {"keys", "count"})
+    expect(0, Ctl({command, "carts", "--type", "siblings", "--http", from_.endpoint()}));
+  expect(1, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--yes", "--http", from_.endpoint()}));
+  EXPECT_TRUE(from_.objects.empty());
+}
+
+TEST_F(TransferTest, AnImportTellsOfObjectsThatRedisClientsCannotRead) {
+  from_.objects[{"default", "sessions", "ann"}] = {Text("milk")};
+  EXPECT_THAT(Import({"-", "--into", "redis"}, Export({"--type", "default"}).out).err,
+              HasSubstr("Redis clients cannot read the bucket sessions"));
+  EXPECT_THAT(Import({"-"}, R"({"type":"redis","bucket":"0","key":"k","siblings":[{"value":"1"}]})").err,
+              HasSubstr("Redis clients cannot read the bucket %30"));
+}
+
 TEST_F(TransferTest, AnExportGoesOnAfterAnObjectWithoutAQuorum) {
   from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
   from_.objects[{"siblings", "carts", "bob"}] = {Text("eggs")};
