@@ -155,6 +155,7 @@ Async<HttpResponse> AnswerPage(const ApiEnv* env, ListRequest request, std::stri
   }
   body += ']';
   if (page->more) body += fmt::format(",\"next\":\"{}\"", PercentEncode(page->through));
+  if (page->no_majority) body += ",\"no_majority\":true";
   co_return JsonResponse(HttpStatus::ok, body + "}");
 }
 

@@ -420,7 +420,7 @@ Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {
   ListRequest request{route.key.type, route.key.bucket, std::string(route.Parameter("after").value_or("")),
                       std::nullopt};
   json::array names;
-  bool more = true;
+  bool more = true, no_majority = false;
   for (int pages = 0; more && pages < kPagesSearchedMax && names.size() < kMatchesWanted; ++pages) {
     const auto page = co_await env->listings->List(request);
     if (!page) co_return ErrorResponse(page.error());
@@ -431,11 +431,13 @@ Async<HttpResponse> AnswerRedisKeys(const ApiEnv* env, HttpRoute route) {
       if (matcher.gave_up()) co_return ErrorResponse(redis::GlobMatcher::TooManySteps());
     }
     more = page->more;
+    no_majority |= page->no_majority;
     request.after = page->through;
   }
   json::object body;
   body["keys"] = std::move(names);
   if (more) body["next"] = PercentEncode(request.after);
+  if (no_majority) body["no_majority"] = true;
   co_return JsonResponse(HttpStatus::ok, json::serialize(body));
 }
 

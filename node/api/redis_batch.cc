@@ -126,9 +126,13 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
 Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   // Large values may follow small ones.
   constexpr size_t kValuesAtOnce = 32;
+  // A short reply can come from a large value. The keys that run together must end well within their timeout.
+  constexpr size_t kSlowKeysAtOnce = 16;
+  constexpr Duration kTimeOfARound = std::chrono::seconds(1);
+  const Clock& clock = *client_->env->clock;
   const bool values = groups.front()->returns_values;
   const size_t widest = values ? kValuesAtOnce : kKeysAtOnce;
-  size_t width = values ? kKeysAtFirst : widest, largest = 1;
+  size_t width = values ? kKeysAtFirst : kSlowKeysAtOnce, largest = 1;
   for (size_t next = 0; next < groups.size();) {
     std::vector<Async<size_t>> work;
     size_t& of_shard = client_->shard->keys_at_once;
@@ -143,6 +147,7 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
       commands += group->count;
       work.push_back(RunGroup(group));
     }
+    const TimePoint began = next < groups.size() ? clock.Now() : TimePoint();
     std::vector<size_t> done;
     if (work.size() == 1) done.push_back(co_await std::move(work.front()));
     if (const size_t count = work.size(); count > 1) {
@@ -150,9 +155,12 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
       done = co_await AwaitAll(client_->env->scope, std::move(work));
       of_shard -= count;
     }
+    if (next == groups.size()) break;
     for (const size_t bytes : done) largest = std::max(largest, bytes);
-    width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1, std::min(widest, 8 * width));
-    if (next < groups.size()) co_await client_->env->scope->Yield();
+    const size_t in_time = width * kTimeOfARound / std::max(clock.Now() - began, TimePoint::duration(1));
+    width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1,
+                               std::min({widest, 8 * width, std::max(kSlowKeysAtOnce, in_time)}));
+    co_await client_->env->scope->Yield();
   }
 }
 

@@ -38,8 +38,10 @@ Async<Status> RedisKeyCounts::Count(const ApiEnv* env) {
   for (const auto& page : pages) {
     if (!page) co_return Fail(page.error());
   }
+  no_majority_ = false;
   for (size_t database = 0; database < pages.size(); ++database) {
     const auto& [names, next, no_majority] = *pages[database];
+    no_majority_ |= no_majority;
     const double part = next == 0 ? 1 : std::ldexp(static_cast<double>(next), -8 * int{kPositionInKeyBytes});
     counts_[database] = static_cast<uint64_t>(static_cast<double>(names.size()) / part);
   }

@@ -26,11 +26,14 @@ class RedisKeyCounts {
   Async<Result<Counts>> Get(const ApiEnv* env);
   // Of the last counting that has succeeded; zeros before the first.
   const Counts& last() const { return counts_; }
+  // As in NamePage, of the same counting.
+  bool no_majority() const { return no_majority_; }
 
  private:
   Async<Status> Count(const ApiEnv* env);
 
   Counts counts_{};
+  bool no_majority_ = false;
   Status counted_;
   std::optional<std::vector<Event*>> waiting_;  // nullopt: no counting is under way.
   TimePoint good_until_;

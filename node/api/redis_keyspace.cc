@@ -61,18 +61,35 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
   co_return names;
 }
 
+Async<std::vector<Result<CommandsReply>>> RedisKeyspace::RunOnSome(int database, std::span<const std::string> names,
+                                                                   const redis::Command& command) const {
+  std::vector<Async<Result<CommandsReply>>> calls;
+  for (const std::string& name : names.first(std::min(names.size(), kCommandsAtOnce)))
+    calls.push_back(Run({database, name}, {command}));
+  return AwaitAll(env_->scope, std::move(calls));
+}
+
 Async<Status> RedisKeyspace::Clear(int database) const {
+  const redis::Command del{"del", ""};
   uint64_t cursor = 0;
   bool no_majority = false;
+  Status of_keys;
   do {
-    Result<Names> page = co_await NamesFrom(database, cursor);
+    const Result<Names> page = co_await NamesFrom(database, cursor);
     if (!page) co_return Fail(page.error());
-    const auto deleted = co_await RunOnEach(database, std::move(page->names), {"del", ""});
-    if (!deleted) co_return Fail(deleted.error());
+    for (size_t begin = 0; begin < page->names.size(); begin += kCommandsAtOnce) {
+      for (const auto& done : co_await RunOnSome(database, std::span(page->names).subspan(begin), del)) {
+        if (done) continue;
+        // Other errors, such as timeouts, would come again for each part, and slowly.
+        if (done.error().code != Errc::kQuorumUnmet && done.error().code != Errc::kUnavailable)
+          co_return Fail(done.error());
+        if (of_keys) of_keys = Fail(Errc::kQuorumUnmet, done.error().message);
+      }
+    }
     cursor = page->next;
     no_majority |= page->no_majority;
   } while (cursor != 0);
-  if (!no_majority) co_return Status{};
+  if (!of_keys || !no_majority) co_return of_keys;
   // With R=1 each command trusts one owner.
   const auto properties =
       co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
@@ -85,11 +102,7 @@ Async<Result<std::vector<redis::Reply>>> RedisKeyspace::RunOnEach(int database, 
                                                                   redis::Command command) const {
   std::vector<redis::Reply> replies;
   for (size_t begin = 0; begin < names.size(); begin += kCommandsAtOnce) {
-    std::vector<Async<Result<CommandsReply>>> calls;
-    for (size_t i = begin; i < std::min(names.size(), begin + kCommandsAtOnce); ++i) {
-      calls.push_back(Run({database, names[i]}, {command}));
-    }
-    for (auto& done : co_await AwaitAll(env_->scope, std::move(calls))) {
+    for (auto& done : co_await RunOnSome(database, std::span(names).subspan(begin), command)) {
       if (!done) co_return Fail(done.error());
       replies.push_back(std::move(done->replies.front()));
     }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -38,13 +39,17 @@ class RedisKeyspace {
     bool no_majority = false;  // As in NamePage.
   };
   Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
-  // kQuorumUnmet also if the listing may have missed keys; the others are then deleted.
+  // kQuorumUnmet: some keys have too few owners, or the listing may have missed some; all others are deleted.
   Async<Status> Clear(int database) const;
   // The replies to one command on each of these keys. The replies must be short.
   Async<Result<std::vector<redis::Reply>>> RunOnEach(int database, std::vector<std::string> names,
                                                      redis::Command command) const;
 
  private:
+  // On the first few of `names`, at the same time.
+  Async<std::vector<Result<CommandsReply>>> RunOnSome(int database, std::span<const std::string> names,
+                                                      const redis::Command& command) const;
+
   const ApiEnv* env_;
 };
 

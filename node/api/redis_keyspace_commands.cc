@@ -262,11 +262,15 @@ bool HasOnlyModeOfFlush(const redis::Command& command, size_t at) {
 
 Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int last) {
   if (!HasOnlyModeOfFlush(command, 1)) co_return redis::SyntaxError();
+  Status all;
   for (int database = first; database <= last; ++database) {
     const Status done = co_await client->keys.Clear(database);
-    if (!done) co_return AfterPartialEffect(RedisErrorOf(done.error()), "some of the keys may be deleted");
+    if (done) continue;
+    const bool goes_on = done.error().code == Errc::kQuorumUnmet;
+    if (all || !goes_on) all = done;
+    if (!goes_on) break;
   }
-  co_return Reply::Ok();
+  co_return all ? Reply::Ok() : AfterPartialEffect(RedisErrorOf(all.error()), "some of the keys may be deleted");
 }
 
 }  // namespace dynamo::redis_command

@@ -85,6 +85,8 @@ Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
   std::vector<redis::Command> store{StoreScript(text, kKeptAfterEval),
                                     {"expire", "", std::to_string(kKeptAfterEval.count()), "gt"}};
   store.front().emplace_back("nx");
+  // The first release stored texts without an expiry, also for SCRIPT LOAD.
+  store.emplace_back(RenewScript()).emplace_back("nx");
   const RedisKeyspace keys(env);
   Known known{std::move(text), stores ? Stored::kAfterEval : Stored::kNot};
   if (stores) {
@@ -157,7 +159,8 @@ Async<redis::Reply> RedisScripts::Flush(const ApiEnv* env) {
   const RedisKeyspace keys(env);
   const Status cleared = co_await keys.Clear(redis::kScriptsDatabase);
   *this = {};
-  co_return cleared ? redis::Reply::Ok() : RedisErrorOf(cleared.error());
+  co_return cleared ? redis::Reply::Ok()
+                    : AfterPartialEffect(RedisErrorOf(cleared.error()), "some of the scripts may be deleted");
 }
 
 }  // namespace dynamo

@@ -346,6 +346,14 @@ test('takes no answer of a proxy for one of the node', async () => {
   await tab.context().close();
 });
 
+test('takes a listing without a majority for no empty bucket', async () => {
+  const tab = await open(cluster.admin(1, '/console'));
+  await tab.route(/by-name\/keys.*keys=page/, (route) => route.fulfill({ json: { keys: [], no_majority: true } }));
+  await tab.goto(cluster.admin(1, '/console#keys/siblings/carts'));
+  await see(tab, 'Names may be missing');
+  await tab.context().close();
+});
+
 test('says how much of a binary value it leaves out, and shows an empty element', async () => {
   await write(1, 'binary', Buffer.alloc(600, 0xff));
   await page.goto(`${kPrefixed}#keys/siblings/carts/binary`);

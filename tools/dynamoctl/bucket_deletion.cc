@@ -45,6 +45,7 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   auto keys = ListNames(client, deletion.type, bucket, [] {});
   if (!keys) return Fail(keys.error());
   if (!deletion.confirmed && keys->size() > 0) {
+    if (keys->perhaps_in_part()) *settings.err << "dynamoctl: " << kListedInPart << '\n';
     return Fail(Errc::kInvalidArgument, fmt::format("the bucket {}/{} has {} keys; to delete them all, add --yes",
                                                     LineText(deletion.type), LineText(deletion.bucket), keys->size()));
   }
@@ -53,11 +54,8 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   Status state;
   uint64_t deleted = 0, failed = 0;
   const auto take = [&](const Deleted& one) {
-    if (!state) return;
-    if (one.status) {
-      ++deleted;
-      return;
-    }
+    if (one.status) ++deleted;
+    if (one.status || !state) return;
     const Error& error = one.status.error();
     const std::string message = fmt::format("{}: {}", LineText(one.name), error.message);
     if (IsTransient(error.code)) {
@@ -72,7 +70,7 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   const Status read = keys->ForEach([&](const std::string& key) {
     progress.Step(static_cast<double>(deleted + failed) / static_cast<double>(keys->size()));
     work.Add(key, 0, [&, name = ObjectName{deletion.type, bucket, key}](ObjectClient& own) {
-      return Deleted{name, retries.Run([&] { return own.Delete(name, "", deletion.query); })};
+      return Deleted{name, retries.RunForKey([&] { return own.Delete(name, "", deletion.query); })};
     });
     return state;
   });

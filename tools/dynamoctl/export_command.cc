@@ -44,12 +44,6 @@ struct ReadLine {
   size_t bytes = 0;
 };
 
-// The node answers, and may be able to read other objects.
-Error NamingQuorum(Error error) {
-  if (error.message.find("-value unsatisfied: ") != std::string::npos) error.code = Errc::kQuorumUnmet;
-  return error;
-}
-
 // Another cluster can lack some types, whose objects would be missing in the file.
 Status CheckSameCluster(const Settings& settings, const admin::Topology& topology) {
   const auto read = ObjectClient(settings.http).Get({"default", "any", "any"});
@@ -87,7 +81,6 @@ class Exporter {
       : settings_(settings),
         out_(out),
         retries_(std::chrono::seconds(arguments.retry_seconds)),
-        retries_for_quorums_(std::chrono::seconds(arguments.retry_seconds)),
         progress_(&out == &std::cout && ::isatty(STDOUT_FILENO) != 0 ? nullptr : settings.terminal, "objects"),
         reads_(
             kReadsAtOnce, [&settings] { return ObjectClient(settings.http); },
@@ -134,17 +127,7 @@ class Exporter {
 
  private:
   ReadLine Read(ObjectClient& reader, const ObjectName& name, const std::string& datatype) {
-    const auto read = [&] {
-      return retries_.Run([&] { return ReadObject(reader, name, datatype).map_error(NamingQuorum); });
-    };
-    auto object = read();
-    const auto lacks_quorum = [&object] { return !object && object.error().code == Errc::kQuorumUnmet; };
-    if (lacks_quorum()) {
-      static_cast<void>(retries_for_quorums_.Run([&]() -> Status {
-        object = read();
-        return lacks_quorum() ? Fail(Errc::kUnavailable, object.error().message) : Status();
-      }));
-    }
+    const auto object = retries_.RunForKey([&] { return ReadObject(reader, name, datatype); });
     if (!object) return {name, "", object.error(), 0};
     if (!*object) return {name, "", std::nullopt, 0};
     std::string line = ToJson(**object);
@@ -171,7 +154,6 @@ class Exporter {
   const Settings& settings_;
   std::ostream& out_;
   Retries retries_;
-  Retries retries_for_quorums_;  // Once it has given up, objects without a quorum fail at once.
   Progress progress_;
   Status state_;
   ExportEnd end_;

@@ -140,7 +140,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   const std::string key = object.name.key;
   writes_.Add(key, bytes, [this, where = std::move(where), object = std::move(object)](Connections& connections) {
     return Done{fmt::format("{}: {}", where, LineText(object.name)),
-                retries_.Run([&] { return connections.target.Write(object); }), 0};
+                retries_.RunForKey([&] { return connections.target.Write(object); }), 0};
   });
   return state_;
 }
@@ -150,14 +150,14 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
   NoteIfNoDatabase(name);
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
     Done done{LineText(name), Written::kGone, 0};
-    auto object = retries_.Run([&] { return ReadObject(*connections.source, name, datatype); });
+    auto object = retries_.RunForKey([&] { return ReadObject(*connections.source, name, datatype); });
     if (!object) {
       done.result = Fail(object.error());
     } else if (*object) {
       const auto moved = MoveTo(&**object);
       if (!moved) return Done{"", Fail(moved.error()), 0};
       if (!*moved) return Done{"", Written::kExpired, 0};
-      done.result = retries_.Run([&] { return connections.target.Write(**object); });
+      done.result = retries_.RunForKey([&] { return connections.target.Write(**object); });
     }
     return done;
   });
@@ -197,7 +197,6 @@ Status Importer::Finish() {
 }
 
 void Importer::Take(const Done& done) {
-  if (!state_) return;
   if (done.result) {
     switch (*done.result) {
       case Written::kWritten: ++counts_.written; break;
@@ -208,6 +207,7 @@ void Importer::Take(const Done& done) {
     }
     return;
   }
+  if (!state_) return;
   const Error& error = done.result.error();
   const std::string message = done.where.empty() ? error.message : fmt::format("{}: {}", done.where, error.message);
   // Only an unknown bucket type is not found by a write.

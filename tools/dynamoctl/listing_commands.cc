@@ -86,7 +86,7 @@ Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
   const auto bucket = BucketToList(settings, arguments);
   if (!bucket) return Fail(bucket.error());
   auto keys = ListWithProgress(settings, arguments.type, *bucket);
-  if (keys && keys->size() == 0) {
+  if (keys && keys->size() == 0 && !keys->perhaps_in_part()) {
     *settings.err << fmt::format("The bucket {} of the type {} has no keys; --type names another type.\n",
                                  LineText(arguments.bucket), LineText(arguments.type));
   }

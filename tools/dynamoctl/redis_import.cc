@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tools/dynamoctl/byte_gate.h"
+#include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
@@ -82,12 +83,14 @@ class RedisImporter {
     if (Status ready = CheckTarget(); !ready) return ready;
     if (Status reached = CheckSource(); !reached) return reached;
     if (Status asked = WarnOfCluster(); !asked) return asked;
+    if (Status asked = CheckOwnersOfSource(); !asked) return asked;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
     }
     work_.Finish();
     if (copied && state_) copied = CheckLinkOfReplica();
+    if (copied && state_) copied = CheckOwnersOfSource();
     for (const auto& [kind, some] : unsupported_) {
       Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
                          some.count == 1 ? " was" : "s were", some.example));
@@ -173,6 +176,16 @@ class RedisImporter {
     if (!info) return Fail(info.error());
     if (FieldOfInfo(info->text, "cluster_enabled") == "1")
       Report("dynamoctl: the source is one node of a Redis Cluster, and has only its own keys: import each primary");
+    return {};
+  }
+
+  // The source may be a cluster of this store, whose SCAN shows what the owners that are up have.
+  Status CheckOwnersOfSource() {
+    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "keyspace"});
+    if (!info) return Fail(info.error());
+    if (FieldOfInfo(info->text, "keyspace_no_majority") != "1" || std::exchange(owners_reported_, true)) return {};
+    Report(fmt::format("dynamoctl: at the source, {}", kListedInPart));
+    ++counts_->failed;
     return {};
   }
 
@@ -402,7 +415,7 @@ class RedisImporter {
   double keys_ = 0, taken_ = 0;
   uint64_t failures_ = 0;
   std::atomic<SourceLink> link_ = SourceLink::kSound;
-  bool link_reported_ = false;
+  bool link_reported_ = false, owners_reported_ = false;
   std::map<std::string, Unsupported> unsupported_;
   Status state_;
   std::atomic<bool> stopped_ = false;

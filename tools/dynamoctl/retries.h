@@ -2,9 +2,11 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 
 #include "common/base/result.h"
@@ -24,16 +26,13 @@ class Retries {
   // `call` returns a Result, and may be repeated.
   template <class Call>
   auto Run(const Call& call) -> decltype(call()) {
-    if (const auto error = gave_up()) return Fail(error->code, "not tried after another error: " + error->message);
-    const auto last = std::chrono::steady_clock::now() + longest_;
-    std::chrono::milliseconds wait{50};
-    for (;; wait = std::min<std::chrono::milliseconds>(2 * wait, std::chrono::seconds(5))) {
-      auto result = call();
-      if (result || !IsTransient(result.error().code)) return result;
-      if (std::chrono::steady_clock::now() + wait > last) GiveUp(result.error());
-      if (gave_up()) return result;
-      std::this_thread::sleep_for(wait);
-    }
+    return Repeat(call, /*of_key=*/false);
+  }
+  // For one of many keys. A missing quorum does not end the calls for the others: once one has waited for it for
+  // `longest`, it is kQuorumUnmet at once.
+  template <class Call>
+  auto RunForKey(const Call& call) -> decltype(call()) {
+    return Repeat(call, /*of_key=*/true);
   }
 
   // The error of the call that failed for too long.
@@ -43,6 +42,27 @@ class Retries {
   }
 
  private:
+  template <class Call>
+  auto Repeat(const Call& call, bool of_key) -> decltype(call()) {
+    if (const auto error = gave_up()) return Fail(error->code, "not tried after another error: " + error->message);
+    const auto last = std::chrono::steady_clock::now() + longest_;
+    std::chrono::milliseconds wait{50};
+    for (;; wait = std::min<std::chrono::milliseconds>(2 * wait, std::chrono::seconds(5))) {
+      auto result = call();
+      if (result || !IsTransient(result.error().code)) return result;
+      const bool late = std::chrono::steady_clock::now() + wait > last;
+      // Riak's HTTP API has only this text for it.
+      if (of_key && result.error().message.find("-value unsatisfied: ") != std::string::npos) {
+        if (late) waited_for_quorum_ = true;
+        if (waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
+      } else if (late) {
+        GiveUp(result.error());
+      }
+      if (gave_up()) return result;
+      std::this_thread::sleep_for(wait);
+    }
+  }
+
   void GiveUp(const Error& error) {
     const std::lock_guard lock(mutex_);
     if (!gave_up_) gave_up_ = error;
@@ -51,6 +71,7 @@ class Retries {
   std::chrono::seconds longest_;
   mutable std::mutex mutex_;
   std::optional<Error> gave_up_;
+  std::atomic<bool> waited_for_quorum_ = false;
 };
 
 }  // namespace dynamo::ctl

@@ -52,7 +52,8 @@ async function nextPage(field, names, before) {
   const page = await get(
     byName(field, { ...names, [field]: 'page', percent_encoded_names: true, after: before?.next }),
   );
-  return { names: [...(before?.names ?? []), ...page[field]], next: page.next };
+  const inPart = before?.inPart || page.no_majority;
+  return { names: [...(before?.names ?? []), ...page[field]], next: page.next, inPart };
 }
 const readBuckets = (type, changed) => read('buckets', () => nextPage('buckets', { type }, seen.buckets), changed);
 const readKeys = (type, bucket, changed) =>
@@ -299,7 +300,7 @@ function namesView({ title, of, linkTo, label = nameLabel, filter, current, agai
     ? problemView(of.problem)
     : !of?.names
       ? h('p', { class: 'soft' }, 'Reading.')
-      : of.names.length === 0 && !of.next
+      : of.names.length === 0 && !of.next && !of.inPart
         ? h('p', { class: 'soft' }, 'None.')
         : h(
             'ul',
@@ -329,6 +330,7 @@ function namesView({ title, of, linkTo, label = nameLabel, filter, current, agai
       of?.names && h('span', { class: 'soft' }, ` ${whole(of.names.length)}${of.next ? ' and more' : ''}`),
     ),
     filter,
+    of?.inPart && h('p', { role: 'status' }, 'Names may be missing: most owners of some keys have not answered.'),
     body,
     of?.next && h('button', { onclick: more }, 'Show more'),
   );

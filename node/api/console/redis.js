@@ -25,7 +25,8 @@ export async function nextKeys(database, filter, before) {
   const page = await get(byName('redis', { bucket: database, match: encode(pattern), after: before?.next }));
   const { compare } = new Intl.Collator('en', { numeric: true });
   const names = [...(before?.names ?? []), ...page.keys].map((name) => [textOf(bytesOf(name)) ?? name, name]);
-  return { names: names.sort((a, b) => compare(a[0], b[0])).map(([, name]) => name), next: page.next };
+  const inPart = before?.inPart || page.no_majority;
+  return { names: names.sort((a, b) => compare(a[0], b[0])).map(([, name]) => name), next: page.next, inPart };
 }
 
 const dataOf = (text) =>

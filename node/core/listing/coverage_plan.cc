@@ -7,7 +7,7 @@ namespace dynamo {
 CoveragePlan CoverageRound::Next(const OwnersOf& owners) {
   CoveragePlan plan;
   uncovered_ = 0;
-  for (PartitionId partition = 0; partition < answers_.size(); ++partition) {
+  for (PartitionId partition = 0; partition < covered_.size(); ++partition) {
     bool asks = false;
     for (const NodeId node : owners(partition)) {
       const std::pair<NodeId, PartitionId> request{node, partition};
@@ -15,20 +15,30 @@ CoveragePlan CoverageRound::Next(const OwnersOf& owners) {
       plan[node].push_back(partition);
       asks = true;
     }
-    if (!asks && answers_[partition] == 0) ++uncovered_;
+    if (!asks && !covered_[partition]) ++uncovered_;
   }
   return uncovered_ == 0 ? plan : CoveragePlan();
 }
 
-uint32_t CoverageRound::fewest_answers() const { return std::ranges::min(answers_); }
+bool CoverageRound::LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full) const {
+  for (PartitionId partition = 0; partition < covered_.size(); ++partition) {
+    std::vector<NodeId> rest = owners(partition);
+    const size_t silent = std::erase_if(rest, [&](NodeId node) {
+      return (!is_up(node) || failed_.contains(node)) && !answered_.contains({node, partition});
+    });
+    if (silent > 0 && (silent >= rest.size() || std::ranges::all_of(rest, is_full))) return true;
+  }
+  return false;
+}
 
 void CoverageRound::OnAnswer(NodeId node, const std::vector<PartitionId>& asked,
                              const std::vector<PartitionId>& refused) {
   for (const PartitionId partition : asked) {
     if (std::ranges::binary_search(refused, partition)) {
       refused_.insert({node, partition});
-    } else if (answered_.insert({node, partition}).second) {
-      ++answers_[partition];
+    } else {
+      answered_.insert({node, partition});
+      covered_[partition] = true;
     }
   }
 }

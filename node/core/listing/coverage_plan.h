@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
@@ -23,15 +22,18 @@ class CoverageRound {
  public:
   using OwnersOf = std::function<std::vector<NodeId>(PartitionId)>;
 
-  explicit CoverageRound(PartitionId partitions) : answers_(partitions) {}
+  explicit CoverageRound(PartitionId partitions) : covered_(partitions) {}
 
   // The next requests. `owners`: those of a partition that are up. Empty: all have answered, unless there are uncovered
   // partitions.
   CoveragePlan Next(const OwnersOf& owners);
   // Partitions without an answer and without an owner to ask, at the last call of Next.
   size_t uncovered() const { return uncovered_; }
-  // The number of nodes that have answered for the partition with the fewest.
-  uint32_t fewest_answers() const;
+  // Whether half of the owners of some partition, or more, are down or have failed before they answered; or one is, and
+  // the others have full disks, and so miss writes. A refusal does not count: the node goes by another topology.
+  // `owners`: all of a partition.
+  using OfNode = std::function<bool(NodeId)>;
+  bool LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full) const;
 
   // `refused`: ascending. The node has answered for the others of `asked`.
   void OnAnswer(NodeId node, const std::vector<PartitionId>& asked, const std::vector<PartitionId>& refused);
@@ -40,7 +42,7 @@ class CoverageRound {
   void OnTopology() { refused_.clear(); }
 
  private:
-  std::vector<uint32_t> answers_;  // For each partition.
+  std::vector<bool> covered_;  // By at least one answer.
   std::set<NodeId> failed_;
   std::set<std::pair<NodeId, PartitionId>> answered_, refused_;
   size_t uncovered_ = 0;

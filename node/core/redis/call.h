@@ -143,6 +143,8 @@ Reply Exists(Call& call);
 Reply Mark(Call& call);
 Reply RemoveMarked(Call& call);
 Reply Restore(Call& call);
+// That RESTORE would write; nullopt: it is not from DUMP.
+std::optional<uint64_t> FieldsInDump(std::string_view dump);
 Reply Type(Call& call);
 Reply Unchanged(Call& call);
 Reply Version(Call& call);

@@ -246,7 +246,11 @@ std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands)
 size_t BytesForManyFields(const std::vector<Command>& commands) {
   constexpr size_t kFewWords = 128;
   size_t words = 0;
-  for (const Command& command : commands) words += command.size() > kFewWords ? command.size() : 0;
+  for (const Command& command : commands) {
+    const bool restores = command.size() > 3 && SameWord(command[0], "restore");
+    const size_t count = restores ? command::FieldsInDump(command[3]).value_or(0) : command.size();
+    if (count > kFewWords) words += count;
+  }
   return BytesForFields(words);
 }
 

@@ -58,6 +58,12 @@ Bytes VersionOfKey(const Call& call) {
 
 Reply Dump(Call& call) { return call.key.exists() ? Reply::Bulk(DumpOf(call.key)) : Reply::Null(); }
 
+std::optional<uint64_t> FieldsInDump(std::string_view dump) {
+  uint64_t fields = 0;
+  if (!VisitDump(dump, [&](auto...) { ++fields; })) return std::nullopt;
+  return fields;
+}
+
 Reply Restore(Call& call) {
   bool replace = false, absolute = false;
   for (size_t at = 4; at < call.words.size(); ++at) {
@@ -79,11 +85,9 @@ Reply Restore(Call& call) {
   if (*time < 0 || (expiry != 0 && !absolute && __builtin_add_overflow(*time, call.now_ms(), &expiry))) {
     return Reply::Error("ERR Invalid TTL value, must be >= 0");
   }
-  uint64_t fields = 0;
-  if (!VisitDump(call.words[3], [&](auto...) { ++fields; })) {
-    return Reply::Error("ERR DUMP payload version or checksum are wrong");
-  }
-  if (!call.step.MayAdd(fields, call.words[3].size())) return NoMemoryForFields();
+  const std::optional<uint64_t> fields = FieldsInDump(call.words[3]);
+  if (!fields) return Reply::Error("ERR DUMP payload version or checksum are wrong");
+  if (!call.step.MayAdd(*fields, call.words[3].size())) return NoMemoryForFields();
   call.key.Remove();
   VisitDump(call.words[3], [&](Kind kind, std::string_view name, std::string_view value) {
     kind == Kind::kString ? call.key.Set(Bytes(value)) : call.key.SetField(kind, Bytes(name), Bytes(value));

@@ -155,7 +155,10 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
     for (const auto& [node, partitions] : plan) OnAnswer(node, partitions, *answer++, &progress);
   }
   NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
-  page.no_majority = 2 * progress.round.fewest_answers() <= shard.OwnersOf(/*partition=*/0, shard.NOf(type)).size();
+  const uint32_t n = shard.NOf(type);
+  page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard.OwnersOf(partition, n); },
+                                                  [&](NodeId node) { return shard.IsUp(node); },
+                                                  [&](NodeId node) { return shard.HasFullDisk(node); });
   co_return page;
 }
 

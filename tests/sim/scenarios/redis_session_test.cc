@@ -1,8 +1,11 @@
 // Sessions of the Redis API that run at the same time, at several nodes.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "node/core/redis/key_name.h"
 #include "tests/sim/cluster/clients.h"
@@ -92,6 +95,31 @@ TEST(RedisSessions, FlushDbNeedsAMajorityOfOwnersUnlessOneIsEnoughToRead) {
     EXPECT_TRUE(flushes_without(1));
     EXPECT_EQ(flushes_without(2), r == QuorumValue::One());
   }
+}
+
+TEST(RedisSessions, FlushAllDeletesEachKeyThatHasAQuorum) {
+  constexpr Duration kLimit = std::chrono::seconds(30);
+  SessionCluster cluster(kNoBug, 5);
+  RedisConnection client(&cluster, 0, cluster.world().MakeRng("client"));
+  const auto ask = [&](std::vector<redis::Command> commands) {
+    return Must(cluster.Await(client.Send(std::move(commands), kLimit)));
+  };
+  std::vector<redis::Command> sets, gets;
+  for (const char* database : {"0", "1"}) {
+    for (auto* commands : {&sets, &gets}) commands->push_back({"select", database});
+    for (int key = 0; key < 200; ++key) {
+      sets.push_back({"set", std::to_string(key), "value"});
+      gets.push_back({"get", std::to_string(key)});
+    }
+  }
+  ask(sets);
+  cluster.Crash({1, 2});
+  cluster.RunFor(kLimit);
+  EXPECT_NE(ask({{"info", "keyspace"}}).front().text().find("keyspace_no_majority:1"), std::string::npos);
+  EXPECT_TRUE(ask({{"flushall"}}).front().is_error());
+  const std::vector<redis::Reply> left = ask(gets);
+  EXPECT_EQ(std::ranges::count(left, redis::Reply::Bulk("value")), 0);
+  EXPECT_GT(std::ranges::count(left, redis::Reply::Null()), 0);
 }
 
 TEST(RedisSessions, ATransactionEndsWithItsNode) {

@@ -148,6 +148,7 @@ TEST_F(HttpListingTest, TheLastDocumentTellsOfAPageWithoutAMajority) {
   EXPECT_EQ(BodyOf("/buckets?buckets=stream&percent_encoded_names=true"),
             R"({"percent_encoded_names":true,"buckets":[],"no_majority":true})");
   EXPECT_EQ(BodyOf("/buckets?buckets=stream"), R"({"buckets":[]})");
+  EXPECT_EQ(BodyOf("/buckets?buckets=page"), R"({"buckets":[],"next":"1","no_majority":true})");
 }
 
 TEST_F(HttpListingTest, AnErrorOfTheFirstPageIsTheResponse) {

@@ -182,6 +182,11 @@ TEST_F(RedisSessionTest, ADrawOfAPipelineComesAfterTheStepThatAddsMembers) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:1", "a:2"));
 }
 
+TEST_F(RedisSessionTest, AFailedScriptFlushDoesNotSayThatNothingHasChanged) {
+  listings_.pages = {Fail(Errc::kUnavailable, "no owner")};
+  EXPECT_EQ(Ask("SCRIPT FLUSH\r\n"), "-ERR some of the scripts may be deleted: no owner\r\n");
+}
+
 TEST_F(RedisSessionTest, ScriptFlushRefusesAnUnknownOption) {
   EXPECT_THAT(Ask("SCRIPT FLUSH 0123abcd\r\n"), StartsWith("-ERR SCRIPT FLUSH only support"));
 }
@@ -368,6 +373,8 @@ TEST_F(RedisSessionTest, RenameNxWritesItsTargetOnce) {
 }
 
 TEST_F(RedisSessionTest, CommandsOfSeveralKeysShareTheKeysThatAShardRunsAtOnce) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
   size_t most = 0;
   redis_.before_step = [&](const std::string&) {
     most = std::max(most, shard_.keys_at_once);
@@ -381,6 +388,21 @@ TEST_F(RedisSessionTest, CommandsOfSeveralKeysShareTheKeysThatAShardRunsAtOnce) 
     EXPECT_EQ(most, std::max<size_t>(of_others, std::min<size_t>(of_others + 128, 512)));
     EXPECT_EQ(shard_.keys_at_once, of_others);
   }
+}
+
+TEST_F(RedisSessionTest, FewSlowKeysRunAtOnce) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  size_t most = 0;
+  redis_.before_step = [&](const std::string&) {
+    most = std::max(most, shard_.keys_at_once);
+    clock.now += std::chrono::milliseconds(50);
+    return Status();
+  };
+  std::string command = "EXISTS";
+  for (int i = 0; i < 200; ++i) command += fmt::format(" k{}", i);
+  EXPECT_EQ(Ask(command + "\r\n"), ":0\r\n");
+  EXPECT_EQ(most, 20u);
 }
 
 TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
@@ -541,6 +563,13 @@ TEST_F(RedisSessionTest, AScriptDoesNotNeedTheOwnersOfItsText) {
 TEST_F(RedisSessionTest, ANodeThatDoesNotServeCannotTellWhetherAScriptExists) {
   redis_.before_step = [](const std::string&) { return Fail(Errc::kUnavailable, "not joined"); };
   EXPECT_THAT(Ask("SCRIPT EXISTS " + std::string(40, 'a') + "\r\n"), HasSubstr("-CLUSTERDOWN not joined"));
+}
+
+TEST_F(RedisSessionTest, EvalGivesAnExpiryToATextOfTheFirstRelease) {
+  auto& text = redis_.CopyOf(redis::ObjectOf(redis::kScriptsDatabase, redis::Sha1Hex("return 1")));
+  text.Do({{"set", "", "return 1"}});
+  Ask("EVAL \"return 1\" 0\r\n");
+  EXPECT_NE(text.Do({{"ttl", ""}}), ":-1\r\n");
 }
 
 TEST_F(RedisSessionTest, AShardRunsItsTextAfterThatOfTheClusterHasExpired) {

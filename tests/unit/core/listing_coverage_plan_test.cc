@@ -36,6 +36,21 @@ TEST(CoverageRound, OneAnswerIsEnoughIfNoOtherOwnerCanBeAsked) {
   EXPECT_EQ(round.uncovered(), 0u);
 }
 
+TEST(CoverageRound, LacksAMajorityOnlyByOwnersThatAreDownOrHaveFailed) {
+  const auto owners = [](PartitionId partition) { return partition == 0 ? std::vector{kA, kB, kC} : std::vector{kA}; };
+  const auto all = [](NodeId) { return true; };
+  const auto none = [](NodeId) { return false; };
+  CoverageRound round(2);
+  round.OnAnswer(kA, {0, 1}, {});
+  round.OnAnswer(kB, {0}, {0});
+  EXPECT_FALSE(round.LacksMajority(owners, all, /*is_full=*/all));
+  round.OnFailure(kC);
+  EXPECT_FALSE(round.LacksMajority(owners, all, none));
+  EXPECT_TRUE(round.LacksMajority(owners, all, /*is_full=*/all));
+  EXPECT_FALSE(round.LacksMajority(owners, [](NodeId node) { return node != kA; }, none)) << "it has answered";
+  EXPECT_TRUE(round.LacksMajority(owners, [](NodeId node) { return node != kB; }, none));
+}
+
 TEST(CoverageRound, CountsPartitionsWithoutAnOwnerToAsk) {
   CoverageRound round(3);
   round.OnFailure(kA);

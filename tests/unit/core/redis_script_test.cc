@@ -109,6 +109,11 @@ TEST(RedisScript, CommandsFailBeforeTheyCopyAValue) {
 TEST(RedisCommands, ManyTinyFieldsNeedRoom) {
   EXPECT_EQ(BytesForManyFields(std::vector<Command>(1000, {"incr", "k"})), 0u);
   EXPECT_GT(BytesForManyFields({Command(10'000, "sadd")}), 2'000'000u);
+  KeyCopy set{.actor = {1}, .value_bytes_max = 1u << 20};
+  Command add{"sadd", "k"};
+  for (int i = 0; i < 10'000; ++i) add.push_back(std::to_string(i));
+  const Bytes dump = set.Run({add, {"dump", "k"}}, 2, 0).value().replies.back().text();
+  EXPECT_EQ(BytesForManyFields({{"RESTORE", "k", "0", dump}}), BytesForFields(10'000));
 }
 
 TEST(RedisCommands, TheZerosOfSetrangeNeedRoom) {

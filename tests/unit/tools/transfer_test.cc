@@ -160,6 +160,7 @@ TEST_F(TransferTest, AListingWithoutAMajorityIsNotTakenForAllKeys) {
   EXPECT_EQ(to_.objects, from_.objects);
   for (const char* command : {"keys", "count"})
     expect(0, Ctl({command, "carts", "--type", "siblings", "--http", from_.endpoint()}));
+  expect(2, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--http", from_.endpoint()}));
   expect(1, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--yes", "--http", from_.endpoint()}));
   EXPECT_TRUE(from_.objects.empty());
 }
@@ -181,6 +182,16 @@ TEST_F(TransferTest, AnExportGoesOnAfterAnObjectWithoutAQuorum) {
   EXPECT_EQ(part.code, 1);
   EXPECT_THAT(part.err, HasSubstr("siblings/carts/ann: R-value unsatisfied"));
   EXPECT_THAT(part.out, HasSubstr("eggs"));
+}
+
+TEST_F(TransferTest, AnImportGoesOnAfterAnObjectWithoutAQuorumAndCountsWhatItHasWritten) {
+  for (const char* key : {"ann", "bob"}) from_.objects[{"siblings", "carts", key}] = {Text("milk")};
+  const std::string text = Export({"--type", "siblings"}).out;
+  to_.status["/types/siblings/buckets/carts/keys/ann"] = 503;
+  to_.failure_text = "R-value unsatisfied: 1/2\n";
+  const Outcome part = Import({"-"}, text);
+  EXPECT_EQ(part.code, 1);
+  EXPECT_EQ(part.out, "Imported 1 objects; 1 failed\n");
 }
 
 // As root, a device that is replaced by a file is lost to all programs.
