@@ -18,6 +18,12 @@ inline bool IsTransient(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kTimeout || code == Errc::kOverloaded;
 }
 
+// HTTP has no status of its own for it. Riak's routes have the first text, and /redis has the second.
+inline bool NamesMissingQuorum(const std::string& message) {
+  return message.find("-value unsatisfied: ") != std::string::npos ||
+         message.find("_val_unsatisfied,") != std::string::npos;
+}
+
 // Thread-safe. Once a call has failed for `longest`, no call is repeated, and further ones fail at once.
 class Retries {
  public:
@@ -51,8 +57,7 @@ class Retries {
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
       const bool late = std::chrono::steady_clock::now() + wait > last;
-      // Riak's HTTP API has only this text for it.
-      if (of_key && result.error().message.find("-value unsatisfied: ") != std::string::npos) {
+      if (of_key && NamesMissingQuorum(result.error().message)) {
         if (late) waited_for_quorum_ = true;
         if (waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
       } else if (late) {

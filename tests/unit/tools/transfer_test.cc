@@ -188,10 +188,13 @@ TEST_F(TransferTest, AnImportGoesOnAfterAnObjectWithoutAQuorumAndCountsWhatItHas
   for (const char* key : {"ann", "bob"}) from_.objects[{"siblings", "carts", key}] = {Text("milk")};
   const std::string text = Export({"--type", "siblings"}).out;
   to_.status["/types/siblings/buckets/carts/keys/ann"] = 503;
-  to_.failure_text = "R-value unsatisfied: 1/2\n";
-  const Outcome part = Import({"-"}, text);
-  EXPECT_EQ(part.code, 1);
-  EXPECT_EQ(part.out, "Imported 1 objects; 1 failed\n");
+  for (const char* failure : {"R-value unsatisfied: 1/2\n", "{r_val_unsatisfied,2,1} too few replicas\n"}) {
+    to_.failure_text = failure;
+    to_.objects.clear();
+    const Outcome part = Import({"-"}, text);
+    EXPECT_EQ(part.code, 1);
+    EXPECT_EQ(part.out, "Imported 1 objects; 1 failed\n");
+  }
 }
 
 // As root, a device that is replaced by a file is lost to all programs.
