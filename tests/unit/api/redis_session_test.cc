@@ -225,7 +225,6 @@ TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
   EXPECT_THAT(Ask("WATCH k l\r\nWATCH k\r\n" + transaction), EndsWith(":3\r\n"));
 }
 
-// Its time passes only when the test says so.
 TEST_F(RedisSessionTest, TheRepliesOfASlowPipelineAreSentInParts) {
   SteppedClock clock(io_.get_executor());
   env_.clock = &clock;
@@ -749,11 +748,7 @@ TEST_F(RedisSessionTest, InfoKeepsTheLastCountsAndSaysThatCountingFails) {
     }
     bool down = true;
   } listings;
-  struct SetClock : AsioClock {
-    using AsioClock::AsioClock;
-    TimePoint Now() const override { return now; }
-    TimePoint now;
-  } clock(io_.get_executor());
+  SteppedClock clock(io_.get_executor());
   env_.listings = &listings;
   env_.clock = &clock;
   EXPECT_THAT(Ask("INFO keyspace\r\n"), EndsWith("# Keyspace\r\nkeyspace_count_failed:1\r\n\r\n"));
