@@ -143,7 +143,7 @@ Reply Exists(Call& call);
 Reply Mark(Call& call);
 Reply RemoveMarked(Call& call);
 Reply Restore(Call& call);
-// That RESTORE would write; nullopt: it is not from DUMP.
+// That RESTORE would write; nullopt: it has not the layout of a dump.
 std::optional<uint64_t> FieldsInDump(std::string_view dump);
 Reply Type(Call& call);
 Reply Unchanged(Call& call);

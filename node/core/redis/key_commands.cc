@@ -23,13 +23,19 @@ Bytes DumpOf(const KeyState& key) {
   return content;
 }
 
-// Calls visit(kind, name, value) for each field, or once for a string. False: it is not from DumpOf.
+constexpr size_t kChecksumBytes = sizeof(uint64_t);
+
+// `dump`: one that VisitDump takes.
+bool HasItsChecksum(std::string_view dump) {
+  const std::string_view content = dump.substr(0, dump.size() - kChecksumBytes);
+  return ByteReader(dump.substr(content.size())).U64() == Checksum64(content);
+}
+
+// Calls visit(kind, name, value) for each field, or once for a string. False: it has not the layout of DumpOf.
 template <class Visit>
 bool VisitDump(std::string_view dump, Visit visit) {
-  constexpr size_t kChecksumBytes = sizeof(uint64_t);
   if (!dump.starts_with(kDumpMark) || dump.size() < kDumpMark.size() + 1 + kChecksumBytes) return false;
   const std::string_view content = dump.substr(0, dump.size() - kChecksumBytes);
-  if (ByteReader(dump.substr(content.size())).U64() != Checksum64(content)) return false;
   ByteReader in(content.substr(kDumpMark.size()));
   const auto kind = static_cast<Kind>(in.U8());
   if (kind > Kind::kSet) return false;
@@ -86,7 +92,7 @@ Reply Restore(Call& call) {
     return Reply::Error("ERR Invalid TTL value, must be >= 0");
   }
   const std::optional<uint64_t> fields = FieldsInDump(call.words[3]);
-  if (!fields) return Reply::Error("ERR DUMP payload version or checksum are wrong");
+  if (!fields || !HasItsChecksum(call.words[3])) return Reply::Error("ERR DUMP payload version or checksum are wrong");
   if (!call.step.MayAdd(*fields, call.words[3].size())) return NoMemoryForFields();
   call.key.Remove();
   VisitDump(call.words[3], [&](Kind kind, std::string_view name, std::string_view value) {

@@ -19,7 +19,7 @@ constexpr QuorumShortfall::Which kAllKinds[] = {QuorumShortfall::Which::kR,  Quo
                                                 QuorumShortfall::Which::kDW, QuorumShortfall::Which::kNodeConfirms};
 
 constexpr std::string_view kNValViolation = "{n_val_violation,";
-constexpr std::string_view kTermMiddle = "_val_unsatisfied,";
+constexpr std::string_view kTermMiddle = "_val_unsatisfied,", kSentenceMiddle = "-value unsatisfied: ";
 
 std::string Describe(const Asked& asked) {
   return std::string(Name(asked.which)) + " is " + std::to_string(asked.want);
@@ -121,7 +121,11 @@ std::string RiakSentence(const QuorumShortfall& shortfall) {
   if (shortfall.which != QuorumShortfall::Which::kNodeConfirms) {
     for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
   }
-  return name + "-value unsatisfied: " + std::to_string(shortfall.got) + "/" + std::to_string(shortfall.want);
+  return name + std::string(kSentenceMiddle) + std::to_string(shortfall.got) + "/" + std::to_string(shortfall.want);
+}
+
+bool NamesShortfall(std::string_view message) {
+  return message.find(kTermMiddle) != message.npos || message.find(kSentenceMiddle) != message.npos;
 }
 
 std::optional<QuorumShortfall> FirstShortfall(std::span<const QuorumRequirement> requirements) {

@@ -76,6 +76,8 @@ std::string RiakTerm(const QuorumShortfall& shortfall);
 std::optional<QuorumShortfall> ParseRiakTerm(std::string_view message);
 // The error of Riak's HTTP API: "W-value unsatisfied: 1/2", with `got` first.
 std::string RiakSentence(const QuorumShortfall& shortfall);
+// Whether the message has the term or the sentence anywhere. HTTP has no status of its own for a missing quorum.
+bool NamesShortfall(std::string_view message);
 
 // A number that must be reached, and the highest that is still possible.
 struct QuorumRequirement {

@@ -63,6 +63,7 @@ TEST(QuorumShortfall, ParsesTheTermOfAMessage) {
     const QuorumShortfall shortfall{which, 3, 12};
     EXPECT_EQ(ParseRiakTerm(RiakTerm(shortfall)), shortfall);
     EXPECT_EQ(ParseRiakTerm(RiakTerm(shortfall) + " it may still appear later"), shortfall);
+    EXPECT_TRUE(NamesShortfall("key: " + RiakTerm(shortfall)) && NamesShortfall("key: " + RiakSentence(shortfall)));
   }
 }
 
