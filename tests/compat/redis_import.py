@@ -124,6 +124,28 @@ def errors_of_the_store(trial: Trial) -> None:
     check("keys that failed once", trial.ours.call(b"MGET", *names), [b"v"] * len(names))
 
 
+def keys_without_a_quorum(trial: Trial) -> None:
+    """Among them are the key of the trial read, and all that are listed first."""
+    trial.redis.run([[b"SET", b"%d" % number, b"v"] for number in range(300)])
+    refused = {b"0", *trial.redis.call(b"SCAN", b"0", b"COUNT", b"1000")[1][:200]}
+
+    def answer(command: Command) -> bytes | None:
+        lacks_quorum = command[0] != b"SELECT" and refused.intersection(command[1:2])
+        return b"-IOERR {r_val_unsatisfied,2,1} too few replicas" if lacks_quorum else None
+
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], answer):
+        counts = f"Imported {300 - len(refused)} objects; {len(refused)} failed"
+        trial.expect("keys without a quorum", 1, counts, "redis/0/0: ", options=(*TO_STAND_IN, "--retry-seconds", "1"))
+
+
+def a_source_without_a_majority(trial: Trial) -> None:
+    trial.redis.run(TWO_DATABASES)
+    info = b"# Keyspace\r\nkeyspace_no_majority:1\r\n"
+    replies = [b"$%d\r\n%s\r\n" % (len(info), info)]
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: replies.pop() if replies and command == [b"INFO", b"keyspace"] else None):
+        trial.expect("a source without a majority", 1, "Imported 2 objects; 1 failed", "at the source", url=FROM_STAND_IN)
+
+
 def users_with_few_rights(trial: Trial) -> None:
     def user(*rights: bytes) -> str:
         trial.redis.call(b"ACL", b"SETUSER", b"reader", b"reset", b"on", b">secret", b"~*", *rights)
@@ -152,6 +174,12 @@ def many_keys_that_the_user_may_not_read(trial: Trial) -> None:
 
 
 def a_source_that_restarts(trial: Trial) -> None:
+    for later_info in (b"$18\r\n# Server\r\nrun_id:2\n", b"$9\r\n# Server\n"):
+        trial.ours.call(b"FLUSHALL")
+        import_across_a_restart(trial, later_info)
+
+
+def import_across_a_restart(trial: Trial, later_info: bytes) -> None:
     """The connection ends at the second page. The next process takes the old cursor for the end of the listing."""
     trial.redis.run([[b"SET", b"%d" % number, b"v"] for number in range(2500)])
     stale: list[bytes] = []
@@ -159,7 +187,7 @@ def a_source_that_restarts(trial: Trial) -> None:
 
     def answer(command: Command) -> bytes | None:
         if command[0] == b"INFO" and stale:
-            return b"$18\r\n# Server\r\nrun_id:2\n"
+            return later_info
         if command[0] != b"SCAN" or listed_again.is_set():
             return None
         if command[1] == b"0":
@@ -171,7 +199,7 @@ def a_source_that_restarts(trial: Trial) -> None:
 
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
         done = trial.run(FROM_STAND_IN + "/0")
-    check("a source that restarts", (done.returncode, "is listed again" in done.stderr), (0, True))
+    check("a source that restarts", (done.returncode, "may have restarted. Database 0 is listed again" in done.stderr), (0, True))
     check("loses no key", len(trial.ours.call(b"KEYS", b"*")), 2500)
 
 
@@ -455,7 +483,7 @@ CASES += [a_refused_piece_without_the_right_to_delete]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
-CASES += [a_put_into_no_database]
+CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority]
 
 
 def main() -> int:
@@ -498,8 +526,10 @@ def at_a_node_that_lags(binaries: pathlib.Path, folder: pathlib.Path) -> None:
             missed(b"bad")
             check("a replacement", cluster.ctl("import", source, "--existing", "replace", *port).stdout, written)
         cluster.nodes[0].kill(signal.SIGTERM)
+        Client(ADDRESSES[1]).run([[b"SADD", b"set" + name, b"a"] for name in names])
         Client(ADDRESSES[1]).call(b"DEL", *names)
         come_back()
+        check("SCAN with TYPE", len(Client(ADDRESSES[0]).call(b"SCAN", b"0", b"TYPE", b"set")[1]), len(names))
         check("keys that were deleted", cluster.ctl("import", f"redis://{REDIS_ADDRESS}", *port).stdout, written)
         missed(b"new")
         client = Client(ADDRESSES[0])

@@ -14,7 +14,8 @@
 namespace dynamo::ctl {
 
 // For a listing that is kPerhapsInPart.
-inline constexpr char kListedInPart[] = "the listing may lack names, since most owners of some keys have not answered";
+inline constexpr char kListedInPart[] =
+    "the listing may lack names, since most owners of some keys have not answered, or have full disks";
 
 // Names in the order in which they were added, in an unnamed temporary file.
 class NameList {

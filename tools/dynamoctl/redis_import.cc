@@ -83,14 +83,13 @@ class RedisImporter {
     if (Status ready = CheckTarget(); !ready) return ready;
     if (Status reached = CheckSource(); !reached) return reached;
     if (Status asked = WarnOfCluster(); !asked) return asked;
-    if (Status asked = CheckOwnersOfSource(); !asked) return asked;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
+      if (copied && state_) copied = CheckOwnersOfSource();
     }
     work_.Finish();
     if (copied && state_) copied = CheckLinkOfReplica();
-    if (copied && state_) copied = CheckOwnersOfSource();
     for (const auto& [kind, some] : unsupported_) {
       Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
                          some.count == 1 ? " was" : "s were", some.example));
@@ -136,8 +135,13 @@ class RedisImporter {
   Status CheckTarget() {
     RedisClient target(import_.target);
     const int database = std::min(import_.source.database.value_or(0), kDatabases - 1);
-    const auto reply = Ask(target, database, {"EXISTS", "0"});
-    if (reply && reply->kind == RedisReply::Kind::kNumber) return CheckIsNode(target, database);
+    const auto reply =
+        retries_.RunForKey([&] { return target.Run(database, {{"EXISTS", "0"}}); }).map([](const auto& replies) {
+          return replies.front();
+        });
+    // Other keys may have a quorum.
+    if (reply ? reply->kind == RedisReply::Kind::kNumber : reply.error().code == Errc::kQuorumUnmet)
+      return CheckIsNode(target, database);
     // The source may have no keys in database 0.
     if (reply && !import_.source.database && reply->text.starts_with("NOPERM")) return CheckIsNode(target, database);
     if (reply) {
@@ -179,7 +183,8 @@ class RedisImporter {
     return {};
   }
 
-  // The source may be a cluster of this store, whose SCAN shows what the owners that are up have.
+  // The source may be a cluster of this store, whose SCAN shows what the owners that are up have. It tells of that
+  // on the connection that has listed.
   Status CheckOwnersOfSource() {
     const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "keyspace"});
     if (!info) return Fail(info.error());
@@ -210,6 +215,7 @@ class RedisImporter {
     const auto info = Ask(source_, database, {"INFO", "server"});
     if (!info) return Fail(info.error());
     source_connection_ = source_.connections();
+    source_refuses_info_ = info->kind == RedisReply::Kind::kError;
     const std::string before = std::exchange(source_run_, FieldOfInfo(info->text, "run_id"));
     return !before.empty() && before == source_run_;
   }
@@ -224,7 +230,7 @@ class RedisImporter {
       if (!same) return Fail(same.error());
       if (Status checked = *same ? Status() : CheckLinkOfReplica(); !checked) return Fail(checked.error());
       if (*same || (cursor == "0" && of_reply == source_connection_)) return reply;
-      const char* advice = source_run_.empty() ? "; allow the user INFO (+info), which shows whether it has" : "";
+      const char* advice = source_refuses_info_ ? "; allow the user INFO (+info), which shows whether it has" : "";
       if (++listing_restarts_ > kListingRestartsMax) {
         return Fail(Errc::kCorrupt,
                     fmt::format("the source keeps ending the connection that lists its keys, and may have restarted{}",
@@ -361,16 +367,16 @@ class RedisImporter {
     }
     for (ImportedKey* key : OpenKeys(keys)) {
       const Status copied =
-          Retries(import_.retry).Run([&] { return stopped_ ? Status() : copier.Copy(database, {key, 1}); });
+          retries_.Separate().RunForKey([&] { return stopped_ ? Status() : copier.Copy(database, {key, 1}); });
       if (copied) continue;
       const Errc code = copied.error().code;
-      const bool alone =
-          code == Errc::kTooLarge || (IsTransient(code) && ++stalled_keys_ < kConnections && copier.Reaches(key->name));
+      const bool alone = code == Errc::kTooLarge || code == Errc::kQuorumUnmet ||
+                         (IsTransient(code) && ++stalled_keys_ < kConnections && copier.Reaches(key->name));
       if (!alone) {
         stopped_ = true;
         return copied;
       }
-      key->End(ImportedKey::Fate::kFailed,
+      key->End(code == Errc::kQuorumUnmet ? ImportedKey::Fate::kNoQuorum : ImportedKey::Fate::kFailed,
                (code == Errc::kTooLarge ? "it is too large: " : "") + copied.error().message);
     }
     return {};
@@ -389,6 +395,7 @@ class RedisImporter {
         break;
       case ImportedKey::Fate::kFailed: ++failures_; [[fallthrough]];
       case ImportedKey::Fate::kForbidden:
+      case ImportedKey::Fate::kNoQuorum:
       case ImportedKey::Fate::kFieldsExpire: Report(fmt::format("dynamoctl: {}: {}", name(), key.reason)); break;
     }
     ++counts_->failed;
@@ -424,6 +431,7 @@ class RedisImporter {
   RedisClient source_;
   uint64_t source_connection_ = 0;  // The one on which `source_run_` was read.
   std::string source_run_;          // Its run_id; empty: unknown.
+  bool source_refuses_info_ = false;
   int listing_restarts_ = 0;
   ByteGate gate_{kBytesOfAllCopiers};
   std::deque<SharedSource> sources_;

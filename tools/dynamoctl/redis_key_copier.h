@@ -24,7 +24,18 @@ inline constexpr size_t kBytesOfAllCopiers = size_t{32} << 20;
 
 // A key on its way. Each step takes those without a fate.
 struct ImportedKey {
-  enum class Fate { kOpen, kGone, kWritten, kUnchanged, kKept, kUnsupported, kFieldsExpire, kForbidden, kFailed };
+  enum class Fate {
+    kOpen,
+    kGone,
+    kWritten,
+    kUnchanged,
+    kKept,
+    kUnsupported,
+    kFieldsExpire,
+    kForbidden,
+    kNoQuorum,
+    kFailed
+  };
 
   bool open() const { return fate == Fate::kOpen; }
   void End(Fate end, std::string why = {});

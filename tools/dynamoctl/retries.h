@@ -4,12 +4,15 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "common/base/result.h"
+#include "node/core/replication/quorum.h"
 
 namespace dynamo::ctl {
 
@@ -18,16 +21,12 @@ inline bool IsTransient(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kTimeout || code == Errc::kOverloaded;
 }
 
-// HTTP has no status of its own for it. Riak's routes have the first text, and /redis has the second.
-inline bool NamesMissingQuorum(const std::string& message) {
-  return message.find("-value unsatisfied: ") != std::string::npos ||
-         message.find("_val_unsatisfied,") != std::string::npos;
-}
-
 // Thread-safe. Once a call has failed for `longest`, no call is repeated, and further ones fail at once.
 class Retries {
  public:
   explicit Retries(std::chrono::seconds longest) : longest_(longest) {}
+  // One that gives up without an effect on this one. The two wait for a quorum only once.
+  Retries Separate() const { return {longest_, waited_for_quorum_}; }
 
   // `call` returns a Result, and may be repeated.
   template <class Call>
@@ -48,6 +47,9 @@ class Retries {
   }
 
  private:
+  using SharedFlag = std::shared_ptr<std::atomic<bool>>;
+  Retries(std::chrono::seconds longest, SharedFlag waited) : longest_(longest), waited_for_quorum_(std::move(waited)) {}
+
   template <class Call>
   auto Repeat(const Call& call, bool of_key) -> decltype(call()) {
     if (const auto error = gave_up()) return Fail(error->code, "not tried after another error: " + error->message);
@@ -57,9 +59,9 @@ class Retries {
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
       const bool late = std::chrono::steady_clock::now() + wait > last;
-      if (of_key && NamesMissingQuorum(result.error().message)) {
-        if (late) waited_for_quorum_ = true;
-        if (waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
+      if (of_key && NamesShortfall(result.error().message)) {
+        if (late) *waited_for_quorum_ = true;
+        if (*waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
       } else if (late) {
         GiveUp(result.error());
       }
@@ -76,7 +78,7 @@ class Retries {
   std::chrono::seconds longest_;
   mutable std::mutex mutex_;
   std::optional<Error> gave_up_;
-  std::atomic<bool> waited_for_quorum_ = false;
+  SharedFlag waited_for_quorum_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace dynamo::ctl
