@@ -182,7 +182,9 @@ Async<> BackupCreation::AwaitHints() {
     if (shard.Now() >= give_up) break;
     progress_->error = "hints for nodes that were down are being delivered";
   }
-  AddGap(progress_.get(), "hints were not delivered for five minutes: writes of nodes that were down may be missing");
+  AddGap(progress_.get(),
+         "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut off may "
+         "be missing");
 }
 
 std::set<NodeId> BackupCreation::OwnersWithHints() const {
@@ -198,7 +200,9 @@ Async<bool> BackupCreation::AreHintsDelivered() {
 }
 
 bool BackupCreation::HasDelivered(const MemberReport& report) {
-  const auto is_up = [this](NodeId node) { return node_->shard->IsUp(node); };
+  const ShardContext& shard = *node_->shard;
+  // WriteTree trusts no owner that lacks hints.
+  const auto takes_hints = [&shard](NodeId node) { return shard.TakesWrites(node) && !shard.HasFullDisk(node); };
   if (report.answered) {
     std::set<NodeId> owners;
     for (const HintCount& count : report.hints) {
@@ -208,7 +212,7 @@ bool BackupCreation::HasDelivered(const MemberReport& report) {
     std::erase_if(before, [&owners](NodeId owner) { return !owners.contains(owner); });
   }
   const auto left = hints_.find(report.node);
-  return left == hints_.end() ? !is_up(report.node) : std::ranges::none_of(left->second, is_up);
+  return left == hints_.end() ? !shard.IsUp(report.node) : std::ranges::none_of(left->second, takes_hints);
 }
 
 // ---- Trees
@@ -288,6 +292,7 @@ size_t BackupCreation::TreesAtOnce() const {
 Async<> BackupCreation::WriteTree(Tree tree) {
   ShardContext& shard = *node_->shard;
   std::optional<peer::BackedUpTree> best;
+  bool best_is_outdated = false;
   std::set<NodeId> asked;
   while ((!best || !IsComplete(*best)) && !progress_->cancelled) {
     std::vector<Tree> now = TreesOf(tree.partition, tree.types);
@@ -311,7 +316,10 @@ Async<> BackupCreation::WriteTree(Tree tree) {
       written->set_compared(written->compared() - std::min(written->compared(), behind));
       if (behind > 0) co_await AreHintsDelivered();
       others_wrote_ |= owner != shard.self;
-      if (!best || IsBetter(*written, *best)) best = std::move(*written);
+      if (best && !IsBetter(*written, *best)) continue;
+      // With N below 3 no comparison is needed, but only if the writer has not missed writes itself.
+      best_is_outdated = lacking.contains(owner) && written->compared() == 0 && AreEnoughCompared(*written);
+      best = std::move(*written);
       continue;
     }
     tree.error = {written.error().code, fmt::format("node {}: {}", ToString(owner), written.error().message)};
@@ -321,6 +329,8 @@ Async<> BackupCreation::WriteTree(Tree tree) {
     // It may have another topology.
     if (shard.catch_up) static_cast<void>(co_await shard.catch_up());
   }
+  if (best_is_outdated)
+    gaps_["acknowledged writes may be missing, because their owner has not got its hints"].insert(tree.partition);
   if (best) co_return OnWritten(std::move(*best));
   if (asked.empty()) tree.error = {Errc::kUnavailable, "all are down"};
   failed_.push_back(std::move(tree));
@@ -328,10 +338,14 @@ Async<> BackupCreation::WriteTree(Tree tree) {
 
 NodeId BackupCreation::NextOwner(const Tree& tree, const std::set<NodeId>& asked) {
   ShardContext& shard = *node_->shard;
+  const std::set<NodeId> lacking = OwnersWithHints();
+  const auto rank = [&](NodeId owner) {
+    return std::pair(lacking.contains(owner) || shard.HasFullDisk(owner), writing_[owner]);
+  };
   NodeId next;
   for (const NodeId owner : shard.OwnersOf(tree.partition, tree.n_val)) {
     if (asked.contains(owner) || !shard.IsUp(owner)) continue;
-    if (!next || writing_[owner] < writing_[next]) next = owner;
+    if (!next || rank(owner) < rank(next)) next = owner;
   }
   return next;
 }

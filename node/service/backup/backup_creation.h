@@ -54,7 +54,8 @@ class BackupCreation {
   static Async<> Work(BackupCreation* self);
   Async<> WriteTree(Tree tree);
   size_t TreesAtOnce() const;
-  // Of those that are up and not in `asked`, the one that writes the fewest trees now. None: all were asked.
+  // Of those that are up and not in `asked`, the one that writes the fewest trees now. Owners that may have missed
+  // writes come last. None: all were asked.
   NodeId NextOwner(const Tree& tree, const std::set<NodeId>& asked);
   peer::BackupTree RequestFor(const Tree& tree) const;
   Async<Result<peer::BackedUpTree>> Ask(NodeId owner, peer::BackupTree request);
