@@ -302,6 +302,10 @@ void DescribeCopies(const Topology& topology, const std::vector<MemberReport>& r
   CopyShares shares;
   uint64_t bytes_per_second = 0;
   for (const MemberReport& report : reports) {
+    if (report.disk_full) {
+      operation->message += fmt::format("\nthe disk of {} is full; partitions that it has to copy wait for space",
+                                        MemberName(topology, report.node));
+    }
     // A member that does not know the change yet reports on an earlier one.
     if (!report.answered || report.change_since != topology.change_since) {
       operation->unanswered.push_back(MemberName(topology, report.node));

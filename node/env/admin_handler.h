@@ -99,6 +99,7 @@ struct MemberReport {
   uint64_t change_since = 0;
   CopyShares copies = {};  // Since the start of the process.
   uint64_t bytes_per_second = 0;
+  bool disk_full = false;  // As its last probe has said.
 };
 
 // A request for the admin API of one node, and the answer.

@@ -269,6 +269,7 @@ Async<MemberReport> NodeAdmin::OwnReport() {
     report.unowned = report.unowned && said->unowned ? std::optional(*report.unowned + *said->unowned) : std::nullopt;
   }
   report.hints = Hints();
+  report.disk_full = here.HasFullDisk(identity_.node);
   report.answered = true;
   co_return report;
 }
@@ -281,6 +282,7 @@ Async<MemberReport> NodeAdmin::AskReport(NodeId member) {
   Result<MemberReport> report = response ? ReportOf(*response) : Fail(response.error());
   if (!report) report = MemberReport{};
   report->node = member;
+  report->disk_full = report->answered && shard->context().HasFullDisk(member);
   co_return std::move(*report);
 }
 

@@ -327,6 +327,15 @@ TEST_F(MemberChangesTest, ProgressAddsUpTheCopiesOfAllMembers) {
   EXPECT_EQ(Get("join-4").to_move, 0u);
 }
 
+TEST_F(MemberChangesTest, ProgressNamesAFullDisk) {
+  admin_.nodes.push_back(Heard(4, "n4"));
+  Put("join-4", R"({"type":"join","nodeID":"n4"})");
+  admin_.reports = {{.node = NodeId{3}, .answered = true}, {.node = NodeId{4}, .answered = true, .disk_full = true}};
+  const std::string message = Get("join-4").message;
+  EXPECT_NE(message.find("the disk of n4 is full"), std::string::npos);
+  EXPECT_EQ(message.find("n3"), std::string::npos);
+}
+
 TEST_F(MemberChangesTest, TheAmountToCopyIsUnknownAtFirst) {
   admin_.nodes.push_back(Heard(4, "n4"));
   Put("join-4", R"({"type":"join","nodeID":"n4"})");
