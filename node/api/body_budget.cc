@@ -25,9 +25,14 @@ BodyBudget::BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::millisec
       wait_max_(wait_max),
       refused_(&metrics->counter("dynamo_requests_shed_total", "Number of requests rejected because of overload")) {}
 
-bool BodyBudget::TakeMore(size_t bytes) {
+bool BodyBudget::Fits(size_t bytes, size_t body_bytes) const {
+  const size_t limit = bytes_max_ + (body_bytes <= bytes_max_ / 32 ? bytes_max_ / 8 : 0);
+  return taken_ <= limit && bytes <= limit - taken_;
+}
+
+bool BodyBudget::TakeMore(size_t bytes, size_t body_bytes) {
   const std::lock_guard lock(mutex_);
-  if (bytes > bytes_max_ - taken_) return false;
+  if (!Fits(bytes, body_bytes)) return false;
   taken_ += bytes;
   return true;
 }
@@ -59,7 +64,7 @@ bool BodyBudget::Leave(Waiter* waiter) {
 }
 
 void BodyBudget::AdmitWaiting() {
-  while (!waiting_.empty() && waiting_.front()->bytes <= bytes_max_ - taken_) {
+  while (!waiting_.empty() && Fits(waiting_.front()->bytes, waiting_.front()->bytes)) {
     Waiter* next = waiting_.front();
     waiting_.pop_front();
     taken_ += next->bytes;
@@ -89,7 +94,7 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
 bool BodyReservation::Add(size_t bytes) {
   bytes_ += bytes;
   if (budget_ == nullptr || whole_ || bytes_ <= kFree) return true;
-  if (!budget_->TakeMore(bytes_ - taken_)) return Refuse();
+  if (!budget_->TakeMore(bytes_ - taken_, bytes_)) return Refuse();
   taken_ = bytes_;
   return true;
 }

@@ -13,7 +13,8 @@
 
 namespace dynamo {
 
-// Shared by all client APIs. Thread-safe.
+// Shared by all client APIs. Thread-safe. Bodies of up to a 32nd of the limit may take an eighth more, so that one
+// client that holds all of it does not make the ordinary requests of others fail.
 class BodyBudget {
  public:
   // `metrics` outlives this. `wait_max`: how long a request waits for memory before it is rejected.
@@ -25,7 +26,9 @@ class BodyBudget {
   friend class BodyReservation;
   struct Waiter;
 
-  bool TakeMore(size_t bytes);
+  // `body_bytes`: all of the body, with these.
+  bool Fits(size_t bytes, size_t body_bytes) const;
+  bool TakeMore(size_t bytes, size_t body_bytes);
   bool TakeForLarger();
   void Return(size_t bytes, bool larger);
   void Enter(Waiter* waiter);

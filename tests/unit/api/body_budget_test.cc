@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <boost/beast/http/parser.hpp>
+#include <deque>
 #include <string>
 #include <thread>
 #include <vector>
@@ -19,6 +20,19 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
+
+TEST(BodyBudget, ModestBodiesHaveAnEighthMore) {
+  constexpr size_t kModest = 1u << 20;
+  Metrics metrics;
+  BodyBudget budget(32 * kModest, &metrics);
+  BodyReservation all(&budget), large(&budget);
+  ASSERT_TRUE(all.Add(budget.bytes_max()));
+  EXPECT_FALSE(large.Add(kModest + 1));
+  std::deque<BodyReservation> modest;
+  for (int i = 0; i < 4; ++i) EXPECT_TRUE(modest.emplace_back(&budget).Add(kModest));
+  EXPECT_FALSE(modest.emplace_back(&budget).Add(kModest));
+  EXPECT_FALSE(large.Add(1));
+}
 
 TEST_F(SocketTest, LargeRequestsStayWithinTheMemoryBudget) {
   BodyBudget& budget = Budget(200'000);
