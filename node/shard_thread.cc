@@ -3,7 +3,10 @@
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
+
+#include "node/adapter/compaction_rest.h"
 
 namespace dynamo {
 namespace {
@@ -28,6 +31,9 @@ void ShardThread::Equip(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbS
   backups_ = std::make_unique<ThreadBackupStorages>(&scope_, &clock_, backups, EnvironmentVariable);
   loop_.AtEndOfWakeUp([this] { transport_->Flush(); });
   loop_.AtEndOfWakeUp([this] { storage_->Commit(); });
+  loop_.AtEndOfWakeUp([this, rest = CompactionRest()]() mutable {
+    std::this_thread::sleep_for(rest.Due(storage_->holds_writes(), clock_.thread_time()));
+  });
 }
 
 ShardEnv ShardThread::Env(Metrics* metrics, const Logger& log) {

@@ -41,6 +41,8 @@ class RocksdbStorage final : public Storage {
   // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.
   // Returns true if coroutines were resumed, which may queue more writes.
   bool Commit();
+  // Writes wait until flushes or compactions have caught up.
+  bool holds_writes() const { return waits_; }
 
  private:
   class Bulk;

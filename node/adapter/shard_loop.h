@@ -30,7 +30,7 @@ class ShardLoop {
   asio::io_context& io() { return io_; }
   Executor executor() { return io_.get_executor(); }
 
-  // Call it before Start. Hooks run in the order of registration and must not block.
+  // Call it before Start. Hooks run in the order of registration and hold up the shard while they do.
   void AtEndOfWakeUp(std::function<void()> hook) { hooks_.push_back(std::move(hook)); }
 
   // `name` is shown by top and gdb: at most 15 characters.
