@@ -147,6 +147,16 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   return found;
 }
 
+// A batch keeps its memory when it is cleared, and doubles it when it grows.
+constexpr size_t kBatchBytesKept = 4u << 20;
+
+size_t BytesInBatch(const WriteOps& ops) {
+  constexpr size_t kBytesBesideEach = 32;
+  size_t bytes = 0;
+  for (const WriteOp& op : ops) bytes += op.key.size() + op.value.size() + kBytesBesideEach;
+  return bytes;
+}
+
 rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandle* family, const WriteOp& op) {
   Bytes prefixed;
   const Bytes& key = StoredKey(op.family, op.key, &prefixed);
@@ -264,6 +274,9 @@ Status RocksdbStorage::Append(const WriteOps& ops) {
   if (waits_ && operations_.GetDataSize() > HeldBytesMax()) {
     return Fail(Errc::kOverloaded, "cannot write: the disk is too slow, too many writes are queued");
   }
+  // With room for the writes that join it.
+  if (const size_t bytes = BytesInBatch(ops); bytes > kBatchBytesKept && operations_.Count() == 0)
+    operations_ = rocksdb::WriteBatch(bytes + kBatchBytesKept);
   operations_.SetSavePoint();
   for (const WriteOp& op : ops) {
     const rocksdb::Status added = AppendOne(operations_, store_->family(op.family), op);
@@ -322,6 +335,7 @@ bool RocksdbStorage::WritePending() {
   rocksdb::Status status;
   if (operations_.Count() > 0) {
     if (!WriteOperations(&status)) return false;
+    if (operations_.GetDataSize() > kBatchBytesKept) operations_ = rocksdb::WriteBatch();
     operations_.Clear();
     store_->syncer().NoteWrite();
   }

@@ -198,8 +198,10 @@ Content KeyState::ToContent(WallMicros written_at) const {
     FieldsSummary all = others_;
     for (const auto& [name, field] : fields()) all.Add(name, field.value, field.written);
     content.value = EncodeSummary(all);
+  } else if (exists() && kind() == Kind::kString) {
+    content.value = value();
   } else if (exists()) {
-    content.value = kind() == Kind::kString ? value() : EncodeFields(fields(), value_.metadata.seen);
+    content.value = EncodeFields(fields(), value_.metadata.seen);
   }
   const KeyMetadata& own = value_.metadata;
   const bool plain = own.was_set && own.sums.empty() && expires_at() == 0 && latest() == written_at;

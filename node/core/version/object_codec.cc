@@ -9,6 +9,7 @@
 #include "node/core/redis/large_key.h"
 #include "node/core/version/content_codec.h"
 #include "node/core/version/object.h"
+#include "node/core/version/object_outline.h"
 
 namespace dynamo {
 namespace {
@@ -53,13 +54,25 @@ void WriteSibling(const Sibling& sibling, ByteWriter& out) {
   if (kind != kPlainTombstone) WriteContent(sibling.content, out);
 }
 
-Sibling ReadSibling(const SiblingView& view) {
+Content ReadContentWithoutValue(ByteReader& in, std::string_view encoded) {
+  in.String();
+  Bytes content;
+  ByteWriter(&content).String("");
+  content.append(encoded.substr(encoded.size() - in.remaining()));
+  ByteReader rest(content);
+  return ReadContent(rest);
+}
+
+enum class SiblingValues : uint8_t { kCopied, kLeftOut };
+
+Sibling ReadSibling(const SiblingView& view, SiblingValues values) {
   ByteReader in(view.rest);
   Sibling sibling;
   sibling.dot = view.dot;
   sibling.tombstone = in.U8() != kValueSibling;
   sibling.last_modified_us = in.Varint();
-  if (!view.tombstone || view.remains) sibling.content = ReadContent(in);
+  if (view.tombstone && !view.remains) return sibling;
+  sibling.content = values == SiblingValues::kCopied ? ReadContent(in) : ReadContentWithoutValue(in, view.rest);
   return sibling;
 }
 
@@ -131,12 +144,13 @@ Result<ObjectView> View(std::string_view encoded) {
   return view;
 }
 
+template <SiblingValues kValues = SiblingValues::kCopied>
 Object Materialize(ObjectView view) {
   Object object;
   object.vclock = std::move(view.header.vclock);
   object.timestamp = view.header.timestamp;
   object.siblings.reserve(view.siblings.size());
-  for (const SiblingView& sibling : view.siblings) object.siblings.push_back(ReadSibling(sibling));
+  for (const SiblingView& sibling : view.siblings) object.siblings.push_back(ReadSibling(sibling, kValues));
   return object;
 }
 
@@ -179,7 +193,11 @@ Bytes EncodeObject(const Object& object) {
   return out;
 }
 
-Result<Object> DecodeObject(std::string_view encoded) { return View(encoded).map(Materialize); }
+Result<Object> DecodeObject(std::string_view encoded) { return View(encoded).map(Materialize<>); }
+
+Result<Object> DecodeWithoutValues(std::string_view encoded) {
+  return View(encoded).map(Materialize<SiblingValues::kLeftOut>);
+}
 
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded) {
   if (IsData(encoded)) {

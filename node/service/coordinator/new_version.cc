@@ -186,9 +186,15 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   change.floor = replica.actors().FloorOf(key.partition);
   change.tombstone_has_content = true;
   Object after = replica.WithoutCut(key, ApplyWrite(before, ContextOf(before), std::move(change)));
-  if (!value.is_part()) return VersionOf(parts, key, actor, state.has_records, std::move(after));
-  return PatchedVersionOf(parts, key, actor, before, redis::ChangesBetween(state.fields->fields, value.fields()),
-                          std::move(after));
+  if (value.is_part()) {
+    return PatchedVersionOf(parts, key, actor, before, redis::ChangesBetween(state.fields->fields, value.fields()),
+                            std::move(after));
+  }
+  // The value can be long. The write needs it only as it is encoded.
+  std::exchange(value, redis::KeyState({}, now));
+  auto version = VersionOf(parts, key, actor, state.has_records, std::move(after));
+  std::get<Object>(version->state).siblings.clear();
+  return version;
 }
 
 }  // namespace

@@ -27,7 +27,8 @@ struct NewVersion {
   CachedState replica;       // This node's own replica after them.
   SharedBytes stored;        // See Replica::NewState, also for the next one.
   std::optional<WriteOps> records;
-  // Of a set, all elements only if the plan asks for the whole value.
+  // Of a set, all elements only if the plan asks for the whole value. After commands it has no siblings, unless
+  // `message` is a patch.
   std::variant<Object, DataState> state;
 };
 

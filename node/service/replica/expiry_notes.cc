@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/version/object.h"
@@ -44,7 +45,7 @@ struct StoredKey {
 // nullopt: no Redis key.
 std::optional<StoredKey> StoredKeyOf(const PlacedKey& key, std::string_view object, WallMicros now) {
   if (!redis::IsRedisKey(key.key)) return std::nullopt;
-  const Result<Object> decoded = redis::DecodeStored(object);
+  const Result<Object> decoded = redis::DecodeOutline(object);
   if (!decoded) return std::nullopt;
   return StoredKey{redis::IsHead(object) ? redis::KeyState(*decoded, /*some=*/{}, now) : redis::KeyState(*decoded, now),
                    decoded->siblings.size() > 1 && !decoded->deleted()};

@@ -753,7 +753,8 @@ Async<Status> Replica::CutLocked(KeyPtr key, VersionVector entries) {
 
 Object Replica::WithoutCut(const PlacedKey& key, Object object) const {
   const VersionVector* cut = cuts_.Of(key.position, shard_->Now());
-  return cut == nullptr ? object : dynamo::PruneVector(std::move(object), *cut);
+  if (cut == nullptr) return object;
+  return dynamo::PruneVector(std::move(object), *cut);
 }
 
 // ---- The coordinator's critical section

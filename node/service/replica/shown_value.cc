@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/version/allow_mult.h"
@@ -22,7 +23,7 @@ bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
 }
 
 bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
-  Result<Object> object = redis::DecodeStored(stored);
+  Result<Object> object = redis::DecodeOutline(stored);
   if (!object) return HasValue(stored);
   if (!redis::IsRedisKey(key)) return !AsShown(shard, key, std::move(*object)).deleted();
   const WallMicros now = shard.TrueTime();
