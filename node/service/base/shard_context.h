@@ -14,6 +14,7 @@
 #include "node/env/long_steps.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
+#include "node/service/base/pause_watch.h"
 #include "node/service/base/placed_key.h"
 #include "node/service/base/service_config.h"
 #include "node/service/base/service_metrics.h"
@@ -28,12 +29,14 @@ class ShardContext {
       : env(std::move(env)),
         config(config),
         metrics(metrics),
-        admission(this->env, config->background_gives_way, config->background_bytes_per_second_min) {}
+        admission(this->env, config->background_gives_way, config->background_bytes_per_second_min),
+        pauses(this->env.scope, this->env.clock) {}
 
   const ShardEnv env;
   const ServiceConfig* const config;
   ServiceMetrics* const metrics;
   AdmissionController admission;
+  PauseWatch pauses;
   LongSteps long_steps;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.

@@ -755,12 +755,17 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.
   if (!redis::ReplacesAll(run->commands)) {
-    const uint32_t r = ReadQuorumOfCommands(*parts_.shard, *plan.key, plan.quorum.w, properties);
+    ShardContext& shard = *parts_.shard;
+    // Until another owner has heard that this node goes on, it runs the key's commands, too.
+    const TimePoint now = shard.Now(), heard = shard.pauses.LastEnd(now) + PauseWatch::kUntilHeard;
+    if (now < heard) co_await SleepUntil(*shard.env.scope, *shard.env.clock, std::min(heard, plan.deadline));
+    run->compared_at = now;
+    const uint32_t r = ReadQuorumOfCommands(shard, *plan.key, plan.quorum.w, properties);
     properties.r = QuorumValue::Number(r);
     const std::optional<CachedState> own = parts_.replica->Known(*plan.key);
     const Result<CaughtUp> merged = co_await CatchUp(plan.key, properties, plan.deadline, &run->room);
     // R was computed for another number of owners.
-    if (!merged && parts_.shard->ListOf(*plan.key).owners.size() != plan.quorum.n) co_return std::nullopt;
+    if (!merged && shard.ListOf(*plan.key).owners.size() != plan.quorum.n) co_return std::nullopt;
     // Nothing was written, and another owner may reach more replicas.
     // Another owner may also have the head of a damaged key, which is enough to delete it.
     if (!merged && (merged.error().code == Errc::kQuorumUnmet || merged.error().code == Errc::kCorrupt))

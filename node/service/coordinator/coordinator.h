@@ -96,7 +96,7 @@ class Coordinator {
                          TimePoint deadline) const;
   Result<WritePlan> Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
                          TimePoint deadline) const;
-  // nullopt: the owners have changed, and nothing was written.
+  // nullopt: nothing was written, since the owners have changed, or this node was paused after a read.
   Async<std::optional<Result<PutReply>>> Run(WritePlan plan, BucketProperties properties, PutRequest* request);
   Async<std::optional<Status>> Run(WritePlan plan, BucketProperties properties, DeleteRequest* request);
   Async<std::optional<Result<UpdateReply>>> Run(WritePlan plan, BucketProperties properties, UpdateRequest* request);

@@ -36,6 +36,14 @@ bool LacksSpace(ShardContext& shard, const WritePlan& plan, const WriteOps& ops)
   return OutOfReach(PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, without).plan, plan.quorum).has_value();
 }
 
+// Another owner may then have run commands of the key since this node has compared its state.
+bool WasPausedSinceRead(ShardContext& shard, const WritePlan& plan) {
+  const auto* run = std::get_if<CommandsWrite>(&plan.value);
+  if (run == nullptr) return false;
+  const std::optional<TimePoint> compared_at = (*run)->compared_at;
+  return compared_at && *compared_at < shard.pauses.LastEnd(shard.Now());
+}
+
 }  // namespace
 
 PutOperation::PutOperation(DataPath parts, WritePlan plan)
@@ -71,6 +79,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
     if (!turn) co_return op->Refuse(std::move(turn.error()));
   }
   if (Status begun = op->Begin(*before); !begun) co_return op->Refuse(std::move(begun.error()));
+  const bool had_value = std::exchange(*before, {}).replica_has_value;
   if (Status whole = co_await op->SendWholeIfNeeded(); !whole) co_return op->Refuse(std::move(whole.error()));
   if (op->plan_.of_commands()) op->write_.PreferOwners();
   // A fallback would need all fields for each change.
@@ -86,7 +95,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   const auto written =
       co_await replica->WriteLocked(key, LocalWriteOf(op->roles_),
                                     {version.message, std::move(version.replica_ops), std::move(version.replica),
-                                     before->replica_has_value, std::move(version.stored), std::move(version.records)});
+                                     had_value, std::move(version.stored), std::move(version.records)});
   op->failed_here_ = !written;
   if (!written && written.error().code == Errc::kReadOnly) op->no_space_ = written.error();
   guard->Release();
@@ -123,6 +132,10 @@ Status PutOperation::Begin(const StateBefore& before) {
   if (!MayCoordinate(roles_, plan_.needs_owner()) || list.owners.size() != plan_.quorum.n) {
     unbegun_ = true;
     return Fail(Errc::kUnavailable, "this node can no longer coordinate requests for the key");
+  }
+  if (WasPausedSinceRead(shard, plan_)) {
+    unbegun_ = true;
+    return Fail(Errc::kUnavailable, "this node was paused after it has read the key");
   }
   // Rejects a write whose quorum cannot be reached, before it has any effect.
   if (const auto shortfall = OutOfReach(roles_.plan, plan_.quorum)) {

@@ -25,8 +25,8 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
     // kUnavailable, kTooManySiblings, kTooLarge, kReadOnly, kOverloaded: nothing was changed anywhere.
     Result<std::shared_ptr<const NewVersion>> written;
     Participants participants;
-    // The plan, if it was not carried out because this node may no longer coordinate the write, or because the number
-    // of owners has changed. Nothing was changed; the caller plans again.
+    // The plan, if it was not carried out: this node may no longer coordinate the write, the number of owners has
+    // changed, or this node was paused after it has read for commands. Nothing was changed; the caller plans again.
     std::optional<WritePlan> unbegun;
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.

@@ -43,11 +43,12 @@ struct CommandsRun {
   std::vector<redis::Command> commands;
   int protocol = 2;
   redis::Rights denied = 0;
-  size_t reply_bytes_max = 0;  // As in CommandsRequest.
-  Hash128 on_w_nodes = {};     // The digest of a state that W nodes are known to have.
-  ValueRoom::Share room = {};  // For the key's value, until all replicas have answered.
-  size_t room_needed = 0;      // Not 0: the new value needs more room; nothing was written.
-  WallMicros read_at = 0;      // When the key was read.
+  size_t reply_bytes_max = 0;                 // As in CommandsRequest.
+  Hash128 on_w_nodes = {};                    // The digest of a state that W nodes are known to have.
+  std::optional<TimePoint> compared_at = {};  // When this node began to compare its state with that of others.
+  ValueRoom::Share room = {};                 // For the key's value, until all replicas have answered.
+  size_t room_needed = 0;                     // Not 0: the new value needs more room; nothing was written.
+  WallMicros read_at = 0;                     // When the key was read.
   redis::Results results = {};
   size_t withheld_bytes = 0;  // As in CommandsReply.
   bool unchanged = false;     // They have run, and there is nothing to write.
