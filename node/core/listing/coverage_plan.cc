@@ -20,13 +20,15 @@ CoveragePlan CoverageRound::Next(const OwnersOf& owners) {
   return uncovered_ == 0 ? plan : CoveragePlan();
 }
 
-bool CoverageRound::LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full) const {
+bool CoverageRound::LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full,
+                                  bool may_hint) const {
   for (PartitionId partition = 0; partition < covered_.size(); ++partition) {
     std::vector<NodeId> rest = owners(partition);
     const size_t silent = std::erase_if(rest, [&](NodeId node) {
       return (!is_up(node) || failed_.contains(node)) && !answered_.contains({node, partition});
     });
-    if (silent > 0 && (silent >= rest.size() || std::ranges::all_of(rest, is_full))) return true;
+    if (silent > 0 && silent >= rest.size()) return true;
+    if ((silent > 0 || may_hint) && std::ranges::all_of(rest, is_full)) return true;
   }
   return false;
 }

@@ -31,9 +31,9 @@ class CoverageRound {
   size_t uncovered() const { return uncovered_; }
   // Whether half of the owners of some partition, or more, are down or have failed before they answered; or one is, and
   // the others have full disks, and so miss writes. A refusal does not count: the node goes by another topology.
-  // `owners`: all of a partition.
+  // `owners`: all of a partition. `may_hint`: some node has space, so that writes go on also if all owners are full.
   using OfNode = std::function<bool(NodeId)>;
-  bool LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full) const;
+  bool LacksMajority(const OwnersOf& owners, const OfNode& is_up, const OfNode& is_full, bool may_hint) const;
 
   // `refused`: ascending. The node has answered for the others of `asked`.
   void OnAnswer(NodeId node, const std::vector<PartitionId>& asked, const std::vector<PartitionId>& refused);

@@ -8,10 +8,8 @@ namespace {
 
 constexpr Duration kWindow{100'000};
 constexpr Duration kIdleAfter{1'000'000};  // Without client requests for this long, background work is not limited.
-// Below the deadline of peers that wait for an answer.
-constexpr Duration kLongestWait{2'000'000};
-constexpr Duration kWorthWaiting{1'000};  // Shorter waits are skipped and accumulate.
-constexpr Duration kSavedUp{10'000};      // Unused grants of this time remain available.
+constexpr Duration kWorthWaiting{1'000};   // Shorter waits are skipped and accumulate.
+constexpr Duration kSavedUp{10'000};       // Unused grants of this time remain available.
 
 double Seconds(Duration duration) { return static_cast<double>(duration.count()) / 1e6; }
 
@@ -66,14 +64,14 @@ void AdmissionController::BeginWindow(TimePoint now, uint64_t rate) {
   spent_before_ = spent_;
 }
 
-Async<> AdmissionController::Spend(uint64_t bytes, Urgency urgency) {
+Async<> AdmissionController::Spend(uint64_t bytes, Urgency urgency, Duration longest) {
   bytes_.Add(bytes);
   TimePoint now = clock_->Now();
   Advance(now);
   spent_ += static_cast<double>(bytes);
   const double mine = spent_;
   if (urgency == Urgency::kAwaited) awaited_ = mine;
-  const TimePoint latest = now + kLongestWait;
+  const TimePoint latest = now + longest;
   while (!IsIdle(now) && granted_ < mine && now < latest) {
     const TimePoint due = WhenGranted(mine);
     if (due - now < kWorthWaiting) co_return;

@@ -30,8 +30,10 @@ class AdmissionController {
 
   // Reports the latency of a coordinated client request.
   void OnForeground(Duration latency);
-  // Call after reading or sending `bytes`: waits until the rate allows more.
-  Async<> Spend(uint64_t bytes, Urgency urgency = Urgency::kScheduled);
+  // Below the deadline of peers that wait for an answer.
+  static constexpr Duration kLongestWait{2'000'000};
+  // Call after reading or sending `bytes`: waits until the rate allows more, but not beyond `longest`.
+  Async<> Spend(uint64_t bytes, Urgency urgency = Urgency::kScheduled, Duration longest = kLongestWait);
 
  private:
   bool IsIdle(TimePoint now) const;

@@ -156,9 +156,10 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   }
   NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
   const uint32_t n = shard.NOf(type);
+  const auto is_full = [&](NodeId node) { return shard.HasFullDisk(node); };
+  const bool may_hint = !std::ranges::all_of(shard.topology().MemberIds(), is_full);
   page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard.OwnersOf(partition, n); },
-                                                  [&](NodeId node) { return shard.IsUp(node); },
-                                                  [&](NodeId node) { return shard.HasFullDisk(node); });
+                                                  [&](NodeId node) { return shard.IsUp(node); }, is_full, may_hint);
   co_return page;
 }
 

@@ -18,8 +18,8 @@ constexpr size_t kNamesPageBytes = 64u << 10;
 // Of buckets. Each takes a read of its own, unless it is small.
 constexpr Duration kReadingMax{20'000};
 constexpr size_t kReadsPerPage = 32;
-// Of the objects that are read for a page of keys. The first ones tell how large they are.
-constexpr size_t kLookedAtBytesMax = 8u << 20, kLookedAtFirst = 8;
+// Of the objects that are read for a page of keys.
+constexpr size_t kLookedAtBytesMax = 8u << 20;
 // Listings that read objects at the same time. Any object may be as large as the limit of values.
 constexpr size_t kLookingAtOnce = 2;
 // How often a page is read if the topology changes meanwhile.
@@ -32,6 +32,11 @@ Bytes BucketOf(std::string_view entry) {
   ByteReader in(entry);
   in.String();
   return Bytes(entry.substr(0, entry.size() - in.remaining()));
+}
+
+// The node that has asked waits for half of a request's time. A page of keys gives way twice within it.
+Async<> GiveWay(ShardContext& shard, size_t bytes) {
+  return shard.admission.Spend(bytes, Urgency::kScheduled, shard.config->request_timeout / 10);
 }
 
 }  // namespace
@@ -151,7 +156,7 @@ Async<Result<std::vector<KeyValue>>> NamesServer::Scan(Bytes begin, Bytes end, s
   const ShardEnv& env = parts_.shard->env;
   auto entries =
       co_await env.storage->Scan(ColumnFamily::kNames, std::move(begin), std::move(end), max_names, kNamesPageBytes);
-  if (entries && gives_way) co_await parts_.shard->admission.Spend(BytesOf(*entries));
+  if (entries && gives_way) co_await GiveWay(*parts_.shard, BytesOf(*entries));
   co_return entries;
 }
 
@@ -175,13 +180,14 @@ Async<Result<NamesPage>> NamesServer::ReadKeys(std::shared_ptr<const Asked> aske
   co_return co_await WithoutHidden(in, std::move(page), !get.after().empty());
 }
 
-// Ends the page early if its objects are large.
+// Ends the page early if its objects are large. Each read takes as many as all before it, which tell how large they
+// are.
 Async<Result<NamesPage>> NamesServer::WithoutHidden(ObjectKey bucket, NamesPage page, bool gives_way) {
   NamesPage shown{{}, std::move(page.through)};
   const std::span<const Bytes> names = page.names;
   size_t done = 0, bytes = 0;
   while (done < names.size() && bytes < kLookedAtBytesMax) {
-    const auto next = names.subspan(done, std::min(names.size() - done, std::max(done, kLookedAtFirst)));
+    const auto next = names.subspan(done, std::min(names.size() - done, std::max<size_t>(done, 1)));
     const Result<size_t> read = co_await AddShown(bucket, next, &shown.names);
     if (!read) co_return Fail(read.error());
     done += next.size();
@@ -189,7 +195,7 @@ Async<Result<NamesPage>> NamesServer::WithoutHidden(ObjectKey bucket, NamesPage 
   }
   if (done < names.size()) shown.through = names[done - 1];
   std::ranges::sort(shown.names);
-  if (gives_way) co_await parts_.shard->admission.Spend(bytes);
+  if (gives_way) co_await GiveWay(*parts_.shard, bytes);
   co_return shown;
 }
 

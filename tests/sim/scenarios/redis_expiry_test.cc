@@ -226,6 +226,26 @@ TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
   EXPECT_EQ(ListedInRedis(&cluster).size(), kListed);
 }
 
+TEST(Redis, APageReadsOneValueThatFillsItAndIsOnTimeBesideClients) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  RedisCluster cluster(config);
+  for (const char* key : {"a", "b", "c"}) cluster.Do(0, key, {{"set", "", std::string(9u << 20, 'v')}});
+  cluster.RunFor(std::chrono::seconds(5));
+  ListRequest request{"redis", redis::BucketOf(0), "", std::nullopt};
+  for (int pages = 0; pages < 3; ++pages) {
+    const TimePoint began = cluster.client_clock().Now();
+    const auto listed = cluster.Begin(cluster.List(0, request, std::chrono::seconds(10)));
+    while (!listed->has_value()) {
+      for (size_t node = 0; node < config.nodes; ++node) cluster.Do(node, "none", {{"get", ""}});
+    }
+    EXPECT_LT(cluster.client_clock().Now() - began, config.service.request_timeout / 4);
+    const NamePage page = Must(listed->value());
+    EXPECT_EQ(page.names.size(), 1u);
+    request.after = page.through;
+  }
+}
+
 // Three nodes with keys that expire one after the other, so that each has its note at another time.
 class ExpiringKeys : public RedisCluster {
  public:

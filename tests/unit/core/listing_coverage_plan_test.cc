@@ -36,19 +36,22 @@ TEST(CoverageRound, OneAnswerIsEnoughIfNoOtherOwnerCanBeAsked) {
   EXPECT_EQ(round.uncovered(), 0u);
 }
 
-TEST(CoverageRound, LacksAMajorityOnlyByOwnersThatAreDownOrHaveFailed) {
+TEST(CoverageRound, LacksAMajorityOnlyByOwnersThatAreDownFullOrHaveFailed) {
   const auto owners = [](PartitionId partition) { return partition == 0 ? std::vector{kA, kB, kC} : std::vector{kA}; };
   const auto all = [](NodeId) { return true; };
   const auto none = [](NodeId) { return false; };
   CoverageRound round(2);
   round.OnAnswer(kA, {0, 1}, {});
   round.OnAnswer(kB, {0}, {0});
-  EXPECT_FALSE(round.LacksMajority(owners, all, /*is_full=*/all));
+  EXPECT_FALSE(round.LacksMajority(owners, all, /*is_full=*/all, /*may_hint=*/false));
+  EXPECT_TRUE(round.LacksMajority(owners, all, /*is_full=*/all, /*may_hint=*/true));
   round.OnFailure(kC);
-  EXPECT_FALSE(round.LacksMajority(owners, all, none));
-  EXPECT_TRUE(round.LacksMajority(owners, all, /*is_full=*/all));
-  EXPECT_FALSE(round.LacksMajority(owners, [](NodeId node) { return node != kA; }, none)) << "it has answered";
-  EXPECT_TRUE(round.LacksMajority(owners, [](NodeId node) { return node != kB; }, none));
+  EXPECT_FALSE(round.LacksMajority(owners, all, none, /*may_hint=*/true));
+  EXPECT_TRUE(round.LacksMajority(owners, all, /*is_full=*/all, /*may_hint=*/false));
+  EXPECT_FALSE(round.LacksMajority(
+      owners, [](NodeId node) { return node != kA; }, none, /*may_hint=*/true))
+      << "it has answered";
+  EXPECT_TRUE(round.LacksMajority(owners, [](NodeId node) { return node != kB; }, none, /*may_hint=*/true));
 }
 
 TEST(CoverageRound, CountsPartitionsWithoutAnOwnerToAsk) {
