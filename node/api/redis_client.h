@@ -88,7 +88,9 @@ struct RedisClient {
   // The error of a WATCH. Some libraries ignore it, so EXEC must not run without the guard.
   std::optional<redis::Reply> failed_watch;
   uint32_t copies = 0;  // Of the last write.
-  bool ended = false;   // No further command is answered.
+  // A listing of this client had no majority, as in NamePage, and no INFO has told it yet.
+  bool listed_in_part = false;
+  bool ended = false;  // No further command is answered.
 };
 
 }  // namespace dynamo

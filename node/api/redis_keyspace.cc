@@ -62,15 +62,15 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
 }
 
 Async<std::vector<Result<CommandsReply>>> RedisKeyspace::RunOnSome(int database, std::span<const std::string> names,
-                                                                   const redis::Command& command) const {
+                                                                   const std::vector<redis::Command>& commands) const {
   std::vector<Async<Result<CommandsReply>>> calls;
   for (const std::string& name : names.first(std::min(names.size(), kCommandsAtOnce)))
-    calls.push_back(Run({database, name}, {command}));
+    calls.push_back(Run({database, name}, commands));
   return AwaitAll(env_->scope, std::move(calls));
 }
 
 Async<Status> RedisKeyspace::Clear(int database) const {
-  const redis::Command del{"del", ""};
+  const std::vector<redis::Command> del{{"del", ""}};
   uint64_t cursor = 0;
   bool no_majority = false;
   Status of_keys;
@@ -95,14 +95,15 @@ Async<Status> RedisKeyspace::Clear(int database) const {
       co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
   if (properties && Resolve({}, properties->r, properties->n_val) <= 1) co_return Status{};
   co_return Fail(Errc::kQuorumUnmet,
-                 "no majority of the owners of some keys has answered, so the listing may lack keys");
+                 "most owners of some keys have not answered or have full disks, so the listing may lack keys");
 }
 
-Async<Result<std::vector<redis::Reply>>> RedisKeyspace::RunOnEach(int database, std::vector<std::string> names,
-                                                                  redis::Command command) const {
+Async<Result<std::vector<redis::Reply>>> RedisKeyspace::TypesOf(int database, std::vector<std::string> names) const {
+  // The second command gives the step the quorum of a write.
+  const std::vector<redis::Command> type{{"type", ""}, {std::string(redis::kMarkCommand), ""}};
   std::vector<redis::Reply> replies;
   for (size_t begin = 0; begin < names.size(); begin += kCommandsAtOnce) {
-    for (auto& done : co_await RunOnSome(database, std::span(names).subspan(begin), command)) {
+    for (auto& done : co_await RunOnSome(database, std::span(names).subspan(begin), type)) {
       if (!done) co_return Fail(done.error());
       replies.push_back(std::move(done->replies.front()));
     }

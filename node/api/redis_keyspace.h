@@ -41,14 +41,13 @@ class RedisKeyspace {
   Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
   // kQuorumUnmet: some keys have too few owners, or the listing may have missed some; all others are deleted.
   Async<Status> Clear(int database) const;
-  // The replies to one command on each of these keys. The replies must be short.
-  Async<Result<std::vector<redis::Reply>>> RunOnEach(int database, std::vector<std::string> names,
-                                                     redis::Command command) const;
+  // The replies to TYPE for keys that a listing has found. Also with R=1 they are of the last acknowledged write.
+  Async<Result<std::vector<redis::Reply>>> TypesOf(int database, std::vector<std::string> names) const;
 
  private:
   // On the first few of `names`, at the same time.
   Async<std::vector<Result<CommandsReply>>> RunOnSome(int database, std::span<const std::string> names,
-                                                      const redis::Command& command) const;
+                                                      const std::vector<redis::Command>& commands) const;
 
   const ApiEnv* env_;
 };

@@ -117,6 +117,20 @@ std::variant<ScanOptions, Reply> OptionsOfScan(const redis::Command& command) {
   return options;
 }
 
+Async<Result<RedisKeyspace::Names>> NamesFrom(RedisClient* client, uint64_t cursor) {
+  auto page = co_await client->keys.NamesFrom(client->database, cursor);
+  if (page && page->no_majority) client->listed_in_part = true;
+  co_return page;
+}
+
+// Clients that give up send the command again. One that has only closed its sending side gets the reply to a short one.
+bool IsAbandoned(const RedisClient& client, TimePoint began) {
+  constexpr std::chrono::seconds kWithoutClient{5};
+  return client.env->clock->Now() - began > kWithoutClient && client.peer.has_gone && client.peer.has_gone();
+}
+
+Reply Abandoned() { return Reply::Error("ERR the listing has ended, since the client has closed the connection"); }
+
 // Matching takes the product of both lengths.
 Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t cursor, std::string pattern) {
   const size_t most = 2 * client->env->limits.key_bytes_max;
@@ -124,7 +138,7 @@ Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t 
     co_return Fail(Errc::kInvalidArgument,
                    fmt::format("a pattern has {} bytes; the limit is {}", pattern.size(), most));
   }
-  auto page = co_await client->keys.NamesFrom(client->database, cursor);
+  auto page = co_await NamesFrom(client, cursor);
   if (!page) co_return page;
   constexpr int64_t kStepsAtOnce = 10'000'000;
   int64_t turn_ends = kStepsAtOnce;
@@ -209,7 +223,7 @@ Async<Reply> Scan(RedisClient* client, redis::Command command) {
   const auto page = co_await NamesMatching(client, static_cast<uint64_t>(*cursor), pattern);
   if (!page) co_return RedisErrorOfRead(page.error());
   Result<std::vector<Reply>> types;
-  if (type) types = co_await client->keys.RunOnEach(client->database, page->names, {"type", ""});
+  if (type) types = co_await client->keys.TypesOf(client->database, page->names);
   if (!types) co_return RedisErrorOfRead(types.error());
   Reply names = Reply::Array();
   for (size_t i = 0; i < page->names.size(); ++i) {
@@ -221,8 +235,10 @@ Async<Reply> Scan(RedisClient* client, redis::Command command) {
 Async<Reply> Keys(RedisClient* client, redis::Command command) {
   Reply names = Reply::Array();
   RedisReplyBudget so_far(client->env->limits.answers);
+  const TimePoint began = client->env->clock->Now();
   uint64_t cursor = 0;
   do {
+    if (IsAbandoned(*client, began)) co_return Abandoned();
     const auto page = co_await NamesMatching(client, cursor, command[1]);
     if (!page) co_return RedisErrorOfRead(page.error());
     for (const std::string& name : page->names) names.AddBulk(name);
@@ -233,9 +249,11 @@ Async<Reply> Keys(RedisClient* client, redis::Command command) {
 }
 
 Async<Reply> DbSize(RedisClient* client) {
+  const TimePoint began = client->env->clock->Now();
   uint64_t cursor = 0, count = 0;
   do {
-    const auto page = co_await client->keys.NamesFrom(client->database, cursor);
+    if (IsAbandoned(*client, began)) co_return Abandoned();
+    const auto page = co_await NamesFrom(client, cursor);
     if (!page) co_return RedisErrorOfRead(page.error());
     count += page->names.size();
     cursor = page->next;
@@ -247,7 +265,7 @@ Async<Reply> DbSize(RedisClient* client) {
 Async<Reply> RandomKey(RedisClient* client) {
   uint64_t cursor = client->env->random->rng().Next() >> 16;
   for (int ends = 0; ends < 2; ends += cursor == 0 ? 1 : 0) {
-    const auto page = co_await client->keys.NamesFrom(client->database, cursor);
+    const auto page = co_await NamesFrom(client, cursor);
     if (!page) co_return RedisErrorOfRead(page.error());
     if (!page->names.empty()) co_return Reply::Bulk(page->names.front());
     cursor = page->next;

@@ -146,7 +146,8 @@ Async<std::string> LinesOfKeyspace(RedisClient* client) {
     lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
   }
   if (!counts) lines += "keyspace_count_failed:1\r\n";
-  if (client->shard->key_counts.no_majority()) lines += "keyspace_no_majority:1\r\n";
+  if (std::exchange(client->listed_in_part, false) || client->shard->key_counts.no_majority())
+    lines += "keyspace_no_majority:1\r\n";
   co_return lines;
 }
 

@@ -25,6 +25,8 @@ constexpr ptrdiff_t kValuesOfAStepMax = 8;
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // After so many other clients get their turn.
 constexpr size_t kEmptyCommandsAtATime = 10'000;
+// Of a reply. Short items of so many bytes take some milliseconds to write.
+constexpr size_t kItemBytesAtATime = 512u << 10;
 // Before a client is authenticated, as in Redis.
 constexpr RespReader::Limits kUnauthenticated{.words_max = 10, .word_bytes_max = 16u << 10};
 
@@ -58,6 +60,24 @@ size_t BytesOfRequest(const RedisRequest& request) {
   size_t bytes = sizeof(request) + kBytesForItsStep;
   for (const Bytes& word : request.words) bytes += sizeof(Bytes) + word.size();
   return bytes;
+}
+
+bool HasManyItems(redis::ReplyView reply) { return reply.has_items() && reply.text.size() > kItemBytesAtATime; }
+
+// As WriteResp. The reply and `out` outlive the call.
+Async<> WriteInTurns(Scope* scope, redis::ReplyView reply, int version, Bytes* out) {
+  redis::WriteRespHead(reply, version, out);
+  for (size_t turn_ends = out->size() + kItemBytesAtATime; reply.number > 0;) {
+    const redis::ReplyView item = reply.TakeItem();
+    if (HasManyItems(item)) {
+      co_await WriteInTurns(scope, item, version, out);
+    } else {
+      redis::WriteResp(item, version, out);
+    }
+    if (out->size() < turn_ends) continue;
+    co_await scope->Yield();
+    turn_ends = out->size() + kItemBytesAtATime;
+  }
 }
 
 }  // namespace
@@ -221,7 +241,12 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
   }
   for (RedisRequest& request : requests) {
     Count(request, began);
-    redis::WriteResp(std::exchange(*request.reply, {}).view(), client_.protocol, out);
+    const redis::Reply reply = std::exchange(*request.reply, {});
+    if (HasManyItems(reply.view())) {
+      co_await WriteInTurns(client_.env->scope, reply.view(), client_.protocol, out);
+    } else {
+      redis::WriteResp(reply.view(), client_.protocol, out);
+    }
   }
   // The room was also for what the replies were made of, such as sets and the text of a script. More replies than these
   // are sent before the next command runs.

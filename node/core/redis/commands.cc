@@ -126,6 +126,10 @@ Reply ArityError(std::string_view name) {
 }
 
 Reply UnknownCommand(std::string_view name) {
+  // Tools go on after exactly this text, by which they know a server that is no Redis Cluster.
+  for (const std::string_view of_cluster : {"asking", "cluster", "readonly", "readwrite"}) {
+    if (SameWord(name, of_cluster)) return Reply::Error("ERR This instance has cluster support disabled");
+  }
   constexpr size_t kShownMax = 128;
   return Reply::Error(
       fmt::format("ERR unknown command '{}': not supported here, see docs/redis.md", name.substr(0, kShownMax)));

@@ -84,7 +84,7 @@ std::optional<Reply> TakeReply(std::string_view* left, int depth) {
 
 }  // namespace
 
-void WriteResp(ReplyView reply, int version, Bytes* out) {
+void WriteRespHead(ReplyView reply, int version, Bytes* out) {
   const bool typed = version >= 3;
   switch (reply.kind) {
     case ReplyKind::kNull: return typed ? WriteLine('_', "", out) : WriteNumber('$', -1, out);
@@ -99,11 +99,15 @@ void WriteResp(ReplyView reply, int version, Bytes* out) {
       return typed ? WriteBulk(reply.text, out, '=') : WriteBulk(reply.text.substr(kVerbatimPrefixBytes), out);
     case ReplyKind::kBoolean:
       return typed ? WriteLine('#', reply.number != 0 ? "t" : "f", out) : WriteNumber(':', reply.number, out);
-    case ReplyKind::kArray: WriteNumber('*', reply.number, out); break;
-    case ReplyKind::kSet: WriteNumber(typed ? '~' : '*', reply.number, out); break;
-    case ReplyKind::kMap: WriteNumber(typed ? '%' : '*', typed ? reply.number / 2 : reply.number, out); break;
+    case ReplyKind::kArray: return WriteNumber('*', reply.number, out);
+    case ReplyKind::kSet: return WriteNumber(typed ? '~' : '*', reply.number, out);
+    case ReplyKind::kMap: return WriteNumber(typed ? '%' : '*', typed ? reply.number / 2 : reply.number, out);
   }
-  while (reply.number > 0) WriteResp(reply.TakeItem(), version, out);
+}
+
+void WriteResp(ReplyView reply, int version, Bytes* out) {
+  WriteRespHead(reply, version, out);
+  while (reply.has_items() && reply.number > 0) WriteResp(reply.TakeItem(), version, out);
 }
 
 std::optional<Reply> ReadResp(std::string_view written) {

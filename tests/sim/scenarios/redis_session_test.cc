@@ -122,6 +122,20 @@ TEST(RedisSessions, FlushAllDeletesEachKeyThatHasAQuorum) {
   EXPECT_GT(std::ranges::count(left, redis::Reply::Null()), 0);
 }
 
+TEST(RedisSessions, InfoTellsOnceOfAListingWithoutAMajorityAlsoAfterTheOwnersAreBack) {
+  constexpr Duration kLimit = std::chrono::seconds(30);
+  SessionCluster cluster(kNoBug, 5);
+  RedisConnection client(&cluster, 0, cluster.world().MakeRng("client"));
+  const auto ask = [&](redis::Command command) { return Must(cluster.Await(client.Send({command}, kLimit))).front(); };
+  cluster.Crash({1, 2});
+  cluster.RunFor(kLimit);
+  EXPECT_FALSE(ask({"scan", "0"}).is_error());
+  for (const size_t node : {1, 2}) cluster.node(node).Start();
+  cluster.RunFor(kLimit);
+  EXPECT_NE(ask({"info", "keyspace"}).text().find("keyspace_no_majority:1"), std::string::npos);
+  EXPECT_EQ(ask({"info", "keyspace"}).text().find("keyspace_no_majority"), std::string::npos);
+}
+
 TEST(RedisSessions, ATransactionEndsWithItsNode) {
   constexpr Duration kLimit = std::chrono::seconds(10);
   SessionCluster cluster;

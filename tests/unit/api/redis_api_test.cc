@@ -155,6 +155,12 @@ TEST_F(RedisApiTest, ShowsNoInternalCommands) {
   EXPECT_THAT(Ask(client, "watch.version k\r\n"), StartsWith("-ERR unknown command"));
 }
 
+TEST_F(RedisApiTest, RefusesTheCommandsOfRedisClusterAsOneRedisDoes) {
+  RawClient client(ServeRedisApi());
+  for (const char* command : {"READONLY\r\n", "readwrite\r\n", "ASKING\r\n", "CLUSTER INFO\r\n"})
+    EXPECT_EQ(Ask(client, command), "-ERR This instance has cluster support disabled\r\n");
+}
+
 TEST_F(RedisApiTest, RunsScriptsWithoutAKey) {
   RawClient client(ServeRedisApi());
   EXPECT_EQ(Ask(client, "EVAL \"return {#KEYS, ARGV[1]}\" 0 a\r\n"), "*2\r\n:0\r\n$1\r\na\r\n");

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -259,6 +260,54 @@ TEST_F(RedisSessionTest, CompilationsAndScriptsWithoutAKeyShareTheRestOfTheShard
 TEST_F(RedisSessionTest, AShortCompilationSaysNothingOfTheScriptsRuns) {
   Ask("SCRIPT LOAD \"return 0\"\r\nSCRIPT LOAD \"while true do end\"\r\n");
   EXPECT_TRUE(redis_.long_steps().MayBeLong({{std::string(redis::kScriptCommand), "key", "while true do end"}}));
+}
+
+// A hundred empty pages, each of which takes a second.
+struct SlowListing : ListingHandler {
+  explicit SlowListing(SteppedClock* stepped) : clock(stepped) {}
+  Async<Result<NamePage>> List(ListRequest /*request*/) override {
+    clock->now += std::chrono::seconds(1);
+    co_return NamePage{{}, ++pages < 100, ""};
+  }
+  SteppedClock* clock;
+  int pages = 0;
+};
+
+TEST_F(RedisSessionTest, ALongListingEndsOnceItsClientHasGone) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  SlowListing slow(&clock);
+  env_.listings = &slow;
+  session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, [] { return true; }});
+  for (const char* listing : {"KEYS *\r\n", "DBSIZE\r\n"}) {
+    slow.pages = 0;
+    EXPECT_THAT(Ask(listing), StartsWith("-ERR the listing has ended"));
+    EXPECT_EQ(slow.pages, 6);
+  }
+}
+
+TEST_F(RedisSessionTest, OthersGetTheirTurnWhileAReplyOfManyItemsIsWritten) {
+  constexpr int kItems = 400'000;
+  Ask("SADD s a\r\n");
+  // Each turn of the other client asks for the next one.
+  int turns = 0;
+  bool answered = false;
+  const std::function<void()> other = [&] {
+    ++turns;
+    if (!answered) asio::post(io_, other);
+  };
+  const auto turns_beside = [&](int items) {
+    turns = 0;
+    answered = false;
+    asio::post(io_, other);
+    EXPECT_THAT(Ask(fmt::format("MULTI\r\nSRANDMEMBER s -{}\r\nEXEC\r\n", items)),
+                EndsWith(fmt::format("*1\r\n*{}\r\n", items) + Repeated("$1\r\na\r\n", items)));
+    answered = true;
+    io_.poll();
+    return turns;
+  };
+  const int beside_few = turns_beside(2);
+  EXPECT_GE(turns_beside(kItems), beside_few + 4);
 }
 
 TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
