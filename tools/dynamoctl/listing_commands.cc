@@ -36,17 +36,15 @@ json::value NameToJson(const std::string& name) {
   return json::object{{"base64", Base64Encode(name)}};
 }
 
-void WarnOfPart(const Settings& settings, Progress* progress) {
-  progress->Clear();
-  *settings.err << "dynamoctl: " << kListedInPart << '\n';
+// What was found is printed all the same.
+Status StatusOfListing(bool perhaps_in_part) {
+  return perhaps_in_part ? Fail(Errc::kQuorumUnmet, kListedInPart) : Status();
 }
 
 Result<NameList> ListWithProgress(const Settings& settings, const std::string& type, const std::string& bucket) {
   ObjectClient client(settings.http);
   Progress progress(settings.terminal, bucket.empty() ? "buckets" : "keys");
-  auto names = ListNames(client, type, bucket, [&] { progress.Step(); });
-  if (names && names->perhaps_in_part()) WarnOfPart(settings, &progress);
-  return names;
+  return ListNames(client, type, bucket, [&] { progress.Step(); });
 }
 
 // The stored name of the bucket in the arguments. Tells of an ordinary bucket that its name hides.
@@ -78,7 +76,7 @@ Status PrintNames(const Settings& settings, const char* what, Result<NameList> n
   });
   if (!printed) return printed;
   if (settings.json()) out << "]}\n";
-  return {};
+  return StatusOfListing(names->perhaps_in_part());
 }
 
 Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
@@ -103,7 +101,12 @@ Status PrintBuckets(const Settings& settings, const ListingArguments& arguments)
                     [&](const std::string& bucket) { return redis::GivenBucketName(arguments.type, bucket); });
 }
 
-Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, const std::string& given_bucket) {
+struct KeyCount {
+  uint64_t keys = 0;
+  bool perhaps_in_part = false;
+};
+
+Result<KeyCount> CountKeys(const Settings& settings, const std::string& type, const std::string& given_bucket) {
   const bool of_database = redis::DatabaseNamed(type, given_bucket).has_value();
   ObjectClient client(settings.http);
   Progress progress(settings.terminal, "keys");
@@ -113,8 +116,7 @@ Result<uint64_t> CountKeys(const Settings& settings, const std::string& type, co
     progress.Step();
   });
   if (!listed) return Fail(listed.error());
-  if (*listed == ObjectClient::Listed::kPerhapsInPart) WarnOfPart(settings, &progress);
-  return count;
+  return KeyCount{count, *listed == ObjectClient::Listed::kPerhapsInPart};
 }
 
 Status PrintCount(const Settings& settings, const ListingArguments& arguments) {
@@ -122,8 +124,8 @@ Status PrintCount(const Settings& settings, const ListingArguments& arguments) {
   if (!bucket) return Fail(bucket.error());
   const auto count = CountKeys(settings, arguments.type, arguments.bucket);
   if (!count) return Fail(count.error());
-  *settings.out << (settings.json() ? fmt::format("{{\"keys\":{}}}\n", *count) : fmt::format("{}\n", *count));
-  return {};
+  *settings.out << (settings.json() ? fmt::format("{{\"keys\":{}}}\n", count->keys) : fmt::format("{}\n", count->keys));
+  return StatusOfListing(count->perhaps_in_part);
 }
 
 Status PrintCounts(const Settings& settings, const ListingArguments& arguments) {
@@ -132,13 +134,15 @@ Status PrintCounts(const Settings& settings, const ListingArguments& arguments) 
   std::vector<Row> rows;
   json::array list;
   uint64_t all = 0;
+  bool perhaps_in_part = buckets->perhaps_in_part();
   Status counted = buckets->ForEach([&](const std::string& bucket) -> Status {
     const std::string given = redis::GivenBucketName(arguments.type, bucket);
     const auto count = CountKeys(settings, arguments.type, given);
     if (!count) return Fail(count.error());
-    all += *count;
-    rows.push_back({LineText(given), std::to_string(*count)});
-    list.push_back(json::object{{"bucket", NameToJson(given)}, {"keys", *count}});
+    all += count->keys;
+    perhaps_in_part |= count->perhaps_in_part;
+    rows.push_back({LineText(given), std::to_string(count->keys)});
+    list.push_back(json::object{{"bucket", NameToJson(given)}, {"keys", count->keys}});
     return {};
   });
   if (!counted) return counted;
@@ -147,7 +151,7 @@ Status PrintCounts(const Settings& settings, const ListingArguments& arguments) 
   } else {
     PrintTable(*settings.out, {"BUCKET", "KEYS"}, rows);
   }
-  return {};
+  return StatusOfListing(perhaps_in_part);
 }
 
 Status Count(const Settings& settings, const ListingArguments& arguments) {

@@ -158,8 +158,12 @@ TEST_F(TransferTest, AListingWithoutAMajorityIsNotTakenForAllKeys) {
   expect(1, Export({"--type", "sets"}));
   expect(1, Import({"http://" + from_.endpoint(), "--type", "siblings"}));
   EXPECT_EQ(to_.objects, from_.objects);
-  for (const char* command : {"keys", "count"})
-    expect(0, Ctl({command, "carts", "--type", "siblings", "--http", from_.endpoint()}));
+  const Outcome keys = Ctl({"keys", "carts", "--type", "siblings", "--http", from_.endpoint()});
+  expect(1, keys);
+  EXPECT_EQ(keys.out, "ann\n");
+  expect(1, Ctl({"count", "carts", "--type", "siblings", "--http", from_.endpoint()}));
+  for (const char* command : {"buckets", "count"})
+    expect(1, Ctl({command, "--type", "siblings", "--http", from_.endpoint()}));
   expect(2, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--http", from_.endpoint()}));
   expect(1, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--yes", "--http", from_.endpoint()}));
   EXPECT_TRUE(from_.objects.empty());
