@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "common/base/text.h"
@@ -340,7 +341,7 @@ NodeId BackupCreation::NextOwner(const Tree& tree, const std::set<NodeId>& asked
   ShardContext& shard = *node_->shard;
   const std::set<NodeId> lacking = OwnersWithHints();
   const auto rank = [&](NodeId owner) {
-    return std::pair(lacking.contains(owner) || shard.HasFullDisk(owner), writing_[owner]);
+    return std::tuple(lacking.contains(owner), shard.HasFullDisk(owner), writing_[owner]);
   };
   NodeId next;
   for (const NodeId owner : shard.OwnersOf(tree.partition, tree.n_val)) {

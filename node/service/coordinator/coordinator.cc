@@ -307,8 +307,8 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool cannot =
-      of_commands ? !shard.TakesWrites(shard.self) : parts_.replica->read_only() || (by_clock && !shard.CheckClock());
+  const bool full = parts_.replica->read_only() || shard.HasFullDisk(shard.self);
+  const bool cannot = of_commands ? !shard.TakesWrites(shard.self) : full || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }

@@ -88,8 +88,9 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
     op->write_.SpareFallbacks();
   }
 
-  // A node with a full disk writes here first, so that it can reject the write without effect.
-  const bool write_first = replica->read_only();
+  // A node with a full disk writes here first, so that it can reject the write without effect. If the other owners
+  // are full, too, fallbacks alone would otherwise acknowledge a write that needs an owner.
+  const bool write_first = replica->read_only() || (op->plan_.needs_owner() && shard.HasFullDisk(shard.self));
   if (!write_first) op->Start();
   NewVersion& version = *op->new_version_;
   const auto written =

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/redis/key_name.h"
 #include "node/env/task_group.h"
 #include "node/protocol/names_messages.h"
 
@@ -157,7 +158,10 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
   const uint32_t n = shard.NOf(type);
   const auto is_full = [&](NodeId node) { return shard.HasFullDisk(node); };
-  const bool may_hint = !std::ranges::all_of(shard.topology().MemberIds(), is_full);
+  const BucketType* of_names = shard.TypeOf(type);
+  const bool needs_owner =
+      (of_names != nullptr && of_names->datatype) || redis::DatabaseIn(request.type, request.bucket);
+  const bool may_hint = !needs_owner && !std::ranges::all_of(shard.topology().MemberIds(), is_full);
   page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard.OwnersOf(partition, n); },
                                                   [&](NodeId node) { return shard.IsUp(node); }, is_full, may_hint);
   co_return page;

@@ -77,6 +77,17 @@ TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
   EXPECT_FALSE(FilesOf(cluster).contains("running/" + made.job.backup));
 }
 
+TEST(Backup, PrefersAFullOwnerThatHasAllWritesToOneThatHasMissedSome) {
+  TestCluster cluster;
+  cluster.node(1).disk().SetLittleSpace(0);
+  for (int i = 0; i < kKeys; ++i) Must(cluster.Put(0, BaseKey(i), "value"));
+  cluster.RunFor(std::chrono::seconds(10));
+  cluster.Crash({2});
+  cluster.node(0).disk().SetLittleSpace(0);
+  cluster.RunFor(std::chrono::seconds(30));
+  EXPECT_EQ(CreateBackup(cluster).objects, kKeys);
+}
+
 TEST(Backup, ANodeWithAWrongClockMakesAndDeletesNone) {
   TestCluster cluster;
   cluster.node(1).SetSkew(std::chrono::hours(2));

@@ -325,6 +325,48 @@ TEST(DiskFaults, CommandChangesNothingIfTooFewDisksHaveSpace) {
   }
 }
 
+TEST(DiskFaults, FallbacksAloneAcknowledgeNoCommandWhileAllOwnersAreFull) {
+  SimClusterConfig config;
+  config.nodes = 5;
+  for (size_t at = 0; at < config.nodes; ++at) {
+    RedisKeyOnDisks cluster(config);
+    cluster.FillFirst(3);
+    const Result<CommandsReply> written = cluster.Run(at, {"set", "", "new"});
+    ASSERT_FALSE(written);
+    EXPECT_EQ(written.error().code, Errc::kReadOnly);
+    EXPECT_EQ(cluster.Copies(cluster.key()), 0u);
+  }
+}
+
+TEST(DiskFaults, TheFirstUpdateAtANodeWhoseDiskHasFilledNeedsOneOwnerWithSpace) {
+  for (const size_t full : {1, 3}) {
+    SimClusterConfig config;
+    config.nodes = 5;
+    TestCluster cluster(config);
+    Must(cluster.Change(0, CreateBucketType{"sets", {.datatype = DataType::kSet}}));
+    const ObjectKey key{"sets", "b", "k"};
+    const std::vector<size_t> walk = cluster.WalkOf(key);
+    for (size_t i = 0; i < full; ++i) cluster.node(walk[i]).disk().SetLittleSpace(1u << 20);
+    cluster.RunFor(std::chrono::seconds(10));
+    DataChange change;
+    change.type = DataType::kSet;
+    change.add = {"element"};
+    EXPECT_EQ(cluster.Update(walk[0], key, change).has_value(), full == 1);
+  }
+}
+
+TEST(DiskFaults, AListingBesideFullOwnersMayLackOnlyWhatFallbacksCanWrite) {
+  SimClusterConfig config;
+  config.nodes = 5;
+  RedisKeyOnDisks cluster(config);
+  cluster.FillFirst(3);
+  const auto may_lack = [&](const std::string& type, const std::string& bucket) {
+    return Must(cluster.Await(cluster.List(0, {type, bucket, {}, std::nullopt}, std::chrono::seconds(30)))).no_majority;
+  };
+  EXPECT_FALSE(may_lack(cluster.key().type, cluster.key().bucket));
+  EXPECT_TRUE(may_lack(kKey.type, kKey.bucket));
+}
+
 TEST(DiskFaults, ListingLeavesOutWhatAFullDiskCouldNotDelete) {
   RedisKeyOnDisks cluster;
   Must(cluster.Run(0, {"set", "", "old"}));
