@@ -33,8 +33,8 @@ struct RedisShard {
 // The other end of a connection.
 struct RedisPeer {
   std::string address;
-  bool secured = false;                 // By TLS.
-  std::function<bool()> has_gone = {};  // Whether it has closed the connection. May be empty.
+  bool secured = false;                                   // By TLS.
+  std::function<bool()> has_gone = [] { return false; };  // Whether it has closed the connection.
 };
 
 // A command of a client on its way to the reply.

@@ -15,8 +15,8 @@
 
 namespace dynamo {
 
-// Of one shard. Reads one page of names of each database. The count is exact if that is all; otherwise it is estimated
-// from the part of the ring that the page covers.
+// Of one shard. Reads the first few hundred names of each database. The count is exact if that is all; otherwise it is
+// estimated from the part of the ring that they cover.
 class RedisKeyCounts {
  public:
   using Counts = std::array<uint64_t, redis::kDatabases>;

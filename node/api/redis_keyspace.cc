@@ -91,11 +91,17 @@ Async<Status> RedisKeyspace::Clear(int database) const {
   } while (cursor != 0);
   if (!of_keys || !no_majority) co_return of_keys;
   // With R=1 each command trusts one owner.
-  const auto properties =
-      co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
-  if (properties && Resolve({}, properties->r, properties->n_val) <= 1) co_return Status{};
+  if (const auto quorums = co_await QuorumsOf(database); quorums && quorums->r <= 1) co_return Status{};
   co_return Fail(Errc::kQuorumUnmet,
                  "most owners of some keys have not answered or have full disks, so the listing may lack keys");
+}
+
+Async<Result<RedisKeyspace::Quorums>> RedisKeyspace::QuorumsOf(int database) const {
+  const auto properties =
+      co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
+  if (!properties) co_return Fail(properties.error());
+  const uint32_t n = properties->n_val;
+  co_return Quorums{n, Resolve({}, properties->r, n), Resolve({}, properties->w, n)};
 }
 
 Async<Result<std::vector<redis::Reply>>> RedisKeyspace::TypesOf(int database, std::vector<std::string> names) const {

@@ -44,6 +44,11 @@ class RedisKeyspace {
   // The replies to TYPE for keys that a listing has found. Also with R=1 they are of the last acknowledged write.
   Async<Result<std::vector<redis::Reply>>> TypesOf(int database, std::vector<std::string> names) const;
 
+  struct Quorums {
+    uint32_t n = 0, r = 0, w = 0;
+  };
+  Async<Result<Quorums>> QuorumsOf(int database) const;
+
  private:
   // On the first few of `names`, at the same time.
   Async<std::vector<Result<CommandsReply>>> RunOnSome(int database, std::span<const std::string> names,

@@ -126,7 +126,7 @@ Async<Result<RedisKeyspace::Names>> NamesFrom(RedisClient* client, uint64_t curs
 // Clients that give up send the command again. One that has only closed its sending side gets the reply to a short one.
 bool IsAbandoned(const RedisClient& client, TimePoint began) {
   constexpr std::chrono::seconds kWithoutClient{5};
-  return client.env->clock->Now() - began > kWithoutClient && client.peer.has_gone && client.peer.has_gone();
+  return client.env->clock->Now() - began > kWithoutClient && client.peer.has_gone();
 }
 
 Reply Abandoned() { return Reply::Error("ERR the listing has ended, since the client has closed the connection"); }

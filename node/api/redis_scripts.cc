@@ -49,23 +49,21 @@ void RedisScripts::Remember(std::string sha, Known known, TimePoint now) {
   if (known_.insert_or_assign(std::move(sha), std::move(known)).second) bytes_ += bytes;
 }
 
-Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text) {
+Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, const std::string* text, std::string sha) {
   Clock* clock = env->clock;
   LongSteps& long_steps = env->redis->long_steps();
-  // Not the kind of the script's runs, which may be long although the compilation is short.
-  const std::string kind = redis::Sha1Hex(*text);
-  const Status turn =
-      co_await long_steps.AwaitKind(env->scope, clock, HashOf(kind), clock->Now() + LongSteps::kWaitMax);
+  // The runs of a script have its text as their kind. They may be long although the compilation is short.
+  const Status turn = co_await long_steps.AwaitKind(env->scope, clock, HashOf(sha), clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
   std::optional<redis::Reply> error;
   const Clock::ThreadTime thread_time = clock->thread_time();
-  long_steps.Measure(*clock, thread_time, kind, [&] { error = redis::CheckScript(*text, thread_time); });
+  long_steps.Measure(*clock, thread_time, sha, [&] { error = redis::CheckScript(*text, thread_time); });
   co_return error;
 }
 
 Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
-  if (std::optional<redis::Reply> error = co_await Compile(env, &text)) co_return *std::move(error);
   const std::string sha = redis::Sha1Hex(text);
+  if (std::optional<redis::Reply> error = co_await Compile(env, &text, sha)) co_return *std::move(error);
   const RedisKeyspace keys(env);
   std::vector<redis::Command> store{StoreScript(text, kKeptAfterUse)};
   Result<CommandsReply> stored = co_await keys.Run(KeyOfScript(sha), std::move(store));
@@ -79,7 +77,7 @@ Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
   const std::string sha = redis::Sha1Hex(text);
   if (const Known* known = Recall(sha, env->clock->Now())) {
     if (!stores || known->stored != Stored::kNot) co_return;
-  } else if (co_await Compile(env, &text)) {
+  } else if (co_await Compile(env, &text, sha)) {
     co_return;
   }
   std::vector<redis::Command> store{StoreScript(text, kKeptAfterEval),

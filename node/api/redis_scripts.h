@@ -43,7 +43,7 @@ class RedisScripts {
   // What Find replies if the cluster has no such text.
   redis::Reply WithoutText(const ApiEnv* env, const std::string& sha);
   // The error reply; nullopt: it is a script. `text` outlives the call.
-  static Async<std::optional<redis::Reply>> Compile(const ApiEnv* env, const std::string* text);
+  static Async<std::optional<redis::Reply>> Compile(const ApiEnv* env, const std::string* text, std::string sha);
   // nullptr: it is not remembered.
   const Known* Recall(const std::string& sha, TimePoint now) const;
   void Remember(std::string sha, Known known, TimePoint now);

@@ -139,12 +139,16 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client) {
 // Tools take only names that begin with "db" for databases.
 Async<std::string> LinesOfKeyspace(RedisClient* client) {
   const auto counts = co_await client->shard->key_counts.Get(client->env);
-  std::string lines;
+  std::string lines, remarks;
   for (int database = 0; database < redis::kDatabases; ++database) {
     const uint64_t keys = client->shard->key_counts.last()[static_cast<size_t>(database)];
     if (keys == 0 || (client->DeniedIn(database) & redis::kMayList) != 0) continue;
     lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
+    if (const auto quorums = co_await client->keys.QuorumsOf(database);
+        quorums && quorums->r + quorums->w <= quorums->n)
+      remarks += fmt::format("keyspace_stale_reads_db{}:1\r\n", database);
   }
+  lines += remarks;
   if (!counts) lines += "keyspace_count_failed:1\r\n";
   if (std::exchange(client->listed_in_part, false) || client->shard->key_counts.no_majority())
     lines += "keyspace_no_majority:1\r\n";

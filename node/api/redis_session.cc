@@ -21,6 +21,8 @@ constexpr Duration kTurn{2'000};
 constexpr Duration kAnswerTime{100'000};
 // Of one step of a pipeline: its replies are built at once.
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
+// Of the words of such a step: the shard serves no other client while it runs, and its words are kept twice.
+constexpr size_t kWordBytesOfAStepMax = 128u << 10;
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // After so many other clients get their turn.
@@ -55,11 +57,15 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
   return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
 }
 
-size_t BytesOfRequest(const RedisRequest& request) {
-  constexpr size_t kBytesForItsStep = 256;
-  size_t bytes = sizeof(request) + kBytesForItsStep;
+size_t BytesOfWords(const RedisRequest& request) {
+  size_t bytes = 0;
   for (const Bytes& word : request.words) bytes += sizeof(Bytes) + word.size();
   return bytes;
+}
+
+size_t BytesOfRequest(const RedisRequest& request) {
+  constexpr size_t kBytesForItsStep = 256;
+  return sizeof(request) + kBytesForItsStep + BytesOfWords(request);
 }
 
 bool HasManyItems(redis::ReplyView reply) { return reply.has_items() && reply.text.size() > kItemBytesAtATime; }
@@ -164,6 +170,7 @@ Async<Bytes> RedisSession::Answer() {
   unsent_bytes_ = 0;
   Bytes out;
   std::vector<RedisRequest> step;
+  size_t word_bytes = 0;  // Of the step.
   const TimePoint began = client_.env->clock->Now();
   TimePoint turn_ends = began + kTurn;
   for (size_t taken = 0; taken < kCommandsAtATime && out.size() < RedisReplyBudget::kBytesAtATime && !ended();
@@ -187,7 +194,8 @@ Async<Bytes> RedisSession::Answer() {
     } else {
       running_bytes_ += BytesOfRequest(*request);
     }
-    if (!step.empty() && !JoinsStep(step, *request)) {
+    const size_t more_bytes = BytesOfWords(*request);
+    if (!step.empty() && (word_bytes + more_bytes > kWordBytesOfAStepMax || !JoinsStep(step, *request))) {
       co_await Run(std::exchange(step, {}), &out);
       // Long replies are sent first, since they take the room for the next one.
       if (!postponed_.empty() || out.size() >= RedisReplyBudget::kBytesAtATime) {
@@ -202,7 +210,9 @@ Async<Bytes> RedisSession::Answer() {
       redis::WriteResp(Queue(*std::move(request)).view(), client_.protocol, &out);
       continue;
     }
+    if (transaction_ && request->reply && !ended()) OnRefusedControl(*type);
     if (!request->reply && type->of_session()) request->reply = co_await Control(type);
+    word_bytes = (step.empty() ? 0 : word_bytes) + more_bytes;
     step.push_back(*std::move(request));
     if (alone || !HasOneKey(step.back())) co_await Run(std::exchange(step, {}), &out);
   }
@@ -286,6 +296,14 @@ redis::Reply RedisSession::Queue(RedisRequest request) {
   if (!transaction.refusal) return redis::Reply::Status("QUEUED");
   transaction.Abort();
   return *transaction.refusal;
+}
+
+// Libraries take the transaction for ended whatever EXEC replies, and AUTH is only queued while it is open.
+void RedisSession::OnRefusedControl(const redis::CommandType& type) {
+  using enum redis::SessionCommand;
+  if (!type.Is(kExec) && (!type.Is(kDiscard) || client_.authenticated())) return;
+  transaction_.reset();
+  client_.Unwatch();
 }
 
 Async<std::optional<redis::Reply>> RedisSession::Control(const redis::CommandType* type) {

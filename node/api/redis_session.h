@@ -1,7 +1,7 @@
 // One client of the Redis API, from the bytes that it sends to the bytes that it gets. It needs no socket.
 //
-// Commands take effect in their order. Neighbours of one key are one step, as are all of one key in a transaction.
-// Neighbours that pass a limit together run one by one instead.
+// Commands take effect in their order. Short neighbours of one key are one step, as are all of one key in a
+// transaction. Neighbours that pass a limit together run one by one instead.
 #pragma once
 
 #include <list>
@@ -71,6 +71,8 @@ class RedisSession {
   redis::Reply NoRoom(std::string_view what) const;
 
   redis::Reply Queue(RedisRequest request);
+  // For a command within a transaction that is not queued, and gets an error before it runs.
+  void OnRefusedControl(const redis::CommandType& type);
   // MULTI, EXEC, DISCARD and RESET. nullopt: it is another command.
   Async<std::optional<redis::Reply>> Control(const redis::CommandType* type);
   Async<redis::Reply> Exec(Transaction transaction);

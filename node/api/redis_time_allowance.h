@@ -16,7 +16,7 @@ class RedisTimeAllowance {
   static constexpr Duration kOfAStep{25'000}, kCountedOfAStepMax{1'000'000}, kBehindMax{60'000'000};
   static constexpr Duration kWithoutClient{60'000'000};
 
-  // `client_has_gone` may be empty, and outlives this.
+  // `client_has_gone` outlives this.
   RedisTimeAllowance(TimePoint now, const std::function<bool()>* client_has_gone)
       : client_has_gone_(client_has_gone), last_(now) {}
 
@@ -26,7 +26,7 @@ class RedisTimeAllowance {
     const Duration taken = std::min<Duration>(now - std::exchange(last_, now), kCountedOfAStepMax);
     behind_ = std::max(behind_ + taken - kOfAStep, Duration(0));
     total_ += taken;
-    ended_ = behind_ > kBehindMax || (total_ > kWithoutClient && *client_has_gone_ && (*client_has_gone_)());
+    ended_ = behind_ > kBehindMax || (total_ > kWithoutClient && (*client_has_gone_)());
     return !ended_;
   }
   // It is short, since each remaining command gets it.

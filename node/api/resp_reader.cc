@@ -10,7 +10,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kLineBytesMax = 64u << 10;
+constexpr size_t kLineBytesMax = (64u << 10) + 2;  // With its end.
 constexpr size_t kKeptBytes = 64u << 10;
 constexpr std::string_view kLineEnd = "\r\n";
 
@@ -72,11 +72,12 @@ std::optional<redis::Command> WordsOf(std::string_view line) {
 }  // namespace
 
 std::optional<std::string_view> RespReader::Line() {
-  const size_t end = buffer_.find('\n', at_);
-  if (end == Bytes::npos) return std::nullopt;
-  std::string_view line = std::string_view(buffer_).substr(at_, end - at_);
+  std::string_view line = std::string_view(buffer_).substr(at_, kLineBytesMax);
+  const size_t end = line.find('\n');
+  if (end == std::string_view::npos) return std::nullopt;
+  line = line.substr(0, end);
   if (line.ends_with('\r')) line.remove_suffix(1);
-  at_ = end + 1;
+  at_ += end + 1;
   return line;
 }
 
@@ -84,7 +85,7 @@ Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const c
   if (at_ == buffer_.size()) return std::nullopt;
   if (buffer_[at_] != kind) return ProtocolError(fmt::format("expected '{}', got '{}'", kind, buffer_[at_]));
   const auto line = Line();
-  if (!line && buffer_.size() - at_ > kLineBytesMax) return ProtocolError(error);
+  if (!line && buffer_.size() - at_ >= kLineBytesMax) return ProtocolError(error);
   if (!line) return std::nullopt;
   const auto length = redis::ParseInteger(line->substr(1));
   if (!length || (kind == '$' && *length < 0)) return ProtocolError(error);
@@ -97,7 +98,7 @@ Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const c
 
 Result<std::optional<redis::Command>> RespReader::Typed() {
   const auto line = Line();
-  if (!line && buffer_.size() - at_ > kLineBytesMax) return ProtocolError("too big inline request");
+  if (!line && buffer_.size() - at_ >= kLineBytesMax) return ProtocolError("too big inline request");
   if (!line) return std::nullopt;
   std::optional<redis::Command> words = WordsOf(*line);
   if (!words) return ProtocolError("unbalanced quotes in request");

@@ -30,7 +30,7 @@ class RespReader {
   size_t missing_bytes() const { return bytes_ ? *bytes_ - std::min(*bytes_, buffer_.size() - at_) : 0; }
 
  private:
-  // The line at the current position, without its end, which is skipped; nullopt: it has not arrived.
+  // The line at the current position, without its end, which is skipped; nullopt: it has not arrived, or is too long.
   std::optional<std::string_view> Line();
   // The number in a line such as "*3" or "$5".
   Result<std::optional<size_t>> Length(char kind, size_t most, const char* error);

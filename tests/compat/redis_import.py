@@ -146,6 +146,14 @@ def a_source_without_a_majority(trial: Trial) -> None:
         trial.expect("a source without a majority", 1, "Imported 2 objects; 1 failed", "at the source", url=FROM_STAND_IN)
 
 
+def a_source_with_stale_reads(trial: Trial) -> None:
+    trial.redis.run(TWO_DATABASES)
+    info = b"# Keyspace\r\nkeyspace_stale_reads_db0:1\r\n"
+    reply = b"$%d\r\n%s\r\n" % (len(info), info)
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: reply if command == [b"INFO", b"keyspace"] else None):
+        trial.expect("a source with stale reads", 1, "Imported 2 objects; 1 failed", "reads database 0 with", url=FROM_STAND_IN)
+
+
 def users_with_few_rights(trial: Trial) -> None:
     def user(*rights: bytes) -> str:
         trial.redis.call(b"ACL", b"SETUSER", b"reader", b"reset", b"on", b">secret", b"~*", *rights)
@@ -483,7 +491,7 @@ CASES += [a_refused_piece_without_the_right_to_delete]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
-CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority]
+CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 
 
 def main() -> int:

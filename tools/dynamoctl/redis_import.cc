@@ -86,7 +86,7 @@ class RedisImporter {
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
-      if (copied && state_) copied = CheckOwnersOfSource();
+      if (copied && state_) copied = CheckOwnersOfSource(database);
     }
     work_.Finish();
     if (copied && state_) copied = CheckLinkOfReplica();
@@ -185,9 +185,16 @@ class RedisImporter {
 
   // The source may be a cluster of this store, whose SCAN shows what the owners that are up have. It tells of that
   // on the connection that has listed.
-  Status CheckOwnersOfSource() {
+  Status CheckOwnersOfSource(int database) {
     const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "keyspace"});
     if (!info) return Fail(info.error());
+    if (FieldOfInfo(info->text, fmt::format("keyspace_stale_reads_db{}", database)) == "1") {
+      Report(
+          fmt::format("dynamoctl: the source reads database {} with R + W <= N, so keys may be outdated or missing: "
+                      "import from its HTTP port",
+                      database));
+      ++counts_->failed;
+    }
     if (FieldOfInfo(info->text, "keyspace_no_majority") != "1" || std::exchange(owners_reported_, true)) return {};
     Report(fmt::format("dynamoctl: at the source, {}", kListedInPart));
     ++counts_->failed;

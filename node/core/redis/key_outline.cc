@@ -5,7 +5,6 @@
 
 #include "node/core/redis/key_value.h"
 #include "node/core/redis/large_key.h"
-#include "node/core/version/object_outline.h"
 
 namespace dynamo::redis {
 

@@ -114,6 +114,8 @@ Object ApplyWrite(const Object& state, const CausalContext& context, Write write
 Bytes EncodeObject(const Object& object);
 // kCorrupt: truncated, modified, not canonical, or of an unknown version.
 Result<Object> DecodeObject(std::string_view encoded);
+// As DecodeObject, but the value of each sibling is empty.
+Result<Object> DecodeWithoutValues(std::string_view encoded);
 
 // The part of an object that determines its order, and whether there is a value.
 struct ObjectHeader {

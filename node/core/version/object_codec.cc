@@ -9,7 +9,6 @@
 #include "node/core/redis/large_key.h"
 #include "node/core/version/content_codec.h"
 #include "node/core/version/object.h"
-#include "node/core/version/object_outline.h"
 
 namespace dynamo {
 namespace {

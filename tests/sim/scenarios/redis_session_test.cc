@@ -97,6 +97,20 @@ TEST(RedisSessions, FlushDbNeedsAMajorityOfOwnersUnlessOneIsEnoughToRead) {
   }
 }
 
+TEST(RedisSessions, InfoNamesTheDatabasesWhoseReadsMayMissWrites) {
+  constexpr Duration kLimit = std::chrono::seconds(10);
+  SessionCluster cluster(kNoBug, 3);
+  SimCluster::BucketChange quorums{"redis", redis::BucketOf(1), {}};
+  quorums.change.r = QuorumValue::One();
+  Must(cluster.Await(cluster.SetProperties(0, quorums, kLimit)));
+  RedisConnection client(&cluster, 0, cluster.world().MakeRng("client"));
+  const std::vector<redis::Command> commands{
+      {"set", "k", "v"}, {"select", "1"}, {"set", "k", "v"}, {"info", "keyspace"}};
+  const std::string info = Must(cluster.Await(client.Send(commands, kLimit))).back().text();
+  EXPECT_EQ(info.find("keyspace_stale_reads_db0"), std::string::npos);
+  EXPECT_NE(info.find("keyspace_stale_reads_db1:1"), std::string::npos);
+}
+
 TEST(RedisSessions, FlushAllDeletesEachKeyThatHasAQuorum) {
   constexpr Duration kLimit = std::chrono::seconds(30);
   SessionCluster cluster(kNoBug, 5);

@@ -55,6 +55,7 @@ TEST(RespReader, StopsAtWhatIsNoCommand) {
       {"get \"a\"b\r\n", "Protocol error: unbalanced quotes in request"},
       {"get \"a\r\n", "Protocol error: unbalanced quotes in request"},
       {std::string(70'000, 'a'), "Protocol error: too big inline request"},
+      {std::string(70'000, 'a') + "\r\n", "Protocol error: too big inline request"},
   };
   for (const auto& [text, error] : examples) {
     EXPECT_EQ(ReadAll(text, text.size()), std::vector<redis::Command>{{error}}) << text.substr(0, 20);

@@ -269,6 +269,19 @@ TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {
   EXPECT_THAT(replies, HasSubstr("\n-NOPERM"));
 }
 
+TEST_F(UsersApiTest, ARedisClientThatLosesItsLoginInATransactionCanLogInAgain) {
+  ServeRedisApi();
+  for (const std::string end : {"EXEC", "DISCARD"}) {
+    Write(UsersFile("sesame"));
+    auth_->Reload();
+    const auto client = Connect();
+    Expect(*client, "AUTH app sesame\r\nMULTI\r\nSET k v\r\n", "+OK\r\n+OK\r\n+QUEUED\r\n");
+    Write(UsersFile("other"));
+    auth_->Reload();
+    Expect(*client, end + "\r\nAUTH app other\r\nEXISTS k\r\n", "-NOAUTH Authentication required.\r\n+OK\r\n:0\r\n");
+  }
+}
+
 TEST_F(UsersApiTest, RejectsUnauthenticatedRequestsBeforeReadingTheBody) {
   ServeHttpApi(TlsMode::kOff, true);
   const auto client = Connect();
