@@ -24,6 +24,24 @@ std::optional<QuorumShortfall> OutOfReach(const GetPlan& plan) {
   return std::nullopt;
 }
 
+// Owners with full disks miss the writes that another owner and a fallback acknowledge. While they refuse writes, their
+// answers say so. Once they have space they agree on the old value until their hints arrive, so a read needs one owner
+// more. Without a spare fallback that would fail while one owner hangs.
+uint32_t QuorumAfterFullDisks(const ShardContext& shard, const ReplicaPlan& plan) {
+  const std::set<NodeId>& lately = shard.view()->had_full_disks;
+  if (lately.empty() || plan.fallbacks.empty()) return 0;
+  uint32_t owners = 0, behind = 0;
+  bool has_space_again = false;
+  for (const ReplicaTarget& target : plan.targets) {
+    if (target.fallback_for) continue;
+    ++owners;
+    if (!lately.contains(target.node)) continue;
+    ++behind;
+    has_space_again = has_space_again || !shard.HasFullDisk(target.node);
+  }
+  return has_space_again ? std::min(behind + 1, owners) : 0;
+}
+
 Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
                          const ReadOptions& options, TimePoint deadline) {
   const Result<uint32_t> asked = NForRead(options, properties);
@@ -39,6 +57,8 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
   const bool owner_is_up = std::ranges::count(plan.roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
   if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
+  if (redis::IsRedisKey(key->key))
+    plan.quorum.r = std::max(plan.quorum.r, QuorumAfterFullDisks(shard, plan.roles.plan));
   if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
   return plan;
 }

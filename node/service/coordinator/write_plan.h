@@ -9,6 +9,7 @@
 
 #include "node/core/datatype/data_state.h"
 #include "node/core/redis/commands.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
 #include "node/core/version/allow_mult.h"
 #include "node/env/request_handler.h"
@@ -76,8 +77,9 @@ struct WritePlan {
     return std::holds_alternative<DatatypeWrite>(value) || std::holds_alternative<DataOperation>(value);
   }
   bool of_commands() const { return std::holds_alternative<CommandsWrite>(value); }
-  // Whether it builds on what an owner has, so that no fallback may coordinate it.
-  bool needs_owner() const { return of_datatype() || of_commands(); }
+  // Whether no fallback may coordinate it: it builds on what an owner has, or writes a Redis key, which commands and
+  // listings look for at the owners.
+  bool needs_owner() const { return of_datatype() || of_commands() || (by_client() && redis::IsRedisKey(key->key)); }
 };
 
 // The quorum of a write, completed from the bucket's properties and checked against N; see ResolveRead.

@@ -24,6 +24,7 @@ struct ClusterView {
   std::set<NodeId> reached_by_others;        // Nodes that are not up here, but answer indirect probes.
   std::set<NodeId> refuse_writes;            // Other nodes whose storage accepts no writes. They still serve reads.
   std::set<NodeId> full_disks;               // Other nodes that have no space for new values.
+  std::set<NodeId> had_full_disks;           // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;             // Other nodes that have found their clock wrong.
   ClockRange clocks;                         // Of the other members.
 

@@ -23,7 +23,8 @@ void MembershipContext::Refresh() {
   // This runs after every message, and the view rarely changes. So compare hashes and counters first.
   const bool same = view_ && view_->topology == topology && view_->nodes_hash == table.hash() &&
                     view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes &&
-                    view_->full_disks == full_disks && view_->wrong_clocks == wrong_clocks && view_->clocks == clocks;
+                    view_->full_disks == full_disks && view_->had_full_disks == had_full_disks &&
+                    view_->wrong_clocks == wrong_clocks && view_->clocks == clocks;
   if (same && view_verdicts_ == detector.verdicts()) return;
   view_verdicts_ = detector.verdicts();
   std::set<NodeId> up;
@@ -46,6 +47,7 @@ void MembershipContext::Refresh() {
   fresh->reached_by_others = std::move(reached_by_others);
   fresh->refuse_writes = refuse_writes;
   fresh->full_disks = full_disks;
+  fresh->had_full_disks = had_full_disks;
   fresh->wrong_clocks = wrong_clocks;
   fresh->clocks = clocks;
   view_ = std::move(fresh);

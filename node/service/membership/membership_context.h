@@ -33,11 +33,12 @@ class MembershipContext {
   // The published view is built from these. Call Refresh after changing them.
   MemberTable table;
   FailureDetector detector;
-  TopologyPtr topology;            // nullptr: this node has not joined a cluster.
-  TopologyVersion removed_by;      // The newest topology that, according to other nodes, removed this one.
-  std::set<NodeId> refuse_writes;  // Members whose storage accepts no writes.
-  std::set<NodeId> full_disks;     // Members that have no space for new values.
-  std::set<NodeId> wrong_clocks;   // Members that have found their clock wrong.
+  TopologyPtr topology;             // nullptr: this node has not joined a cluster.
+  TopologyVersion removed_by;       // The newest topology that, according to other nodes, removed this one.
+  std::set<NodeId> refuse_writes;   // Members whose storage accepts no writes.
+  std::set<NodeId> full_disks;      // Members that have no space for new values.
+  std::set<NodeId> had_full_disks;  // As in ClusterView.
+  std::set<NodeId> wrong_clocks;    // Members that have found their clock wrong.
   ClockRange clocks;
 
   // Publishes a new view if anything in it has changed. Cheap otherwise.

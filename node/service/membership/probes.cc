@@ -42,6 +42,7 @@ Async<> Probes::Loop() {
   for (;;) {
     Perform(context_->detector.Tick(env.clock->Now()));
     AnnounceHealth();
+    NoteFullDisks();
     context_->Refresh();
     // A failed request may give the detector earlier work in the meantime, so do not sleep for long.
     const TimePoint now = env.clock->Now();
@@ -68,6 +69,18 @@ void Probes::AnnounceHealth() {
     if (std::ranges::find(before, member) == before.end())
       context_->env.transport->Call(member, body, ReplyDeadline(), [](const Result<Bytes>&) {});
   }
+}
+
+// A node stays among `had_full_disks` while its disk is full, so that no view lacks it when it gets space.
+void Probes::NoteFullDisks() {
+  // No node knows when all hints for another one are delivered. That takes seconds, and minutes after a long time.
+  constexpr std::chrono::minutes kUntilHintsArrive{5};
+  const TimePoint now = context_->env.clock->Now();
+  for (const NodeId node : context_->full_disks) last_full_[node] = now;
+  if (context_->env.storage->disk_full()) last_full_[context_->self_id()] = now;
+  std::erase_if(last_full_, [&](const auto& entry) { return now - entry.second > kUntilHintsArrive; });
+  context_->had_full_disks.clear();
+  for (const auto& [node, time] : last_full_) context_->had_full_disks.insert(node);
 }
 
 void Probes::OnUpdates(NodeId from, const EncodedUpdates& encoded) {

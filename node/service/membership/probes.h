@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <vector>
 
 #include "common/base/ids.h"
@@ -40,6 +41,7 @@ class Probes {
 
   // Tells the state of this node's disk and clock to each member that is up and may not know it.
   void AnnounceHealth();
+  void NoteFullDisks();
   void Perform(const DetectorActions& actions);
   peer::Request PingTo(NodeId to);
   void SendProbe(const SendPing& ping);
@@ -51,7 +53,8 @@ class Probes {
   MemberUpdates* updates_;
   ClockCheck* clocks_;
   Health announced_{};
-  std::vector<NodeId> told_;  // Up since they were sent `announced_`.
+  std::vector<NodeId> told_;               // Up since they were sent `announced_`.
+  std::map<NodeId, TimePoint> last_full_;  // When the disk of each node was last known to be full.
 };
 
 }  // namespace dynamo

@@ -101,7 +101,8 @@ void Shard::OnView(ClusterViewPtr view) {
   const bool node_came_up = std::any_of(view->up.begin(), view->up.end(), [&](NodeId node) {
     return view->TakesWrites(node) && (before == nullptr || !before->TakesWrites(node));
   });
-  if (context_.serving && node_came_up) handoff_.Wake(/*at_once=*/true);
+  const bool disk_has_space = before != nullptr && !std::ranges::includes(view->full_disks, before->full_disks);
+  if (context_.serving && (node_came_up || disk_has_space)) handoff_.Wake(/*at_once=*/true);
   if (context_.serving && other_topology) handoff_.ReloadAll();
   // The clocks of other nodes may be known only now.
   if (context_.serving) replica_.SetClockBack(context_.env.clock->WallNow());

@@ -334,8 +334,48 @@ TEST(DiskFaults, FallbacksAloneAcknowledgeNoCommandWhileAllOwnersAreFull) {
     const Result<CommandsReply> written = cluster.Run(at, {"set", "", "new"});
     ASSERT_FALSE(written);
     EXPECT_EQ(written.error().code, Errc::kReadOnly);
+    EXPECT_FALSE(cluster.Put(at, cluster.key(), "as an object"));
     EXPECT_EQ(cluster.Copies(cluster.key()), 0u);
   }
+}
+
+// Of INCR, after the first two owners have missed one and have space again. The hints are held up.
+int64_t NumberAfterTwoFullDisks(std::string_view bug) {
+  SimClusterConfig config;
+  config.nodes = 5;
+  config.planted = bug;
+  RedisKeyOnDisks cluster(config);
+  const std::vector<size_t> walk = cluster.WalkOf(cluster.key());
+  Must(cluster.Run(0, {"incr", ""}));
+  cluster.FillFirst(2);
+  Must(cluster.Run(0, {"incr", ""}));
+  cluster.node(walk[2]).SetLag(std::chrono::milliseconds(5));
+  for (const size_t fallback : {3, 4}) cluster.node(walk[fallback]).Pause();
+  for (const size_t owner : {0, 1}) cluster.node(walk[owner]).disk().SetLittleSpace(std::nullopt);
+  cluster.RunFor(std::chrono::milliseconds(200));
+  // A node learns from a write that it takes writes again.
+  Must(cluster.Put(walk[0], {"redis", cluster.key().bucket, cluster.key().key + "2"}, "v"));
+  cluster.RunFor(std::chrono::milliseconds(50));
+  return Must(cluster.Run(walk[0], {"incr", ""})).replies.at(0).number();
+}
+
+TEST(DiskFaults, OwnersThatHaveSpaceAgainRunNoCommandOnAnOldValue) {
+  EXPECT_EQ(NumberAfterTwoFullDisks(kNoBug), 3);
+  EXPECT_EQ(NumberAfterTwoFullDisks("redis-trusts-owners-after-full-disks"), 2);
+}
+
+TEST(DiskFaults, HintsGoToANodeAsSoonAsItsDiskHasSpace) {
+  SimClusterConfig config;
+  config.nodes = 4;
+  TestCluster cluster(config);
+  const std::vector<size_t> walk = cluster.WalkOf(kKey);
+  cluster.node(walk[1]).disk().SetLittleSpace(0);
+  Must(cluster.Put(walk[0], kKey, "value"));
+  cluster.RunFor(std::chrono::seconds(35));
+  ASSERT_EQ(cluster.HintsAt(walk[3]), 1u);
+  cluster.node(walk[1]).disk().SetLittleSpace(std::nullopt);
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(cluster.HintsAt(walk[3]), 0u);
 }
 
 TEST(DiskFaults, TheFirstUpdateAtANodeWhoseDiskHasFilledNeedsOneOwnerWithSpace) {
