@@ -64,7 +64,8 @@ ValueRoom::ValueRoom(Scope* scope, Clock* clock, size_t bytes_max)
 Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadline) {
   Share share;
   share.state_ = state_;
-  if (share.Grow(bytes)) co_return share;
+  const bool large = bytes > kSmallBytes;
+  if (!large && share.Grow(bytes)) co_return share;
   Turn turn(state_, bytes, scope_);
   while (!turn.is_first() || !state_->Fits(bytes, /*own=*/0)) {
     turn.event() = Event(*scope_);
@@ -74,6 +75,8 @@ Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadlin
   }
   state_->QueueOf(bytes).taken += bytes;
   share.bytes_ = bytes;
+  // A value that is in memory is handled without a suspension. The next one waits behind this turn.
+  if (large) co_await scope_->Yield();
   co_return share;
 }
 

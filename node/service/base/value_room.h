@@ -14,7 +14,8 @@
 namespace dynamo {
 
 // Small and large values have a queue and `bytes_max` each, so that a small one never waits for large ones. In a queue
-// the first to come is served first. A value that is larger than `bytes_max` gets the room alone.
+// the first to come is served first. A value that is larger than `bytes_max` gets the room alone. Large values
+// are admitted one by one, and all other work that is ready runs in between.
 class ValueRoom {
   struct State;
 

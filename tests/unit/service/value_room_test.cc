@@ -31,6 +31,27 @@ TEST(ValueRoom, AdmitsInOrderAsSharesEnd) {
   EXPECT_TRUE(later->has_value());
 }
 
+// As a command whose value is in memory, it does not suspend while it has the room.
+Async<> UseAtOnce(ValueRoom* room, TimePoint deadline, int* done) {
+  if (co_await room->Await(kMiB, deadline)) ++*done;
+}
+
+Async<int> DoneBeforeALaterClient(TestCluster* cluster, ValueRoom* room, int* done) {
+  const TimePoint deadline = cluster->client_clock().Now() + std::chrono::seconds(1);
+  for (int i = 0; i < 50; ++i) cluster->clients().Spawn(UseAtOnce(room, deadline, done));
+  for (int turns = 0; turns < 3; ++turns) co_await cluster->clients().Yield();
+  co_return *done;
+}
+
+TEST(ValueRoom, OtherWorkRunsBetweenLargeValues) {
+  TestCluster cluster{SimClusterConfig()};
+  ValueRoom room(&cluster.clients(), &cluster.client_clock(), 100 * kMiB);
+  int done = 0;
+  EXPECT_LE(cluster.Await(DoneBeforeALaterClient(&cluster, &room, &done)), 3);
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(done, 50);
+}
+
 TEST(ValueRoom, AShareKeepsThatOfAnotherRoomUntilItEnds) {
   TestCluster cluster{SimClusterConfig()};
   ValueRoom room(&cluster.clients(), &cluster.client_clock(), 4 * kMiB);
