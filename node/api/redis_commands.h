@@ -14,8 +14,6 @@ namespace dynamo::redis_command {
 // The version whose commands clients may expect.
 inline constexpr std::string_view kRedisVersionText = "7.2.0";
 
-// Counts it as unsupported.
-redis::Reply UnknownSubcommand(const RedisClient& client, const redis::Command& command);
 // The number of a database, or the error reply.
 std::variant<int, redis::Reply> DatabaseNamed(std::string_view number);
 
@@ -28,8 +26,8 @@ redis::Reply Wait(const RedisClient& client, const redis::Command& command);
 Async<redis::Reply> Watch(RedisClient* client, redis::Command command);
 
 // ---- redis_server_commands.cc
-redis::Reply Config(const RedisClient& client, const redis::Command& command);
-redis::Reply ListCommands(const RedisClient& client, const redis::Command& command);
+redis::Reply Config(const redis::Command& command);
+redis::Reply ListCommands(const redis::Command& command);
 Async<redis::Reply> Info(RedisClient* client, redis::Command command);
 Async<redis::Reply> Script(RedisClient* client, redis::Command command);
 

@@ -53,13 +53,6 @@ Reply Greeting(const RedisClient& client) {
 
 }  // namespace
 
-Reply UnknownSubcommand(const RedisClient& client, const redis::Command& command) {
-  const Bytes name = command[1].substr(0, 128);
-  client.shard->metrics.OnUnsupported(fmt::format("{}|{}", command[0], name));
-  return Reply::Error(
-      fmt::format("ERR unknown subcommand '{}' of {}: not supported here", name, redis::LowerCase(command[0])));
-}
-
 std::variant<int, Reply> DatabaseNamed(std::string_view number) {
   const auto database = redis::ParseInteger(number);
   if (!database) return redis::NotAnInteger();
@@ -114,14 +107,11 @@ Reply Select(RedisClient* client, const redis::Command& command) {
 }
 
 Reply Client(RedisClient* client, const redis::Command& command) {
-  const auto is = [&](std::string_view name, size_t words) {
-    return SameWord(command[1], name) && command.size() == words;
-  };
-  if (is("id", 2)) return Reply::Count(client->id);
-  if (is("getname", 2)) return client->name.empty() ? Reply::Null() : Reply::Bulk(client->name);
-  if (is("setname", 3)) return SetName(client, command[2]);
-  if (is("setinfo", 4) || is("no-evict", 3) || is("no-touch", 3)) return Reply::Ok();
-  if (!is("info", 2)) return UnknownSubcommand(*client, command);
+  const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
+  if (is("id")) return Reply::Count(client->id);
+  if (is("getname")) return client->name.empty() ? Reply::Null() : Reply::Bulk(client->name);
+  if (is("setname")) return SetName(client, command[2]);
+  if (is("setinfo") || is("no-evict") || is("no-touch")) return Reply::Ok();
   // Libraries require the numbers that Redis has. Those of buffers and times are not kept.
   constexpr std::string_view kUnknown =
       "age=0 idle=0 sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0";

@@ -101,7 +101,8 @@ Async<Result<RedisKeyspace::Quorums>> RedisKeyspace::QuorumsOf(int database) con
       co_await env_->handler->GetProperties(std::string(redis::kBucketType), redis::BucketOf(database));
   if (!properties) co_return Fail(properties.error());
   const uint32_t n = properties->n_val;
-  co_return Quorums{n, Resolve({}, properties->r, n), Resolve({}, properties->w, n)};
+  const auto larger = [n](QuorumValue a, QuorumValue b) { return std::max(Resolve({}, a, n), Resolve({}, b, n)); };
+  co_return Quorums{n, larger(properties->r, properties->pr), larger(properties->w, properties->pw)};
 }
 
 Async<Result<std::vector<redis::Reply>>> RedisKeyspace::TypesOf(int database, std::vector<std::string> names) const {

@@ -44,6 +44,7 @@ class RedisKeyspace {
   // The replies to TYPE for keys that a listing has found. Also with R=1 they are of the last acknowledged write.
   Async<Result<std::vector<redis::Reply>>> TypesOf(int database, std::vector<std::string> names) const;
 
+  // R is at least PR, and W at least PW.
   struct Quorums {
     uint32_t n = 0, r = 0, w = 0;
   };

@@ -215,7 +215,7 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
 }
 
 Async<Reply> Scan(RedisClient* client, redis::Command command) {
-  const auto cursor = redis::ParseInteger(command[1]);
+  const auto cursor = redis::ParseCursor(command[1]);
   if (!cursor || *cursor < 0) co_return Reply::Error("ERR invalid cursor");
   auto options = OptionsOfScan(command);
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);

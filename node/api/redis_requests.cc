@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "node/api/redis_batch.h"
 #include "node/api/redis_commands.h"
+#include "node/api/redis_subcommands.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/lua/script.h"
 
@@ -28,6 +29,7 @@ std::optional<redis::Reply> CheckWords(const RedisClient& client, RedisRequest* 
     return redis::UnknownCommand(request->words[0]);
   }
   if (!type->Takes(request->words.size())) return redis::ArityError(type->name);
+  if (auto refusal = CheckRedisSubcommand(*type, request->words, &client.shard->metrics)) return refusal;
   auto keys = redis::KeysOf(*type, request->words);
   request->fails_alone = std::holds_alternative<redis::Reply>(keys);
   if (request->fails_alone) return std::move(std::get<redis::Reply>(keys));
@@ -188,8 +190,8 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
   switch (std::get<SessionCommand>(type->run)) {
     case SessionCommand::kAuth: co_return co_await command::Auth(client, std::move(words));
     case SessionCommand::kClient: co_return command::Client(client, words);
-    case SessionCommand::kCommand: co_return command::ListCommands(*client, words);
-    case SessionCommand::kConfig: co_return command::Config(*client, words);
+    case SessionCommand::kCommand: co_return command::ListCommands(words);
+    case SessionCommand::kConfig: co_return command::Config(words);
     case SessionCommand::kCopy: co_return co_await command::Copy(client, std::move(words));
     case SessionCommand::kDbSize: co_return co_await command::DbSize(client);
     case SessionCommand::kEval:

@@ -103,7 +103,7 @@ struct InfoSection {
   bool by_default = true;
 };
 
-std::vector<InfoSection> SectionsOf(const RedisClient& client) {
+std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string& stale_reads) {
   constexpr int64_t kDaySeconds = 86'400;
   constexpr double kMebibyte = 1 << 20;
   const ServerFigures figures = FiguresOf(client.shard->metrics.all());
@@ -129,26 +129,34 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client) {
        fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\nrejected_connections:{}\r\n"
                    "evicted_keys:0\r\npubsub_channels:0\r\npubsub_patterns:0\r\ntotal_error_replies:{}\r\n",
                    figures.connections, figures.commands, figures.refused, figures.errors)},
-      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
+      {"Replication", "role:master\r\nconnected_slaves:0\r\n" + stale_reads},
       {"Commandstats", std::move(calls), /*by_default=*/false},
       {"Cluster", "cluster_enabled:0\r\n"},
   };
+}
+
+// For dynamoctl import: the databases in which a read may miss an acknowledged write although all nodes are up.
+Async<std::string> LinesOfStaleReads(const RedisClient* client) {
+  std::string lines;
+  for (int database = 0; database < redis::kDatabases; ++database) {
+    const auto quorums = co_await client->keys.QuorumsOf(database);
+    // The others would fail for the same reason, and as slowly.
+    if (!quorums) break;
+    if (quorums->r + quorums->w <= quorums->n) lines += fmt::format("stale_reads_db{}:1\r\n", database);
+  }
+  co_return lines;
 }
 
 // Of the databases that the user may list. INFO also serves as a sign of life, so it succeeds even if counting fails.
 // Tools take only names that begin with "db" for databases.
 Async<std::string> LinesOfKeyspace(RedisClient* client) {
   const auto counts = co_await client->shard->key_counts.Get(client->env);
-  std::string lines, remarks;
+  std::string lines;
   for (int database = 0; database < redis::kDatabases; ++database) {
     const uint64_t keys = client->shard->key_counts.last()[static_cast<size_t>(database)];
     if (keys == 0 || (client->DeniedIn(database) & redis::kMayList) != 0) continue;
     lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
-    if (const auto quorums = co_await client->keys.QuorumsOf(database);
-        quorums && quorums->r + quorums->w <= quorums->n)
-      remarks += fmt::format("keyspace_stale_reads_db{}:1\r\n", database);
   }
-  lines += remarks;
   if (!counts) lines += "keyspace_count_failed:1\r\n";
   if (std::exchange(client->listed_in_part, false) || client->shard->key_counts.no_majority())
     lines += "keyspace_no_majority:1\r\n";
@@ -162,7 +170,9 @@ Async<Reply> Info(RedisClient* client, redis::Command command) {
     return std::any_of(command.begin() + 1, command.end(), [&](const Bytes& word) { return SameWord(word, name); });
   };
   const bool all = names("all") || names("everything"), usual = all || command.size() == 1 || names("default");
-  std::vector<InfoSection> sections = SectionsOf(*client);
+  std::string stale_reads;
+  if (usual || names("replication")) stale_reads = co_await LinesOfStaleReads(client);
+  std::vector<InfoSection> sections = SectionsOf(*client, stale_reads);
   if (usual || names("keyspace")) sections.push_back({"Keyspace", co_await LinesOfKeyspace(client)});
   std::string text;
   for (const InfoSection& section : sections) {
@@ -172,12 +182,7 @@ Async<Reply> Info(RedisClient* client, redis::Command command) {
   co_return Reply::Verbatim(text);
 }
 
-Reply Config(const RedisClient& client, const redis::Command& command) {
-  if (SameWord(command[1], "set")) {
-    client.shard->metrics.OnUnsupported("config|set");
-    return Reply::Error("ERR CONFIG SET is not supported: the settings are those of the node, see docs/redis.md");
-  }
-  if (!SameWord(command[1], "get") || command.size() == 2) return UnknownSubcommand(client, command);
+Reply Config(const redis::Command& command) {
   constexpr size_t kPatternBytesMax = 4096;
   size_t bytes = 0;
   for (const Bytes& word : command) bytes += word.size();
@@ -190,16 +195,16 @@ Reply Config(const RedisClient& client, const redis::Command& command) {
   return found;
 }
 
-Reply ListCommands(const RedisClient& client, const redis::Command& command) {
+Reply ListCommands(const redis::Command& command) {
   const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
   if (command.size() == 1 || (is("info") && command.size() == 2)) return ForEachCommand(EntryOf);
   if (is("count")) return Reply::Integer(ForEachCommand(EntryOf).number());
   if (is("docs")) return Reply::Map();
-  if (is("list") && command.size() == 2) {
+  if (is("list")) {
+    if (command.size() > 2) return Reply::Error("ERR options of COMMAND LIST are not supported here");
     return ForEachCommand([](const CommandType& type) { return Reply::Bulk(Bytes(type.name)); });
   }
-  if (is("getkeys") && command.size() > 2) return KeysOfCommand({command.begin() + 2, command.end()});
-  if (!is("info")) return UnknownSubcommand(client, command);
+  if (is("getkeys")) return KeysOfCommand({command.begin() + 2, command.end()});
   if (command.size() - 2 > kNamesMax)
     return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
   Reply entries = Reply::Array();
@@ -213,14 +218,13 @@ Reply ListCommands(const RedisClient& client, const redis::Command& command) {
 Async<Reply> Script(RedisClient* client, redis::Command command) {
   RedisScripts& scripts = client->shard->scripts;
   const auto is = [&command](std::string_view name) { return SameWord(command[1], name); };
-  if (is("load") && command.size() == 3) co_return co_await scripts.Load(client->env, std::move(command[2]));
+  if (is("load")) co_return co_await scripts.Load(client->env, std::move(command[2]));
   if (is("flush")) {
     if (!HasOnlyModeOfFlush(command, 2)) co_return Reply::Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     co_return co_await scripts.Flush(client->env);
   }
   // Each script ends by itself within its limit.
   if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");
-  if (!is("exists") || command.size() == 2) co_return UnknownSubcommand(*client, command);
   if (command.size() - 2 > kNamesMax)
     co_return Reply::Error(fmt::format("ERR SCRIPT EXISTS takes {} names at most", kNamesMax));
   Reply flags = Reply::Array();

@@ -127,6 +127,17 @@ redis::Reply RedisSession::NoRoom(std::string_view what) const {
       fmt::format("ERR {} the limit of {} bytes, which follows from memory-budget-bytes", what, limit));
 }
 
+void RedisSession::Admit(RedisRequest* request) {
+  const size_t bytes = BytesOfRequest(*request);
+  running_bytes_ += bytes;
+  // Queue counts the commands of a transaction.
+  if (bytes <= BodyReservation::kFree || !reader_.was_typed() || transaction_ || request->reply || Reserve()) return;
+  // A WATCH keeps an argument, for OnRefused.
+  *request = {.type = request->type, .words = {request->words.front(), ""}, .reply = NoRoom("the command exceeds")};
+  running_bytes_ -= bytes;
+  Reserve();
+}
+
 void RedisSession::Receive(std::string_view bytes) {
   if (overflow_ || ended()) return;
   if (room_.bytes() + bytes.size() > BodyReservation::kFree) overflow_ = client_.RefuseSharedMemory();
@@ -192,7 +203,7 @@ Async<Bytes> RedisSession::Answer() {
     if (alone) {
       postponed_.pop_front();
     } else {
-      running_bytes_ += BytesOfRequest(*request);
+      Admit(&*request);
     }
     const size_t more_bytes = BytesOfWords(*request);
     if (!step.empty() && (word_bytes + more_bytes > kWordBytesOfAStepMax || !JoinsStep(step, *request))) {
@@ -210,7 +221,7 @@ Async<Bytes> RedisSession::Answer() {
       redis::WriteResp(Queue(*std::move(request)).view(), client_.protocol, &out);
       continue;
     }
-    if (transaction_ && request->reply && !ended()) OnRefusedControl(*type);
+    if (request->reply && type != nullptr) OnRefused(*request);
     if (!request->reply && type->of_session()) request->reply = co_await Control(type);
     word_bytes = (step.empty() ? 0 : word_bytes) + more_bytes;
     step.push_back(*std::move(request));
@@ -298,10 +309,14 @@ redis::Reply RedisSession::Queue(RedisRequest request) {
   return *transaction.refusal;
 }
 
-// Libraries take the transaction for ended whatever EXEC replies, and AUTH is only queued while it is open.
-void RedisSession::OnRefusedControl(const redis::CommandType& type) {
+void RedisSession::OnRefused(const RedisRequest& request) {
   using enum redis::SessionCommand;
-  if (!type.Is(kExec) && (!type.Is(kDiscard) || client_.authenticated())) return;
+  const redis::CommandType& type = *request.type;
+  if (type.Is(kWatch) && request.words.size() > 1) client_.failed_watch = request.reply;
+  // Libraries take the transaction for ended whatever EXEC replies, and AUTH is only queued while it is open.
+  const bool ends = type.Is(kExec) || (type.Is(kDiscard) && !client_.authenticated());
+  if (!transaction_) return;
+  if (!ends) return transaction_->Abort();
   transaction_.reset();
   client_.Unwatch();
 }

@@ -68,11 +68,13 @@ class RedisSession {
   void Count(const RedisRequest& request, TimePoint began);
   // Counts what waits against the budget. False: there is no room for it.
   bool Reserve();
+  // Counts a request that the reader has just given. Without room for its words it gets an error reply.
+  void Admit(RedisRequest* request);
   redis::Reply NoRoom(std::string_view what) const;
 
   redis::Reply Queue(RedisRequest request);
-  // For a command within a transaction that is not queued, and gets an error before it runs.
-  void OnRefusedControl(const redis::CommandType& type);
+  // For a known command that is not queued, and gets an error before it runs.
+  void OnRefused(const RedisRequest& request);
   // MULTI, EXEC, DISCARD and RESET. nullopt: it is another command.
   Async<std::optional<redis::Reply>> Control(const redis::CommandType* type);
   Async<redis::Reply> Exec(Transaction transaction);

@@ -119,7 +119,8 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
   }
   if (left_ == 0) {
     if (at_ == buffer_.size()) return std::nullopt;
-    if (buffer_[at_] != '*') return Typed();
+    was_typed_ = buffer_[at_] != '*';
+    if (was_typed_) return Typed();
     const auto words = Length('*', limits.words_max, "invalid multibulk length");
     if (!words) return Fail(words.error());
     if (!*words) return std::nullopt;

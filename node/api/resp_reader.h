@@ -24,6 +24,8 @@ class RespReader {
   // kInvalidArgument: no command begins here, so that nothing after it can be read; the message is Redis'.
   Result<std::optional<redis::Command>> Next(const Limits& limits);
   bool empty() const { return buffer_.size() == at_ && left_ == 0; }
+  // The last command was a line. Its words were never among bytes(), and may take 16 times as much memory as the line.
+  bool was_typed() const { return was_typed_; }
   // The memory of what has arrived and was not taken.
   size_t bytes() const { return buffer_.size() - at_ + command_bytes_; }
   // Of the word that is arriving, by the length that was announced.
@@ -43,6 +45,7 @@ class RespReader {
   size_t command_bytes_ = 0;     // Their memory.
   size_t left_ = 0;              // Those that are missing.
   std::optional<size_t> bytes_;  // The length of the next word, if it is known.
+  bool was_typed_ = false;
 };
 
 }  // namespace dynamo

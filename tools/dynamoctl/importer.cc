@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <ostream>
 #include <utility>
 
@@ -170,13 +171,17 @@ Status Importer::Add(StoredBucket bucket) {
   MoveTo(&bucket.type, &bucket.bucket);
   // The properties of a database follow from its commands, and those of an ordinary bucket from its applications.
   if (was_database != redis::DatabaseIn(bucket.type, bucket.bucket).has_value()) return state_;
-  const auto written = retries_.Run([&] { return buckets_.Write(bucket); });
+  boost::json::object changed;
+  const auto written = retries_.Run([&] { return buckets_.Write(bucket, &changed); });
   const std::string name =
       fmt::format("{}/{}", LineText(bucket.type), LineText(redis::GivenBucketName(bucket.type, bucket.bucket)));
   if (!written) {
     Take({fmt::format("properties of the bucket {}", name), Fail(written.error()), 0});
   } else if (*written == Written::kKept) {
     Report(fmt::format("The bucket {} keeps its properties, which differ.", name));
+  } else if (*written == Written::kWritten) {
+    Report(
+        fmt::format("The bucket {} gets these properties from the import: {}", name, boost::json::serialize(changed)));
   }
   return state_;
 }

@@ -233,7 +233,7 @@ Status ObjectWriter::ChangeElements(const ObjectName& name, const char* change, 
   return {};
 }
 
-Result<Written> ObjectWriter::Write(const StoredBucket& bucket) {
+Result<Written> ObjectWriter::Write(const StoredBucket& bucket, json::object* changed) {
   const auto now = client_.GetProperties(bucket.type, bucket.bucket);
   if (!now) return Fail(now.error());
   if (Has(*now, bucket.properties)) return Written::kUnchanged;
@@ -254,6 +254,7 @@ Result<Written> ObjectWriter::Write(const StoredBucket& bucket) {
   }
   const Status set = client_.SetProperties(bucket.type, bucket.bucket, change);
   if (!set) return Fail(set.error());
+  *changed = std::move(change);
   return Written::kWritten;
 }
 

@@ -34,8 +34,9 @@ class ObjectWriter {
   // Errors are those of ObjectClient; kConflict: the bucket does not keep siblings, and the object would have some,
   // or clients write a key of Redis during each attempt to add to it.
   Result<Written> Write(const StoredObject& object);
-  // Sets the properties of a bucket that has only those of its type, or of any one with kReplace.
-  Result<Written> Write(const StoredBucket& bucket);
+  // Sets the properties of a bucket that has only those of its type, or of any one with kReplace. With kWritten,
+  // `changed` gets those that had another value.
+  Result<Written> Write(const StoredBucket& bucket, boost::json::object* changed);
 
  private:
   Result<Written> WriteSiblings(const StoredObject& object);

@@ -86,10 +86,11 @@ class RedisImporter {
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
-      if (copied && state_) copied = CheckOwnersOfSource(database);
+      if (copied && state_) copied = CheckOwnersOfSource();
     }
     work_.Finish();
     if (copied && state_) copied = CheckLinkOfReplica();
+    if (copied && state_) copied = CheckQuorumsOfSource();
     for (const auto& [kind, some] : unsupported_) {
       Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
                          some.count == 1 ? " was" : "s were", some.example));
@@ -185,18 +186,31 @@ class RedisImporter {
 
   // The source may be a cluster of this store, whose SCAN shows what the owners that are up have. It tells of that
   // on the connection that has listed.
-  Status CheckOwnersOfSource(int database) {
+  Status CheckOwnersOfSource() {
     const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "keyspace"});
     if (!info) return Fail(info.error());
-    if (FieldOfInfo(info->text, fmt::format("keyspace_stale_reads_db{}", database)) == "1") {
-      Report(
-          fmt::format("dynamoctl: the source reads database {} with R + W <= N, so keys may be outdated or missing: "
-                      "import from its HTTP port",
-                      database));
-      ++counts_->failed;
-    }
     if (FieldOfInfo(info->text, "keyspace_no_majority") != "1" || std::exchange(owners_reported_, true)) return {};
     Report(fmt::format("dynamoctl: at the source, {}", kListedInPart));
+    ++counts_->failed;
+    return {};
+  }
+
+  // A cluster of this store names the databases whose reads may miss writes. `databases_` has the empty ones, too.
+  Status CheckQuorumsOfSource() {
+    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "replication"});
+    if (!info) return Fail(info.error());
+    std::vector<int> stale;
+    for (const int database : databases_) {
+      if (FieldOfInfo(info->text, fmt::format("stale_reads_db{}", database)) != "1") continue;
+      const auto used = MayHaveKeys(database);
+      if (!used) return Fail(used.error());
+      if (*used) stale.push_back(database);
+    }
+    if (stale.empty()) return {};
+    Report(
+        fmt::format("dynamoctl: the source reads database {} with R + W <= N, so keys may be outdated or missing: "
+                    "import from its HTTP port",
+                    fmt::join(stale, ", ")));
     ++counts_->failed;
     return {};
   }

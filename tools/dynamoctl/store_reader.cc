@@ -116,6 +116,10 @@ Result<std::optional<StoredObject>> ReadObject(ObjectClient& client, const Objec
   if (datatype.empty()) {
     auto found = client.GetLatest(name);
     if (!found) return Fail(found.error());
+    // The key was listed, so one owner may have a later value than the tombstones of the others.
+    if (found->values.empty() && !found->context.empty()) {
+      if (auto of_all = client.Get(name, {{"r", "all"}})) found = std::move(of_all);
+    }
     // A deleted sibling has no value to keep.
     std::erase_if(found->values, [](const Value& value) { return value.deleted; });
     stored.siblings = std::move(found->values);

@@ -76,7 +76,7 @@ struct ScanOptions {
 
 std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
   constexpr uint64_t kUsualCount = 10;
-  const std::optional<int64_t> cursor = ParseInteger(words[2]);
+  const std::optional<int64_t> cursor = ParseCursor(words[2]);
   if (!cursor) return Reply::Error("ERR invalid cursor");
   ScanOptions options{{static_cast<uint64_t>(*cursor), kUsualCount}};
   for (size_t at = 3; at < words.size(); at += 2) {

@@ -20,6 +20,14 @@ std::optional<int64_t> ParseInteger(std::string_view text) {
   return value;
 }
 
+std::optional<int64_t> ParseCursor(std::string_view text) {
+  if (text.empty()) return 0;
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  int64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
 std::optional<long double> ParseFloat(std::string_view text) {
   constexpr size_t kBytesMax = 5 * 1024;
   if (text.empty() || text.size() >= kBytesMax || std::isspace(static_cast<unsigned char>(text.front())) != 0) {

@@ -104,11 +104,9 @@ TEST(RedisSessions, InfoNamesTheDatabasesWhoseReadsMayMissWrites) {
   quorums.change.r = QuorumValue::One();
   Must(cluster.Await(cluster.SetProperties(0, quorums, kLimit)));
   RedisConnection client(&cluster, 0, cluster.world().MakeRng("client"));
-  const std::vector<redis::Command> commands{
-      {"set", "k", "v"}, {"select", "1"}, {"set", "k", "v"}, {"info", "keyspace"}};
-  const std::string info = Must(cluster.Await(client.Send(commands, kLimit))).back().text();
-  EXPECT_EQ(info.find("keyspace_stale_reads_db0"), std::string::npos);
-  EXPECT_NE(info.find("keyspace_stale_reads_db1:1"), std::string::npos);
+  const std::string info = Must(cluster.Await(client.Send({{"info", "replication"}}, kLimit))).front().text();
+  EXPECT_EQ(info.find("stale_reads_db0"), std::string::npos);
+  EXPECT_NE(info.find("stale_reads_db1:1"), std::string::npos);
 }
 
 TEST(RedisSessions, FlushAllDeletesEachKeyThatHasAQuorum) {

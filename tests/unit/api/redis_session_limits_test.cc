@@ -37,6 +37,15 @@ TEST_F(RedisSessionTest, NeighboursOfManyWordsAreSeparateStepsAlsoIfTheyArriveTo
   EXPECT_THAT(redis_.steps, testing::ElementsAre("s:1", "s:1", "s:1", "n:1000"));
 }
 
+TEST_F(RedisSessionTest, TheWordsOfAnInlineCommandNeedRoom) {
+  const std::string command = "SMISMEMBER s" + Repeated(" m", 30'000) + "\r\n";
+  BodyReservation of_others(&bodies_);
+  ASSERT_TRUE(of_others.Resize(bodies_.bytes_max()));
+  EXPECT_THAT(Ask(command + "PING\r\n").substr(0, 100), testing::MatchesRegex("-TRYAGAIN.*PONG\r\n"));
+  of_others.Free();
+  EXPECT_TRUE(Ask(command).starts_with("*30000\r\n"));
+}
+
 TEST_F(RedisSessionTest, ALongWordWaitsForRoomBeforeItArrives) {
   constexpr size_t kFirst = 60'000, kNext = 16'000;
   BodyReservation of_others(&bodies_);

@@ -99,6 +99,17 @@ TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
   EXPECT_THAT(Ask(transaction), EndsWith(":1\r\n"));
   EXPECT_THAT(Ask("WATCH k l\r\nUNWATCH\r\n" + transaction), EndsWith(":2\r\n"));
   EXPECT_THAT(Ask("WATCH k l\r\nWATCH k\r\n" + transaction), EndsWith(":3\r\n"));
+  EXPECT_THAT(Ask("WATCH " + std::string(5000, 'k') + "\r\n" + transaction), HasSubstr("-EXECABORT"));
+}
+
+TEST_F(RedisSessionTest, ACursorMayBeEmptyOrHaveLeadingZeros) {
+  Ask("SADD s m\r\n");
+  for (const char* cursor : {"\"\"", "00", "+0"})
+    EXPECT_EQ(Ask(fmt::format("SSCAN s {}\r\n", cursor)), Ask("SSCAN s 0\r\n")) << cursor;
+  for (const char* cursor : {"\" 0\"", "0x", "1e3", "+", "18446744073709551616"})
+    EXPECT_EQ(Ask(fmt::format("SSCAN s {}\r\n", cursor)), "-ERR invalid cursor\r\n") << cursor;
+  // The options are checked after the cursor.
+  EXPECT_EQ(Ask("SCAN \"\" COUNT\r\n"), "-ERR syntax error\r\n");
 }
 
 TEST_F(RedisSessionTest, AnswersTheCommandAfterManyEmptyLines) {
@@ -114,6 +125,14 @@ TEST_F(RedisSessionTest, ATransactionWithAWrongCommandRunsNone) {
     EXPECT_THAT(Ask(fmt::format("MULTI\r\nSET k 1\r\n{}\r\nEXEC\r\n", wrong)), HasSubstr("-EXECABORT")) << wrong;
   }
   EXPECT_THAT(redis_.steps, ElementsAre());
+}
+
+TEST_F(RedisSessionTest, AWrongSubcommandOrControlCommandDiscardsTheTransaction) {
+  for (const char* wrong :
+       {"SCRIPT LOAD", "SCRIPT LAOD x", "CLIENT SETNAME", "CONFIG GET", "WATCH", "DISCARD x", "MULTI x"})
+    EXPECT_THAT(Ask(fmt::format("MULTI\r\nINCR k\r\n{}\r\nEXEC\r\n", wrong)), HasSubstr("-EXECABORT")) << wrong;
+  EXPECT_THAT(redis_.steps, ElementsAre());
+  EXPECT_EQ(Ask("script LOAD\r\n"), "-ERR wrong number of arguments for 'script|load' command\r\n");
 }
 
 TEST_F(RedisSessionTest, AnExecThatIsRefusedEndsTheTransaction) {

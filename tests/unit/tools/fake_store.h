@@ -54,6 +54,7 @@ class FakeStore {
   std::set<std::string> missing_types{"unknown"};
   std::set<std::string> listing_timeouts;  // Of the requests for lists.
   bool no_majority = false;                // Of listings.
+  bool majority_has_tombstones = false;    // Only one owner has the objects.
   bool is_riak = false;                    // Riak ignores percent_encoded_names=true.
   std::string node_id;                     // Of the only member; empty: not told.
   std::string failure_text = "out of order\n";
@@ -99,6 +100,11 @@ class FakeStore {
     const Key key{parts[0], parts[2], parts[4]};
     if (request.method != "GET") ++writes;
     if (parts[3] == "datatypes") return AnswerData(key, request, response);
+    if (request.method == "GET" && majority_has_tombstones && request.get_param_value("r") != "all") {
+      response.status = 404;
+      response.set_header("X-Riak-Vclock", "old");
+      return response.set_content("not found\n", "text/plain");
+    }
     if (request.method == "GET") return Get(key, response);
     if (request.method == "PUT") return Put(key, request, response);
     objects.erase(key);

@@ -125,6 +125,7 @@ TEST_F(TransferTest, SiblingsAreNotLostInABucketWithoutThem) {
   from_.objects[{"siblings", "carts", "ann"}] = {Text("milk"), Text("eggs")};
   const Outcome refused = Import({"-", "--into", "default"}, Export({"--type", "siblings", "--bucket", "carts"}).out);
   EXPECT_EQ(refused.code, 0) << refused.err;  // The bucket's properties were imported before.
+  EXPECT_THAT(refused.err, HasSubstr(R"(default/carts gets these properties from the import: {"allow_mult":true})"));
   to_.allow_mult["default/lists"] = false;
   to_.objects[{"default", "lists", "ann"}] = {Text("tea")};
   const Outcome added = Import({"-", "--into", "default/lists", "--existing", "add", "--key", "id", "--value", "list"},
@@ -167,6 +168,12 @@ TEST_F(TransferTest, AListingWithoutAMajorityIsNotTakenForAllKeys) {
   expect(2, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--http", from_.endpoint()}));
   expect(1, Ctl({"delete", "--bucket", "carts", "--type", "siblings", "--yes", "--http", from_.endpoint()}));
   EXPECT_TRUE(from_.objects.empty());
+}
+
+TEST_F(TransferTest, AListedKeyIsExportedAlthoughMostOwnersStillHaveItsTombstone) {
+  from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
+  from_.majority_has_tombstones = true;
+  EXPECT_THAT(Export({"--type", "siblings"}).out, HasSubstr("milk"));
 }
 
 TEST_F(TransferTest, AnImportTellsOfObjectsThatRedisClientsCannotRead) {
