@@ -85,6 +85,9 @@ Status CheckWordsOf(const ShardContext& shard, const CommandsRequest& request) {
   return redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard.config->step_memory_bytes_max);
 }
 
+// Values that come from the disk together are handled in a row, and the shard serves no other client meanwhile.
+constexpr size_t kValueBytesOfAShardMax = 64u << 20;
+
 // A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
 // many that one of W is among them.
 uint32_t ReadQuorumOfCommands(ShardContext& shard, const PlacedKey& key, uint32_t w,
@@ -156,7 +159,7 @@ Error NoCoordinator(const WritePlan& plan) {
 Coordinator::Coordinator(DataPath parts)
     : parts_(parts),
       room_(parts.shard->env.scope, parts.shard->env.clock,
-            std::max(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin)),
+            std::clamp(parts.shard->config->object_cache_bytes, ValueRoom::kBytesMin, kValueBytesOfAShardMax)),
       part_of_long_steps_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max() / 4),
       answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
       fields_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
