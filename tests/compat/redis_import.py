@@ -141,7 +141,7 @@ def keys_without_a_quorum(trial: Trial) -> None:
 def a_source_without_a_majority(trial: Trial) -> None:
     trial.redis.run(TWO_DATABASES)
     info = b"# Keyspace\r\nkeyspace_no_majority:1\r\n"
-    replies = [b"$%d\r\n%s\r\n" % (len(info), info)]
+    replies = [b"$%d\r\n%s" % (len(info), info)]
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: replies.pop() if replies and command == [b"INFO", b"keyspace"] else None):
         trial.expect("a source without a majority", 1, "Imported 2 objects; 1 failed", "at the source", url=FROM_STAND_IN)
 
@@ -149,7 +149,7 @@ def a_source_without_a_majority(trial: Trial) -> None:
 def a_source_with_stale_reads(trial: Trial) -> None:
     trial.redis.run(TWO_DATABASES)
     info = b"# Replication\r\nrole:master\r\nstale_reads_db0:1\r\nstale_reads_db9:1\r\n"
-    reply = b"$%d\r\n%s\r\n" % (len(info), info)
+    reply = b"$%d\r\n%s" % (len(info), info)
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: reply if command == [b"INFO", b"replication"] else None):
         trial.expect("a source with stale reads", 1, "Imported 2 objects; 1 failed", "reads database 0 with", url=FROM_STAND_IN)
 

@@ -262,9 +262,9 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
     const bool by_clock = redis::IsRedisKey(key->key) || properties->conflicts().by_clock();
-    if (!unavailable) unavailable = UnavailableForWrites(by_clock, std::is_same_v<Request, CommandsRequest>, origin);
     Result<WritePlan> plan = Plan(key, *properties, &request, origin.deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
+    if (!unavailable) unavailable = UnavailableForWrites(*plan, by_clock, origin);
     const NodeId next = CoordinatorOf(*plan, *unavailable, origin);
     if (next == shard.self) {
       plan->unavailable = *unavailable;
@@ -307,11 +307,11 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 // Nodes whose storage has failed. A node that cannot write lets others coordinate. So does one whose clock is wrong, if
 // the write needs it. For commands, RunnerOfCommands judges full disks and clocks, so that all nodes choose the same
 // owner.
-std::set<NodeId> Coordinator::UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const {
+std::set<NodeId> Coordinator::UnavailableForWrites(const WritePlan& plan, bool by_clock, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool full = parts_.replica->read_only() || shard.HasFullDisk(shard.self);
-  const bool cannot = of_commands ? !shard.TakesWrites(shard.self) : full || (by_clock && !shard.CheckClock());
+  const bool full = parts_.replica->read_only() || (plan.needs_owner() && shard.HasFullDisk(shard.self));
+  const bool cannot = plan.of_commands() ? !shard.TakesWrites(shard.self) : full || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }

@@ -82,7 +82,7 @@ class Coordinator {
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
   // If an owner that may run the key's commands is down only for this node: the other owners, then other members.
   std::vector<NodeId> IntermediariesOf(const PlacedKey& key) const;
-  std::set<NodeId> UnavailableForWrites(bool by_clock, bool of_commands, const Origin& origin) const;
+  std::set<NodeId> UnavailableForWrites(const WritePlan& plan, bool by_clock, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
   NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
 
