@@ -26,6 +26,8 @@ struct GetPlan {
   TimePoint deadline;
   Roles roles;
   ReadLimits limits = {};  // The read ends as soon as another node keeps its object back; see ReadState.
+  // Of a Redis key: so many owners are awaited for a replica's timeout, if that is more than R. Then R decides.
+  uint32_t owners_awaited = 0;
 };
 
 // What the replicas have.

@@ -24,22 +24,16 @@ std::optional<QuorumShortfall> OutOfReach(const GetPlan& plan) {
   return std::nullopt;
 }
 
-// Owners with full disks miss the writes that another owner and a fallback acknowledge. While they refuse writes, their
-// answers say so. Once they have space they agree on the old value until their hints arrive, so a read needs one owner
-// more. Without a spare fallback that would fail while one owner hangs.
-uint32_t QuorumAfterFullDisks(const ShardContext& shard, const ReplicaPlan& plan) {
+// Owners with full disks miss the writes that another owner and a fallback acknowledge. Once they have space they agree
+// on the old value until their hints arrive, so a read that they could answer alone waits for one owner more.
+uint32_t OwnersAwaited(const ShardContext& shard, const GetPlan& plan) {
   const std::set<NodeId>& lately = shard.view()->had_full_disks;
-  if (lately.empty() || plan.fallbacks.empty()) return 0;
-  uint32_t owners = 0, behind = 0;
-  bool has_space_again = false;
-  for (const ReplicaTarget& target : plan.targets) {
-    if (target.fallback_for) continue;
-    ++owners;
-    if (!lately.contains(target.node)) continue;
-    ++behind;
-    has_space_again = has_space_again || !shard.HasFullDisk(target.node);
-  }
-  return has_space_again ? std::min(behind + 1, owners) : 0;
+  if (lately.size() < 2) return 0;
+  const auto was_full = [&](const ReplicaTarget& target) {
+    return !target.fallback_for && lately.contains(target.node);
+  };
+  const auto behind = static_cast<uint32_t>(std::ranges::count_if(plan.roles.plan.targets, was_full));
+  return behind >= std::max(plan.quorum.r, 2U) ? behind + 1 : 0;
 }
 
 Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
@@ -57,8 +51,7 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
   const bool owner_is_up = std::ranges::count(plan.roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
   if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
-  if (redis::IsRedisKey(key->key))
-    plan.quorum.r = std::max(plan.quorum.r, QuorumAfterFullDisks(shard, plan.roles.plan));
+  if (redis::IsRedisKey(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
   if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
   return plan;
 }
@@ -76,7 +69,7 @@ Result<GetPlan> PlanComparison(const DataPath& parts, const KeyPtr& key, const B
 // The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
 Async<std::optional<std::vector<NodeId>>> NodesWith(DataPath parts, const GetPlan* plan, Hash128 digest) {
   const bool hurries = plan->deadline < parts.shard->ReplicaDeadline();
-  if (!plan->roles.self || plan->roles.self_for || hurries) co_return std::nullopt;
+  if (!plan->roles.self || plan->roles.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
   const ReadQuorum& quorum = plan->quorum;
   const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
   std::optional<std::vector<NodeId>> others = parts.digest_checks->Choose(plan->roles.plan.targets, needed - 1);
@@ -97,7 +90,7 @@ Async<std::optional<ReadState>> ReadMemory(DataPath parts, const GetPlan* plan) 
 
 // What other owners answer about a large hash or set.
 struct OwnersAsked {
-  Event enough;
+  Event enough, all;
   size_t outstanding = 0;
   size_t missing = 0;       // Answers that the read still needs.
   std::vector<Bytes> seen;  // Of those that have counted, unless they have nothing.
@@ -106,35 +99,41 @@ struct OwnersAsked {
 // The version vectors of the other owners that answer first, as many as the read needs. nullopt: too few have one.
 Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const GetPlan* plan) {
   ShardContext& shard = *parts.shard;
-  const auto asked = std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), 0, 0, {}});
+  const auto asked =
+      std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), Event(*shard.env.scope), 0, 0, {}});
   asked->missing = std::max({plan->quorum.r, plan->quorum.pr, plan->quorum.node_confirms, 1U}) - 1;
   std::vector<NodeId> others;
   for (const ReplicaTarget& target : plan->roles.plan.targets) {
     if (target.node != shard.self && !target.fallback_for) others.push_back(target.node);
   }
   if (others.size() < asked->missing) co_return std::nullopt;
-  if (asked->missing == 0) co_return std::vector<Bytes>();
+  const bool awaits_all = plan->owners_awaited != 0 && !others.empty();
+  if (asked->missing == 0 && !awaits_all) co_return std::vector<Bytes>();
   asked->outstanding = others.size();
-  const auto on_answer = [asked, parts, partition = plan->key->partition,
+  const auto on_answer = [asked, parts, awaits_all, partition = plan->key->partition,
                           notfound_ok = plan->notfound_ok](Result<peer::Response> response) {
     const Result<peer::ReplicaState> state = ResponseAs<peer::ReplicaState>(std::move(response));
     --asked->outstanding;
     // Two nodes with full disks miss the same writes.
     const bool counts = state && !(state->read_only() && parts.replica->read_only());
-    if (counts && asked->missing > 0 && state->reap_generation() == parts.replica->generations().Of(partition)) {
+    if (counts && (asked->missing > 0 || awaits_all) &&
+        state->reap_generation() == parts.replica->generations().Of(partition)) {
       const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
       // An object without a vector has to be read, which an empty one brings about.
       if (!state->digest().empty()) asked->seen.push_back(state->seen());
-      if (!state->digest().empty() || has_nothing) --asked->missing;
+      if (asked->missing > 0 && (!state->digest().empty() || has_nothing)) --asked->missing;
     }
     if (asked->missing == 0 || asked->outstanding < asked->missing) asked->enough.Set();
+    if (asked->outstanding == 0) asked->all.Set();
   };
   const SharedBytes body = ReplicaGetBody(shard, *plan->key, /*digest_only=*/true);
   // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
   const bool patient = plan->roles.plan.fallbacks.empty();
   const TimePoint deadline = patient ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
   for (const NodeId node : others) parts.peers->Call(node, body, deadline, on_answer);
-  co_await asked->enough.Wait();
+  const TimePoint until = std::min(shard.ReplicaDeadline(), shard.Now() + (plan->deadline - shard.Now()) / 2);
+  if (awaits_all) co_await WaitUntil(asked->all, *shard.env.clock, until);
+  if (asked->missing > 0) co_await asked->enough.Wait();
   if (asked->missing > 0) co_return std::nullopt;
   co_return asked->seen;
 }

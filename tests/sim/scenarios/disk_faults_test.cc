@@ -339,16 +339,20 @@ TEST(DiskFaults, FallbacksAloneAcknowledgeNoCommandWhileAllOwnersAreFull) {
   }
 }
 
-// Of INCR, after the first two owners have missed one and have space again. The hints are held up.
-int64_t NumberAfterTwoFullDisks(std::string_view bug) {
+// Of HINCRBY on a hash with so many other fields, after the first two owners have missed one and have space again. The
+// hints are held up.
+int64_t NumberAfterTwoFullDisks(int fields, std::string_view bug) {
   SimClusterConfig config;
   config.nodes = 5;
   config.planted = bug;
   RedisKeyOnDisks cluster(config);
   const std::vector<size_t> walk = cluster.WalkOf(cluster.key());
-  Must(cluster.Run(0, {"incr", ""}));
+  const redis::Command count{"hincrby", "", "count", "1"};
+  redis::Command fill{"hset", "", "count", "1"};
+  for (int i = 0; i < fields; ++i) fill.insert(fill.end(), {std::to_string(i), "v"});
+  Must(cluster.Run(0, fill));
   cluster.FillFirst(2);
-  Must(cluster.Run(0, {"incr", ""}));
+  Must(cluster.Run(0, count));
   cluster.node(walk[2]).SetLag(std::chrono::milliseconds(5));
   for (const size_t fallback : {3, 4}) cluster.node(walk[fallback]).Pause();
   for (const size_t owner : {0, 1}) cluster.node(walk[owner]).disk().SetLittleSpace(std::nullopt);
@@ -356,12 +360,28 @@ int64_t NumberAfterTwoFullDisks(std::string_view bug) {
   // A node learns from a write that it takes writes again.
   Must(cluster.Put(walk[0], {"redis", cluster.key().bucket, cluster.key().key + "2"}, "v"));
   cluster.RunFor(std::chrono::milliseconds(50));
-  return Must(cluster.Run(walk[0], {"incr", ""})).replies.at(0).number();
+  return Must(cluster.Run(walk[0], count)).replies.at(0).number();
 }
 
 TEST(DiskFaults, OwnersThatHaveSpaceAgainRunNoCommandOnAnOldValue) {
-  EXPECT_EQ(NumberAfterTwoFullDisks(kNoBug), 3);
-  EXPECT_EQ(NumberAfterTwoFullDisks("redis-trusts-owners-after-full-disks"), 2);
+  for (const int fields : {0, 200}) EXPECT_EQ(NumberAfterTwoFullDisks(fields, kNoBug), 3) << fields;
+  EXPECT_EQ(NumberAfterTwoFullDisks(0, "redis-trusts-owners-after-full-disks"), 2);
+}
+
+TEST(DiskFaults, AfterTwoFullDisksCommandsSucceedWithoutTheThirdOwner) {
+  for (const bool crashes : {false, true}) {
+    SimClusterConfig config;
+    config.nodes = 5;
+    RedisKeyOnDisks cluster(config);
+    const std::vector<size_t> walk = cluster.WalkOf(cluster.key());
+    Must(cluster.Run(0, {"set", "", "1"}));
+    cluster.FillFirst(2);
+    for (const size_t owner : {0, 1}) cluster.node(walk[owner]).disk().SetLittleSpace(std::nullopt);
+    cluster.RunFor(std::chrono::seconds(10));
+    crashes ? cluster.Crash({walk[2]}) : cluster.node(walk[2]).Pause();
+    EXPECT_EQ(Must(cluster.Await(cluster.Send(walk[1], {"get", ""}))).replies.at(0), redis::Reply::Bulk("1"));
+    EXPECT_EQ(Must(cluster.Run(walk[0], {"incr", ""})).replies.at(0), redis::Reply::Integer(2));
+  }
 }
 
 TEST(DiskFaults, HintsGoToANodeAsSoonAsItsDiskHasSpace) {
