@@ -7,6 +7,11 @@
 #include "node/api/await_io.h"
 
 namespace dynamo {
+namespace {
+
+bool IsModest(size_t body_bytes, size_t bytes_max) { return body_bytes <= bytes_max / 32; }
+
+}  // namespace
 
 // Owned by its BodyReservation; the timer runs on the thread of the request.
 struct BodyBudget::Waiter : std::enable_shared_from_this<BodyBudget::Waiter> {
@@ -26,7 +31,7 @@ BodyBudget::BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::millisec
       refused_(&metrics->counter("dynamo_requests_shed_total", "Number of requests rejected because of overload")) {}
 
 bool BodyBudget::Fits(size_t bytes, size_t body_bytes) const {
-  const size_t limit = bytes_max_ + (body_bytes <= bytes_max_ / 32 ? bytes_max_ / 8 : 0);
+  const size_t limit = bytes_max_ + (IsModest(body_bytes, bytes_max_) ? bytes_max_ / 8 : 0);
   return taken_ <= limit && bytes <= limit - taken_;
 }
 
@@ -64,9 +69,15 @@ bool BodyBudget::Leave(Waiter* waiter) {
 }
 
 void BodyBudget::AdmitWaiting() {
-  while (!waiting_.empty() && Fits(waiting_.front()->bytes, waiting_.front()->bytes)) {
-    Waiter* next = waiting_.front();
-    waiting_.pop_front();
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    Waiter* next = *at;
+    // Modest bodies have their own reserve, so they pass those that wait.
+    const bool has_turn = at == waiting_.begin() || IsModest(next->bytes, bytes_max_);
+    if (!has_turn || !Fits(next->bytes, next->bytes)) {
+      ++at;
+      continue;
+    }
+    at = waiting_.erase(at);
     taken_ += next->bytes;
     next->admitted = true;
     // The waiter may be destroyed before this runs, if its connection ends.

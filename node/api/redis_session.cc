@@ -40,6 +40,19 @@ bool ListsADatabase(const RedisRequest& request) {
   return !request.reply && (is(kDbSize) || is(kKeys) || is(kScan) || is(kRandomKey) || is(kFlushDb) || is(kFlushAll));
 }
 
+// Grants are checked before a transaction runs, and so are those of the user before the login.
+bool NeedsGrantsAfterLogin(const std::vector<RedisRequest>& requests) {
+  bool after_login = false;
+  for (const RedisRequest& request : requests) {
+    using enum redis::SessionCommand;
+    if (after_login && (request.type->rights != 0 || request.type->Is(kScript))) return true;
+    const auto is_auth = [](const Bytes& word) { return SameWord(word, "auth"); };
+    if (request.type->Is(kAuth) || (request.type->Is(kHello) && std::ranges::any_of(request.words, is_auth)))
+      after_login = true;
+  }
+  return false;
+}
+
 // Whether the request of a pipeline takes effect together with these. A script, or a command that reads all fields,
 // may take the whole work of a step.
 bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& request) {
@@ -362,6 +375,10 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
         fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, SCAN, RANDOMKEY, "
                     "FLUSHDB and FLUSHALL together",
                     kListingsOfATransactionMax));
+  }
+  if (client_.env->auth != nullptr && NeedsGrantsAfterLogin(transaction.requests)) {
+    co_return redis::Reply::Error(
+        "EXECABORT Transaction discarded: a command needs a grant after a login; log in before MULTI");
   }
   // The user's grants may have changed since the commands were queued.
   for (const RedisRequest& request : transaction.requests) {

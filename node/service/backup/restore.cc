@@ -129,9 +129,11 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
   if (!missing) co_return Fail(std::move(missing.error()));
   for (const std::string& gap : manifest->gaps()) AddGap(progress.get(), "when the backup was made: " + gap);
   if (!job.dry_run) {
+    std::set<std::string> new_types;
+    for (const CreateBucketType& type : *missing) new_types.insert(type.name);
     const Status created = co_await CreateTypes(std::move(*missing), progress->operation_id);
     if (!created) co_return created;
-    co_await RestoreProperties(job, manifest->bucket_properties(), progress);
+    co_await RestoreProperties(job, manifest->bucket_properties(), std::move(new_types), progress);
   }
 
   run.set_replace(job.replace);
@@ -219,7 +221,8 @@ Async<Status> Restore::CreateTypes(std::vector<CreateBucketType> missing, std::s
   co_return Status{};
 }
 
-Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, BackupProgressPtr progress) {
+Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::string> new_types,
+                                   BackupProgressPtr progress) {
   if (encoded.empty()) co_return;
   std::shared_ptr<const BucketMap> backed_up;
   BucketTable table(std::numeric_limits<size_t>::max() / 2);
@@ -231,6 +234,9 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, BackupProgressP
   for (const auto& [name, entry] : *backed_up) {
     const auto& [type, bucket] = name;
     const bool wanted = IsWanted(job, type) && (job.bucket.empty() || bucket.empty() || bucket == job.bucket);
+    // Other keys of a type that was there go by these properties, too.
+    const bool restores_all = job.key.empty() && (job.bucket.empty() || !bucket.empty());
+    if (!restores_all && !new_types.contains(type)) continue;
     // Those that were reset in this cluster stay so.
     if (!wanted || existing.contains(name) || IsEmpty(entry.set)) continue;
     const Status set = bucket.empty() ? co_await requests_->SetTypeProperties(type, entry.set)

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,7 +44,7 @@ class Restore {
   Result<std::vector<CreateBucketType>> MissingTypes(const BackupJob& job, const peer::BackupManifest& manifest) const;
   Async<Status> CreateTypes(std::vector<CreateBucketType> missing, std::string operation_id);
   // Sets properties of buckets and types that have none.
-  Async<> RestoreProperties(BackupJob job, Bytes encoded, BackupProgressPtr progress);
+  Async<> RestoreProperties(BackupJob job, Bytes encoded, std::set<std::string> new_types, BackupProgressPtr progress);
 
   // What the members answer together.
   struct Held {

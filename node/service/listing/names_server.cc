@@ -20,6 +20,8 @@ constexpr Duration kReadingMax{20'000};
 constexpr size_t kReadsPerPage = 32;
 // Of the objects that are read for a page of keys.
 constexpr size_t kLookedAtBytesMax = 8u << 20;
+// Large objects may follow many small ones.
+constexpr size_t kLookedAtInARowMax = 16;
 // Listings that read objects at the same time. Any object may be as large as the limit of values.
 constexpr size_t kLookingAtOnce = 2;
 // How often a page is read if the topology changes meanwhile.
@@ -181,13 +183,14 @@ Async<Result<NamesPage>> NamesServer::ReadKeys(std::shared_ptr<const Asked> aske
 }
 
 // Ends the page early if its objects are large. Each read takes as many as all before it, which tell how large they
-// are.
+// are, up to a limit.
 Async<Result<NamesPage>> NamesServer::WithoutHidden(ObjectKey bucket, NamesPage page, bool gives_way) {
   NamesPage shown{{}, std::move(page.through)};
   const std::span<const Bytes> names = page.names;
   size_t done = 0, bytes = 0;
   while (done < names.size() && bytes < kLookedAtBytesMax) {
-    const auto next = names.subspan(done, std::min(names.size() - done, std::max<size_t>(done, 1)));
+    const auto next =
+        names.subspan(done, std::min(names.size() - done, std::clamp<size_t>(done, 1, kLookedAtInARowMax)));
     const Result<size_t> read = co_await AddShown(bucket, next, &shown.names);
     if (!read) co_return Fail(read.error());
     done += next.size();

@@ -226,6 +226,22 @@ TEST(Redis, APageOfLargeValuesEndsEarlyAndMissesNoKey) {
   EXPECT_EQ(ListedInRedis(&cluster).size(), kListed);
 }
 
+TEST(Redis, APageEndsSoonAfterLargeValuesThatFollowManySmallOnes) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.nodes = 3;
+  config.service.listing_page_names = 1000;
+  RedisCluster cluster(config);
+  std::vector<std::string> keys;
+  keys.reserve(128);
+  for (int i = 0; i < 128; ++i) keys.push_back(std::to_string(i));
+  std::ranges::sort(keys, {}, [](const std::string& key) { return redis::ObjectOf(0, key).key; });
+  for (size_t i = 0; i < keys.size(); ++i)
+    cluster.Do(0, keys[i], {{"set", "", std::string(i < 64 ? 1 : 600'000, 'v')}});
+  cluster.RunFor(std::chrono::seconds(5));
+  const ListRequest request{"redis", redis::BucketOf(0), "", std::nullopt};
+  EXPECT_LT(Must(cluster.Await(cluster.List(0, request, std::chrono::seconds(10)))).names.size(), 100u);
+}
+
 TEST(Redis, APageReadsOneValueThatFillsItAndIsOnTimeBesideClients) {
   SimClusterConfig config = FiveNodes(kNoBug);
   config.nodes = 3;

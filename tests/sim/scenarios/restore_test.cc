@@ -203,6 +203,32 @@ TEST(Restore, LostObjectsComeBackAlsoOverAnOwnerThatHadMissedTheLastWrite) {
   EXPECT_THAT(Wrong(cluster, allowed), IsEmpty());
 }
 
+TEST(Restore, OfAPartChangesNoPropertyOfOtherKeys) {
+  TestCluster old(ReapingOften());
+  const ObjectKey key{"siblings", "b", "key"};
+  Must(old.Put(0, key, "old"));
+  BucketPropertiesChange of_type, of_bucket;
+  of_type.r = of_bucket.w = QuorumValue::One();
+  Must(old.Await(old.node(0).service().requests(0).SetTypeProperties(key.type, of_type)));
+  Must(old.Await(old.node(0).service().requests(0).SetProperties(key.type, key.bucket, of_bucket)));
+  old.RunFor(std::chrono::seconds(10));
+  EXPECT_EQ(RunJob(old, 0, JobOf(BackupJob::Kind::kCreate, "monday")).error, "");
+
+  for (const bool one_key : {true, false}) {
+    TestCluster cluster(ReapingOften());
+    cluster.backups().files(kBackups) = old.backups().files(kBackups);
+    BackupJob job = JobOf(BackupJob::Kind::kRestore, "monday");
+    job.type = key.type;
+    job.bucket = key.bucket;
+    if (one_key) job.key = key.key;
+    EXPECT_EQ(RunJob(cluster, 0, job).objects, 1u);
+    const BucketProperties now =
+        Must(cluster.Await(cluster.node(0).service().requests(0).GetProperties(key.type, key.bucket)));
+    EXPECT_EQ(now.r, QuorumValue::Quorum());
+    EXPECT_EQ(now.w, one_key ? QuorumValue::Quorum() : QuorumValue::One());
+  }
+}
+
 TEST(Restore, NewClusterGetsTypesPropertiesAndObjects) {
   TestCluster old(ReapingOften());
   Must(old.Change(0, CreateBucketType{"pairs", {.n_val = 2}}));

@@ -34,6 +34,29 @@ TEST(BodyBudget, ModestBodiesHaveAnEighthMore) {
   EXPECT_FALSE(large.Add(1));
 }
 
+Async<> AwaitBody(BodyReservation* room, Executor executor, size_t bytes, std::optional<bool>* admitted) {
+  *admitted = co_await room->Await(executor, bytes);
+}
+
+TEST(BodyBudget, AModestBodyPassesALargeOneThatWaits) {
+  constexpr size_t kModest = 1u << 20;
+  asio::io_context io;
+  Metrics metrics;
+  BodyBudget budget(32 * kModest, &metrics);
+  BodyReservation all(&budget), large(&budget), modest(&budget);
+  ASSERT_TRUE(all.Add(budget.bytes_max()));
+  std::optional<bool> of_large, of_modest;
+  Scope scope(io.get_executor());
+  scope.Spawn(AwaitBody(&large, io.get_executor(), 10 * kModest, &of_large));
+  scope.Spawn(AwaitBody(&modest, io.get_executor(), kModest, &of_modest));
+  while (!of_modest) io.run_one();
+  EXPECT_FALSE(of_large.has_value());
+  all.Free();
+  io.run();
+  EXPECT_EQ(of_large, true);
+  EXPECT_EQ(of_modest, true);
+}
+
 TEST_F(SocketTest, LargeRequestsStayWithinTheMemoryBudget) {
   BodyBudget& budget = Budget(200'000);
   limits_.bodies = &budget;

@@ -269,6 +269,15 @@ TEST_F(UsersApiTest, RedisCommandsNeedTheirPermissionsInEachDatabase) {
   EXPECT_THAT(replies, HasSubstr("\n-NOPERM"));
 }
 
+TEST_F(UsersApiTest, ARedisTransactionRunsNoCommandWithTheGrantsOfAnEarlierUser) {
+  ServeRedisApi();
+  for (const std::string login : {"AUTH idle sesame", "HELLO 2 AUTH idle sesame"}) {
+    const auto client = Connect();
+    Expect(*client, fmt::format("AUTH app sesame\r\nMULTI\r\n{}\r\nSET k v\r\nEXEC\r\n", login),
+           "+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-EXECABORT");
+  }
+}
+
 TEST_F(UsersApiTest, ARedisClientThatLosesItsLoginInATransactionCanLogInAgain) {
   ServeRedisApi();
   for (const std::string end : {"EXEC", "DISCARD"}) {
