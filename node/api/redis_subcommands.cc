@@ -11,7 +11,7 @@ namespace {
 
 struct RedisSubcommand {
   std::string_view command, name;
-  int arity;  // As in CommandType.
+  int arity;  // See FitsArity.
 };
 
 constexpr RedisSubcommand kRedisSubcommands[] = {
@@ -33,8 +33,7 @@ std::optional<redis::Reply> CheckRedisSubcommand(const redis::CommandType& type,
   const std::string full_name = fmt::format("{}|{}", type.name, name);
   for (const RedisSubcommand& known : kRedisSubcommands) {
     if (known.command != type.name || known.name != name) continue;
-    const auto words = std::ssize(command);
-    if (known.arity >= 0 ? words == known.arity : words >= -known.arity) return std::nullopt;
+    if (redis::FitsArity(known.arity, command.size())) return std::nullopt;
     return redis::ArityError(full_name);
   }
   metrics->OnUnsupported(full_name);

@@ -58,6 +58,11 @@ enum class SessionCommand : uint8_t {
 
 struct Call;
 
+// `arity`: as Redis counts, with the name; negative: at least.
+constexpr bool FitsArity(int arity, size_t words) {
+  return arity >= 0 ? words == static_cast<size_t>(arity) : words >= static_cast<size_t>(-arity);
+}
+
 struct CommandType {
   // Which arguments are keys.
   enum class Keys : uint8_t {
@@ -92,7 +97,7 @@ struct CommandType {
   };
 
   std::string_view name;  // In lower case.
-  int arity = 0;          // As Redis counts: with the name; negative: at least.
+  int arity = 0;          // See FitsArity.
   std::variant<Reply (*)(Call&), SessionCommand> run;
   Rights rights = 0;  // What returns a stored value needs kMayGet, also if it writes.
   Keys keys = Keys::kNone;
@@ -105,9 +110,7 @@ struct CommandType {
   bool Is(SessionCommand command) const { return run == decltype(run)(command); }
   bool of_session() const { return std::holds_alternative<SessionCommand>(run); }
   bool writes() const { return (rights & (kMayPut | kMayDelete)) != 0; }
-  bool Takes(size_t words) const {
-    return arity >= 0 ? words == static_cast<size_t>(arity) : words >= static_cast<size_t>(-arity);
-  }
+  bool Takes(size_t words) const { return FitsArity(arity, words); }
 };
 
 // Sorted by name, with the internal ones.

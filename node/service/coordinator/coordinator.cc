@@ -310,8 +310,8 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 std::set<NodeId> Coordinator::UnavailableForWrites(const WritePlan& plan, bool by_clock, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
-  const bool full = parts_.replica->read_only() || (plan.needs_owner() && shard.HasFullDisk(shard.self));
-  const bool cannot = plan.of_commands() ? !shard.TakesWrites(shard.self) : full || (by_clock && !shard.CheckClock());
+  const bool cannot = plan.of_commands() ? !shard.TakesWrites(shard.self)
+                                         : MayLackSpaceHere(parts_, plan) || (by_clock && !shard.CheckClock());
   if (cannot && !origin.forwarded) unavailable.insert(shard.self);
   return unavailable;
 }

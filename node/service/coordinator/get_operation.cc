@@ -269,8 +269,7 @@ bool GetOperation::AwaitsOwnersOfRedisKey() const {
     answered += asked.answered;
     may_answer = may_answer || (!asked.answered && !asked.replaced && asked.outstanding > 0);
   }
-  if (answered < plan_.quorum.r && may_answer) return true;
-  if (answered < plan_.owners_awaited && may_answer) return true;
+  if (answered < std::max(plan_.quorum.r, plan_.owners_awaited) && may_answer) return true;
   // The digest that was awaited is of no use until its object is here.
   return patience_ != 0 && (fetching_ > 0 || (data_node_ && awaited_) || !fetches_);
 }

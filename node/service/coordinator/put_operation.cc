@@ -46,6 +46,10 @@ bool WasPausedSinceRead(ShardContext& shard, const WritePlan& plan) {
 
 }  // namespace
 
+bool MayLackSpaceHere(const DataPath& parts, const WritePlan& plan) {
+  return parts.replica->read_only() || (plan.needs_owner() && parts.shard->HasFullDisk(parts.shard->self));
+}
+
 PutOperation::PutOperation(DataPath parts, WritePlan plan)
     : parts_(parts),
       plan_(std::move(plan)),
@@ -88,9 +92,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
     op->write_.SpareFallbacks();
   }
 
-  // A node with a full disk writes here first, so that it can reject the write without effect. If the other owners
-  // are full, too, fallbacks alone would otherwise acknowledge a write that needs an owner.
-  const bool write_first = replica->read_only() || (op->plan_.needs_owner() && shard.HasFullDisk(shard.self));
+  // A node with a full disk writes here first, so that it can reject the write without effect.
+  const bool write_first = MayLackSpaceHere(op->parts_, op->plan_);
   if (!write_first) op->Start();
   NewVersion& version = *op->new_version_;
   const auto written =

@@ -17,6 +17,10 @@
 
 namespace dynamo {
 
+// Whether this node's disk has refused a write. For a write that needs an owner it is enough that the disk is full: if
+// the other owners are full, too, fallbacks alone would acknowledge the write before this node has refused it.
+bool MayLackSpaceHere(const DataPath& parts, const WritePlan& plan);
+
 class PutOperation : public std::enable_shared_from_this<PutOperation> {
  public:
   PutOperation(DataPath parts, WritePlan plan);
