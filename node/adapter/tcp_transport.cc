@@ -168,8 +168,11 @@ void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const ParsedFram
   if (std::string why = Refusal(frame.header); !why.empty()) {
     refused_total_.Add();
     answer.kind = FrameKind::kRefused;
-    from->connection->Send(answer, std::make_shared<const Bytes>(std::move(why)));
-    return;
+    auto refuse = [weak = std::weak_ptr(from->connection), answer,
+                   body = std::make_shared<const Bytes>(std::move(why))] {
+      if (const auto connection = weak.lock()) connection->Send(answer, body);
+    };
+    return hold_timer_ == 0 ? refuse() : held_refusals_.push_back(std::move(refuse));
   }
   requests_total_.Add();
   const TimePoint deadline = clock_->Now() + std::chrono::milliseconds(frame.header.timeout_ms);
@@ -225,11 +228,18 @@ void TcpTransport::Sweep() {
 
 void TcpTransport::Drain(std::function<void()> done) {
   if (underway_ == nullptr) return;
+  hold_timer_ = clock_->At(clock_->Now() + options_.hold_refusals, [this] { SendHeldRefusals(); });
   underway_->done = std::move(done);
   underway_.reset();
 }
 
+void TcpTransport::SendHeldRefusals() {
+  clock_->Cancel(std::exchange(hold_timer_, 0));
+  for (const auto& refuse : std::exchange(held_refusals_, {})) refuse();
+}
+
 void TcpTransport::Leave(std::function<void()> done) {
+  SendHeldRefusals();
   leaving_ = true;
   on_left_ = std::move(done);
   FrameHeader refusal;
@@ -249,6 +259,7 @@ void TcpTransport::NotifyIfLeft() {
 void TcpTransport::Stop() {
   if (std::exchange(stopped_, true)) return;
   clock_->Cancel(sweep_timer_);
+  clock_->Cancel(hold_timer_);
   alive_.reset();
   for (const auto& [address, channel] : channels_) channel->Close();
   for (const auto& incoming : incoming_) incoming->connection->Close();

@@ -10,6 +10,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
@@ -23,6 +24,7 @@ struct TcpTransportOptions {
   Duration idle_close{60'000'000};     // Connections without a call for this long are closed.
   Duration magic_timeout{5'000'000};   // Time limit for a client's hello.
   uint32_t connections_in_max = 4096;  // Further connections are closed at once.
+  Duration hold_refusals{200'000};     // See Drain. Shorter than a probe's timeout.
 };
 
 // Each shard has its own, used on its thread. `clock` and `metrics` must outlive it.
@@ -46,7 +48,8 @@ class TcpTransport : public Transport {
   void Flush();
 
   // Rejects new requests, so that peers use other nodes. Calls `done`, once and on any shard's thread, when all
-  // running requests have been answered. Outgoing calls still work.
+  // running requests have been answered. Outgoing calls still work. The rejections wait for Leave, up to
+  // `hold_refusals`: a peer that gets one lets another owner run Redis commands, beside those that still run here.
   void Drain(std::function<void()> done);
 
   // Call it after Drain. Tells the peers that their unanswered requests were not processed, so that closing the
@@ -75,6 +78,7 @@ class TcpTransport : public Transport {
   void Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame);
   // Returns why the request is rejected; empty if it is accepted.
   std::string Refusal(const FrameHeader& request) const;
+  void SendHeldRefusals();
   void Forget(const std::shared_ptr<Incoming>& incoming);
   void NotifyIfLeft();
   void Sweep();
@@ -95,6 +99,8 @@ class TcpTransport : public Transport {
   TimerId sweep_timer_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);         // Detects callbacks that outlive this object.
   std::shared_ptr<Underway> underway_ = std::make_shared<Underway>();  // nullptr while draining.
+  TimerId hold_timer_ = 0;                                             // Set while refusals wait.
+  std::vector<std::function<void()>> held_refusals_;
   bool leaving_ = false;
   std::function<void()> on_left_;  // Set by Leave until it is called.
   bool stopped_ = false;

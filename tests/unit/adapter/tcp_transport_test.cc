@@ -236,6 +236,26 @@ TEST_F(TcpTransportTest, DrainFinishesRunningRequestsAndRejectsNewOnes) {
   EXPECT_EQ(done, 1);
 }
 
+TEST_F(TcpTransportTest, RefusesNoRequestBeforeTheRunningOnesHaveEnded) {
+  TcpTransportOptions options;
+  options.hold_refusals = std::chrono::hours(1);
+  Node c(3, /*listen=*/true, options);
+  c.handler.silent = true;
+  a.transport.SetAddress(NodeId{3}, c.address());
+  Answer under_way, later;
+  a.transport.Call(NodeId{3}, Shared("x"), In(seconds(5)), under_way.Keep());
+  Until([&] { return c.handler.kept.size() == 1; }, {&c});
+  c.transport.Drain([] {});
+  a.transport.Call(NodeId{3}, Shared("y"), In(seconds(5)), later.Keep());
+  Until([&] { return c.count("dynamo_peer_requests_refused_total") == 1; }, {&c});
+  c.handler.kept.front()(Shared("done"));
+  Until([&] { return under_way.value.has_value(); }, {&c});
+  EXPECT_FALSE(later.value.has_value());
+  c.transport.Leave([] {});
+  Until([&] { return later.value.has_value(); }, {&c});
+  EXPECT_EQ(later.code(), Errc::kUnavailable);
+}
+
 TEST_F(TcpTransportTest, IdleNodeDrainsAtOnceAndCanStillCall) {
   int done = 0;
   a.transport.Drain([&done] { ++done; });
