@@ -165,7 +165,9 @@ Async<Status> MerkleTrees::ScanOneByOne(TreeName name, TreePtr tree, LeafIndex f
     const Status scanned = co_await ScanRun(name, tree, leaf, leaf);
     if (scanned) continue;
     if (scanned.error().code != Errc::kCorrupt) co_return scanned;
-    if (!IsUnreadable(tree->NodeAt(kTreeLevels - 1, leaf))) {
+    // A damaged block covers neighbouring leaves. The log names the first one.
+    const auto was_unreadable = [&](LeafIndex at) { return IsUnreadable(tree->NodeAt(kTreeLevels - 1, at)); };
+    if (!was_unreadable(leaf) && (leaf == 0 || !was_unreadable(leaf - 1))) {
       shard_->env.log.Error("leaf_not_readable partition={} leaf={} error={}", name.partition, leaf,
                             scanned.error().message);
     }

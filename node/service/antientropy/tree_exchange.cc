@@ -54,6 +54,9 @@ Async<Result<std::vector<LeafIndex>>> TreeExchange::DifferingLeaves() {
     // Clients may have written while the peer hashed its tree.
     const Status still_fresh = level == 0 ? co_await trees_->Refresh(tree_, urgency_) : Status{};
     if (!still_fresh) co_return Fail(still_fresh.error());
+    if (level == kTreeLevels - 1) {
+      for (size_t at = 0; at < nodes.size(); ++at) their_leaves_[nodes[at]] = (*theirs)[at];
+    }
     nodes = DifferingNodes(nodes, trees_->Nodes(tree_, level, nodes), *theirs);
     if (nodes.empty()) break;
   }
@@ -120,7 +123,12 @@ Async<Result<std::vector<LeafEntry>>> TreeExchange::OwnLeaf(LeafIndex leaf, std:
 }
 
 Async<Status> TreeExchange::RepairLeaf(LeafIndex leaf) {
-  const auto theirs = co_await AskLeaf(leaf);
+  // One damaged block can cover a thousand leaves, so no request is sent whose answer the hashes tell.
+  const Hash128 their_hash = their_leaves_.at(leaf);
+  if (their_hash == Hash128{} && IsUnreadable(trees_->Nodes(tree_, kTreeLevels - 1, std::vector{leaf}).front()))
+    co_return Status{};
+  Result<std::vector<LeafEntry>> theirs = Fail(Errc::kCorrupt, "the peer cannot read the leaf");
+  if (!IsUnreadable(their_hash)) theirs = co_await AskLeaf(leaf);
   // A leaf that the peer cannot list is repaired by the peer.
   if (!theirs && theirs.error().code == Errc::kCorrupt) {
     ++result_.keys_failed;

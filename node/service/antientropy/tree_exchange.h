@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -63,6 +64,7 @@ class TreeExchange {
   Urgency urgency_;
   TreeName tree_;
   NodeId peer_;
+  std::map<LeafIndex, Hash128> their_leaves_;  // Of all that DifferingLeaves has returned.
   uint64_t bytes_ = 0;
   bool peer_is_full_ = false;    // It rejects writes: the rest is only fetched.
   std::optional<Error> silent_;  // It stopped responding: the rest is left to the next exchange.

@@ -72,6 +72,23 @@ TEST(AntiEntropy, RepairsBothOwnersAndKeepsSiblings) {
   }
 }
 
+TEST(AntiEntropy, ADamagedBlockCostsNoRequestForEachOfItsLeaves) {
+  constexpr Duration kDelay = 50ms;
+  SimClusterConfig config = OnDemand();
+  config.network.delay_min = config.network.delay_max = kDelay;
+  TestCluster cluster(config);
+  Must(cluster.Put(0, kKey, "v"));
+  const PartitionId partition = PartitionOfKey(cluster, kKey);
+  const KeyRange all = LeafKeyRange(partition, cluster.NewestTopology()->partitions, 0, kTreeLeaves - 1);
+  cluster.RunFor(1s);
+  for (const size_t repairing : {0, 2}) {
+    cluster.node(2).disk().Rot(ColumnFamily::kObjects, all.begin, all.end);
+    const TimePoint began = cluster.now();
+    EXPECT_GE(RepairAndWait(cluster, repairing, partition).leaves_differing, kTreeLeaves);
+    EXPECT_LT(cluster.now() - began, kDelay * kTreeLeaves) << repairing;
+  }
+}
+
 TEST(AntiEntropy, BucketTypesWithAnotherNHaveSeparateTrees) {
   TestCluster cluster(WithoutHints(4));
   Must(cluster.Change(0, CreateBucketType{"pairs", {.policy = ConflictPolicy::kSiblings, .n_val = 2}}));
