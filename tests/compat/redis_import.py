@@ -248,6 +248,12 @@ def a_node_of_a_redis_cluster(trial: Trial) -> None:
         trial.expect("a node of a Redis Cluster", 0, "Imported 1 objects", "import each primary", url=FROM_STAND_IN)
 
 
+def a_source_that_evicts(trial: Trial) -> None:
+    trial.redis.call(b"SET", b"one", b"1")
+    trial.redis.call(b"CONFIG", b"SET", b"maxmemory", b"100mb", b"maxmemory-policy", b"allkeys-lru")
+    trial.expect("a source that evicts", 0, "Imported 1 objects", "evicts keys (allkeys-lru)")
+
+
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
@@ -489,7 +495,7 @@ CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_doe
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [a_refused_piece_without_the_right_to_delete]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
-CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster]
+CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 

@@ -236,13 +236,13 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   CLI::App* verify =
       AddJob(*backup, "verify", "Read a backup and compare all checksums; exit code 3 if it is incomplete",
              "verify-backup", verified);
-  verify->add_option("BACKUP", verified->operation.backup, "Id of the backup; default: the latest");
+  RefuseEmpty(verify->add_option("BACKUP", verified->operation.backup, "Id of the backup; default: the latest"));
   run(verify, verified);
 
   const auto restored = std::make_shared<BackupArguments>();
   admin::BackupOperation& wanted = restored->operation;
   CLI::App* restore = AddJob(*backup, "restore", "Write the objects of a backup to the cluster", "restore", restored);
-  restore->add_option("BACKUP", wanted.backup, "Id of the backup; default: the latest");
+  RefuseEmpty(restore->add_option("BACKUP", wanted.backup, "Id of the backup; default: the latest"));
   restore->add_flag("--replace", wanted.replace, "Replace objects that exist; default: they stay as they are");
   restore->add_flag("--dry-run", wanted.dry_run, "Only count what would be restored");
   CLI::Option* type = restore->add_option("--type", wanted.bucket_type, "Only objects of this bucket type");
@@ -251,10 +251,7 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
           ->add_option("--bucket", wanted.bucket, "Only objects of this bucket, or of this database of the type redis")
           ->needs(type);
   CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
-  // An empty name, as from a variable that is not set, would select everything.
-  for (CLI::Option* selection : {type, bucket, key}) {
-    selection->check([](const std::string& name) { return name.empty() ? "must not be empty" : ""; });
-  }
+  for (CLI::Option* selection : {type, bucket, key}) RefuseEmpty(selection);
   restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
 
   const auto deleted = std::make_shared<BackupArguments>();

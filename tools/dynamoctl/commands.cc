@@ -88,6 +88,10 @@ std::string WhyNoCommand(const CLI::App& command, const std::vector<std::string>
 
 }  // namespace
 
+CLI::Option* RefuseEmpty(CLI::Option* option) {
+  return option->check([](const std::string& name) { return name.empty() ? "must not be empty" : ""; });
+}
+
 std::string OperationId(const std::string& given, const std::string& prefix, const std::string& words) {
   return given.empty() ? fmt::format("{}-{}", prefix, ToHex(HashOf(words)).substr(0, 16)) : given;
 }

@@ -13,6 +13,7 @@
 
 namespace CLI {
 class App;
+class Option;
 }  // namespace CLI
 
 namespace dynamo::ctl {
@@ -38,6 +39,8 @@ void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddMemberCommands(CLI::App& cluster, const Settings* settings, Chosen* chosen);  // join, leave, plan, ...
 void AddLossCommands(CLI::App& cluster, const Settings* settings, Chosen* chosen);    // force-topology and accept-loss
 
+// For a name whose default is everything, or the latest: an empty one, as from a variable that is not set, is an error.
+CLI::Option* RefuseEmpty(CLI::Option* option);
 // The id of an operation: `given`, or if it is empty, one that the same `words` give again. A repeated command has no
 // further effect then.
 std::string OperationId(const std::string& given, const std::string& prefix, const std::string& words);

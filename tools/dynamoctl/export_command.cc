@@ -206,6 +206,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_option("--type", arguments->type,
                       "Bucket type; default: all types, or the type default if there is a --bucket");
   command->add_option("--bucket", arguments->bucket, "Bucket; default: all buckets");
+  for (const char* selection : {"--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();

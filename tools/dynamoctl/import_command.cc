@@ -64,6 +64,9 @@ Result<ImportOptions> OptionsFrom(const ImportArguments& arguments) {
   const size_t slash = std::min(arguments.into.find('/'), arguments.into.size());
   options.type = arguments.into.substr(0, slash);
   options.bucket = arguments.into.substr(std::min(slash + 1, arguments.into.size()));
+  // As from redis/$DATABASE without that variable.
+  if (arguments.into.ends_with('/') && options.bucket.empty() && options.existing != Existing::kKeep)
+    return Fail(Errc::kInvalidArgument, "--into: the bucket after the slash must not be empty");
   const bool csv = !arguments.table.key.empty();
   if (csv && (options.type.empty() || options.bucket.empty())) {
     return Fail(Errc::kInvalidArgument,
@@ -396,6 +399,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_option("--type", arguments->type,
                       "Bucket type to read; default: all types of a file, the type default of a node");
   command->add_option("--bucket", arguments->bucket, "Bucket to read; default: all buckets");
+  for (const char* selection : {"--into", "--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
   command->add_option("--key", arguments->table.key, "Read CSV with a header; the name of the column with the keys");
   command->add_option(
       "--value", arguments->table.value,

@@ -27,6 +27,10 @@ std::string CommandFor(const StoredType& type) {
   return command;
 }
 
+std::string NameOfBucket(const std::string& type, const std::string& bucket) {
+  return fmt::format("{}/{}", LineText(type), LineText(redis::GivenBucketName(type, bucket)));
+}
+
 bool HasSeveralValues(const std::vector<Value>& siblings) {
   const auto first = std::ranges::find(siblings, false, &Value::deleted);
   return std::any_of(first, siblings.end(),
@@ -92,12 +96,34 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
                                               LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
 
+void Importer::NoteDestination(const ObjectName& name) {
+  NoteIfScript(name);
+  NoteIfBucketsMeet(name);
+  NoteIfNoDatabase(name);
+}
+
 void Importer::NoteIfScript(const ObjectName& name) {
   if (options_.bucket.empty() || redis::DatabaseIn(name.type, name.bucket) != redis::kScriptsDatabase) return;
   if (std::exchange(has_scripts_, true)) return;
   Report(redis::DatabaseNamed(options_.type, options_.bucket)
              ? "The objects include scripts. These belong to no database, and go to redis/scripts."
              : "The objects include the scripts of redis/scripts. Their texts go to the same bucket as the keys.");
+}
+
+void Importer::NoteIfBucketsMeet(const ObjectName& name) {
+  if (options_.type.empty() && options_.bucket.empty()) return;
+  if (buckets_meet_ || redis::DatabaseIn(name.type, name.bucket) == redis::kScriptsDatabase) return;
+  const Bucket from{name.type, name.bucket};
+  Bucket to = from;
+  MoveTo(&to.first, &to.second);
+  const Bucket& first = first_source_of_.try_emplace(to, from).first->second;
+  if (first == from) return;
+  buckets_meet_ = true;
+  const char* outcome = options_.existing == Existing::kAdd       ? "gets the values of both"
+                        : options_.existing == Existing::kReplace ? "keeps only the value that is imported last"
+                                                                  : "keeps only the value that is imported first";
+  Report(fmt::format("Both {} and {} go to {}. A key that both have {}.", NameOfBucket(first.first, first.second),
+                     NameOfBucket(from.first, from.second), NameOfBucket(to.first, to.second), outcome));
 }
 
 void Importer::NoteIfNoDatabase(ObjectName name) {
@@ -131,8 +157,7 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
-  NoteIfScript(object.name);
-  NoteIfNoDatabase(object.name);
+  NoteDestination(object.name);
   if (const auto moved = MoveTo(&object); !moved || !*moved) {
     const Result<Written> result = moved.map([](bool) { return Written::kExpired; });
     writes_.Add("", 0, [where = std::move(where), result](Connections&) { return Done{where, result, 0}; });
@@ -147,8 +172,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
 }
 
 Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
-  NoteIfScript(name);
-  NoteIfNoDatabase(name);
+  NoteDestination(name);
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
     Done done{LineText(name), Written::kGone, 0};
     auto object = retries_.RunForKey([&] { return ReadObject(*connections.source, name, datatype); });
@@ -173,8 +197,7 @@ Status Importer::Add(StoredBucket bucket) {
   if (was_database != redis::DatabaseIn(bucket.type, bucket.bucket).has_value()) return state_;
   boost::json::object changed;
   const auto written = retries_.Run([&] { return buckets_.Write(bucket, &changed); });
-  const std::string name =
-      fmt::format("{}/{}", LineText(bucket.type), LineText(redis::GivenBucketName(bucket.type, bucket.bucket)));
+  const std::string name = NameOfBucket(bucket.type, bucket.bucket);
   if (!written) {
     Take({fmt::format("properties of the bucket {}", name), Fail(written.error()), 0});
   } else if (*written == Written::kKept) {

@@ -5,10 +5,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/result.h"
@@ -59,6 +61,7 @@ class Importer {
   const ImportCounts& counts() const { return counts_; }
 
  private:
+  using Bucket = std::pair<std::string, std::string>;  // With its type.
   struct Connections {
     std::optional<ObjectClient> source;
     ObjectWriter target;
@@ -74,6 +77,10 @@ class Importer {
   void MoveTo(std::string* type, std::string* bucket) const;
   // False: it is a key of Redis that has expired. kUnsupported: the object cannot be stored under its new name.
   Result<bool> MoveTo(StoredObject* object) const;
+  // Calls the three below.
+  void NoteDestination(const ObjectName& name);
+  // Says once that the objects of two buckets go to the same one.
+  void NoteIfBucketsMeet(const ObjectName& name);
   // Says once where scripts go if all objects go to one bucket.
   void NoteIfScript(const ObjectName& name);
   // Says once that objects go to an ordinary bucket of the type redis.
@@ -85,7 +92,8 @@ class Importer {
   Progress progress_;
   ImportCounts counts_;
   Status state_;
-  bool has_scripts_ = false, has_no_database_ = false;
+  bool has_scripts_ = false, has_no_database_ = false, buckets_meet_ = false;
+  std::map<Bucket, Bucket> first_source_of_;
   ObjectClient client_;
   std::set<std::string, std::less<>> checked_types_;
   ObjectWriter buckets_;

@@ -83,6 +83,7 @@ class RedisImporter {
     if (Status ready = CheckTarget(); !ready) return ready;
     if (Status reached = CheckSource(); !reached) return reached;
     if (Status asked = WarnOfCluster(); !asked) return asked;
+    if (Status asked = WarnOfEviction(); !asked) return asked;
     Status copied = import_.source.database ? AddDatabase(*import_.source.database) : FindDatabases();
     for (const int database : databases_) {
       if (copied && state_) copied = CopyDatabase(database);
@@ -181,6 +182,18 @@ class RedisImporter {
     if (!info) return Fail(info.error());
     if (FieldOfInfo(info->text, "cluster_enabled") == "1")
       Report("dynamoctl: the source is one node of a Redis Cluster, and has only its own keys: import each primary");
+    return {};
+  }
+
+  Status WarnOfEviction() {
+    const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "memory"});
+    if (!info) return Fail(info.error());
+    const std::string policy = FieldOfInfo(info->text, "maxmemory_policy");
+    if (policy.empty() || policy == "noeviction" || FieldOfInfo(info->text, "maxmemory") == "0") return {};
+    Report(
+        fmt::format("dynamoctl: the source evicts keys ({}), but the store evicts none and refuses writes once its "
+                    "disks are full: give each key of a cache an expiry",
+                    LineText(policy)));
     return {};
   }
 

@@ -273,6 +273,31 @@ TEST_F(RedisKeysTest, RefusesToRestoreAnEmptyNameAndShowsNoPassword) {
   EXPECT_THAT(Run({"import", "redis+tls://u:secret@host"}).err, testing::Not(HasSubstr("secret")));
 }
 
+TEST_F(RedisKeysTest, TakesNoEmptyNameForAll) {
+  const std::vector<std::vector<std::string>> commands{{"import", "-", "--type", "redis", "--bucket", ""},
+                                                       {"import", "-", "--type", ""},
+                                                       {"import", "-", "--into", ""},
+                                                       {"import", "-", "--into", "redis/", "--existing", "replace"},
+                                                       {"export", "-", "--bucket", ""},
+                                                       {"export", "-", "--type", ""},
+                                                       {"backup", "restore", "file:///b", ""},
+                                                       {"backup", "verify", "file:///b", ""}};
+  for (const std::vector<std::string>& command : commands) {
+    const Outcome outcome = Run(command);
+    EXPECT_EQ(outcome.code, 2) << testing::PrintToString(command);
+    EXPECT_THAT(outcome.err, HasSubstr("must not be empty"));
+  }
+}
+
+TEST_F(RedisKeysTest, SaysThatTwoDatabasesAreImportedIntoOne) {
+  store_.objects.clear();
+  for (const int database : {0, 1}) store_.objects[Stored(database, "k")] = {{"text/plain", "v", {}}};
+  const std::string file = Run({"export", "-", "--type", "redis"}).out;
+  EXPECT_THAT(Run({"import", "-", "--into", "redis/2"}, file).err, HasSubstr("Both redis/0 and redis/1 go to redis/2"));
+  EXPECT_EQ(Run({"import", "-", "--into", "redis/3", "--bucket", "1"}, file).err, "");
+  EXPECT_EQ(Run({"import", "-", "--into", "redis"}, file).err, "");
+}
+
 TEST_F(RedisKeysTest, ReachesAnOrdinaryBucketWithTheNameOfADatabase) {
   AddOrdinaryBucket();
   EXPECT_EQ(Run({"buckets", "--type", "redis"}).out, "0\n%30\n");
