@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/api/body_budget.h"
 #include "node/api/http_api.h"
 #include "node/api/http_content.h"
 #include "node/api/http_objects.h"
@@ -183,9 +184,19 @@ std::string RedisKeyToJson(const ShownRedisKey& key, size_t limit) {
   return out;
 }
 
-HttpResponse ResponseWithRedisKey(const ShownRedisKey& key, size_t limit) {
-  return key.exists() ? JsonResponse(HttpStatus::ok, RedisKeyToJson(key, limit))
-                      : TextResponse(HttpStatus::not_found, "not found");
+// The server counts a response once it is complete. To encode a large one for nothing would hold up the shard.
+bool HasRoomForJson(const ApiEnv& env, const ShownRedisKey& key) {
+  if (key.content.bytes() <= kBytesReadAsAnObjectMax) return true;
+  constexpr size_t kBytesAroundAnItem = 10;
+  const size_t items = key.is_string() ? 1 : static_cast<size_t>(key.content.number());
+  // An escape doubles a byte.
+  return BodyReservation(env.limits.answers).TakeForResponse(2 * key.content.bytes() + kBytesAroundAnItem * items);
+}
+
+HttpResponse ResponseWithRedisKey(const ApiEnv& env, const ShownRedisKey& key, size_t limit) {
+  if (!key.exists()) return TextResponse(HttpStatus::not_found, "not found");
+  if (!HasRoomForJson(env, key)) return ErrorResponse({Errc::kOverloaded, kTooManyBodies});
+  return JsonResponse(HttpStatus::ok, RedisKeyToJson(key, limit));
 }
 
 HttpResponse TooLargeForAQuorum() {
@@ -202,12 +213,12 @@ Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, siz
   const auto reply = co_await env->handler->Get(std::move(request));
   if (!reply && reply.error().code == Errc::kTooLarge && !only_way) {
     if (!by_commands) co_return ErrorResponse(by_commands.error());
-    co_return has_quorum ? TooLargeForAQuorum() : ResponseWithRedisKey(*by_commands, limit);
+    co_return has_quorum ? TooLargeForAQuorum() : ResponseWithRedisKey(*env, *by_commands, limit);
   }
   if (!reply) co_return ErrorResponse(reply.error());
   const auto shown = ShowObject(reply->object, limit, env->redis->TrueTime());
   if (!shown) co_return ErrorResponse(shown.error());
-  HttpResponse response = ResponseWithRedisKey(*shown, limit);
+  HttpResponse response = ResponseWithRedisKey(*env, *shown, limit);
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));
   SetParticipants(reply->participants, &response);
   co_return response;
@@ -368,9 +379,9 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route) {
     const bool lacks_replicas = code == Errc::kQuorumUnmet || code == Errc::kTimeout;
     if (code != Errc::kConflict && !(lacks_replicas && has_quorum)) co_return ErrorResponse(shown.error());
   } else if (!shown->exists()) {
-    if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
+    if (!has_quorum) co_return ResponseWithRedisKey(*env, *shown, *limit);
   } else if (!shown->is_small()) {
-    if (!has_quorum) co_return ResponseWithRedisKey(*shown, *limit);
+    if (!has_quorum) co_return ResponseWithRedisKey(*env, *shown, *limit);
     co_return TooLargeForAQuorum();
   }
   GetRequest request{std::move(route.key), *options};

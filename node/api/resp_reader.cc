@@ -11,7 +11,7 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kLineBytesMax = (64u << 10) + 2;  // With its end.
-constexpr size_t kKeptBytes = 64u << 10;
+constexpr size_t kKeptBytes = 32u << 10;
 constexpr std::string_view kLineEnd = "\r\n";
 
 auto ProtocolError(std::string_view what) {

@@ -95,6 +95,16 @@ def expire_together(node: Node) -> int:
     return growth_until(node, lambda: node.metric("dynamo_tombstones_reaped_total") >= expiring)
 
 
+def expire_long_names_together(node: Node) -> int:
+    client = Client(ADDRESS)
+    at, names = int(client.call(b"TIME")[0]) + 10, [b"%4000d" % number for number in range(16_000)]
+    expiring = 0
+    for first in range(0, len(names), 100):
+        some = names[first : first + 100]
+        expiring += client.run([*([b"SET", name, b"v", b"EXAT", b"%d" % at] for name in some), [b"EXISTS", *some]])[-1]
+    return growth_until(node, lambda: node.metric("dynamo_tombstones_reaped_total") >= expiring)
+
+
 def read_a_large_set_again_and_again(node: Node) -> int:
     client, count = Client(ADDRESS), 500_000
     for first in range(0, count, 10_000):
@@ -158,7 +168,7 @@ def main() -> int:
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
     cases = (list_at_once, list_large_strings_after_small_ones, return_long_results_of_scripts, count_keys_at_once, expire_together)
-    for case in (*cases, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike):
+    for case in (*cases, expire_long_names_together, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike):
         with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
             growths[case.__name__] = case(cluster.nodes[0])
     with Cluster(binaries, [ADDRESS, "127.0.17.21", "127.0.17.22"], partitions=16, options=options) as cluster:

@@ -10,6 +10,8 @@ namespace {
 
 constexpr Duration kInterval{5'000'000};
 constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
+// Rounds hold each name several times, so a longer one counts as several keys.
+constexpr size_t kNameBytesOfAKey = 128;
 // Owners that hold different states for so long are not waited for.
 constexpr WallMicros kSameWithin = 300'000'000;
 // The leader removes the notes of others with their keys. After this time they look themselves.
@@ -98,7 +100,8 @@ Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
   if (!work->has_siblings && self->reaper_->MayBegin() && now < due + kSameWithin &&
       self->parts_.replica->Observe(work->latest)) {
     const TreeName tree{key->partition, shard.NOf(key->key)};
-    self->expired_keys_ += self->expired_[tree].emplace(key->storage_key, DigestOf(*stored)).second ? 1 : 0;
+    if (self->expired_[tree].emplace(key->storage_key, DigestOf(*stored)).second)
+      self->expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
     co_return false;
   }
   // The removals of a page of notes take turns in the room of commands.

@@ -191,7 +191,7 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
         found.young = true;
         continue;
       }
-      to_reap += item.value.size();
+      to_reap += item.key.size() + item.value.size();
       if (!object->deleted()) {
         found.items.vectors.push_back({item.key, DeadEntriesOf(*object)});
         continue;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/api/body_budget.h"
 #include "node/api/riak_values.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/version/context.h"
@@ -43,6 +44,19 @@ TEST_F(HttpRedisTest, ReadsALargeKeyOnlyByCommands) {
   redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kTooLarge, "no room"); };
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k").result_int(), 413u);
   EXPECT_TRUE(handler_.gets.empty());
+}
+
+TEST_F(HttpRedisTest, EncodesNoLargeKeyWhoseResponseHasNoRoom) {
+  redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"set", "", std::string(300'000, '"')}});
+  BodyBudget answers(1u << 20, &metrics_);
+  ApiEnv env = Env();
+  env.limits.answers = &answers;
+  HttpApi api(env);
+  const auto status = [&] { return RunNow(api.Answer({verb::get, "/redis/0/keys/k", 11})).response.result_int(); };
+  EXPECT_EQ(status(), 200u);
+  BodyReservation unread(&answers);
+  ASSERT_TRUE(unread.TakeForResponse(600'000));
+  EXPECT_EQ(status(), 503u);
 }
 
 TEST_F(HttpRedisTest, GivesTheBeginningOfALargeStringAsAPage) {
