@@ -18,7 +18,10 @@ constexpr std::chrono::seconds kHandshakeTime{1};
 // And for so long while commands follow without a pause: clients send a pipeline again as a whole if it was cut.
 constexpr std::chrono::seconds kLastPipelineTime{3};
 
-// Many clients send a whole pipeline before they read. So the node reads on while it waits to write.
+// Many clients send a whole pipeline before they read. So the node reads on once it has waited so long to write. If it
+// did so at once, the commands of a client that reads its replies would arrive faster than they run.
+constexpr std::chrono::milliseconds kBlockedAfter{200};
+
 struct RedisLink {
   RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
       : connection(std::move(socket)),
@@ -32,7 +35,7 @@ struct RedisLink {
   ApiEnv env;
   RedisSession session;
   std::array<char, kReadBytes> received{};
-  bool writing = false, reading_ahead = false;
+  bool blocked = false, reading_ahead = false;
   bool closed = false;  // The client sends no more.
   Event read_ended;
   TimePoint opened = env.clock->Now();
@@ -59,9 +62,16 @@ Async<> ReadOnce(RedisLink* link) {
 
 // Its last read ends after the write.
 Async<> ReadAhead(std::shared_ptr<RedisLink> link) {
-  while (link->writing && !link->closed) co_await ReadOnce(link.get());
+  while (link->blocked && !link->closed) co_await ReadOnce(link.get());
   link->reading_ahead = false;
   link->read_ended.Set();
+}
+
+void OnWriteBlocked(const std::shared_ptr<RedisLink>& link) {
+  link->blocked = true;
+  if (std::exchange(link->reading_ahead, true)) return;
+  link->read_ended = Event(*link->env.scope);
+  link->env.scope->Spawn(ReadAhead(link));
 }
 
 Async<> AwaitBytes(RedisLink* link) { return link->reading_ahead ? link->read_ended.Wait() : ReadOnce(link); }
@@ -71,14 +81,14 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
   ClientStream& stream = link->connection->stream();
   const size_t sent = stream.SendNow(replies);
   if (sent == replies.size()) co_return true;
-  link->writing = true;
-  if (!std::exchange(link->reading_ahead, true)) {
-    link->read_ended = Event(*link->env.scope);
-    link->env.scope->Spawn(ReadAhead(link));
-  }
+  Clock& clock = *link->env.clock;
+  const TimerId timer = clock.At(clock.Now() + kBlockedAfter, [weak = std::weak_ptr(link)] {
+    if (const auto waiting = weak.lock()) OnWriteBlocked(waiting);
+  });
   const bool written =
       co_await link->connection->WriteRest(std::string_view(replies).substr(sent), link->env.limits.transfer_timeout);
-  link->writing = false;
+  clock.Cancel(timer);
+  link->blocked = false;
   co_return written;
 }
 

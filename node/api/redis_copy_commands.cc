@@ -4,20 +4,19 @@
 #include "common/base/text.h"
 #include "node/api/redis_commands.h"
 #include "node/core/redis/call.h"
-#include "node/core/redis/dump.h"
 
 namespace dynamo::redis_command {
 namespace {
 
 using redis::Reply;
 
-constexpr int kExactRenameTries = 3;
-constexpr std::string_view kBothThere = "the value was copied, but both keys are there";
+Reply NoSuchKey() { return Reply::Error("ERR no such key"); }
 
 // A key as one read finds it.
-struct Snapshot : redis::DumpedKey {
+struct Snapshot {
+  std::optional<Bytes> dump;  // nullopt: it has no value.
+  int64_t expires_at = 0;
   Bytes version, mark;
-  bool is_set = false;
 };
 
 enum class Source : uint8_t { kStays, kGoes };
@@ -27,15 +26,13 @@ Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, 
   std::vector<redis::Command> reads{{"pexpiretime", ""},
                                     {std::string(redis::kVersionCommand), ""},
                                     {std::string(redis::kMarkCommand), ""},
-                                    {"type", ""},
                                     {"dump", ""}};
   if (source == Source::kGoes) reads.push_back({"del", ""});
   auto read = co_await client->keys.Run(std::move(key), std::move(reads));
   if (!read) co_return Fail(read.error());
   std::vector<Reply>& replies = read->replies;
-  Snapshot snapshot{{std::nullopt, std::max<int64_t>(0, replies[0].number())}, replies[1].text(), replies[2].text()};
-  snapshot.is_set = replies[3].text() == "set";
-  if (replies[4].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[4]).TakeText();
+  Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[0].number()), replies[1].text(), replies[2].text()};
+  if (replies[3].kind() == redis::ReplyKind::kBulk) snapshot.dump = std::move(replies[3]).TakeText();
   co_return snapshot;
 }
 
@@ -57,13 +54,15 @@ Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Ke
   co_return Fail(Errc::kOverloaded, kTooManyBodies);
 }
 
-// Replies 1, or 0 if there is a target that is not to be replaced.
-Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, redis::DumpedKey source, bool replace) {
-  redis::Command restore{"restore", "", std::to_string(source.expires_at), "", "absttl"};
-  restore[3] = std::move(source.dump).value_or(Bytes());
+// Takes the dump. Replies 1, or 0 if there is a target that is not to be replaced. `last`: ends the step.
+Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* source, bool replace,
+                       std::optional<redis::Command> last = std::nullopt) {
+  redis::Command restore{"restore", "", std::to_string(source->expires_at), "", "absttl"};
+  restore[3] = std::move(source->dump).value_or(Bytes());
   if (replace) restore.emplace_back("replace");
   std::vector<redis::Command> commands;
   commands.push_back(std::move(restore));
+  if (last) commands.push_back(*std::move(last));
   Result<CommandsReply> written = co_await client->keys.Run(std::move(to), std::move(commands));
   if (!written) co_return RedisErrorOf(written.error());
   client->OnWrite(written->copies);
@@ -72,94 +71,87 @@ Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, redis::Dumped
   co_return Reply::Flag(!done.is_error());
 }
 
-// Replies OK, or null if the key has changed since.
-Async<Reply> RemoveSource(RedisClient* client, RedisKeyspace::Key key, Bytes version) {
-  const auto done = co_await client->keys.Run(key, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}});
-  co_return done ? done->replies.front() : RedisErrorOf(done.error());
-}
+// One RENAME or RENAMENX of two different keys. Other writes of the source wait from before it is read until it is
+// deleted (service/coordinator/key_holds.h). Keys are held in the order of their names, so that two of these commands
+// do not wait for each other. The write of the target is one step, so the target needs a hold only if it comes first.
+class Renaming {
+ public:
+  Renaming(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, bool replace)
+      : client_(client),
+        from_(std::move(from)),
+        to_(std::move(to)),
+        replace_(replace),
+        token_(std::to_string(client->env->random->rng().Next())) {}
 
-// Writes what has changed at the source since `copied`. Replies 1, or 0 if clients have changed the same field or
-// string at the target. Then nothing is written, unless the source is gone. The snapshots outlive the call.
-Async<Reply> WriteChanges(RedisClient* client, RedisKeyspace::Key to, const Snapshot* copied, const Snapshot* now,
-                          Source source) {
-  for (int tries = 1; tries <= kExactRenameTries; ++tries) {
-    Result<Snapshot> target = co_await SnapshotOf(client, to);
-    if (!target) co_return RedisErrorOf(target.error());
-    redis::ChangesForCopy changes = redis::ChangesSince(*copied, *now, *target);
-    target->dump.reset();
-    if (changes.commands.empty() || (changes.conflict && source == Source::kStays))
-      co_return Reply::Flag(!changes.conflict);
-    if (changes.replaces)
-      changes.commands.insert(changes.commands.begin(), {std::string(redis::kUnchangedCommand), "", target->version});
-    Result<CommandsReply> written = co_await client->keys.Run(to, std::move(changes.commands));
-    if (!written) co_return RedisErrorOf(written.error());
-    client->OnWrite(written->copies);
-    const auto refused = std::ranges::find_if(written->replies, &Reply::is_error);
-    if (refused != written->replies.end()) co_return *refused;
-    if (written->replies.front() != Reply::Null()) co_return Reply::Flag(!changes.conflict);
+  // Replies 1, or 0 if there is a target that is not to be replaced.
+  Async<Reply> Run() {
+    Reply reply = co_await Move();
+    // A hold ends by itself, too.
+    if (holds_source_) co_await client_->keys.RunOne(from_, Release());
+    if (holds_target_) co_await client_->keys.RunOne(to_, Release());
+    co_return reply;
   }
-  co_return Reply::Flag(false);
-}
 
-// Removes from the source what was copied. What was written since stays, as if it had followed the command.
-Async<Reply> RemoveCopied(RedisClient* client, RedisKeyspace::Key from, Bytes mark) {
-  const Reply rest = co_await client->keys.RunOne(from, {std::string(redis::kRemoveMarkedCommand), "", mark});
-  co_return rest.is_error() ? AfterPartialEffect(rest, kBothThere) : rest;
-}
+ private:
+  redis::Command Release() const { return {std::string(redis::kReleaseCommand), "", token_}; }
 
-// As RemoveCopied. The members that clients have removed from the source since the copy leave the target, too.
-// `copied` outlives the call.
-Async<Reply> RemoveCopiedMembers(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to,
-                                 const Snapshot* copied) {
-  const auto last =
-      co_await client->keys.Run(from, {{"dump", ""}, {std::string(redis::kRemoveMarkedCommand), "", copied->mark}});
-  if (!last && last.error().code == Errc::kTooLarge) co_return co_await RemoveCopied(client, from, copied->mark);
-  const Reply rest = last ? last->replies.back() : RedisErrorOf(last.error());
-  if (rest.is_error()) co_return AfterPartialEffect(rest, kBothThere);
-  std::optional<redis::Command> removals = redis::RemovalsSince(*copied->dump, last->replies.front().text());
-  if (!removals) co_return rest;
-  const Reply removed = co_await client->keys.RunOne(to, *std::move(removals));
-  if (!removed.is_error() || removed.text().starts_with("WRONGTYPE")) co_return rest;
-  co_return AfterPartialEffect(removed, "the set was moved, but with members that clients have removed meanwhile");
-}
-
-// Deletes the source whatever it has by now, and writes its changes to the target. In between only this node has them.
-// `copied` outlives the call.
-Async<Reply> MoveBusySource(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to,
-                            const Snapshot* copied) {
-  constexpr std::string_view kLost = "the value was copied, but the source's last changes may be lost";
-  const Result<Snapshot> taken = co_await SnapshotOf(client, std::move(from), Source::kGoes);
-  if (!taken) co_return AfterPartialEffect(RedisErrorOf(taken.error()), kLost);
-  for (int tries = 1; taken->dump; ++tries) {
-    const Reply written = co_await WriteChanges(client, to, copied, &*taken, Source::kGoes);
-    if (!written.is_error()) break;
-    if (tries == kExactRenameTries) co_return AfterPartialEffect(written, kLost);
+  // Replies whether the key exists.
+  Async<Reply> Hold(RedisKeyspace::Key key) {
+    const auto held =
+        co_await client_->keys.Run(std::move(key), {{"exists", ""}, {std::string(redis::kHoldCommand), "", token_}});
+    co_return held ? held->replies.front() : RedisErrorOfRead(held.error());
   }
-  co_return Reply::Ok();
-}
 
-// The source is deleted if it is still what was copied. Otherwise the target gets its changes, a few times. The target
-// is not replaced again, since clients may have written it.
-//
-// Later members of a set can stay at the source. A field or string that was changed may contain what was copied, as
-// after HINCRBY, so it has to move. So has a set with an expiry, since only the writers of later members know whether
-// these are to expire.
-Async<Reply> EndSource(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, Snapshot copied) {
-  for (int tries = 1;; ++tries) {
-    const Reply removed = co_await RemoveSource(client, from, copied.version);
-    if (removed.is_error()) co_return AfterPartialEffect(removed, kBothThere);
-    if (removed == Reply::Ok()) co_return removed;
-    if (copied.is_set && copied.expires_at == 0) co_return co_await RemoveCopiedMembers(client, from, to, &copied);
-    if (tries == kExactRenameTries) co_return co_await MoveBusySource(client, from, to, &copied);
-    Result<Snapshot> now = co_await SnapshotOf(client, from);
-    if (!now) co_return AfterPartialEffect(RedisErrorOfRead(now.error()), kBothThere);
-    if (!now->dump) co_return Reply::Ok();
-    const Reply written = co_await WriteChanges(client, to, &copied, &*now, Source::kStays);
-    if (written.is_error()) co_return AfterPartialEffect(written, kBothThere);
-    if (written.number() == 0) co_return co_await RemoveCopied(client, from, copied.mark);
-    copied = *std::move(now);
+  Async<Reply> Move() {
+    if (to_.name < from_.name) {
+      if (const Reply held = co_await Hold(to_); held.is_error()) co_return held;
+      holds_target_ = true;
+    }
+    const Reply exists = co_await Hold(from_);
+    if (exists.is_error()) co_return exists;
+    holds_source_ = true;
+    if (exists.number() == 0) co_return NoSuchKey();
+    BodyReservation room(client_->env->limits.answers);
+    Result<Snapshot> source = co_await CountedSnapshotOf(client_, from_, &room);
+    if (!source) co_return RedisErrorOfRead(source.error());
+    if (!source->dump) co_return NoSuchKey();
+    const Reply copied =
+        co_await WriteCopy(client_, to_, &*source, replace_, holds_target_ ? std::optional(Release()) : std::nullopt);
+    if (copied.is_error()) co_return copied;
+    holds_target_ = false;
+    if (copied.number() == 0) co_return copied;
+    const Reply removed = co_await RemoveSource(std::move(source->version), std::move(source->mark));
+    co_return removed.is_error() ? removed : copied;
   }
-}
+
+  // If the source has changed in spite of the hold, what was written since stays, as if it had followed the command.
+  Async<Reply> RemoveSource(Bytes version, Bytes mark) {
+    holds_source_ = false;
+    const auto deleted = co_await client_->keys.Run(
+        from_, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, Release()});
+    Reply done = deleted ? deleted->replies.front() : RedisErrorOf(deleted.error());
+    if (done == Reply::Null())
+      done = co_await client_->keys.RunOne(from_, {std::string(redis::kRemoveMarkedCommand), "", mark});
+    if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease();
+    co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : done;
+  }
+
+  // The first release with Redis commands has neither holds nor marks. The source is deleted whatever it has by now,
+  // and that is written to the target.
+  Async<Reply> MoveFromFirstRelease() {
+    Result<Snapshot> taken = co_await SnapshotOf(client_, from_, Source::kGoes);
+    Reply done = taken ? Reply::Ok() : RedisErrorOf(taken.error());
+    if (taken && taken->dump) done = co_await WriteCopy(client_, to_, &*taken, /*replace=*/true);
+    if (!done.is_error()) co_return done;
+    co_return AfterPartialEffect(done, "the value was copied, but the source's last changes may be lost");
+  }
+
+  RedisClient* client_;
+  RedisKeyspace::Key from_, to_;
+  bool replace_;
+  Bytes token_;
+  bool holds_source_ = false, holds_target_ = false;
+};
 
 }  // namespace
 
@@ -188,22 +180,21 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
   if (!source->dump) co_return Reply::Flag(false);
-  co_return co_await WriteCopy(client, to, *std::move(source), replace);
+  co_return co_await WriteCopy(client, to, &*source, replace);
 }
 
 Async<Reply> Rename(RedisClient* client, redis::Command command) {
   const bool replace = SameWord(command[0], "rename");
-  const Reply done = replace ? Reply::Ok() : Reply::Flag(true);
   const RedisKeyspace::Key from{client->database, command[1]}, to{client->database, command[2]};
-  BodyReservation room(client->env->limits.answers);
-  Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
-  if (!source) co_return RedisErrorOfRead(source.error());
-  if (!source->dump) co_return Reply::Error("ERR no such key");
-  if (from == to) co_return replace ? done : Reply::Flag(false);
-  const Reply copied = co_await WriteCopy(client, to, *source, replace);
-  if (copied.is_error() || copied.number() == 0) co_return copied;
-  const Reply ended = co_await EndSource(client, from, to, *std::move(source));
-  co_return ended.is_error() ? ended : done;
+  Reply moved;
+  if (from == to) {
+    const Reply exists = co_await client->keys.RunOne(from, {"exists", ""});
+    moved = exists.is_error() ? exists : exists.number() == 0 ? NoSuchKey() : Reply::Flag(false);
+  } else {
+    Renaming renaming(client, from, to, replace);
+    moved = co_await renaming.Run();
+  }
+  co_return replace && !moved.is_error() ? Reply::Ok() : moved;
 }
 
 }  // namespace dynamo::redis_command

@@ -69,7 +69,7 @@ Async<std::vector<Result<CommandsReply>>> RedisKeyspace::RunOnSome(int database,
   return AwaitAll(env_->scope, std::move(calls));
 }
 
-Async<Status> RedisKeyspace::Clear(int database) const {
+Async<Status> RedisKeyspace::Clear(int database, std::function<bool()> abandoned) const {
   const std::vector<redis::Command> del{{"del", ""}};
   uint64_t cursor = 0;
   bool no_majority = false;
@@ -78,6 +78,7 @@ Async<Status> RedisKeyspace::Clear(int database) const {
     const Result<Names> page = co_await NamesFrom(database, cursor);
     if (!page) co_return Fail(page.error());
     for (size_t begin = 0; begin < page->names.size(); begin += kCommandsAtOnce) {
+      if (abandoned()) co_return Fail(Errc::kTimeout, "the client has closed the connection");
       for (const auto& done : co_await RunOnSome(database, std::span(page->names).subspan(begin), del)) {
         if (done) continue;
         // Other errors, such as timeouts, would come again for each part, and slowly.

@@ -40,7 +40,8 @@ class RedisKeyspace {
   };
   Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
   // kQuorumUnmet: some keys have too few owners, or the listing may have missed some; all others are deleted.
-  Async<Status> Clear(int database) const;
+  // kTimeout also once `abandoned` is true.
+  Async<Status> Clear(int database, std::function<bool()> abandoned) const;
   // The replies to TYPE for keys that a listing has found. Also with R=1 they are of the last acknowledged write.
   Async<Result<std::vector<redis::Reply>>> TypesOf(int database, std::vector<std::string> names) const;
 

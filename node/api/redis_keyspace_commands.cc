@@ -138,9 +138,19 @@ bool HasOnlyModeOfFlush(const redis::Command& command, size_t at) {
 
 Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int last) {
   if (!HasOnlyModeOfFlush(command, 1)) co_return redis::SyntaxError();
+  // A client that gives up sends the command again, and this one would delete what the client writes after the reply to
+  // that one. A client that closes its side at once still waits for the reply.
+  constexpr std::chrono::milliseconds kAtOnce{250};
+  const TimePoint began = client->env->clock->Now();
+  bool closed_at_once = client->peer.has_gone();
+  const auto abandoned = [&] {
+    if (closed_at_once || !client->peer.has_gone()) return false;
+    closed_at_once = client->env->clock->Now() - began < kAtOnce;
+    return !closed_at_once;
+  };
   Status all;
   for (int database = first; database <= last; ++database) {
-    const Status done = co_await client->keys.Clear(database);
+    const Status done = co_await client->keys.Clear(database, abandoned);
     if (done) continue;
     const bool goes_on = done.error().code == Errc::kQuorumUnmet;
     if (all || !goes_on) all = done;

@@ -155,7 +155,7 @@ Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {
 
 Async<redis::Reply> RedisScripts::Flush(const ApiEnv* env) {
   const RedisKeyspace keys(env);
-  const Status cleared = co_await keys.Clear(redis::kScriptsDatabase);
+  const Status cleared = co_await keys.Clear(redis::kScriptsDatabase, /*abandoned=*/[] { return false; });
   *this = {};
   co_return cleared ? redis::Reply::Ok()
                     : AfterPartialEffect(RedisErrorOf(cleared.error()), "some of the scripts may be deleted");

@@ -11,7 +11,9 @@ from __future__ import annotations
 import os
 import pathlib
 import signal
+import subprocess
 import sys
+import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
@@ -161,6 +163,18 @@ def read_beside_a_paused_owner(cluster: Cluster) -> int:
     return growth
 
 
+def pipe_over_tls(binaries: pathlib.Path) -> None:
+    """redis-cli reads its replies, so the node takes in its commands no faster than they run."""
+    with tempfile.TemporaryDirectory(prefix="dynamo-tls-") as folder:
+        openssl = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=node"]
+        openssl += ["-addext", f"subjectAltName=IP:{ADDRESS}", "-keyout", f"{folder}/tls.key", "-out", f"{folder}/tls.crt"]
+        subprocess.run(openssl, check=True, capture_output=True)
+        options = [*WITH_REDIS, "--tls-client", "optional", "--tls-client-folder", folder]
+        with Cluster(binaries, [ADDRESS], options=[*options, "--memory-budget-bytes", "64Mi", "--object-bytes-max", "1Mi"]):
+            pipe = ["redis-cli", "-h", ADDRESS, "--tls", "--cacert", f"{folder}/tls.crt", "--pipe"]
+            subprocess.run(pipe, input=b"PING\r\n" * 4_000_000, check=True)
+
+
 def main() -> int:
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
@@ -175,6 +189,7 @@ def main() -> int:
         growths[read_beside_a_paused_owner.__name__] = read_beside_a_paused_owner(cluster)
     with Cluster(binaries, [f"127.0.17.{number}" for number in range(20, 25)], partitions=16, options=options) as cluster:
         growths[read_a_large_hash_at_its_last_owner.__name__] = read_a_large_hash_at_its_last_owner(cluster)
+    pipe_over_tls(binaries)
     for name, growth in growths.items():
         print(f"{name}: the node grows by {growth} MiB; its budget is {BUDGET_MIB} MiB")
     return 0 if max(growths.values()) <= BUDGET_MIB else 1

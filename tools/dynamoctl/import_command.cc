@@ -242,6 +242,8 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
   };
   visitor.gap = [&importer](const std::string& where) { return importer.AddFailure(where, kListedInPart); };
   const std::string type = arguments.type.empty() ? "default" : arguments.type;
+  if (arguments.type.empty() && client.GetProperties(std::string(redis::kBucketType), ""))
+    importer.Report("Only the bucket type default is read. To copy the keys of Redis, give --type redis.");
   return Visit(client, retries, {{type}, arguments.bucket}, visitor);
 }
 
@@ -332,8 +334,9 @@ Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportO
   const auto type = Retries(options->retry).Run([&] { return ReadType(client, options->type); });
   if (!type && type.error().code == Errc::kNotFound) {
     return Fail(Errc::kNotFound,
-                fmt::format("{}; create it with dynamoctl type create {}, for counters or sets with --datatype",
-                            type.error().message, options->type));
+                fmt::format("{}; create it with dynamoctl type create {}{}", type.error().message, options->type,
+                            options->type == redis::kBucketType ? " --durability interval"
+                                                                : ", for counters or sets with --datatype"));
   }
   // A user may write objects, and not read the properties of their type.
   if (!type || type->datatype.empty()) return {};

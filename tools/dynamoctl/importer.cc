@@ -24,6 +24,8 @@ std::string CommandFor(const StoredType& type) {
   if (!type.datatype.empty()) command += " --datatype " + type.datatype;
   if (type.datatype.empty() && type.last_write_wins) command += " --policy lww";
   if (type.n_val != 0 && type.n_val != kUsualCopies) command += fmt::format(" --n {}", type.n_val);
+  // A source does not tell the durability. That of this type cannot be corrected by another type.
+  if (type.name == redis::kBucketType) command += " --durability interval";
   return command;
 }
 
@@ -119,7 +121,8 @@ void Importer::NoteIfBucketsMeet(const ObjectName& name) {
   const Bucket& first = first_source_of_.try_emplace(to, from).first->second;
   if (first == from) return;
   buckets_meet_ = true;
-  const char* outcome = options_.existing == Existing::kAdd       ? "gets the values of both"
+  const char* outcome = options_.existing == Existing::kAdd
+                            ? "gets the values of both; of two Redis strings the later one stays"
                         : options_.existing == Existing::kReplace ? "keeps only the value that is imported last"
                                                                   : "keeps only the value that is imported first";
   Report(fmt::format("Both {} and {} go to {}. A key that both have {}.", NameOfBucket(first.first, first.second),
@@ -191,6 +194,9 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
 
 Status Importer::Add(StoredBucket bucket) {
   if (Status checked = CheckOnce(bucket.type, ""); !checked) return checked;
+  // Scripts stay in their bucket, so their properties are not those of the bucket that all else goes to.
+  if (!options_.bucket.empty() && redis::DatabaseIn(bucket.type, bucket.bucket) == redis::kScriptsDatabase)
+    return state_;
   const bool was_database = redis::DatabaseIn(bucket.type, bucket.bucket).has_value();
   MoveTo(&bucket.type, &bucket.bucket);
   // The properties of a database follow from its commands, and those of an ordinary bucket from its applications.

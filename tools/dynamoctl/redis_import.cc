@@ -222,7 +222,7 @@ class RedisImporter {
     if (stale.empty()) return {};
     Report(
         fmt::format("dynamoctl: the source reads database {} with R + W <= N, so keys may be outdated or missing: "
-                    "import from its HTTP port",
+                    "import from its HTTP port, with --type redis",
                     fmt::join(stale, ", ")));
     ++counts_->failed;
     return {};

@@ -4,6 +4,7 @@
 
 #include <boost/json/object.hpp>
 #include <cstdint>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -61,6 +62,29 @@ Result<NameList> SelectedBuckets(ObjectClient& client, const std::string& type, 
   return buckets;
 }
 
+// The databases of Redis that no listing shows, and whose properties are not those of their type. A database for locks
+// is often empty. Those that the user may not read are left out.
+Result<std::vector<StoredBucket>> EmptyDatabases(ObjectClient& client, Retries& retries, NameList& listed) {
+  std::set<std::string> with_keys;
+  const Status noted = listed.ForEach([&](const std::string& bucket) {
+    with_keys.insert(bucket);
+    return Status();
+  });
+  if (!noted) return Fail(noted.error());
+  const auto read = [&](const std::string& bucket) {
+    return retries.Run([&] { return ReadBucket(client, std::string(redis::kBucketType), bucket); });
+  };
+  const Result<StoredBucket> of_type = read("");
+  std::vector<StoredBucket> databases;
+  for (int database = 0; of_type && database < redis::kDatabases; ++database) {
+    if (with_keys.contains(redis::BucketOf(database))) continue;
+    Result<StoredBucket> empty = read(redis::BucketOf(database));
+    if (!empty && IsTransient(empty.error().code)) return Fail(empty.error());
+    if (empty && empty->properties != of_type->properties) databases.push_back(*std::move(empty));
+  }
+  return databases;
+}
+
 }  // namespace
 
 Result<StoredType> ReadType(ObjectClient& client, const std::string& name) {
@@ -86,6 +110,7 @@ Result<StoredType> ReadType(ObjectClient& client, const std::string& name) {
 Status Visit(ObjectClient& client, Retries& retries, const Selection& selection, const Visitor& visitor) {
   std::vector<StoredType> types;
   std::vector<NameList> lists;
+  Result<std::vector<StoredBucket>> empty;
   for (const std::string& name : selection.types) {
     auto type = retries.Run([&] { return ReadType(client, name); });
     if (!type) return Fail(type.error());
@@ -94,11 +119,17 @@ Status Visit(ObjectClient& client, Retries& retries, const Selection& selection,
     if (buckets->perhaps_in_part()) {
       if (Status noted = visitor.gap(LineText(name)); !noted) return noted;
     }
-    if (buckets->size() == 0) continue;
+    const bool all_databases = name == redis::kBucketType && selection.bucket.empty();
+    if (all_databases) empty = EmptyDatabases(client, retries, *buckets);
+    if (!empty) return Fail(empty.error());
+    if (buckets->size() == 0 && (!all_databases || empty->empty())) continue;
     types.push_back(std::move(*type));
     lists.push_back(std::move(*buckets));
   }
   if (Status seen = visitor.types(types); !seen) return seen;
+  for (StoredBucket& database : *empty) {
+    if (Status visited = visitor.bucket(std::move(database)); !visited) return visited;
+  }
   for (size_t i = 0; i < types.size(); ++i) {
     Status visited = lists[i].ForEach([&](const std::string& bucket) {
       return VisitBucket(client, retries, {types[i].name, bucket, ""}, types[i].datatype, visitor);

@@ -140,6 +140,7 @@ Reply SScan(Call& call);
 Reply Del(Call& call);
 Reply Dump(Call& call);
 Reply Exists(Call& call);
+Reply Hold(Call& call);
 Reply Mark(Call& call);
 Reply RemoveMarked(Call& call);
 Reply Restore(Call& call);

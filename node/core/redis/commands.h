@@ -148,6 +148,8 @@ inline constexpr std::string_view kVersionCommand = "watch.version";
 // EXEC: the version that the key must still have. Else the reply is null, and no further command runs: their replies
 // are null, too.
 inline constexpr std::string_view kUnchangedCommand = "watch.unchanged";
+// RENAME: a token. As the last command of a step, these make other writes of the key wait, and end that; see KeyHolds.
+inline constexpr std::string_view kHoldCommand = "rename.hold", kReleaseCommand = "rename.release";
 // RENAME: see KeyState::Mark and RemoveMarked.
 inline constexpr std::string_view kMarkCommand = "rename.mark", kRemoveMarkedCommand = "rename.remove";
 

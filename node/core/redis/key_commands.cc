@@ -1,10 +1,51 @@
 // Commands for keys of any kind.
+#include "common/base/hash.h"
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
-#include "node/core/redis/dump.h"
 
 namespace dynamo::redis::command {
 namespace {
+
+// DUMP and RESTORE: the kind, and the string or the fields. RENAME and COPY move values by it.
+constexpr std::string_view kDumpMark = "dynamo1";
+
+Bytes DumpOf(const KeyState& key) {
+  Bytes content;
+  ByteWriter out(&content);
+  out.Raw(kDumpMark);
+  out.U8(static_cast<uint8_t>(key.kind()));
+  if (key.kind() == Kind::kString) out.String(key.value());
+  for (const auto& [name, field] : key.fields()) {
+    out.String(name);
+    out.String(field.value);
+  }
+  out.U64(Checksum64(content));
+  return content;
+}
+
+constexpr size_t kChecksumBytes = sizeof(uint64_t);
+
+// `dump`: one that VisitDump takes.
+bool HasItsChecksum(std::string_view dump) {
+  const std::string_view content = dump.substr(0, dump.size() - kChecksumBytes);
+  return ByteReader(dump.substr(content.size())).U64() == Checksum64(content);
+}
+
+// Calls visit(kind, name, value) for each field, or once for a string. False: it has not the layout of DumpOf.
+template <class Visit>
+bool VisitDump(std::string_view dump, Visit visit) {
+  if (!dump.starts_with(kDumpMark) || dump.size() < kDumpMark.size() + 1 + kChecksumBytes) return false;
+  const std::string_view content = dump.substr(0, dump.size() - kChecksumBytes);
+  ByteReader in(content.substr(kDumpMark.size()));
+  const auto kind = static_cast<Kind>(in.U8());
+  if (kind > Kind::kSet) return false;
+  do {
+    const std::string_view name = kind == Kind::kString ? "" : in.String(), value = in.String();
+    if (kind == Kind::kSet && !value.empty()) return false;
+    visit(kind, name, value);
+  } while (kind != Kind::kString && in.ok() && !in.at_end());
+  return in.at_end();
+}
 
 // Each write has a dot of its own. Siblings come and go together with theirs, whatever nodes have forgotten since.
 Bytes VersionOfKey(const Call& call) {
@@ -78,6 +119,8 @@ Reply Type(Call& call) {
 Reply Version(Call& call) { return Reply::Bulk(VersionOfKey(call)); }
 Reply Unchanged(Call& call) { return VersionOfKey(call) == call.words[2] ? Reply::Ok() : Reply::Null(); }
 
+// The node that runs the step has done the work.
+Reply Hold(Call& /*call*/) { return Reply::Ok(); }
 Reply Mark(Call& call) { return Reply::Bulk(call.key.Mark()); }
 Reply RemoveMarked(Call& call) { return call.key.RemoveMarked(call.words[2]) ? Reply::Ok() : SyntaxError(); }
 

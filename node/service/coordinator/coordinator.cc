@@ -163,7 +163,9 @@ Coordinator::Coordinator(DataPath parts)
       part_of_long_steps_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max() / 4),
       answer_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
       fields_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
-      merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max) {}
+      merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max),
+      // A write that has waited for a whole hold still has time to run.
+      holds_(parts.shard->env.scope, parts.shard->env.clock, parts.shard->config->request_timeout * 4 / 5) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -749,6 +751,11 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
 Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
+  run->holds = &holds_;
+  if (!holds_.Admits(plan.key->position, run->commands)) {
+    if (co_await holds_.AwaitEnd(plan.key->position, plan.deadline)) co_return std::nullopt;
+    co_return Fail(TimeoutBeforeWrite("other clients renamed the key until the deadline"));
+  }
   // Here each change would send the whole key to a fallback, and make siblings.
   if (IsCutOffFromOwners(*parts_.shard, *plan.key) && !redis::EndsValue(run->commands) &&
       (co_await OwnState(parts_, plan.key)).is_large_key())

@@ -124,6 +124,7 @@ class Coordinator {
   // For reads of some fields, until their commands have run. It is not held while another node runs the read.
   ValueRoom fields_room_;
   KeyLocks merges_;  // Held by the read that waits for siblings to be merged.
+  KeyHolds holds_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;
 };

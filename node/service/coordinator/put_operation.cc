@@ -141,11 +141,18 @@ Status PutOperation::Begin(const StateBefore& before) {
     unbegun_ = true;
     return Fail(Errc::kUnavailable, "this node was paused after it has read the key");
   }
+  const auto* run = std::get_if<CommandsWrite>(&plan_.value);
+  if (run != nullptr && !(*run)->holds->Admits(plan_.key->position, (*run)->commands)) {
+    unbegun_ = true;
+    return Fail(Errc::kUnavailable, "the key is being renamed");
+  }
   // Rejects a write whose quorum cannot be reached, before it has any effect.
   if (const auto shortfall = OutOfReach(roles_.plan, plan_.quorum)) {
     return Fail(QuorumOutOfReach(*shortfall, plan_.quorum.n, plan_.key->key));
   }
   Result<std::shared_ptr<NewVersion>> created = CreateVersion(parts_, &plan_, before);
+  // A step that needs more room runs again.
+  if (run != nullptr && (*run)->room_needed == 0) (*run)->holds->OnStep(plan_.key->position, (*run)->commands);
   if (!created) return Fail(std::move(created.error()));
   if (plan_.of_commands() && LacksSpace(shard, plan_, (*created)->replica_ops)) {
     return Fail(Errc::kReadOnly, "cannot write: the disk is full at too many of the key's nodes; nothing was written");

@@ -15,6 +15,7 @@
 #include "node/env/request_handler.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/base/value_room.h"
+#include "node/service/coordinator/key_holds.h"
 
 namespace dynamo {
 
@@ -45,6 +46,7 @@ struct CommandsRun {
   int protocol = 2;
   redis::Rights denied = 0;
   size_t reply_bytes_max = 0;                 // As in CommandsRequest.
+  KeyHolds* holds = nullptr;                  // Of the shard. Set before the commands run.
   Hash128 on_w_nodes = {};                    // The digest of a state that W nodes are known to have.
   std::optional<TimePoint> compared_at = {};  // When this node began to compare its state with that of others.
   ValueRoom::Share room = {};                 // For the key's value, until all replicas have answered.

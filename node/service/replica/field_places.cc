@@ -228,6 +228,13 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
   }
 }
 
+Async<> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page) {
+  if (given_.all.contains({key->position, page->cursor})) co_return;
+  // Read meets an error again.
+  const Result<Bytes> name = co_await FindCursor(std::move(key), page->cursor);
+  if (name && name->empty()) page->cursor = 0;
+}
+
 void FieldPlaces::Cursors::Keep(const Hash128& position, const Bytes& name) {
   const size_t more = kBytesOfAMapEntry + name.size();
   if (more > kCursorMemoryBytesMax) return;

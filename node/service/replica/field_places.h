@@ -21,8 +21,8 @@
 
 namespace dynamo {
 
-// Of one shard. For each call the caller holds the key's lock. Errors are those of Storage, and kTooLarge: the draws
-// have taken the time of a request.
+// Of one shard. For Read and OnWrite the caller holds the key's lock. Errors are those of Storage, and kTooLarge: the
+// draws have taken the time of a request.
 class FieldPlaces {
  public:
   // So many random fields are drawn one by one, whatever the size of the key.
@@ -33,6 +33,10 @@ class FieldPlaces {
   // Adds the random fields and the page to `some`. `count`: of all fields. False: it is better to read all of them.
   // `needed` and `some` outlive the call.
   Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
+
+  // Precedes Read and needs no lock, so that writers do not wait while a cursor is searched for. A cursor that no field
+  // has becomes 0. `page` outlives the call.
+  Async<> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page);
 
   // Whether random fields of a key with `count` fields are drawn. If not, all fields are read.
   static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);

@@ -353,7 +353,8 @@ int64_t NumberAfterTwoFullDisks(int fields, std::string_view bug) {
   Must(cluster.Run(0, fill));
   cluster.FillFirst(2);
   Must(cluster.Run(0, count));
-  cluster.node(walk[2]).SetLag(std::chrono::milliseconds(5));
+  // The hints for a large hash are at the third owner.
+  cluster.node(walk[2]).SetLag(std::chrono::milliseconds(fields == 0 ? 5 : 60));
   for (const size_t fallback : {3, 4}) cluster.node(walk[fallback]).Pause();
   for (const size_t owner : {0, 1}) cluster.node(walk[owner]).disk().SetLittleSpace(std::nullopt);
   cluster.RunFor(std::chrono::milliseconds(200));
@@ -364,8 +365,10 @@ int64_t NumberAfterTwoFullDisks(int fields, std::string_view bug) {
 }
 
 TEST(DiskFaults, OwnersThatHaveSpaceAgainRunNoCommandOnAnOldValue) {
-  for (const int fields : {0, 200}) EXPECT_EQ(NumberAfterTwoFullDisks(fields, kNoBug), 3) << fields;
-  EXPECT_EQ(NumberAfterTwoFullDisks(0, "redis-trusts-owners-after-full-disks"), 2);
+  for (const int fields : {0, 200}) {
+    EXPECT_EQ(NumberAfterTwoFullDisks(fields, kNoBug), 3) << fields;
+    EXPECT_EQ(NumberAfterTwoFullDisks(fields, "redis-trusts-owners-after-full-disks"), 2) << fields;
+  }
 }
 
 TEST(DiskFaults, AfterTwoFullDisksCommandsSucceedWithoutTheThirdOwner) {

@@ -182,6 +182,14 @@ TEST_F(RedisParts, ACursorThatIsSentAgainIsNotSearchedFor) {
   EXPECT_LT(TakeScanned(), 11 * of_a_page);
 }
 
+TEST_F(RedisParts, AWriteDoesNotWaitWhileACursorIsSearchedFor) {
+  cluster_.Begin(Send(0, {"sscan", "", "12345"}));
+  double scanned = 0;
+  ASSERT_TRUE(cluster_.RunUntil([&] { return (scanned += TakeScanned()) > 0; }));
+  EXPECT_EQ(Do(0, {"sadd", "", "new"}).number(), 1);
+  EXPECT_LT(scanned + TakeScanned(), 1);
+}
+
 TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
   for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
   EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);

@@ -2,12 +2,15 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/resp_writer.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/redis_connection.h"
 #include "tests/sim/cluster/redis_races.h"
@@ -77,6 +80,85 @@ TEST(RedisSessions, ATransactionWritesBeforeItUnlocks) {
 TEST(RedisSessions, RenameLosesNoMemberThatIsAddedMeanwhile) {
   EXPECT_EQ(WrongAfter(Race::kRename, kNoBug), "");
   EXPECT_EQ(WrongAfter(Race::kRename, "redis-rename-deletes-unchecked"), "members are lost");
+  // As when the hold has ended too early.
+  EXPECT_EQ(WrongAfter(Race::kRename, "redis-rename-without-hold"), "");
+}
+
+using Pipeline = std::vector<redis::Command>;
+constexpr Duration kLimitOfAPipeline = std::chrono::seconds(30);
+
+Async<> SendAfter(SimCluster* cluster, size_t node, Duration wait, Pipeline commands, Bytes* replies, size_t* ended) {
+  RedisConnection client(cluster, node, cluster->world().MakeRng("client"));
+  co_await SleepUntil(cluster->clients(), cluster->client_clock(), cluster->client_clock().Now() + wait);
+  const auto answered = co_await client.Send(std::move(commands), kLimitOfAPipeline);
+  for (const redis::Reply& reply : Must(answered)) redis::WriteResp(reply.view(), /*version=*/2, replies);
+  ++*ended;
+}
+
+// The replies to RENAME a b, to a pipeline that another client sends `later`, and to reads afterwards.
+Bytes OutcomeOfRename(SessionCluster* cluster, const Pipeline& before, const Pipeline& other, Duration later) {
+  std::array<Bytes, 4> replies;
+  size_t ended = 0;
+  const auto send = [&](size_t at, Duration wait, Pipeline commands) {
+    cluster->clients().Spawn(SendAfter(cluster, at, wait, std::move(commands), &replies.at(at), &ended));
+  };
+  const auto await = [&](size_t count) { EXPECT_TRUE(cluster->RunUntil([&] { return ended == count; })); };
+  Pipeline start{{"del", "a", "b", "c"}};
+  start.insert(start.end(), before.begin(), before.end());
+  send(0, Duration(0), start);
+  await(1);
+  send(1, std::max(-later, Duration(0)), {{"rename", "a", "b"}});
+  send(2, std::max(later, Duration(0)), other);
+  await(3);
+  send(3, Duration(0), {{"dump", "a"}, {"dump", "b"}, {"dump", "c"}});
+  await(4);
+  return replies[1] + replies[2] + replies[3];
+}
+
+// The other clients whose outcome can be that of no order of the two.
+std::set<size_t> RacesThatDivideARename(std::string_view bug) {
+  const Pipeline sets{{"sadd", "a", "new"}, {"sadd", "b", "old"}}, counter{{"hset", "a", "n", "5"}};
+  const std::vector<std::pair<Pipeline, Pipeline>> races{
+      {counter, {{"hincrby", "a", "n", "1"}}},
+      {counter, {{"hset", "b", "n", "mine"}}},
+      {sets, {{"spop", "a"}}},
+      {sets, {{"rename", "b", "c"}}},
+      {sets, {{"rename", "b", "a"}}},
+      {sets, {{"rename", "a", "c"}}},
+      {sets, {{"multi"}, {"del", "a"}, {"sadd", "a", "again"}, {"exec"}}}};
+  SessionCluster cluster(bug);
+  std::set<size_t> divided;
+  for (size_t race = 0; race < races.size(); ++race) {
+    const auto outcome = [&](Duration later) {
+      return OutcomeOfRename(&cluster, races[race].first, races[race].second, later);
+    };
+    const std::set<Bytes> in_turn{outcome(std::chrono::seconds(-1)), outcome(std::chrono::seconds(1))};
+    for (int ms = -20; ms <= 20; ++ms) {
+      const TimePoint began = cluster.now();
+      if (!in_turn.contains(outcome(std::chrono::milliseconds(ms)))) divided.insert(race);
+      EXPECT_LT(cluster.now() - began, std::chrono::seconds(1)) << "waited for the end of a hold in race " << race;
+    }
+  }
+  return divided;
+}
+
+TEST(RedisSessions, RenameIsOneStepForOtherWriters) {
+  EXPECT_EQ(RacesThatDivideARename(kNoBug), std::set<size_t>());
+  EXPECT_TRUE(RacesThatDivideARename("redis-rename-without-hold").contains(0));
+}
+
+TEST(RedisSessions, AHoldWhoseHolderHasFailedEndsBeforeWritesTimeOut) {
+  SessionCluster cluster;
+  const auto run = [&](redis::Command command) {
+    const CommandsRequest request{redis::ObjectOf(0, "a"), {std::move(command)}, 2, {}};
+    return Must(cluster.Await(cluster.node(0).service().redis_requests(0).Execute(request))).replies.at(0);
+  };
+  run({std::string(redis::kHoldCommand), "", "token"});
+  const TimePoint began = cluster.now();
+  EXPECT_EQ(run({"get", ""}), redis::Reply::Null());
+  EXPECT_LT(cluster.now() - began, std::chrono::seconds(1));
+  EXPECT_EQ(run({"incr", ""}), redis::Reply::Integer(1));
+  EXPECT_GT(cluster.now() - began, std::chrono::seconds(1));
 }
 
 TEST(RedisSessions, FlushDbNeedsAMajorityOfOwnersUnlessOneIsEnoughToRead) {

@@ -139,14 +139,15 @@ TEST_F(RedisSessionTest, AShortCompilationSaysNothingOfTheScriptsRuns) {
   EXPECT_TRUE(redis_.long_steps().MayBeLong({{std::string(redis::kScriptCommand), "key", "while true do end"}}));
 }
 
-// A hundred empty pages, each of which takes a second.
+// A hundred pages, each of which takes a second.
 struct SlowListing : ListingHandler {
   explicit SlowListing(SteppedClock* stepped) : clock(stepped) {}
   Async<Result<NamePage>> List(ListRequest /*request*/) override {
     clock->now += std::chrono::seconds(1);
-    co_return NamePage{{}, ++pages < 100, ""};
+    co_return NamePage{names, ++pages < 100, ""};
   }
   SteppedClock* clock;
+  std::vector<Bytes> names;
   int pages = 0;
 };
 
@@ -160,6 +161,22 @@ TEST_F(RedisSessionTest, ALongListingEndsOnceItsClientHasGone) {
     slow.pages = 0;
     EXPECT_THAT(Ask(listing), StartsWith("-ERR the listing has ended"));
     EXPECT_EQ(slow.pages, 6);
+  }
+}
+
+TEST_F(RedisSessionTest, AFlushEndsOnceItsClientHasGivenUp) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  SlowListing slow(&clock);
+  slow.names = {redis::ObjectOf(0, "k").key};
+  env_.listings = &slow;
+  for (const int closes_at_page : {0, 3}) {
+    slow.pages = 0;
+    redis_.steps.clear();
+    const RedisPeer peer{"", false, [&] { return slow.pages >= closes_at_page; }};
+    session_ = std::make_unique<RedisSession>(&env_, &shard_, peer);
+    EXPECT_THAT(Ask("FLUSHDB\r\n"), StartsWith(closes_at_page == 0 ? "+OK" : "-ERR some of the keys may be deleted"));
+    EXPECT_EQ(redis_.steps.size(), closes_at_page == 0 ? 100u : 2u);
   }
 }
 

@@ -139,6 +139,7 @@ TEST_F(RedisSessionTest, AnExecThatIsRefusedEndsTheTransaction) {
   EXPECT_THAT(Ask("MULTI\r\nSET k v\r\nEXEC now\r\nEXISTS k\r\n"), EndsWith(" command\r\n:0\r\n"));
 }
 
+// The fake handler holds no key.
 TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
   int added = 0;
   redis_.before_step = [&](const std::string& /*key*/) {
@@ -151,74 +152,9 @@ TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
   EXPECT_EQ(Ask("SINTER queue taken\r\n"), "*0\r\n");
 }
 
-TEST_F(RedisSessionTest, RenameMovesABusySetWithItsExpiry) {
-  Ask("SADD queue first\r\nEXPIRE queue 100\r\n");
-  int added = 1;
-  redis_.before_step = [&](const std::string& key) {
-    if (key == "queue") redis_.CopyOf(redis::ObjectOf(0, key)).Do({{"sadd", key, std::to_string(++added)}});
-    return Status();
-  };
-  EXPECT_EQ(Ask("RENAME queue taken\r\n"), "+OK\r\n");
-  redis_.before_step = nullptr;
-  EXPECT_EQ(Ask("EXISTS queue\r\nSCARD taken\r\nTTL taken\r\n"), fmt::format(":0\r\n:{}\r\n:100\r\n", added));
-}
-
-TEST_F(RedisSessionTest, RenameCountsNoIncrementOfABusyFieldTwice) {
-  int added = 0;
-  redis_.before_step = [&](const std::string& key) {
-    if (key != "counts") return Status();
-    redis_.CopyOf(redis::ObjectOf(0, key)).Do({{"hincrby", key, "hits", "1"}});
-    ++added;
-    return Status();
-  };
-  EXPECT_EQ(Ask("RENAME counts taken\r\n"), "+OK\r\n");
-  redis_.before_step = nullptr;
-  EXPECT_EQ(Ask("EXISTS counts\r\nHINCRBY taken hits 0\r\n"), fmt::format(":0\r\n:{}\r\n", added));
-}
-
-// Another client sends `to_source` before each step of the source. Once the target exists, one sends `to_target`.
-class RenameBesideClients : public RedisSessionTest {
- protected:
-  std::string Rename(const std::string& name, const redis::Command& to_source, redis::Command to_target) {
-    redis_.before_step = [&](const std::string& key) {
-      redis::KeyCopy& target = redis_.CopyOf(redis::ObjectOf(0, "b"));
-      if (!to_target.empty() && !target.object.siblings.empty()) target.Do({std::exchange(to_target, {})});
-      if (key != "a") return Status();
-      redis_.CopyOf(redis::ObjectOf(0, key)).Do({to_source});
-      ++changes_;
-      return Status();
-    };
-    std::string reply = Ask(name + " a b\r\n");
-    redis_.before_step = nullptr;
-    return reply;
-  }
-
-  int changes_ = 0;
-};
-
-TEST_F(RenameBesideClients, KeepsAFieldThatIsWrittenToTheTarget) {
-  EXPECT_EQ(Rename("RENAME", {"hincrby", "", "n", "1"}, {"hset", "", "mine", "1"}), "+OK\r\n");
-  EXPECT_EQ(Ask("EXISTS a\r\nHEXISTS b mine\r\nHINCRBY b n 0\r\n"), fmt::format(":0\r\n:1\r\n:{}\r\n", changes_));
-}
-
-TEST_F(RenameBesideClients, CountsNoIncrementTwiceWithNx) {
-  EXPECT_EQ(Rename("RENAMENX", {"incr", ""}, {}), ":1\r\n");
-  EXPECT_EQ(Ask("EXISTS a\r\nINCRBY b 0\r\n"), fmt::format(":0\r\n:{}\r\n", changes_));
-}
-
-TEST_F(RenameBesideClients, LeavesAStringThatIsWrittenUnderBothNames) {
-  EXPECT_EQ(Rename("RENAME", {"append", "", "x"}, {"set", "", "mine"}), "+OK\r\n");
-  EXPECT_EQ(Ask("GET b\r\nSTRLEN a\r\n"), fmt::format("$4\r\nmine\r\n:{}\r\n", changes_));
-}
-
-TEST_F(RenameBesideClients, MovesNoMemberThatWasRemovedFromTheSource) {
-  for (const std::string expiry : {"PERSIST a", "EXPIRE a 100"}) {
-    changes_ = 0;
-    redis_.CopyOf(redis::ObjectOf(0, "b")).object = {};
-    Ask("SADD a 1 2 3 4 5 6 7 8 9 10 11 12\r\n" + expiry + "\r\n");
-    EXPECT_EQ(Rename("RENAME", {"spop", ""}, {"sadd", "", "mine"}), "+OK\r\n");
-    EXPECT_EQ(Ask("EXISTS a\r\nSISMEMBER b mine\r\nSCARD b\r\n"), fmt::format(":0\r\n:1\r\n:{}\r\n", 13 - changes_));
-  }
+TEST_F(RedisSessionTest, ARenameThatMovesNothingReleasesBothKeys) {
+  EXPECT_EQ(Ask("RENAME z a\r\n"), "-ERR no such key\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "z:2", "z:1", "a:1"));
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {

@@ -273,6 +273,37 @@ TEST_F(RedisKeysTest, RefusesToRestoreAnEmptyNameAndShowsNoPassword) {
   EXPECT_THAT(Run({"import", "redis+tls://u:secret@host"}).err, testing::Not(HasSubstr("secret")));
 }
 
+TEST_F(RedisKeysTest, ExportsThePropertiesOfAnEmptyDatabaseIfItHasItsOwn) {
+  store_.objects.clear();
+  store_.allow_mult["redis/" + redis::BucketOf(3)] = false;
+  const std::string file = Run({"export", "-", "--type", "redis"}).out;
+  EXPECT_EQ(std::ranges::count(file, '\n'), 3);
+  EXPECT_THAT(file, HasSubstr(R"("allow_mult":false)"));
+}
+
+TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScripts) {
+  store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};
+  store_.allow_mult["redis/" + redis::BucketOf(redis::kScriptsDatabase)] = false;
+  const std::string file = Run({"export", "-", "--type", "redis"}).out;
+  EXPECT_THAT(Run({"import", "-", "--into", "redis/1", "--existing", "replace"}, file).err,
+              testing::Not(HasSubstr("properties")));
+}
+
+TEST_F(RedisKeysTest, SaysThatACopyOfTheDefaultTypeLacksThem) {
+  EXPECT_THAT(Run({"import", "http://" + store_.endpoint()}).err, HasSubstr("give --type redis"));
+}
+
+TEST(RedisKeys, AMissingTypeIsToBeCreatedAsTheManualSays) {
+  ScriptedNode node;
+  node.server.Get("/ping", [](const httplib::Request&, httplib::Response& answer) { answer.status = 200; });
+  node.server.Get("/types/redis/props", [](const httplib::Request&, httplib::Response& answer) {
+    answer.status = 404;
+    answer.set_content("Unknown bucket type: redis", "text/plain");
+  });
+  EXPECT_THAT(Ctl({"--http", node.endpoint(), "import", "-"}, ExportLineOf("k", {"set", "", "v"})).err,
+              HasSubstr("type create redis --durability interval"));
+}
+
 TEST_F(RedisKeysTest, TakesNoEmptyNameForAll) {
   const std::vector<std::vector<std::string>> commands{{"import", "-", "--type", "redis", "--bucket", ""},
                                                        {"import", "-", "--type", ""},

@@ -1,0 +1,43 @@
+#include "node/service/coordinator/key_holds.h"
+
+#include <algorithm>
+#include <string_view>
+
+namespace dynamo {
+namespace {
+
+bool StepEndsWith(const std::vector<redis::Command>& step, std::string_view name) {
+  return !step.empty() && step.back().size() == 3 && step.back().front() == name;
+}
+
+}  // namespace
+
+bool KeyHolds::Admits(const Hash128& key, const std::vector<redis::Command>& step) const {
+  const auto hold = holds_.find(key);
+  if (hold == holds_.end() || clock_->Now() >= hold->second.until) return true;
+  return (StepEndsWith(step, redis::kHoldCommand) || StepEndsWith(step, redis::kReleaseCommand)) &&
+         step.back().back() == hold->second.token;
+}
+
+Async<bool> KeyHolds::AwaitEnd(Hash128 key, TimePoint deadline) {
+  if (const auto hold = holds_.find(key); hold != holds_.end()) {
+    const auto ended = std::make_shared<Event>(*scope_);
+    hold->second.waiting.push_back(ended);
+    co_await WaitUntil(*ended, *clock_, std::min(deadline, hold->second.until));
+  }
+  co_return clock_->Now() < deadline;
+}
+
+void KeyHolds::OnStep(const Hash128& key, const std::vector<redis::Command>& step) {
+  if (StepEndsWith(step, redis::kHoldCommand)) {
+    const TimePoint now = clock_->Now();
+    std::erase_if(holds_, [now](const auto& hold) { return hold.second.until <= now; });
+    holds_.try_emplace(key, Hold{step.back().back(), now + lasts_});
+  } else if (StepEndsWith(step, redis::kReleaseCommand)) {
+    const auto hold = holds_.extract(key);
+    if (!hold) return;
+    for (const std::shared_ptr<Event>& ended : hold.mapped().waiting) ended->Set();
+  }
+}
+
+}  // namespace dynamo

@@ -1,0 +1,45 @@
+// The Redis keys that a RENAME holds, at the node that runs their writes. Other commands that write such a key wait, so
+// that the key stays as it was copied until it is deleted.
+//
+// A hold is in memory only, and ends by itself. It stops neither another owner nor the other APIs, so its holder still
+// compares the key's version.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "common/base/hash.h"
+#include "node/core/redis/commands.h"
+#include "node/env/clock.h"
+#include "node/env/scope.h"
+
+namespace dynamo {
+
+// Of one shard. Keys are named by their position.
+class KeyHolds {
+ public:
+  // `scope` and `clock` outlive this.
+  KeyHolds(Scope* scope, Clock* clock, Duration lasts) : scope_(scope), clock_(clock), lasts_(lasts) {}
+
+  // Whether the step may run now: the key is not held, or by the token of the step's last command.
+  bool Admits(const Hash128& key, const std::vector<redis::Command>& step) const;
+  // Waits until the present hold has ended. False: the deadline has come first.
+  Async<bool> AwaitEnd(Hash128 key, TimePoint deadline);
+  // Begins or ends a hold if the step's last command says so. The caller has the key's lock, and the step is admitted.
+  void OnStep(const Hash128& key, const std::vector<redis::Command>& step);
+
+ private:
+  struct Hold {
+    Bytes token;
+    TimePoint until;
+    std::vector<std::shared_ptr<Event>> waiting = {};
+  };
+
+  Scope* scope_;
+  Clock* clock_;
+  Duration lasts_;
+  std::map<Hash128, Hold> holds_;
+};
+
+}  // namespace dynamo
