@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 
 #include "node/api/redis_session.h"
@@ -18,9 +19,12 @@ constexpr std::chrono::seconds kHandshakeTime{1};
 // And for so long while commands follow without a pause: clients send a pipeline again as a whole if it was cut.
 constexpr std::chrono::seconds kLastPipelineTime{3};
 
-// Many clients send a whole pipeline before they read. So the node reads on once it has waited so long to write. If it
-// did so at once, the commands of a client that reads its replies would arrive faster than they run.
+// Many clients send a whole pipeline before they read. So the node reads on once it has waited so long to write, up to
+// a quarter of the room for commands. If it did so at once, the commands of a client that reads its replies would
+// arrive faster than they run.
 constexpr std::chrono::milliseconds kBlockedAfter{200};
+// After so long the client is not just slow, and the node reads on until the room is exhausted.
+constexpr std::chrono::seconds kNotReadingAfter{2};
 
 struct RedisLink {
   RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
@@ -35,7 +39,9 @@ struct RedisLink {
   ApiEnv env;
   RedisSession session;
   std::array<char, kReadBytes> received{};
-  bool blocked = false, reading_ahead = false;
+  size_t ahead_bytes_max = 0;  // Of the session, while a write is blocked.
+  TimerId blocked_timer = 0;
+  bool reading_ahead = false;
   bool closed = false;  // The client sends no more.
   Event read_ended;
   TimePoint opened = env.clock->Now();
@@ -62,16 +68,22 @@ Async<> ReadOnce(RedisLink* link) {
 
 // Its last read ends after the write.
 Async<> ReadAhead(std::shared_ptr<RedisLink> link) {
-  while (link->blocked && !link->closed) co_await ReadOnce(link.get());
+  while (link->session.held_bytes() < link->ahead_bytes_max && !link->closed) co_await ReadOnce(link.get());
   link->reading_ahead = false;
   link->read_ended.Set();
 }
 
-void OnWriteBlocked(const std::shared_ptr<RedisLink>& link) {
-  link->blocked = true;
-  if (std::exchange(link->reading_ahead, true)) return;
-  link->read_ended = Event(*link->env.scope);
-  link->env.scope->Spawn(ReadAhead(link));
+void ReadAheadLater(const std::shared_ptr<RedisLink>& writing, Duration wait, size_t bytes_max) {
+  Clock& clock = *writing->env.clock;
+  writing->blocked_timer = clock.At(clock.Now() + wait, [weak = std::weak_ptr(writing), bytes_max] {
+    const auto link = weak.lock();
+    if (link == nullptr) return;
+    link->ahead_bytes_max = bytes_max;
+    if (bytes_max != SIZE_MAX) ReadAheadLater(link, kNotReadingAfter - kBlockedAfter, SIZE_MAX);
+    if (std::exchange(link->reading_ahead, true)) return;
+    link->read_ended = Event(*link->env.scope);
+    link->env.scope->Spawn(ReadAhead(link));
+  });
 }
 
 Async<> AwaitBytes(RedisLink* link) { return link->reading_ahead ? link->read_ended.Wait() : ReadOnce(link); }
@@ -81,14 +93,12 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
   ClientStream& stream = link->connection->stream();
   const size_t sent = stream.SendNow(replies);
   if (sent == replies.size()) co_return true;
-  Clock& clock = *link->env.clock;
-  const TimerId timer = clock.At(clock.Now() + kBlockedAfter, [weak = std::weak_ptr(link)] {
-    if (const auto waiting = weak.lock()) OnWriteBlocked(waiting);
-  });
+  const BodyBudget* budget = link->env.limits.bodies;
+  ReadAheadLater(link, kBlockedAfter, budget == nullptr ? SIZE_MAX : budget->bytes_max() / 4);
   const bool written =
       co_await link->connection->WriteRest(std::string_view(replies).substr(sent), link->env.limits.transfer_timeout);
-  clock.Cancel(timer);
-  link->blocked = false;
+  link->env.clock->Cancel(link->blocked_timer);
+  link->ahead_bytes_max = 0;
   co_return written;
 }
 

@@ -115,7 +115,11 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
   std::optional<WatchedKey>& watched = client_->watched;
   const bool reads_watched = watched && !group->writes && watched->key == group->key;
   if (reads_watched) group->commands.insert(group->commands.begin(), {std::string(redis::kVersionCommand), ""});
+  const std::optional<KeptHold>& hold = client_->kept_hold;
+  const bool releases = hold && hold->release && hold->key == group->key;
+  if (releases) group->commands.push_back(*hold->release);
   Result<CommandsReply> reply = co_await Send(group);
+  if (releases && reply) reply->replies.pop_back();
   if (reads_watched && reply) {
     if (reply->replies.front().text() != watched->version) watched->version.clear();
     reply->replies.erase(reply->replies.begin());

@@ -54,6 +54,13 @@ struct WatchedKey {
   Bytes version;  // Empty: the client has read another one since.
 };
 
+// The source of a RENAME that later commands of the transaction write. It stays held until their step, since they would
+// otherwise overwrite the writes that have waited for the RENAME.
+struct KeptHold {
+  RedisKeyspace::Key key;
+  std::optional<redis::Command> release = std::nullopt;  // Set once the key is renamed.
+};
+
 struct RedisClient {
   // `api` and `shared` outlive this.
   RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end);
@@ -85,6 +92,7 @@ struct RedisClient {
   std::string name;
   std::optional<UserIdentity> user;
   std::optional<WatchedKey> watched;
+  std::optional<KeptHold> kept_hold;
   // The error of a WATCH. Some libraries ignore it, so EXEC must not run without the guard.
   std::optional<redis::Reply> failed_watch;
   uint32_t copies = 0;  // Of the last write.

@@ -1,5 +1,6 @@
 // Commands that take a value to another key, which other nodes may own.
 #include <algorithm>
+#include <utility>
 
 #include "common/base/text.h"
 #include "node/api/redis_commands.h"
@@ -36,22 +37,21 @@ Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, 
   co_return snapshot;
 }
 
-// The dump stays in memory while its write waits, so it counts as a reply in `room`, which is new. If there is no room,
-// the dump is dropped, and read again once there is.
+// A dump stays in memory while its write waits, so it counts as a reply in `room`. If there is no room, the dump is
+// dropped, and read again once there is. `awaited`: what `room` has got for that; others may have added to the value.
+bool HasRoom(size_t bytes, size_t awaited, BodyReservation* room) {
+  return awaited == 0 ? room->TakeForResponse(bytes) : bytes <= 2 * awaited;
+}
+
 Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Key key, BodyReservation* room) {
-  const auto bytes_of = [](const Result<Snapshot>& read) { return read && read->dump ? read->dump->size() : 0; };
-  size_t bytes = 0;
-  {
-    Result<Snapshot> first = co_await SnapshotOf(client, key);
-    bytes = bytes_of(first);
-    if (room->TakeForResponse(bytes)) co_return first;
+  for (size_t awaited = 0;;) {
+    Result<Snapshot> read = co_await SnapshotOf(client, key);
+    const size_t bytes = read && read->dump ? read->dump->size() : 0;
+    if (HasRoom(bytes, awaited, room)) co_return read;
+    std::exchange(read, {});
+    if (std::exchange(awaited, bytes) != 0 || !co_await room->Await(client->env->scope->executor(), bytes))
+      co_return Fail(Errc::kOverloaded, kTooManyBodies);
   }
-  if (co_await room->Await(client->env->scope->executor(), bytes)) {
-    Result<Snapshot> second = co_await SnapshotOf(client, std::move(key));
-    // Others may have added to the value meanwhile.
-    if (bytes_of(second) <= 2 * bytes) co_return second;
-  }
-  co_return Fail(Errc::kOverloaded, kTooManyBodies);
 }
 
 // Takes the dump. Replies 1, or 0 if there is a target that is not to be replaced. `last`: ends the step.
@@ -81,40 +81,56 @@ class Renaming {
         from_(std::move(from)),
         to_(std::move(to)),
         replace_(replace),
-        token_(std::to_string(client->env->random->rng().Next())) {}
+        token_(std::to_string(client->env->random->rng().Next())),
+        room_(client->env->limits.answers) {}
 
   // Replies 1, or 0 if there is a target that is not to be replaced.
   Async<Reply> Run() {
-    Reply reply = co_await Move();
-    // A hold ends by itself, too.
-    if (holds_source_) co_await client_->keys.RunOne(from_, Release());
-    if (holds_target_) co_await client_->keys.RunOne(to_, Release());
-    co_return reply;
+    const Reply reply = co_await MoveAndRelease();
+    // No key is held while the command waits for room.
+    if (needed_bytes_ == 0 || !co_await room_.Await(client_->env->scope->executor(), needed_bytes_)) co_return reply;
+    co_return co_await MoveAndRelease();
   }
 
  private:
+  Async<Reply> MoveAndRelease() {
+    Reply reply = co_await Move();
+    // A hold ends by itself, too.
+    if (std::exchange(holds_source_, false)) co_await client_->keys.RunOne(from_, Release());
+    if (std::exchange(holds_target_, false)) co_await client_->keys.RunOne(to_, Release());
+    co_return reply;
+  }
+
+  redis::Command Holding() const { return {std::string(redis::kHoldCommand), "", token_}; }
   redis::Command Release() const { return {std::string(redis::kReleaseCommand), "", token_}; }
 
-  // Replies whether the key exists.
-  Async<Reply> Hold(RedisKeyspace::Key key) {
-    const auto held =
-        co_await client_->keys.Run(std::move(key), {{"exists", ""}, {std::string(redis::kHoldCommand), "", token_}});
-    co_return held ? held->replies.front() : RedisErrorOfRead(held.error());
+  // The first reply.
+  Async<Reply> RunOnSource(std::vector<redis::Command> step) {
+    const auto done = co_await client_->keys.Run(from_, std::move(step));
+    co_return done ? done->replies.front() : RedisErrorOf(done.error());
+  }
+
+  // Replies whether the key exists. A step that fails may have begun the hold; after a timeout that has ended.
+  Async<Reply> Hold(RedisKeyspace::Key key, bool* holds) {
+    const auto held = co_await client_->keys.Run(std::move(key), {{"exists", ""}, Holding()});
+    *holds = held || held.error().code != Errc::kTimeout;
+    co_return held ? held->replies.front() : RedisErrorOf(held.error());
   }
 
   Async<Reply> Move() {
     if (to_.name < from_.name) {
-      if (const Reply held = co_await Hold(to_); held.is_error()) co_return held;
-      holds_target_ = true;
+      if (const Reply held = co_await Hold(to_, &holds_target_); held.is_error()) co_return held;
     }
-    const Reply exists = co_await Hold(from_);
+    const Reply exists = co_await Hold(from_, &holds_source_);
     if (exists.is_error()) co_return exists;
-    holds_source_ = true;
     if (exists.number() == 0) co_return NoSuchKey();
-    BodyReservation room(client_->env->limits.answers);
-    Result<Snapshot> source = co_await CountedSnapshotOf(client_, from_, &room);
+    Result<Snapshot> source = co_await SnapshotOf(client_, from_);
     if (!source) co_return RedisErrorOfRead(source.error());
     if (!source->dump) co_return NoSuchKey();
+    if (const size_t bytes = source->dump->size(); !HasRoom(bytes, needed_bytes_, &room_)) {
+      needed_bytes_ = bytes;
+      co_return RedisErrorOf({Errc::kOverloaded, kTooManyBodies});
+    }
     const Reply copied =
         co_await WriteCopy(client_, to_, &*source, replace_, holds_target_ ? std::optional(Release()) : std::nullopt);
     if (copied.is_error()) co_return copied;
@@ -127,11 +143,12 @@ class Renaming {
   // If the source has changed in spite of the hold, what was written since stays, as if it had followed the command.
   Async<Reply> RemoveSource(Bytes version, Bytes mark) {
     holds_source_ = false;
-    const auto deleted = co_await client_->keys.Run(
-        from_, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, Release()});
-    Reply done = deleted ? deleted->replies.front() : RedisErrorOf(deleted.error());
+    std::optional<KeptHold>& kept = client_->kept_hold;
+    Reply done = co_await RunOnSource(
+        {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, kept ? Holding() : Release()});
+    if (kept && done != Reply::Null()) kept->release = Release();
     if (done == Reply::Null())
-      done = co_await client_->keys.RunOne(from_, {std::string(redis::kRemoveMarkedCommand), "", mark});
+      done = co_await RunOnSource({{std::string(redis::kRemoveMarkedCommand), "", mark}, Release()});
     if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease();
     co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : done;
   }
@@ -150,6 +167,8 @@ class Renaming {
   RedisKeyspace::Key from_, to_;
   bool replace_;
   Bytes token_;
+  BodyReservation room_;
+  size_t needed_bytes_ = 0;  // Of a dump that had no room.
   bool holds_source_ = false, holds_target_ = false;
 };
 

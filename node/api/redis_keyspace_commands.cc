@@ -46,6 +46,28 @@ bool IsAbandoned(const RedisClient& client, TimePoint began) {
   return client.env->clock->Now() - began > kWithoutClient && client.peer.has_gone();
 }
 
+// Tells a client that has given up from one that closes its sending side at once, and still waits for the reply.
+class CloseWatch {
+ public:
+  // `client` outlives this.
+  explicit CloseWatch(const RedisClient* client)
+      : client_(client), timer_(client->env->clock->At(client->env->clock->Now() + kAtOnce, [this] {
+          stayed_open_ = !client_->peer.has_gone();
+        })) {}
+  ~CloseWatch() { client_->env->clock->Cancel(timer_); }
+  CloseWatch(const CloseWatch&) = delete;
+  CloseWatch& operator=(const CloseWatch&) = delete;
+
+  bool HasGivenUp() const { return stayed_open_ && client_->peer.has_gone(); }
+
+ private:
+  static constexpr std::chrono::milliseconds kAtOnce{100};
+
+  const RedisClient* client_;
+  bool stayed_open_ = false;
+  TimerId timer_;
+};
+
 Reply Abandoned() { return Reply::Error("ERR the listing has ended, since the client has closed the connection"); }
 
 // Matching takes the product of both lengths.
@@ -139,15 +161,9 @@ bool HasOnlyModeOfFlush(const redis::Command& command, size_t at) {
 Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int last) {
   if (!HasOnlyModeOfFlush(command, 1)) co_return redis::SyntaxError();
   // A client that gives up sends the command again, and this one would delete what the client writes after the reply to
-  // that one. A client that closes its side at once still waits for the reply.
-  constexpr std::chrono::milliseconds kAtOnce{250};
-  const TimePoint began = client->env->clock->Now();
-  bool closed_at_once = client->peer.has_gone();
-  const auto abandoned = [&] {
-    if (closed_at_once || !client->peer.has_gone()) return false;
-    closed_at_once = client->env->clock->Now() - began < kAtOnce;
-    return !closed_at_once;
-  };
+  // that one.
+  const CloseWatch close(client);
+  const auto abandoned = [&close] { return close.HasGivenUp(); };
   Status all;
   for (int database = first; database <= last; ++database) {
     const Status done = co_await client->keys.Clear(database, abandoned);

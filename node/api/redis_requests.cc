@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <span>
 
 #include "common/base/check.h"
 #include "common/base/text.h"
@@ -221,6 +222,19 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
   co_return redis::Reply::Ok();
 }
 
+// `later`: the requests after this one.
+std::optional<KeptHold> HoldToKeep(const RedisRequest& request, std::span<const RedisRequest> later) {
+  if (request.reply || !request.type->Is(SessionCommand::kRename)) return std::nullopt;
+  for (const RedisRequest& next : later) {
+    if (IsBarrier(next)) break;
+    const auto is_source = [&](size_t at) { return next.words[at] == request.words[1]; };
+    if (RunsOnKeys(next) && next.type->writes() && next.database == request.database &&
+        std::ranges::any_of(next.keys, is_source))
+      return KeptHold{{request.database, request.words[1]}};
+  }
+  return std::nullopt;
+}
+
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   constexpr size_t kLongReplyBytes = 256;
   redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
@@ -289,6 +303,8 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
       if (refusal) co_return refusal;
     }
     co_await batch.Run(&time);
+    client->kept_hold =
+        barrier == requests->end() ? std::nullopt : HoldToKeep(*barrier, {barrier + 1, requests->end()});
     for (const auto end = barrier == requests->end() ? barrier : barrier + 1; next != end; ++next) {
       if (!next->reply && !time.Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
       if (!next->reply) co_await RunAlone(client, &*next);

@@ -160,6 +160,7 @@ Status Importer::CheckOnce(const std::string& type, const std::string& datatype)
 
 Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
   if (Status checked = CheckOnce(object.name.type, object.datatype); !checked) return checked;
+  if (Status written = WriteAnnouncedProperties(object.name); !written) return written;
   NoteDestination(object.name);
   if (const auto moved = MoveTo(&object); !moved || !*moved) {
     const Result<Written> result = moved.map([](bool) { return Written::kExpired; });
@@ -175,6 +176,7 @@ Status Importer::Add(std::string where, size_t bytes, StoredObject object) {
 }
 
 Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
+  if (Status written = WriteAnnouncedProperties(name); !written) return written;
   NoteDestination(name);
   writes_.Add(name.key, 0, [this, name, datatype](Connections& connections) {
     Done done{LineText(name), Written::kGone, 0};
@@ -194,9 +196,21 @@ Status Importer::Copy(const ObjectName& name, const std::string& datatype) {
 
 Status Importer::Add(StoredBucket bucket) {
   if (Status checked = CheckOnce(bucket.type, ""); !checked) return checked;
-  // Scripts stay in their bucket, so their properties are not those of the bucket that all else goes to.
-  if (!options_.bucket.empty() && redis::DatabaseIn(bucket.type, bucket.bucket) == redis::kScriptsDatabase)
-    return state_;
+  if (options_.bucket.empty()) return WriteProperties(std::move(bucket));
+  // The one bucket that all objects go to gets the properties only of buckets that bring some.
+  announced_ = std::move(bucket);
+  return state_;
+}
+
+Status Importer::WriteAnnouncedProperties(const ObjectName& name) {
+  std::optional<StoredBucket> bucket = std::exchange(announced_, std::nullopt);
+  if (!bucket || bucket->type != name.type || bucket->bucket != name.bucket) return state_;
+  // Scripts stay in their bucket.
+  if (redis::DatabaseIn(name.type, name.bucket) == redis::kScriptsDatabase) return state_;
+  return WriteProperties(*std::move(bucket));
+}
+
+Status Importer::WriteProperties(StoredBucket bucket) {
   const bool was_database = redis::DatabaseIn(bucket.type, bucket.bucket).has_value();
   MoveTo(&bucket.type, &bucket.bucket);
   // The properties of a database follow from its commands, and those of an ordinary bucket from its applications.

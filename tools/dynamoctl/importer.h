@@ -77,6 +77,9 @@ class Importer {
   void MoveTo(std::string* type, std::string* bucket) const;
   // False: it is a key of Redis that has expired. kUnsupported: the object cannot be stored under its new name.
   Result<bool> MoveTo(StoredObject* object) const;
+  Status WriteProperties(StoredBucket bucket);
+  // Precedes each object.
+  Status WriteAnnouncedProperties(const ObjectName& name);
   // Calls the three below.
   void NoteDestination(const ObjectName& name);
   // Says once that the objects of two buckets go to the same one.
@@ -94,6 +97,7 @@ class Importer {
   Status state_;
   bool has_scripts_ = false, has_no_database_ = false, buckets_meet_ = false;
   std::map<Bucket, Bucket> first_source_of_;
+  std::optional<StoredBucket> announced_;  // Until its first object.
   ObjectClient client_;
   std::set<std::string, std::less<>> checked_types_;
   ObjectWriter buckets_;

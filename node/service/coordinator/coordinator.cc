@@ -165,7 +165,8 @@ Coordinator::Coordinator(DataPath parts)
       fields_room_(parts.shard->env.scope, parts.shard->env.clock, room_.bytes_max()),
       merges_(parts.shard->env.scope, parts.shard->config->key_waiters_max),
       // A write that has waited for a whole hold still has time to run.
-      holds_(parts.shard->env.scope, parts.shard->env.clock, parts.shard->config->request_timeout * 4 / 5) {}
+      holds_(parts.shard->env.scope, parts.shard->env.clock, parts.shard->config->request_timeout * 4 / 5,
+             parts.shard->config->key_waiters_max) {}
 
 template <class Reply>
 Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
@@ -752,10 +753,10 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
   run->holds = &holds_;
-  if (!holds_.Admits(plan.key->position, run->commands)) {
-    if (co_await holds_.AwaitEnd(plan.key->position, plan.deadline)) co_return std::nullopt;
-    co_return Fail(TimeoutBeforeWrite("other clients renamed the key until the deadline"));
-  }
+  Result<KeyLocks::Guard> turn;
+  if (holds_.NeedsTurn(plan.key->position, run->commands))
+    turn = co_await holds_.AwaitTurn(plan.key->position, &run->commands, plan.deadline);
+  if (!turn) co_return Fail(std::move(turn.error()));
   // Here each change would send the whole key to a fallback, and make siblings.
   if (IsCutOffFromOwners(*parts_.shard, *plan.key) && !redis::EndsValue(run->commands) &&
       (co_await OwnState(parts_, plan.key)).is_large_key())

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "node/service/coordinator/quorum_errors.h"
+
 namespace dynamo {
 namespace {
 
@@ -19,13 +21,28 @@ bool KeyHolds::Admits(const Hash128& key, const std::vector<redis::Command>& ste
          step.back().back() == hold->second.token;
 }
 
-Async<bool> KeyHolds::AwaitEnd(Hash128 key, TimePoint deadline) {
-  if (const auto hold = holds_.find(key); hold != holds_.end()) {
+bool KeyHolds::BeginsHold(const Hash128& key, const std::vector<redis::Command>& step) const {
+  if (!StepEndsWith(step, redis::kHoldCommand)) return false;
+  const auto hold = holds_.find(key);
+  return hold == holds_.end() || hold->second.token != step.back().back();
+}
+
+bool KeyHolds::NeedsTurn(const Hash128& key, const std::vector<redis::Command>& step) const {
+  return !Admits(key, step) || BeginsHold(key, step);
+}
+
+Async<Result<KeyLocks::Guard>> KeyHolds::AwaitTurn(Hash128 key, const std::vector<redis::Command>* step,
+                                                   TimePoint deadline) {
+  Result<KeyLocks::Guard> turn;
+  if (BeginsHold(key, *step)) turn = co_await turns_.Acquire(key);
+  while (turn && clock_->Now() < deadline && !Admits(key, *step)) {
+    Hold& hold = holds_.at(key);
     const auto ended = std::make_shared<Event>(*scope_);
-    hold->second.waiting.push_back(ended);
-    co_await WaitUntil(*ended, *clock_, std::min(deadline, hold->second.until));
+    hold.waiting.push_back(ended);
+    co_await WaitUntil(*ended, *clock_, std::min(deadline, hold.until));
   }
-  co_return clock_->Now() < deadline;
+  if (clock_->Now() < deadline) co_return turn;
+  co_return Fail(TimeoutBeforeWrite("other clients renamed the key until the deadline"));
 }
 
 void KeyHolds::OnStep(const Hash128& key, const std::vector<redis::Command>& step) {

@@ -13,6 +13,7 @@
 #include "node/core/redis/commands.h"
 #include "node/env/clock.h"
 #include "node/env/scope.h"
+#include "node/service/replica/key_locks.h"
 
 namespace dynamo {
 
@@ -20,12 +21,16 @@ namespace dynamo {
 class KeyHolds {
  public:
   // `scope` and `clock` outlive this.
-  KeyHolds(Scope* scope, Clock* clock, Duration lasts) : scope_(scope), clock_(clock), lasts_(lasts) {}
+  KeyHolds(Scope* scope, Clock* clock, Duration lasts, size_t waiters_max)
+      : scope_(scope), clock_(clock), lasts_(lasts), turns_(scope, waiters_max) {}
 
   // Whether the step may run now: the key is not held, or by the token of the step's last command.
   bool Admits(const Hash128& key, const std::vector<redis::Command>& step) const;
-  // Waits until the present hold has ended. False: the deadline has come first.
-  Async<bool> AwaitEnd(Hash128 key, TimePoint deadline);
+  // Whether the step has to wait, or begins a hold.
+  bool NeedsTurn(const Hash128& key, const std::vector<redis::Command>& step) const;
+  // Waits until the step is admitted. Steps that begin a hold go one by one, since all but one would read the key for
+  // nothing; the caller keeps the guard until the step has run. `step` outlives the call. kTimeout, kOverloaded.
+  Async<Result<KeyLocks::Guard>> AwaitTurn(Hash128 key, const std::vector<redis::Command>* step, TimePoint deadline);
   // Begins or ends a hold if the step's last command says so. The caller has the key's lock, and the step is admitted.
   void OnStep(const Hash128& key, const std::vector<redis::Command>& step);
 
@@ -36,10 +41,13 @@ class KeyHolds {
     std::vector<std::shared_ptr<Event>> waiting = {};
   };
 
+  bool BeginsHold(const Hash128& key, const std::vector<redis::Command>& step) const;
+
   Scope* scope_;
   Clock* clock_;
   Duration lasts_;
   std::map<Hash128, Hold> holds_;
+  KeyLocks turns_;
 };
 
 }  // namespace dynamo

@@ -228,11 +228,21 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
   }
 }
 
-Async<> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page) {
-  if (given_.all.contains({key->position, page->cursor})) co_return;
+Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline) {
+  const auto is_known = [&] {
+    const std::pair id(key->position, page->cursor);
+    return page->cursor == 0 || given_.all.contains(id) || used_.all.contains(id);
+  };
+  if (is_known()) co_return Status{};
+  const Result<KeyLocks::Guard> turn = co_await searches_.Acquire(key->position);
+  if (!turn) co_return Fail(turn.error());
+  if (is_known()) co_return Status{};
+  // A search that has begun goes on, so that the client finds its cursor known when it asks again.
+  if (shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "timeout: other cursors of the key were searched for");
   // Read meets an error again.
   const Result<Bytes> name = co_await FindCursor(std::move(key), page->cursor);
   if (name && name->empty()) page->cursor = 0;
+  co_return Status{};
 }
 
 void FieldPlaces::Cursors::Keep(const Hash128& position, const Bytes& name) {

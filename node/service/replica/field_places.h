@@ -18,6 +18,7 @@
 
 #include "node/core/redis/some_fields.h"
 #include "node/service/base/shard_context.h"
+#include "node/service/replica/key_locks.h"
 
 namespace dynamo {
 
@@ -28,15 +29,16 @@ class FieldPlaces {
   // So many random fields are drawn one by one, whatever the size of the key.
   static constexpr uint64_t kDrawsOfAnyKey = 16;
 
-  explicit FieldPlaces(ShardContext* shard) : shard_(shard) {}
+  explicit FieldPlaces(ShardContext* shard)
+      : shard_(shard), searches_(shard->env.scope, shard->config->key_waiters_max) {}
 
   // Adds the random fields and the page to `some`. `count`: of all fields. False: it is better to read all of them.
   // `needed` and `some` outlive the call.
   Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
 
   // Precedes Read and needs no lock, so that writers do not wait while a cursor is searched for. A cursor that no field
-  // has becomes 0. `page` outlives the call.
-  Async<> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page);
+  // has becomes 0. The searches of a key take turns. `page` outlives the call. kTimeout, kOverloaded: no turn.
+  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline);
 
   // Whether random fields of a key with `count` fields are drawn. If not, all fields are read.
   static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);
@@ -85,6 +87,7 @@ class FieldPlaces {
   Async<Status> ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
 
   ShardContext* shard_;
+  KeyLocks searches_;
   std::map<Hash128, Spans> spans_;
   size_t span_bytes_ = 0;
   Cursors given_, used_;

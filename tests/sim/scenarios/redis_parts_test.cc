@@ -190,6 +190,14 @@ TEST_F(RedisParts, AWriteDoesNotWaitWhileACursorIsSearchedFor) {
   EXPECT_LT(scanned + TakeScanned(), 1);
 }
 
+TEST_F(RedisParts, NoSearchForACursorBeginsAfterItsDeadline) {
+  constexpr int kClients = 60;
+  NodeAt(0).SetLag(std::chrono::milliseconds(30));
+  for (int i = 1; i <= kClients; ++i) cluster_.Begin(Send(0, {"sscan", "", std::to_string(i)}));
+  cluster_.RunFor(std::chrono::minutes(2));
+  EXPECT_LT(TakeScanned(), kClients * 3 / 4);
+}
+
 TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
   for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
   EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);

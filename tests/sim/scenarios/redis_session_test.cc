@@ -95,8 +95,13 @@ Async<> SendAfter(SimCluster* cluster, size_t node, Duration wait, Pipeline comm
   ++*ended;
 }
 
-// The replies to RENAME a b, to a pipeline that another client sends `later`, and to reads afterwards.
-Bytes OutcomeOfRename(SessionCluster* cluster, const Pipeline& before, const Pipeline& other, Duration later) {
+struct RenameRace {
+  Pipeline before, other, rename = {{"rename", "a", "b"}};
+};
+
+// The replies to the RENAME, to the pipeline that another client sends `later`, and to reads afterwards.
+Bytes OutcomeOfRename(SessionCluster* cluster, const RenameRace& race, Duration later) {
+  const auto& [before, other, rename] = race;
   std::array<Bytes, 4> replies;
   size_t ended = 0;
   const auto send = [&](size_t at, Duration wait, Pipeline commands) {
@@ -107,7 +112,7 @@ Bytes OutcomeOfRename(SessionCluster* cluster, const Pipeline& before, const Pip
   start.insert(start.end(), before.begin(), before.end());
   send(0, Duration(0), start);
   await(1);
-  send(1, std::max(-later, Duration(0)), {{"rename", "a", "b"}});
+  send(1, std::max(-later, Duration(0)), rename);
   send(2, std::max(later, Duration(0)), other);
   await(3);
   send(3, Duration(0), {{"dump", "a"}, {"dump", "b"}, {"dump", "c"}});
@@ -118,9 +123,10 @@ Bytes OutcomeOfRename(SessionCluster* cluster, const Pipeline& before, const Pip
 // The other clients whose outcome can be that of no order of the two.
 std::set<size_t> RacesThatDivideARename(std::string_view bug) {
   const Pipeline sets{{"sadd", "a", "new"}, {"sadd", "b", "old"}}, counter{{"hset", "a", "n", "5"}};
-  const std::vector<std::pair<Pipeline, Pipeline>> races{
+  const std::vector<RenameRace> races{
       {counter, {{"hincrby", "a", "n", "1"}}},
       {counter, {{"hset", "b", "n", "mine"}}},
+      {{{"set", "a", "5"}}, {{"incr", "a"}}, {{"multi"}, {"rename", "a", "b"}, {"set", "a", "0"}, {"exec"}}},
       {sets, {{"spop", "a"}}},
       {sets, {{"rename", "b", "c"}}},
       {sets, {{"rename", "b", "a"}}},
@@ -129,9 +135,7 @@ std::set<size_t> RacesThatDivideARename(std::string_view bug) {
   SessionCluster cluster(bug);
   std::set<size_t> divided;
   for (size_t race = 0; race < races.size(); ++race) {
-    const auto outcome = [&](Duration later) {
-      return OutcomeOfRename(&cluster, races[race].first, races[race].second, later);
-    };
+    const auto outcome = [&](Duration later) { return OutcomeOfRename(&cluster, races[race], later); };
     const std::set<Bytes> in_turn{outcome(std::chrono::seconds(-1)), outcome(std::chrono::seconds(1))};
     for (int ms = -20; ms <= 20; ++ms) {
       const TimePoint began = cluster.now();
@@ -145,6 +149,19 @@ std::set<size_t> RacesThatDivideARename(std::string_view bug) {
 TEST(RedisSessions, RenameIsOneStepForOtherWriters) {
   EXPECT_EQ(RacesThatDivideARename(kNoBug), std::set<size_t>());
   EXPECT_TRUE(RacesThatDivideARename("redis-rename-without-hold").contains(0));
+}
+
+TEST(RedisSessions, ManyRenamesToOneKeyTakeTurns) {
+  SessionCluster cluster;
+  std::vector<Bytes> replies(100);
+  size_t ended = 0;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    const std::string source = "new" + std::to_string(i);
+    cluster.clients().Spawn(SendAfter(&cluster, i % cluster.size(), Duration(0),
+                                      {{"set", source, "v"}, {"rename", source, "live"}}, &replies[i], &ended));
+  }
+  ASSERT_TRUE(cluster.RunUntil([&] { return ended == replies.size(); }));
+  EXPECT_EQ(replies, std::vector<Bytes>(replies.size(), "+OK\r\n+OK\r\n"));
 }
 
 TEST(RedisSessions, AHoldWhoseHolderHasFailedEndsBeforeWritesTimeOut) {

@@ -139,15 +139,14 @@ TEST_F(RedisSessionTest, AShortCompilationSaysNothingOfTheScriptsRuns) {
   EXPECT_TRUE(redis_.long_steps().MayBeLong({{std::string(redis::kScriptCommand), "key", "while true do end"}}));
 }
 
-// A hundred pages, each of which takes a second.
+// A hundred empty pages, each of which takes a second.
 struct SlowListing : ListingHandler {
   explicit SlowListing(SteppedClock* stepped) : clock(stepped) {}
   Async<Result<NamePage>> List(ListRequest /*request*/) override {
     clock->now += std::chrono::seconds(1);
-    co_return NamePage{names, ++pages < 100, ""};
+    co_return NamePage{{}, ++pages < 100, ""};
   }
   SteppedClock* clock;
-  std::vector<Bytes> names;
   int pages = 0;
 };
 
@@ -164,19 +163,29 @@ TEST_F(RedisSessionTest, ALongListingEndsOnceItsClientHasGone) {
   }
 }
 
+// Three pages of one key. The first one comes once the node has looked whether the client is still there.
+struct ListingAfterALook : ListingHandler {
+  explicit ListingAfterALook(Scope* scope) : looked(*scope) {}
+  Async<Result<NamePage>> List(ListRequest /*request*/) override {
+    if (pages == 0) co_await looked.Wait();
+    co_return NamePage{{redis::ObjectOf(0, "k").key}, ++pages < 3, ""};
+  }
+  Event looked;
+  int pages = 0;
+};
+
 TEST_F(RedisSessionTest, AFlushEndsOnceItsClientHasGivenUp) {
-  SteppedClock clock(io_.get_executor());
-  env_.clock = &clock;
-  SlowListing slow(&clock);
-  slow.names = {redis::ObjectOf(0, "k").key};
-  env_.listings = &slow;
-  for (const int closes_at_page : {0, 3}) {
-    slow.pages = 0;
+  for (const int closes_at_page : {0, 2}) {
+    ListingAfterALook listing(&scope_);
+    env_.listings = &listing;
     redis_.steps.clear();
-    const RedisPeer peer{"", false, [&] { return slow.pages >= closes_at_page; }};
-    session_ = std::make_unique<RedisSession>(&env_, &shard_, peer);
+    const auto has_gone = [&] {
+      listing.looked.Set();
+      return listing.pages >= closes_at_page;
+    };
+    session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, has_gone});
     EXPECT_THAT(Ask("FLUSHDB\r\n"), StartsWith(closes_at_page == 0 ? "+OK" : "-ERR some of the keys may be deleted"));
-    EXPECT_EQ(redis_.steps.size(), closes_at_page == 0 ? 100u : 2u);
+    EXPECT_EQ(redis_.steps.size(), closes_at_page == 0 ? 3u : 1u);
   }
 }
 
@@ -388,6 +397,19 @@ TEST_F(RedisSessionTest, ASetThatIsNamedManyTimesIsReadOnce) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:1", "b:1", "c:1"));
   EXPECT_EQ(Ask("SDIFF a b b\r\nSDIFF a b a a\r\nSINTER a b a b\r\n"), "*1\r\n$1\r\n1\r\n*0\r\n*1\r\n$1\r\n2\r\n");
   EXPECT_EQ(Ask("EXISTS a a a\r\n"), ":3\r\n");
+}
+
+TEST_F(RedisSessionTest, ARenameHoldsNoKeyWhileItWaitsForRoom) {
+  Ask(SetOf("from", 400'000));
+  BodyReservation others(&answers_);
+  ASSERT_TRUE(others.Add(answers_.bytes_max()));
+  redis_.steps.clear();
+  redis_.before_step = [&](const std::string& /*key*/) {
+    if (redis_.steps.back() == "from:1") asio::post(io_, [&] { others.Free(); });
+    return Status();
+  };
+  EXPECT_EQ(Ask("RENAME from to\r\n"), "+OK\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("from:2", "from:4", "from:1", "from:2", "from:4", "to:1", "from:3"));
 }
 
 TEST_F(RedisSessionTest, ACopyWaitsForRoomAndHoldsItUntilItIsWritten) {

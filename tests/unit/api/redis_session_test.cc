@@ -155,6 +155,10 @@ TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
 TEST_F(RedisSessionTest, ARenameThatMovesNothingReleasesBothKeys) {
   EXPECT_EQ(Ask("RENAME z a\r\n"), "-ERR no such key\r\n");
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "z:2", "z:1", "a:1"));
+  redis_.steps.clear();
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kReadOnly, "full"); };
+  EXPECT_EQ(Ask("RENAME a z\r\n"), "-OOM full\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:1"));
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {

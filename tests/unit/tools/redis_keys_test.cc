@@ -281,7 +281,8 @@ TEST_F(RedisKeysTest, ExportsThePropertiesOfAnEmptyDatabaseIfItHasItsOwn) {
   EXPECT_THAT(file, HasSubstr(R"("allow_mult":false)"));
 }
 
-TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScripts) {
+TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScriptsOrOfAnEmptyOne) {
+  store_.allow_mult["redis/" + redis::BucketOf(3)] = false;
   store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};
   store_.allow_mult["redis/" + redis::BucketOf(redis::kScriptsDatabase)] = false;
   const std::string file = Run({"export", "-", "--type", "redis"}).out;
