@@ -48,7 +48,7 @@ Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Ke
     Result<Snapshot> read = co_await SnapshotOf(client, key);
     const size_t bytes = read && read->dump ? read->dump->size() : 0;
     if (HasRoom(bytes, awaited, room)) co_return read;
-    std::exchange(read, {});
+    if (read) read->dump.reset();
     if (std::exchange(awaited, bytes) != 0 || !co_await room->Await(client->env->scope->executor(), bytes))
       co_return Fail(Errc::kOverloaded, kTooManyBodies);
   }
