@@ -58,7 +58,7 @@ struct WatchedKey {
 // otherwise overwrite the writes that have waited for the RENAME.
 struct KeptHold {
   RedisKeyspace::Key key;
-  std::optional<redis::Command> release = std::nullopt;  // Set once the key is renamed.
+  std::optional<redis::Command> release = std::nullopt;  // Set if the RENAME has left the key held.
 };
 
 struct RedisClient {

@@ -86,35 +86,39 @@ class Renaming {
 
   // Replies 1, or 0 if there is a target that is not to be replaced.
   Async<Reply> Run() {
-    const Reply reply = co_await MoveAndRelease();
-    // No key is held while the command waits for room.
-    if (needed_bytes_ == 0 || !co_await room_.Await(client_->env->scope->executor(), needed_bytes_)) co_return reply;
-    co_return co_await MoveAndRelease();
-  }
-
- private:
-  Async<Reply> MoveAndRelease() {
     Reply reply = co_await Move();
-    // A hold ends by itself, too.
-    if (std::exchange(holds_source_, false)) co_await client_->keys.RunOne(from_, Release());
-    if (std::exchange(holds_target_, false)) co_await client_->keys.RunOne(to_, Release());
+    if (needed_bytes_ != 0) {
+      // No key is held while the command waits for room.
+      co_await ReleaseKeys();
+      if (co_await room_.Await(client_->env->scope->executor(), needed_bytes_)) reply = co_await Move();
+    }
+    if (client_->kept_hold && std::exchange(holds_source_, false)) client_->kept_hold->release = Release();
+    co_await ReleaseKeys();
     co_return reply;
   }
 
+ private:
   redis::Command Holding() const { return {std::string(redis::kHoldCommand), "", token_}; }
   redis::Command Release() const { return {std::string(redis::kReleaseCommand), "", token_}; }
 
-  // The first reply.
-  Async<Reply> RunOnSource(std::vector<redis::Command> step) {
-    const auto done = co_await client_->keys.Run(from_, std::move(step));
+  // A hold ends by itself, too.
+  Async<> ReleaseKeys() {
+    if (std::exchange(holds_source_, false)) co_await client_->keys.RunOne(from_, Release());
+    if (std::exchange(holds_target_, false)) co_await client_->keys.RunOne(to_, Release());
+  }
+
+  // The first reply of a step that ends with Holding() or Release(). After a step that fails the key may be held,
+  // unless the hold has ended with the timeout.
+  Async<Reply> RunStep(RedisKeyspace::Key key, std::vector<redis::Command> step, bool* holds) {
+    const bool releases = step.back() == Release();
+    const auto done = co_await client_->keys.Run(std::move(key), std::move(step));
+    *holds = done ? !releases : done.error().code != Errc::kTimeout;
     co_return done ? done->replies.front() : RedisErrorOf(done.error());
   }
 
-  // Replies whether the key exists. A step that fails may have begun the hold; after a timeout that has ended.
+  // Replies whether the key exists.
   Async<Reply> Hold(RedisKeyspace::Key key, bool* holds) {
-    const auto held = co_await client_->keys.Run(std::move(key), {{"exists", ""}, Holding()});
-    *holds = held || held.error().code != Errc::kTimeout;
-    co_return held ? held->replies.front() : RedisErrorOf(held.error());
+    return RunStep(std::move(key), {{"exists", ""}, Holding()}, holds);
   }
 
   Async<Reply> Move() {
@@ -142,13 +146,11 @@ class Renaming {
 
   // If the source has changed in spite of the hold, what was written since stays, as if it had followed the command.
   Async<Reply> RemoveSource(Bytes version, Bytes mark) {
-    holds_source_ = false;
-    std::optional<KeptHold>& kept = client_->kept_hold;
-    Reply done = co_await RunOnSource(
-        {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, kept ? Holding() : Release()});
-    if (kept && done != Reply::Null()) kept->release = Release();
+    const redis::Command last = client_->kept_hold ? Holding() : Release();
+    Reply done = co_await RunStep(from_, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, last},
+                                  &holds_source_);
     if (done == Reply::Null())
-      done = co_await RunOnSource({{std::string(redis::kRemoveMarkedCommand), "", mark}, Release()});
+      done = co_await RunStep(from_, {{std::string(redis::kRemoveMarkedCommand), "", mark}, Release()}, &holds_source_);
     if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease();
     co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : done;
   }

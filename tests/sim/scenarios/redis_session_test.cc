@@ -127,6 +127,7 @@ std::set<size_t> RacesThatDivideARename(std::string_view bug) {
       {counter, {{"hincrby", "a", "n", "1"}}},
       {counter, {{"hset", "b", "n", "mine"}}},
       {{{"set", "a", "5"}}, {{"incr", "a"}}, {{"multi"}, {"rename", "a", "b"}, {"set", "a", "0"}, {"exec"}}},
+      {{}, {{"incr", "a"}}, {{"multi"}, {"rename", "a", "b"}, {"set", "a", "0"}, {"exec"}}},
       {sets, {{"spop", "a"}}},
       {sets, {{"rename", "b", "c"}}},
       {sets, {{"rename", "b", "a"}}},

@@ -161,6 +161,16 @@ TEST_F(RedisSessionTest, ARenameThatMovesNothingReleasesBothKeys) {
   EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:1"));
 }
 
+TEST_F(RedisSessionTest, ARenameWhoseDeletionIsRefusedReleasesItsSource) {
+  Ask("SET a 1\r\n");
+  redis_.steps.clear();
+  redis_.before_step = [&](const std::string& /*key*/) {
+    return redis_.steps.back() == "a:3" ? Fail(Errc::kOverloaded, "busy") : Status();
+  };
+  EXPECT_THAT(Ask("RENAME a z\r\n"), HasSubstr("both keys are there"));
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:4", "z:1", "a:3", "a:1"));
+}
+
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {
   const std::string script = "EVAL \"return {{big_number='12'}, {verbatim_string={format='txt', string='a'}}}\" 0\r\n";
   EXPECT_EQ(Ask(script), "*2\r\n$2\r\n12\r\n$1\r\na\r\n");
