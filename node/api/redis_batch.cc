@@ -58,7 +58,7 @@ Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
   const redis::Rights denied = group->has_script ? client_->DeniedIn(group->key.database) : 0;
   if (group->repeats || group->has_script || (group->writes && group->returns_values))
     return SendWithRoomForReplies(group, denied);
-  return client_->keys.Run(group->key, std::move(group->commands), client_->protocol, denied);
+  return client_->holds.Run(group->key, std::move(group->commands), client_->protocol, denied);
 }
 
 // The reply to a write cannot be dropped, and its size is known only when the commands have run. So they take effect
@@ -70,7 +70,7 @@ Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, re
   const size_t uncounted = group->writes ? BodyReservation::kFree : kReadBytesBuiltAtOnce;
   for (;;) {
     Result<CommandsReply> reply =
-        co_await client_->keys.Run(group->key, commands, client_->protocol, denied, group->reserved_bytes + uncounted);
+        co_await client_->holds.Run(group->key, commands, client_->protocol, denied, group->reserved_bytes + uncounted);
     if (!reply || reply->withheld_bytes == 0) co_return reply;
     const Status room = client_->replies.Take(reply->withheld_bytes - group->reserved_bytes);
     if (!room) co_return Fail(room.error());
@@ -80,7 +80,7 @@ Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, re
 
 size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
   if (!reply) {
-    group->too_large = reply.error().code == Errc::kTooLarge;
+    group->failure = reply.error().code;
     group->replies.assign(group->count, (group->writes ? RedisErrorOf : RedisErrorOfRead)(reply.error()));
     return 0;
   }
@@ -115,11 +115,7 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
   std::optional<WatchedKey>& watched = client_->watched;
   const bool reads_watched = watched && !group->writes && watched->key == group->key;
   if (reads_watched) group->commands.insert(group->commands.begin(), {std::string(redis::kVersionCommand), ""});
-  const std::optional<KeptHold>& hold = client_->kept_hold;
-  const bool releases = hold && hold->release && hold->key == group->key;
-  if (releases) group->commands.push_back(*hold->release);
   Result<CommandsReply> reply = co_await Send(group);
-  if (releases && reply) reply->replies.pop_back();
   if (reads_watched && reply) {
     if (reply->replies.front().text() != watched->version) watched->version.clear();
     reply->replies.erase(reply->replies.begin());
@@ -146,6 +142,8 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
       Group* group = groups[next];
       if (const auto& refusal = client_->replies.refusal(); refusal && group->returns_values) {
         group->replies.assign(group->count, RedisErrorOf(*refusal));
+        // The commands may fit alone.
+        group->failure = Errc::kOverloaded;
         continue;
       }
       commands += group->count;
@@ -182,26 +180,32 @@ redis::Reply RedisBatch::ReplyTo(const Added& added) {
   return in_part ? AfterPartialEffect(reply, "some of the keys may have changed") : std::move(reply);
 }
 
-Async<> RedisBatch::Run(RedisTimeAllowance* time) {
+Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
   std::vector<Group*> left;
   for (Group& group : groups_) {
     if (group.replies.empty()) left.push_back(&group);
+    *failed |= group.failure.has_value();
   }
   std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
   for (auto begin = left.begin(); begin != left.end();) {
     const auto end = std::ranges::upper_bound(begin, left.end(), (*begin)->last, {}, &Group::last);
-    if (time->Admits(client_->env->clock->Now())) {
-      co_await RunAtOnce({begin, end});
-    } else {
-      for (; begin != end; ++begin) (*begin)->replies.assign((*begin)->count, RedisTimeAllowance::Refusal());
+    const bool in_time = time->Admits(client_->env->clock->Now());
+    std::vector<Group*> admitted;
+    for (Group* group : std::ranges::subrange(begin, end)) {
+      if (in_time && !(*failed && group->writes)) {
+        admitted.push_back(group);
+      } else {
+        group->replies.assign(group->count, in_time ? NotRun() : RedisTimeAllowance::Refusal());
+      }
     }
-    begin = end;
+    if (!admitted.empty()) co_await RunAtOnce(std::move(admitted));
+    for (; begin != end; ++begin) *failed |= (*begin)->failure.has_value();
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();
   }
   for (const Added& added : requests_) {
     added.request->reply = ReplyTo(added);
-    added.request->step_too_large = groups_[added.parts.front().group].too_large;
+    added.request->step_too_large = groups_[added.parts.front().group].failure == Errc::kTooLarge;
   }
 }
 

@@ -24,8 +24,13 @@ class RedisBatch {
   // and this is the reply to the transaction.
   Async<std::optional<redis::Reply>> RunUnlessChanged(WatchedKey watched);
 
-  // Runs all others, as far as `time` admits them.
-  Async<> Run(RedisTimeAllowance* time);
+  // Runs all others, as far as `time` admits them. `*failed`: a step of the transaction has failed in a way in which
+  // none fails in Redis. No later step writes then, since it may remove what that step should have copied or returned.
+  Async<> Run(RedisTimeAllowance* time, bool* failed);
+  // The reply of those. It is short, since each remaining command gets it.
+  static redis::Reply NotRun() {
+    return redis::Reply::Error("ERR not run: another command of the transaction has failed");
+  }
 
  private:
   // The commands of one key.
@@ -36,7 +41,8 @@ class RedisBatch {
     size_t last = 0;  // The number of the last request that has a command here.
     std::vector<redis::Reply> replies = {};
     size_t reserved_bytes = 0;  // Of the budget, for the replies, before the commands have run.
-    bool writes = false, returns_values = false, has_script = false, too_large = false;
+    bool writes = false, returns_values = false, has_script = false;
+    std::optional<Errc> failure = std::nullopt;
     bool repeats = false;  // The replies can be many times as long as the key's value.
   };
   // Where the reply for one key of a request is.

@@ -16,7 +16,9 @@ RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_
     : env(api),
       shard(shared),
       peer(std::move(other_end)),
+      close(api->clock, &peer.has_gone),
       keys(api),
+      holds(api),
       replies(api->limits.answers),
       id(api->random->rng().Next() >> 16) {}
 

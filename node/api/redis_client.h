@@ -9,6 +9,8 @@
 
 #include "node/api/api_env.h"
 #include "node/api/client_auth.h"
+#include "node/api/redis_close_watch.h"
+#include "node/api/redis_holds.h"
 #include "node/api/redis_key_counts.h"
 #include "node/api/redis_keyspace.h"
 #include "node/api/redis_metrics.h"
@@ -54,13 +56,6 @@ struct WatchedKey {
   Bytes version;  // Empty: the client has read another one since.
 };
 
-// The source of a RENAME that later commands of the transaction write. It stays held until their step, since they would
-// otherwise overwrite the writes that have waited for the RENAME.
-struct KeptHold {
-  RedisKeyspace::Key key;
-  std::optional<redis::Command> release = std::nullopt;  // Set if the RENAME has left the key held.
-};
-
 struct RedisClient {
   // `api` and `shared` outlive this.
   RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end);
@@ -84,7 +79,9 @@ struct RedisClient {
   const ApiEnv* env;
   RedisShard* shard;
   RedisPeer peer;
+  RedisCloseWatch close;
   RedisKeyspace keys;
+  RedisHolds holds;
   RedisReplyBudget replies;
   uint64_t id;
   int protocol = 2;
@@ -92,7 +89,6 @@ struct RedisClient {
   std::string name;
   std::optional<UserIdentity> user;
   std::optional<WatchedKey> watched;
-  std::optional<KeptHold> kept_hold;
   // The error of a WATCH. Some libraries ignore it, so EXEC must not run without the guard.
   std::optional<redis::Reply> failed_watch;
   uint32_t copies = 0;  // Of the last write.

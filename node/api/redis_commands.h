@@ -14,6 +14,12 @@ namespace dynamo::redis_command {
 // The version whose commands clients may expect.
 inline constexpr std::string_view kRedisVersionText = "7.2.0";
 
+// Errors that Redis gives, too.
+inline redis::Reply NoSuchKey() { return redis::Reply::Error("ERR no such key"); }
+inline redis::Reply SameKeys() { return redis::Reply::Error("ERR source and destination objects are the same"); }
+inline redis::Reply NoSuchDatabase() { return redis::Reply::Error("ERR DB index is out of range"); }
+inline redis::Reply InvalidCursor() { return redis::Reply::Error("ERR invalid cursor"); }
+
 // The number of a database, or the error reply.
 std::variant<int, redis::Reply> DatabaseNamed(std::string_view number);
 

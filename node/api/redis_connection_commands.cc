@@ -56,7 +56,7 @@ Reply Greeting(const RedisClient& client) {
 std::variant<int, Reply> DatabaseNamed(std::string_view number) {
   const auto database = redis::ParseInteger(number);
   if (!database) return redis::NotAnInteger();
-  if (*database < 0 || *database >= redis::kDatabases) return Reply::Error("ERR DB index is out of range");
+  if (*database < 0 || *database >= redis::kDatabases) return NoSuchDatabase();
   return static_cast<int>(*database);
 }
 

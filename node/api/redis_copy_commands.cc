@@ -11,8 +11,6 @@ namespace {
 
 using redis::Reply;
 
-Reply NoSuchKey() { return Reply::Error("ERR no such key"); }
-
 // A key as one read finds it.
 struct Snapshot {
   std::optional<Bytes> dump;  // nullopt: it has no value.
@@ -29,7 +27,7 @@ Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, 
                                     {std::string(redis::kMarkCommand), ""},
                                     {"dump", ""}};
   if (source == Source::kGoes) reads.push_back({"del", ""});
-  auto read = co_await client->keys.Run(std::move(key), std::move(reads));
+  auto read = co_await client->holds.Run(std::move(key), std::move(reads));
   if (!read) co_return Fail(read.error());
   std::vector<Reply>& replies = read->replies;
   Snapshot snapshot{std::nullopt, std::max<int64_t>(0, replies[0].number()), replies[1].text(), replies[2].text()};
@@ -38,141 +36,70 @@ Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, 
 }
 
 // A dump stays in memory while its write waits, so it counts as a reply in `room`. If there is no room, the dump is
-// dropped, and read again once there is. `awaited`: what `room` has got for that; others may have added to the value.
-bool HasRoom(size_t bytes, size_t awaited, BodyReservation* room) {
-  return awaited == 0 ? room->TakeForResponse(bytes) : bytes <= 2 * awaited;
-}
-
+// dropped, and read again once there is.
 Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Key key, BodyReservation* room) {
-  for (size_t awaited = 0;;) {
-    Result<Snapshot> read = co_await SnapshotOf(client, key);
-    const size_t bytes = read && read->dump ? read->dump->size() : 0;
-    if (HasRoom(bytes, awaited, room)) co_return read;
-    if (read) read->dump.reset();
-    if (std::exchange(awaited, bytes) != 0 || !co_await room->Await(client->env->scope->executor(), bytes))
-      co_return Fail(Errc::kOverloaded, kTooManyBodies);
+  const auto bytes_of = [](const Result<Snapshot>& read) { return read && read->dump ? read->dump->size() : 0; };
+  Result<Snapshot> read = co_await SnapshotOf(client, key);
+  const size_t bytes = bytes_of(read);
+  if (room->TakeForResponse(bytes) || !read) co_return read;
+  read->dump.reset();
+  // Other writers need not wait meanwhile, unless they would come between the writes of a transaction.
+  RedisHolds::Keys released;
+  if (!client->holds.used()) released = co_await client->holds.Release();
+  if (!co_await room->Await(client->env->scope->executor(), bytes)) co_return Fail(Errc::kOverloaded, kTooManyBodies);
+  if (!released.empty()) {
+    if (const Status taken = co_await client->holds.Take(std::move(released)); !taken) co_return Fail(taken.error());
   }
+  read = co_await SnapshotOf(client, key);
+  // Others may have added to the value.
+  if (bytes_of(read) > 2 * bytes) co_return Fail(Errc::kOverloaded, kTooManyBodies);
+  co_return read;
 }
 
-// Takes the dump. Replies 1, or 0 if there is a target that is not to be replaced. `last`: ends the step.
-Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* source, bool replace,
-                       std::optional<redis::Command> last = std::nullopt) {
-  redis::Command restore{"restore", "", std::to_string(source->expires_at), "", "absttl"};
-  restore[3] = std::move(source->dump).value_or(Bytes());
-  if (replace) restore.emplace_back("replace");
-  std::vector<redis::Command> commands;
-  commands.push_back(std::move(restore));
-  if (last) commands.push_back(*std::move(last));
-  Result<CommandsReply> written = co_await client->keys.Run(std::move(to), std::move(commands));
+// The first reply, or the error reply.
+Async<Reply> WriteStep(RedisClient* client, RedisKeyspace::Key key, std::vector<redis::Command> commands) {
+  Result<CommandsReply> written = co_await client->holds.Run(std::move(key), std::move(commands));
   if (!written) co_return RedisErrorOf(written.error());
   client->OnWrite(written->copies);
-  Reply done = std::move(written->replies.front());
+  co_return std::move(written->replies.front());
+}
+
+// Takes the dump. Replies 1, or 0 if there is a target that is not to be replaced.
+Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* source, bool replace) {
+  std::vector<redis::Command> restore{{"restore", "", std::to_string(source->expires_at), "", "absttl"}};
+  restore[0][3] = std::move(source->dump).value_or(Bytes());
+  if (replace) restore[0].emplace_back("replace");
+  Reply done = co_await WriteStep(client, std::move(to), std::move(restore));
   if (done.is_error() && !done.text().starts_with("BUSYKEY")) co_return done;
   co_return Reply::Flag(!done.is_error());
 }
 
-// One RENAME or RENAMENX of two different keys. Other writes of the source wait from before it is read until it is
-// deleted (service/coordinator/key_holds.h). Keys are held in the order of their names, so that two of these commands
-// do not wait for each other. The write of the target is one step, so the target needs a hold only if it comes first.
-class Renaming {
- public:
-  Renaming(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, bool replace)
-      : client_(client),
-        from_(std::move(from)),
-        to_(std::move(to)),
-        replace_(replace),
-        token_(std::to_string(client->env->random->rng().Next())),
-        room_(client->env->limits.answers) {}
+// The first release with Redis commands has neither holds nor marks. The source is deleted whatever it has by now, and
+// that is written to the target.
+Async<Reply> MoveFromFirstRelease(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to) {
+  Result<Snapshot> taken = co_await SnapshotOf(client, std::move(from), Source::kGoes);
+  Reply done = taken ? Reply::Ok() : RedisErrorOf(taken.error());
+  if (taken && taken->dump) done = co_await WriteCopy(client, std::move(to), &*taken, /*replace=*/true);
+  if (!done.is_error()) co_return Reply::Flag(true);
+  co_return AfterPartialEffect(done, "the value was copied, but the source's last changes may be lost");
+}
 
-  // Replies 1, or 0 if there is a target that is not to be replaced.
-  Async<Reply> Run() {
-    Reply reply = co_await Move();
-    if (needed_bytes_ != 0) {
-      // No key is held while the command waits for room.
-      co_await ReleaseKeys();
-      if (co_await room_.Await(client_->env->scope->executor(), needed_bytes_)) reply = co_await Move();
-    }
-    if (client_->kept_hold && std::exchange(holds_source_, false)) client_->kept_hold->release = Release();
-    co_await ReleaseKeys();
-    co_return reply;
-  }
-
- private:
-  redis::Command Holding() const { return {std::string(redis::kHoldCommand), "", token_}; }
-  redis::Command Release() const { return {std::string(redis::kReleaseCommand), "", token_}; }
-
-  // A hold ends by itself, too.
-  Async<> ReleaseKeys() {
-    if (std::exchange(holds_source_, false)) co_await client_->keys.RunOne(from_, Release());
-    if (std::exchange(holds_target_, false)) co_await client_->keys.RunOne(to_, Release());
-  }
-
-  // The first reply of a step that ends with Holding() or Release(). After a step that fails the key may be held,
-  // unless the hold has ended with the timeout.
-  Async<Reply> RunStep(RedisKeyspace::Key key, std::vector<redis::Command> step, bool* holds) {
-    const bool releases = step.back() == Release();
-    const auto done = co_await client_->keys.Run(std::move(key), std::move(step));
-    *holds = done ? !releases : done.error().code != Errc::kTimeout;
-    co_return done ? done->replies.front() : RedisErrorOf(done.error());
-  }
-
-  // Replies whether the key exists.
-  Async<Reply> Hold(RedisKeyspace::Key key, bool* holds) {
-    return RunStep(std::move(key), {{"exists", ""}, Holding()}, holds);
-  }
-
-  Async<Reply> Move() {
-    if (to_.name < from_.name) {
-      if (const Reply held = co_await Hold(to_, &holds_target_); held.is_error()) co_return held;
-    }
-    const Reply exists = co_await Hold(from_, &holds_source_);
-    if (exists.is_error()) co_return exists;
-    if (exists.number() == 0) co_return NoSuchKey();
-    Result<Snapshot> source = co_await SnapshotOf(client_, from_);
-    if (!source) co_return RedisErrorOfRead(source.error());
-    if (!source->dump) co_return NoSuchKey();
-    if (const size_t bytes = source->dump->size(); !HasRoom(bytes, needed_bytes_, &room_)) {
-      needed_bytes_ = bytes;
-      co_return RedisErrorOf({Errc::kOverloaded, kTooManyBodies});
-    }
-    const Reply copied =
-        co_await WriteCopy(client_, to_, &*source, replace_, holds_target_ ? std::optional(Release()) : std::nullopt);
-    if (copied.is_error()) co_return copied;
-    holds_target_ = false;
-    if (copied.number() == 0) co_return copied;
-    const Reply removed = co_await RemoveSource(std::move(source->version), std::move(source->mark));
-    co_return removed.is_error() ? removed : copied;
-  }
-
+// Of two different keys; the client holds the source. Replies as WriteCopy.
+Async<Reply> MoveKey(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, bool replace) {
+  BodyReservation room(client->env->limits.answers);
+  Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
+  if (!source) co_return RedisErrorOfRead(source.error());
+  if (!source->dump) co_return NoSuchKey();
+  const Reply copied = co_await WriteCopy(client, to, &*source, replace);
+  if (copied != Reply::Flag(true)) co_return copied;
+  Reply done =
+      co_await WriteStep(client, from, {{std::string(redis::kUnchangedCommand), "", source->version}, {"del", ""}});
   // If the source has changed in spite of the hold, what was written since stays, as if it had followed the command.
-  Async<Reply> RemoveSource(Bytes version, Bytes mark) {
-    const redis::Command last = client_->kept_hold ? Holding() : Release();
-    Reply done = co_await RunStep(from_, {{std::string(redis::kUnchangedCommand), "", version}, {"del", ""}, last},
-                                  &holds_source_);
-    if (done == Reply::Null())
-      done = co_await RunStep(from_, {{std::string(redis::kRemoveMarkedCommand), "", mark}, Release()}, &holds_source_);
-    if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease();
-    co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : done;
-  }
-
-  // The first release with Redis commands has neither holds nor marks. The source is deleted whatever it has by now,
-  // and that is written to the target.
-  Async<Reply> MoveFromFirstRelease() {
-    Result<Snapshot> taken = co_await SnapshotOf(client_, from_, Source::kGoes);
-    Reply done = taken ? Reply::Ok() : RedisErrorOf(taken.error());
-    if (taken && taken->dump) done = co_await WriteCopy(client_, to_, &*taken, /*replace=*/true);
-    if (!done.is_error()) co_return done;
-    co_return AfterPartialEffect(done, "the value was copied, but the source's last changes may be lost");
-  }
-
-  RedisClient* client_;
-  RedisKeyspace::Key from_, to_;
-  bool replace_;
-  Bytes token_;
-  BodyReservation room_;
-  size_t needed_bytes_ = 0;  // Of a dump that had no room.
-  bool holds_source_ = false, holds_target_ = false;
-};
+  if (done == Reply::Null())
+    done = co_await WriteStep(client, from, {{std::string(redis::kRemoveMarkedCommand), "", source->mark}});
+  if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease(client, from, to);
+  co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : copied;
+}
 
 }  // namespace
 
@@ -196,7 +123,7 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
   const auto [to_database, replace] = std::get<CopyOptions>(options);
   const RedisKeyspace::Key from{client->database, command[1]}, to{to_database, command[2]};
-  if (from == to) co_return Reply::Error("ERR source and destination objects are the same");
+  if (from == to) co_return SameKeys();
   BodyReservation room(client->env->limits.answers);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
@@ -212,8 +139,7 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
     const Reply exists = co_await client->keys.RunOne(from, {"exists", ""});
     moved = exists.is_error() ? exists : exists.number() == 0 ? NoSuchKey() : Reply::Flag(false);
   } else {
-    Renaming renaming(client, from, to, replace);
-    moved = co_await renaming.Run();
+    moved = co_await MoveKey(client, from, to, replace);
   }
   co_return replace && !moved.is_error() ? Reply::Ok() : moved;
 }

@@ -46,28 +46,6 @@ bool IsAbandoned(const RedisClient& client, TimePoint began) {
   return client.env->clock->Now() - began > kWithoutClient && client.peer.has_gone();
 }
 
-// Tells a client that has given up from one that closes its sending side at once, and still waits for the reply.
-class CloseWatch {
- public:
-  // `client` outlives this.
-  explicit CloseWatch(const RedisClient* client)
-      : client_(client), timer_(client->env->clock->At(client->env->clock->Now() + kAtOnce, [this] {
-          stayed_open_ = !client_->peer.has_gone();
-        })) {}
-  ~CloseWatch() { client_->env->clock->Cancel(timer_); }
-  CloseWatch(const CloseWatch&) = delete;
-  CloseWatch& operator=(const CloseWatch&) = delete;
-
-  bool HasGivenUp() const { return stayed_open_ && client_->peer.has_gone(); }
-
- private:
-  static constexpr std::chrono::milliseconds kAtOnce{100};
-
-  const RedisClient* client_;
-  bool stayed_open_ = false;
-  TimerId timer_;
-};
-
 Reply Abandoned() { return Reply::Error("ERR the listing has ended, since the client has closed the connection"); }
 
 // Matching takes the product of both lengths.
@@ -96,7 +74,7 @@ Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t 
 
 Async<Reply> Scan(RedisClient* client, redis::Command command) {
   const auto cursor = redis::ParseCursor(command[1]);
-  if (!cursor || *cursor < 0) co_return Reply::Error("ERR invalid cursor");
+  if (!cursor || *cursor < 0) co_return InvalidCursor();
   auto options = OptionsOfScan(command);
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
   const auto& [pattern, type] = std::get<ScanOptions>(options);
@@ -162,8 +140,8 @@ Async<Reply> Flush(RedisClient* client, redis::Command command, int first, int l
   if (!HasOnlyModeOfFlush(command, 1)) co_return redis::SyntaxError();
   // A client that gives up sends the command again, and this one would delete what the client writes after the reply to
   // that one.
-  const CloseWatch close(client);
-  const auto abandoned = [&close] { return close.HasGivenUp(); };
+  client->close.Begin();
+  const auto abandoned = [client] { return client->close.HasGivenUp(); };
   Status all;
   for (int database = first; database <= last; ++database) {
     const Status done = co_await client->keys.Clear(database, abandoned);

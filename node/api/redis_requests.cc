@@ -11,7 +11,9 @@
 #include "common/base/text.h"
 #include "node/api/redis_batch.h"
 #include "node/api/redis_commands.h"
+#include "node/api/redis_held_parts.h"
 #include "node/api/redis_subcommands.h"
+#include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/lua/script.h"
 
@@ -45,10 +47,8 @@ std::optional<redis::Reply> CheckWords(const RedisClient& client, RedisRequest* 
   return std::nullopt;
 }
 
-// It reads or changes keys, but not as a step of one of them.
-bool IsBarrier(const RedisRequest& request) {
-  return !request.reply && request.type->of_session() && request.type->rights != 0 &&
-         !request.type->Is(SessionCommand::kEval);
+bool MayWrite(const RedisRequest& request) {
+  return !request.reply && (request.type->writes() || request.type->Is(SessionCommand::kCopy));
 }
 
 bool MayChange(const RedisRequest& request, const RedisKeyspace::Key& key) {
@@ -222,17 +222,12 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
   co_return redis::Reply::Ok();
 }
 
-// `later`: the requests after this one.
-std::optional<KeptHold> HoldToKeep(const RedisRequest& request, std::span<const RedisRequest> later) {
-  if (request.reply || !request.type->Is(SessionCommand::kRename)) return std::nullopt;
-  for (const RedisRequest& next : later) {
-    if (IsBarrier(next)) break;
-    const auto is_source = [&](size_t at) { return next.words[at] == request.words[1]; };
-    if (RunsOnKeys(next) && next.type->writes() && next.database == request.database &&
-        std::ranges::any_of(next.keys, is_source))
-      return KeptHold{{request.database, request.words[1]}};
-  }
-  return std::nullopt;
+// Of a barrier: whether it has an error that it would not have in Redis.
+bool HasFailed(const redis::Reply& reply) {
+  namespace command = redis_command;
+  const auto is = [&reply](const redis::Reply& error) { return reply == error; };
+  return reply.is_error() && !is(command::NoSuchKey()) && !is(command::SameKeys()) && !is(command::NoSuchDatabase()) &&
+         !is(command::InvalidCursor()) && !is(redis::SyntaxError()) && !is(redis::NotAnInteger());
 }
 
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
@@ -245,6 +240,32 @@ Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   request->reply = room ? std::move(reply) : RedisErrorOf(room.error());
   // A transaction can have many of them.
   co_await client->env->scope->Yield();
+}
+
+// The arguments and the result are those of RunRedisRequests and RedisBatch::Run.
+Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisRequest> requests,
+                                           std::optional<WatchedKey> watched, RedisTimeAllowance* time, bool* failed) {
+  auto next = requests.begin();
+  do {
+    const auto barrier = std::find_if(next, requests.end(), IsBarrier);
+    RedisBatch batch(client);
+    for (auto at = next; at != barrier; ++at) {
+      if (RunsOnKeys(*at)) batch.Add(&*at);
+    }
+    if (watched) {
+      auto refusal = co_await batch.RunUnlessChanged(*std::exchange(watched, std::nullopt));
+      if (refusal) co_return refusal;
+    }
+    co_await batch.Run(time, failed);
+    for (const auto end = barrier == requests.end() ? barrier : barrier + 1; next != end; ++next) {
+      if (!next->reply && !time->Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
+      if (*failed && next == barrier && MayWrite(*next)) next->reply = RedisBatch::NotRun();
+      if (next->reply) continue;
+      co_await RunAlone(client, &*next);
+      *failed |= next == barrier && HasFailed(*next->reply);
+    }
+  } while (next != requests.end());
+  co_return std::nullopt;
 }
 
 }  // namespace
@@ -278,6 +299,11 @@ std::optional<redis::Reply> RefuseRedisRequest(const RedisClient& client, const 
   return copy == nullptr ? std::nullopt : client.Refuse(redis::kMayPut, copy->to_database);
 }
 
+bool IsBarrier(const RedisRequest& request) {
+  return !request.reply && request.type->of_session() && request.type->rights != 0 &&
+         !request.type->Is(SessionCommand::kEval);
+}
+
 bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request.keys.empty() && !IsBarrier(request); }
 
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
@@ -291,25 +317,21 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
   }
   RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
   if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
-  auto next = requests->begin();
-  do {
-    const auto barrier = std::find_if(next, requests->end(), IsBarrier);
-    RedisBatch batch(client);
-    for (auto at = next; at != barrier; ++at) {
-      if (RunsOnKeys(*at)) batch.Add(&*at);
-    }
-    if (watched) {
-      auto refusal = co_await batch.RunUnlessChanged(*std::exchange(watched, std::nullopt));
-      if (refusal) co_return refusal;
-    }
-    co_await batch.Run(&time);
-    client->kept_hold =
-        barrier == requests->end() ? std::nullopt : HoldToKeep(*barrier, {barrier + 1, requests->end()});
-    for (const auto end = barrier == requests->end() ? barrier : barrier + 1; next != end; ++next) {
-      if (!next->reply && !time.Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
-      if (!next->reply) co_await RunAlone(client, &*next);
-    }
-  } while (next != requests->end());
+  bool failed = false;
+  size_t begin = 0;
+  for (HeldPart& part : HeldPartsOf(*requests, watched)) {
+    const std::span some = std::span(*requests).subspan(begin, part.end - begin);
+    begin = part.end;
+    const bool holds = !part.keys.empty() && !failed && time.Admits(client->env->clock->Now());
+    Status taken;
+    if (holds) taken = co_await client->holds.Take(std::move(part.keys));
+    if (!taken && watched) co_return RedisErrorOf(taken.error());
+    if (!taken) std::ranges::find_if(some, MayWrite)->reply = RedisErrorOf(taken.error());
+    failed |= !taken;
+    auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
+    if (holds) co_await client->holds.Release();
+    if (refusal) co_return refusal;
+  }
   co_return std::nullopt;
 }
 

@@ -152,6 +152,7 @@ void RedisSession::Admit(RedisRequest* request) {
 }
 
 void RedisSession::Receive(std::string_view bytes) {
+  if (!bytes.empty()) client_.close.Reset();
   if (overflow_ || ended()) return;
   if (room_.bytes() + bytes.size() > BodyReservation::kFree) overflow_ = client_.RefuseSharedMemory();
   if (overflow_) return;
@@ -213,6 +214,7 @@ Async<Bytes> RedisSession::Answer() {
       request = Next(&interrupted);
     }
     if (!request) break;
+    if (transaction_ || !idle()) client_.close.Begin();
     if (alone) {
       postponed_.pop_front();
     } else {
@@ -241,6 +243,7 @@ Async<Bytes> RedisSession::Answer() {
     if (alone || !HasOneKey(step.back())) co_await Run(std::exchange(step, {}), &out);
   }
   if (!step.empty()) co_await Run(std::move(step), &out);
+  if (idle()) client_.close.Reset();
   running_bytes_ = 0;
   for (const RedisRequest& request : postponed_) running_bytes_ += BytesOfRequest(request);
   // Short replies are never refused, and so not counted as replies. Many of them keep the room of their commands.

@@ -236,7 +236,9 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
   Visitor visitor;
   visitor.types = [&importer](const std::vector<StoredType>& types) { return importer.Check(types); };
   visitor.bucket = [&importer](StoredBucket bucket) { return importer.Add(std::move(bucket)); };
-  visitor.key = [&importer, one_bucket](const ObjectName& name, const std::string& datatype, double share) {
+  bool found = arguments.type.empty() && !one_bucket;
+  visitor.key = [&importer, &found, one_bucket](const ObjectName& name, const std::string& datatype, double share) {
+    found = true;
     importer.progress().Step(one_bucket ? share : 0);
     return importer.Copy(name, datatype);
   };
@@ -244,7 +246,9 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
   const std::string type = arguments.type.empty() ? "default" : arguments.type;
   if (arguments.type.empty() && client.GetProperties(std::string(redis::kBucketType), ""))
     importer.Report("Only the bucket type default is read. To copy the keys of Redis, give --type redis.");
-  return Visit(client, retries, {{type}, arguments.bucket}, visitor);
+  Status visited = Visit(client, retries, {{type}, arguments.bucket}, visitor);
+  if (visited && !found) importer.Report("The source has no object under this --type and --bucket.");
+  return visited;
 }
 
 void PrintCounts(const Settings& settings, const ImportCounts& counts) {
@@ -372,6 +376,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
     source->with.user = arguments.source_user;
     source->with.password_file = arguments.source_password_file;
   }
+  WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
   Importer importer(settings, *options, source);
   const Status read = source ? ImportStore(arguments, *source, importer) : ImportFile(settings, arguments, importer);
   const Status written = importer.Finish();

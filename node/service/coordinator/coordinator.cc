@@ -546,11 +546,11 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     co_return Fail(CutOffFromOwners());
   const WallMicros now = shard.TrueTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
-  const bool scans = needed && needed->page;
+  const bool scans = needed && needed->page, begins_scan = scans && needed->page->cursor == 0;
   // Also a read of all fields, since only an owner knows beforehand how many there are.
   const bool may_pass = !origin.forwarded;
   // One node serves the pages of a scan, since another one would have to search for the cursor.
-  if (may_pass && scans && needed->page->cursor != 0) {
+  if (may_pass && scans && (!begins_scan || (co_await OwnState(parts_, key)).is_large_key())) {
     if (auto reply = co_await PassRead(FirstOwnerOf(*key), request, /*key_bytes=*/0, deadline))
       co_return *std::move(reply);
   }
@@ -600,9 +600,11 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     const size_t key_bytes = found->withheld_bytes;
     const NodeId other = AnotherOwnerOf(*parts_.shard, *key, /*except=*/found->large_at);
     const auto purpose = other ? peer::ForwardCommands::READ_IF_CURRENT : peer::ForwardCommands::RUN;
-    auto reply = co_await PassRead(found->large_at, request, key_bytes, deadline, purpose);
+    const NodeId first = begins_scan ? FirstOwnerOf(*key) : found->large_at;
+    auto reply =
+        co_await PassRead(first, request, key_bytes, deadline, begins_scan ? peer::ForwardCommands::RUN : purpose);
     for (const NodeId owner : std::vector(parts_.shard->ListOf(*key).owners)) {
-      if (!reply && owner != found->large_at && shard.TakesWrites(owner))
+      if (!reply && owner != first && shard.TakesWrites(owner))
         reply = co_await PassRead(owner, request, key_bytes, deadline);
     }
     if (reply) co_return *std::move(reply);
@@ -752,6 +754,7 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
 Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
+  if (holds_.TakeRelease(plan.key->position, run->commands)) co_return CommandsReply{.replies = {redis::Reply::Ok()}};
   run->holds = &holds_;
   Result<KeyLocks::Guard> turn;
   if (holds_.NeedsTurn(plan.key->position, run->commands))

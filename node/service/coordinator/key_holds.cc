@@ -17,8 +17,7 @@ bool StepEndsWith(const std::vector<redis::Command>& step, std::string_view name
 bool KeyHolds::Admits(const Hash128& key, const std::vector<redis::Command>& step) const {
   const auto hold = holds_.find(key);
   if (hold == holds_.end() || clock_->Now() >= hold->second.until) return true;
-  return (StepEndsWith(step, redis::kHoldCommand) || StepEndsWith(step, redis::kReleaseCommand)) &&
-         step.back().back() == hold->second.token;
+  return StepEndsWith(step, redis::kHoldCommand) && step.back().back() == hold->second.token;
 }
 
 bool KeyHolds::BeginsHold(const Hash128& key, const std::vector<redis::Command>& step) const {
@@ -50,11 +49,16 @@ void KeyHolds::OnStep(const Hash128& key, const std::vector<redis::Command>& ste
     const TimePoint now = clock_->Now();
     std::erase_if(holds_, [now](const auto& hold) { return hold.second.until <= now; });
     holds_.try_emplace(key, Hold{step.back().back(), now + lasts_});
-  } else if (StepEndsWith(step, redis::kReleaseCommand)) {
-    const auto hold = holds_.extract(key);
-    if (!hold) return;
-    for (const std::shared_ptr<Event>& ended : hold.mapped().waiting) ended->Set();
   }
+}
+
+bool KeyHolds::TakeRelease(const Hash128& key, const std::vector<redis::Command>& step) {
+  if (step.size() != 1 || !StepEndsWith(step, redis::kReleaseCommand)) return false;
+  const auto found = holds_.find(key);
+  if (found == holds_.end() || found->second.token != step.back().back()) return true;
+  const auto hold = holds_.extract(found);
+  for (const std::shared_ptr<Event>& ended : hold.mapped().waiting) ended->Set();
+  return true;
 }
 
 }  // namespace dynamo

@@ -1,5 +1,5 @@
-// The Redis keys that a RENAME holds, at the node that runs their writes. Other commands that write such a key wait, so
-// that the key stays as it was copied until it is deleted.
+// The Redis keys that clients hold for a RENAME or COPY, at the node that runs their writes. Other commands that write
+// such a key wait, so that the key stays as it was copied until it is deleted.
 //
 // A hold is in memory only, and ends by itself. It stops neither another owner nor the other APIs, so its holder still
 // compares the key's version.
@@ -31,8 +31,10 @@ class KeyHolds {
   // Waits until the step is admitted. Steps that begin a hold go one by one, since all but one would read the key for
   // nothing; the caller keeps the guard until the step has run. `step` outlives the call. kTimeout, kOverloaded.
   Async<Result<KeyLocks::Guard>> AwaitTurn(Hash128 key, const std::vector<redis::Command>* step, TimePoint deadline);
-  // Begins or ends a hold if the step's last command says so. The caller has the key's lock, and the step is admitted.
+  // Begins a hold if the step's last command says so. The caller has the key's lock, and the step is admitted.
   void OnStep(const Hash128& key, const std::vector<redis::Command>& step);
+  // Whether the step is a release, which needs neither a turn nor the key's lock. Then the token's hold has ended.
+  bool TakeRelease(const Hash128& key, const std::vector<redis::Command>& step);
 
  private:
   struct Hold {

@@ -182,6 +182,20 @@ TEST_F(RedisParts, ACursorThatIsSentAgainIsNotSearchedFor) {
   EXPECT_LT(TakeScanned(), 11 * of_a_page);
 }
 
+TEST_F(RedisParts, TheCursorOfAFirstPageIsNotSearchedFor) {
+  for (size_t place = 0; place < kNodes; ++place) {
+    Bytes cursor = "0";
+    Page(place, &cursor);
+    redis::Command remove{"srem", ""};
+    while (remove.size() < 200) remove.push_back(std::move(members_.extract(members_.begin()).value()));
+    Do(0, remove);
+    cluster_.RunFor(std::chrono::seconds(1));
+    TakeScanned();
+    Page(place, &cursor);
+    EXPECT_LT(TakeScanned(), 0.5) << place;
+  }
+}
+
 TEST_F(RedisParts, AWriteDoesNotWaitWhileACursorIsSearchedFor) {
   cluster_.Begin(Send(0, {"sscan", "", "12345"}));
   double scanned = 0;

@@ -108,14 +108,14 @@ Bytes OutcomeOfRename(SessionCluster* cluster, const RenameRace& race, Duration 
     cluster->clients().Spawn(SendAfter(cluster, at, wait, std::move(commands), &replies.at(at), &ended));
   };
   const auto await = [&](size_t count) { EXPECT_TRUE(cluster->RunUntil([&] { return ended == count; })); };
-  Pipeline start{{"del", "a", "b", "c"}};
+  Pipeline start{{"del", "a", "b", "c", "d"}};
   start.insert(start.end(), before.begin(), before.end());
   send(0, Duration(0), start);
   await(1);
   send(1, std::max(-later, Duration(0)), rename);
   send(2, std::max(later, Duration(0)), other);
   await(3);
-  send(3, Duration(0), {{"dump", "a"}, {"dump", "b"}, {"dump", "c"}});
+  send(3, Duration(0), {{"dump", "a"}, {"dump", "b"}, {"dump", "c"}, {"dump", "d"}});
   await(4);
   return replies[1] + replies[2] + replies[3];
 }
@@ -123,16 +123,30 @@ Bytes OutcomeOfRename(SessionCluster* cluster, const RenameRace& race, Duration 
 // The other clients whose outcome can be that of no order of the two.
 std::set<size_t> RacesThatDivideARename(std::string_view bug) {
   const Pipeline sets{{"sadd", "a", "new"}, {"sadd", "b", "old"}}, counter{{"hset", "a", "n", "5"}};
+  const Pipeline counters{{"mset", "a", "5", "b", "6"}};
+  const auto transaction = [](Pipeline commands) {
+    commands.insert(commands.begin(), {"multi"});
+    commands.push_back({"exec"});
+    return commands;
+  };
+  const Pipeline collect = transaction({{"rename", "b", "a"}, {"getdel", "a"}, {"set", "b", "0"}});
+  const Pipeline rebuild = transaction({{"del", "c"}, {"sadd", "c", "x"}, {"rename", "c", "a"}});
   const std::vector<RenameRace> races{
       {counter, {{"hincrby", "a", "n", "1"}}},
       {counter, {{"hset", "b", "n", "mine"}}},
-      {{{"set", "a", "5"}}, {{"incr", "a"}}, {{"multi"}, {"rename", "a", "b"}, {"set", "a", "0"}, {"exec"}}},
-      {{}, {{"incr", "a"}}, {{"multi"}, {"rename", "a", "b"}, {"set", "a", "0"}, {"exec"}}},
+      {counters, {{"incr", "a"}}, transaction({{"rename", "a", "b"}, {"set", "a", "0"}})},
+      {{}, {{"incr", "a"}}, transaction({{"rename", "a", "b"}, {"set", "a", "0"}})},
+      {counters, {{"incr", "a"}}, transaction({{"copy", "a", "c"}, {"del", "a"}})},
+      {counters, {{"incr", "a"}}, transaction({{"rename", "a", "c"}, {"rename", "b", "d"}, {"set", "a", "0"}})},
+      {counters, collect, collect},
+      {sets, rebuild, rebuild},
+      {counters, transaction({{"rename", "b", "d"}, {"incr", "a"}, {"set", "b", "0"}}),
+       transaction({{"rename", "a", "c"}, {"incr", "b"}, {"set", "a", "0"}})},
       {sets, {{"spop", "a"}}},
       {sets, {{"rename", "b", "c"}}},
       {sets, {{"rename", "b", "a"}}},
       {sets, {{"rename", "a", "c"}}},
-      {sets, {{"multi"}, {"del", "a"}, {"sadd", "a", "again"}, {"exec"}}}};
+      {sets, transaction({{"del", "a"}, {"sadd", "a", "again"}})}};
   SessionCluster cluster(bug);
   std::set<size_t> divided;
   for (size_t race = 0; race < races.size(); ++race) {

@@ -17,7 +17,11 @@ class FakeRedisHandler : public RedisHandler {
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override {
     const std::string name(redis::KeyIn(request.key.key));
     const bool of_scripts = request.key.bucket == redis::BucketOf(redis::kScriptsDatabase);
-    if (!of_scripts) steps.push_back(name + ":" + std::to_string(request.commands.size()));
+    const std::string& first = request.commands.at(0).at(0);
+    const std::string what = first == redis::kHoldCommand      ? "hold"
+                             : first == redis::kReleaseCommand ? "release"
+                                                               : std::to_string(request.commands.size());
+    if (!of_scripts) steps.push_back(name + ":" + what);
     if (Status allowed = before_step ? before_step(name) : Status(); !allowed) co_return Fail(allowed.error());
     redis::KeyCopy after = CopyOf(request.key);
     Result<redis::Results> results = after.Run(request.commands, request.protocol, request.denied);
@@ -36,7 +40,7 @@ class FakeRedisHandler : public RedisHandler {
     return copies_.try_emplace(key, redis::KeyCopy{.actor = {1}, .value_bytes_max = 1u << 20}).first->second;
   }
 
-  std::vector<std::string> steps;  // The key and the number of commands.
+  std::vector<std::string> steps;  // The key, and the number of commands, "hold" or "release".
   std::function<Status(const std::string& key)> before_step;
   Status membership;
   WallMicros true_time = redis::KeyCopy::kStart;

@@ -189,6 +189,21 @@ TEST_F(RedisSessionTest, AFlushEndsOnceItsClientHasGivenUp) {
   }
 }
 
+TEST_F(RedisSessionTest, AFlushDoesNothingIfItsClientHasGivenUpDuringAnEarlierCommand) {
+  for (const char* commands : {"DBSIZE\r\nFLUSHDB\r\n", "MULTI\r\nDBSIZE\r\nFLUSHDB\r\nEXEC\r\n"}) {
+    ListingAfterALook listing(&scope_);
+    env_.listings = &listing;
+    // DBSIZE does not look so early.
+    const auto has_gone = [&] {
+      listing.looked.Set();
+      return listing.pages > 0;
+    };
+    session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, has_gone});
+    EXPECT_THAT(Ask(commands), HasSubstr("the client has closed"));
+    EXPECT_THAT(redis_.steps, testing::IsEmpty());
+  }
+}
+
 TEST_F(RedisSessionTest, OthersGetTheirTurnWhileAReplyOfManyItemsIsWritten) {
   constexpr int kItems = 400'000;
   Ask("SADD s a\r\n");
@@ -405,11 +420,12 @@ TEST_F(RedisSessionTest, ARenameHoldsNoKeyWhileItWaitsForRoom) {
   ASSERT_TRUE(others.Add(answers_.bytes_max()));
   redis_.steps.clear();
   redis_.before_step = [&](const std::string& /*key*/) {
-    if (redis_.steps.back() == "from:1") asio::post(io_, [&] { others.Free(); });
+    if (redis_.steps.back() == "from:release") asio::post(io_, [&] { others.Free(); });
     return Status();
   };
   EXPECT_EQ(Ask("RENAME from to\r\n"), "+OK\r\n");
-  EXPECT_THAT(redis_.steps, ElementsAre("from:2", "from:4", "from:1", "from:2", "from:4", "to:1", "from:3"));
+  EXPECT_THAT(redis_.steps, ElementsAre("from:hold", "from:4", "from:release", "from:hold", "from:4", "to:1", "from:3",
+                                        "from:release"));
 }
 
 TEST_F(RedisSessionTest, ACopyWaitsForRoomAndHoldsItUntilItIsWritten) {

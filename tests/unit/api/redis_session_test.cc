@@ -154,11 +154,11 @@ TEST_F(RedisSessionTest, RenameLosesNoMemberThatIsAddedAllTheTime) {
 
 TEST_F(RedisSessionTest, ARenameThatMovesNothingReleasesBothKeys) {
   EXPECT_EQ(Ask("RENAME z a\r\n"), "-ERR no such key\r\n");
-  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "z:2", "z:1", "a:1"));
+  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "z:hold", "z:4", "a:release", "z:release"));
   redis_.steps.clear();
   redis_.before_step = [](const std::string&) { return Fail(Errc::kReadOnly, "full"); };
   EXPECT_EQ(Ask("RENAME a z\r\n"), "-OOM full\r\n");
-  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:1"));
+  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "a:release"));
 }
 
 TEST_F(RedisSessionTest, ARenameWhoseDeletionIsRefusedReleasesItsSource) {
@@ -168,7 +168,69 @@ TEST_F(RedisSessionTest, ARenameWhoseDeletionIsRefusedReleasesItsSource) {
     return redis_.steps.back() == "a:3" ? Fail(Errc::kOverloaded, "busy") : Status();
   };
   EXPECT_THAT(Ask("RENAME a z\r\n"), HasSubstr("both keys are there"));
-  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "a:4", "z:1", "a:3", "a:1"));
+  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "a:4", "z:1", "a:3", "a:release"));
+}
+
+TEST_F(RedisSessionTest, ATransactionWritesNothingAfterAStepThatHasFailed) {
+  Ask("SADD a member\r\n");
+  for (const char* first : {"RENAME a down", "RENAMENX a down", "COPY a down", "SADD down member", "SUNION down up"}) {
+    for (const char* then : {"DEL a", "SREM a member", "RENAME a up", "COPY a up", "FLUSHDB"}) {
+      for (const bool from_the_start : {true, false}) {
+        redis_.before_step = [&](const std::string& key) {
+          const bool fails = key == "down" && (from_the_start || redis_.steps.back() != "down:hold");
+          return fails ? Fail(Errc::kTimeout, "") : Status();
+        };
+        EXPECT_THAT(Ask(fmt::format("MULTI\r\n{}\r\n{}\r\nEXISTS other\r\nEXEC\r\n", first, then)),
+                    HasSubstr("\r\n-ERR not run: another command of the transaction has failed\r\n:0\r\n"))
+            << first << ", " << then;
+        EXPECT_EQ(Ask("EXISTS a up\r\n"), ":1\r\n");
+      }
+    }
+  }
+}
+
+TEST_F(RedisSessionTest, ATransactionGoesOnAfterTheErrorsOfRedis) {
+  Ask("SET text v\r\n");
+  for (const char* first : {"RENAME none a", "COPY a a", "COPY a b DB 99", "COPY a b DB x", "COPY a b c", "SCAN x",
+                            "SCAN 0 COUNT x", "FLUSHDB NOW", "SADD text member"}) {
+    EXPECT_THAT(Ask(fmt::format("MULTI\r\n{}\r\nSET later 1\r\nEXEC\r\n", first)), testing::EndsWith("\r\n+OK\r\n"))
+        << first;
+  }
+}
+
+TEST_F(RedisSessionTest, ATransactionHoldsTheKeysThatItWritesAroundARenameOrCopy) {
+  // "+a" for a hold, "-a" for its end.
+  const auto holds = [&](const std::string& commands) {
+    redis_.steps.clear();
+    Ask("MULTI\r\n" + commands + "\r\nEXEC\r\n");
+    std::string all;
+    for (const std::string& step : redis_.steps) {
+      if (step.ends_with("hold")) all += "+" + step.substr(0, step.find(':'));
+      if (step.ends_with("release")) all += "-" + step.substr(0, step.find(':'));
+    }
+    return all;
+  };
+  EXPECT_EQ(holds("SET a 1\r\nSET b 1\r\nCOPY c d"), "");
+  EXPECT_EQ(holds("SET x 1\r\nRENAME a b\r\nSET y 1\r\nRENAME c d"), "+a-a+c-c");
+  EXPECT_EQ(holds("RENAME c d\r\nGET x\r\nRENAME a b\r\nSET c 0\r\nSET a 0\r\nSET y 0"), "+a+b+c+d-a-b-c-d");
+  EXPECT_EQ(holds("SADD c 1\r\nCOPY c d\r\nDEL c"), "+c+d-c-d");
+  EXPECT_EQ(holds("RENAME a b\r\nSET a 0\r\nDBSIZE\r\nSET a 1"), "+a+b-a-b");
+  std::string many = "MSET";
+  for (int i = 0; i < 255; ++i) many += fmt::format(" k{} v", i);
+  EXPECT_EQ(holds("RENAME a b\r\nSET a 0\r\nRENAME c d\r\n" + many + "\r\nSET c 0\r\nGET a"), "+a+b-a-b+c-c");
+  // A step that fails leaves no hold behind.
+  redis_.before_step = [&](const std::string&) {
+    return redis_.steps.back() == "a:2" ? Fail(Errc::kTooLarge, "") : Status();
+  };
+  EXPECT_EQ(holds("RENAME a b\r\nSET a 0"), "+a+b-a-b");
+}
+
+TEST_F(RedisSessionTest, TheStepOfTheWatchedKeyIsTheFirstAfterTheHolds) {
+  Ask("SET a 1\r\nWATCH w\r\n");
+  redis_.steps.clear();
+  Ask("MULTI\r\nSET x 1\r\nINCR a\r\nSET w 1\r\nRENAME a b\r\nEXEC\r\n");
+  redis_.steps.resize(5);
+  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "b:hold", "w:hold", "x:hold", "w:3"));
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {

@@ -55,6 +55,7 @@ class FakeStore {
   std::set<std::string> listing_timeouts;  // Of the requests for lists.
   bool no_majority = false;                // Of listings.
   bool majority_has_tombstones = false;    // Only one owner has the objects.
+  bool synced = false;                     // All types have the durability sync.
   bool is_riak = false;                    // Riak ignores percent_encoded_names=true.
   std::string node_id;                     // Of the only member; empty: not told.
   std::string failure_text = "out of order\n";
@@ -125,6 +126,7 @@ class FakeStore {
       return;
     }
     boost::json::object props{{"name", bucket}, {"allow_mult", KeepsSiblings(parts[0], bucket)}, {"n_val", n_val}};
+    if (synced) props["dw"] = "quorum";
     if (parts[0] == "counters" || parts[0] == "sets" || parts[0] == "maps") {
       props["datatype"] = parts[0].substr(0, parts[0].size() - 1);
     }

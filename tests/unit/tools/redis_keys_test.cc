@@ -281,6 +281,18 @@ TEST_F(RedisKeysTest, ExportsThePropertiesOfAnEmptyDatabaseIfItHasItsOwn) {
   EXPECT_THAT(file, HasSubstr(R"("allow_mult":false)"));
 }
 
+TEST_F(RedisKeysTest, ExportsThePropertiesThatEmptyDatabasesHaveFromAnUnusualType) {
+  store_.objects.clear();
+  store_.synced = true;
+  EXPECT_EQ(std::ranges::count(Run({"export", "-", "--type", "redis"}).out, '\n'), 2 + redis::kDatabases);
+}
+
+TEST_F(RedisKeysTest, SaysThatACopySelectsNothing) {
+  const Outcome copy = Run({"import", "http://" + store_.endpoint(), "--type", "redis", "--bucket", "db0"});
+  EXPECT_THAT(copy.err, HasSubstr("their databases are 0 to 15"));
+  EXPECT_THAT(copy.err, HasSubstr("The source has no object"));
+}
+
 TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScriptsOrOfAnEmptyOne) {
   store_.allow_mult["redis/" + redis::BucketOf(3)] = false;
   store_.objects[Stored(redis::kScriptsDatabase, "sha")] = {{"text/plain", "return 1", {}}};

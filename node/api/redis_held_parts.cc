@@ -1,0 +1,95 @@
+#include "node/api/redis_held_parts.h"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "node/api/redis_commands.h"
+#include "node/api/redis_requests.h"
+
+namespace dynamo {
+namespace {
+
+bool CopiesAKey(const RedisRequest& request) {
+  return !request.reply &&
+         (request.type->Is(redis::SessionCommand::kRename) || request.type->Is(redis::SessionCommand::kCopy));
+}
+
+struct KeyUse {
+  std::pair<int, std::string_view> key;  // With its database.
+  bool writes = false;
+};
+
+std::vector<KeyUse> KeyUsesOf(const RedisRequest& request) {
+  std::vector<KeyUse> uses;
+  if (request.reply) return uses;
+  uses.reserve(request.keys.size());
+  for (const size_t at : request.keys) uses.push_back({{request.database, request.words[at]}, request.type->writes()});
+  if (!request.type->Is(redis::SessionCommand::kCopy)) return uses;
+  const auto options = redis_command::OptionsOfCopy(request.words, request.database);
+  if (const auto* copy = std::get_if<redis_command::CopyOptions>(&options))
+    uses.back() = {{copy->to_database, request.words[2]}, /*writes=*/true};
+  return uses;
+}
+
+// nullopt: there are too many, or the requests go through a database, which may take longer than a hold lasts.
+std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> requests) {
+  RedisHolds::Keys keys;
+  if (std::ranges::none_of(requests, CopiesAKey)) return keys;
+  for (const RedisRequest& request : requests) {
+    if (IsBarrier(request) && !CopiesAKey(request)) return std::nullopt;
+    for (const auto& [key, writes] : KeyUsesOf(request)) {
+      if (writes) keys.insert({key.first, std::string(key.second)});
+      if (keys.size() > HeldPart::kKeysMax) return std::nullopt;
+    }
+  }
+  // A target that is written in one step, and comes last in the order, needs no hold.
+  if (requests.size() == 1 && !keys.empty() && keys.rbegin()->name == requests.front().words[2])
+    keys.erase(std::prev(keys.end()));
+  return keys;
+}
+
+// Appends the parts of the requests from the end of `parts` to `end`. The first one reaches `first_end` if it can.
+void AddHeldParts(std::span<const RedisRequest> requests, size_t end, size_t first_end, std::vector<HeldPart>* parts) {
+  const auto done = [parts] { return parts->empty() ? 0 : parts->back().end; };
+  std::map<std::pair<int, std::string_view>, size_t> ends;  // After the last request of each key.
+  for (size_t at = done(); at < end; ++at) {
+    for (const KeyUse& use : KeyUsesOf(requests[at])) ends[use.key] = at + 1;
+  }
+  while (done() < end) {
+    const size_t from = done();
+    size_t to = std::max(from + 1, first_end);
+    for (size_t at = from; at < to; ++at) {
+      for (const KeyUse& use : KeyUsesOf(requests[at])) to = std::max(to, ends.at(use.key));
+    }
+    if (auto keys = KeysToHold(requests.subspan(from, to - from))) {
+      if (keys->empty() && !parts->empty() && parts->back().keys.empty()) parts->pop_back();
+      parts->push_back({to, *std::move(keys)});
+      continue;
+    }
+    // Each barrier goes with the requests up to the next one, or else alone.
+    while (done() < to) {
+      size_t next = done() + 1;
+      while (next < to && !IsBarrier(requests[next])) ++next;
+      AddHeldParts(requests, next - done() == to - from ? from + 1 : next, /*first_end=*/0, parts);
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<HeldPart> HeldPartsOf(std::span<const RedisRequest> requests, const std::optional<WatchedKey>& watched) {
+  if (std::ranges::none_of(requests, CopiesAKey)) return {{requests.size()}};
+  size_t first_end = 0;
+  for (size_t at = 0; watched && at < requests.size() && !IsBarrier(requests[at]); ++at) {
+    for (const auto& [key, writes] : KeyUsesOf(requests[at])) {
+      if (key.first == watched->key.database && key.second == watched->key.name) first_end = at + 1;
+    }
+  }
+  std::vector<HeldPart> parts;
+  AddHeldParts(requests, requests.size(), first_end, &parts);
+  return parts;
+}
+
+}  // namespace dynamo
