@@ -561,6 +561,10 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
     size_t bytes = RoomForFields(*needed);
     if (bytes > ValueRoom::kUncountedBytes && !(co_await OwnState(parts_, key)).is_large_key()) bytes = 0;
+    if (needed->page && bytes != 0) {
+      if (Status found = co_await parts_.replica->PreparePage(key, &*needed->page, deadline); !found)
+        co_return Fail(found.error());
+    }
     Result<ValueRoom::Share> held = co_await fields_room_.Await(bytes, deadline);
     if (!held) co_return Fail(held.error());
     auto read = co_await ReadMergedFields(key, *properties, *needed, deadline,

@@ -228,7 +228,8 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
   }
 }
 
-Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline) {
+Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, ValueRoom* room,
+                                       TimePoint deadline) {
   const auto is_known = [&] {
     const std::pair id(key->position, page->cursor);
     return page->cursor == 0 || given_.all.contains(id) || used_.all.contains(id);
@@ -239,6 +240,8 @@ Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* pa
   if (is_known()) co_return Status{};
   // A search that has begun goes on, so that the client finds its cursor known when it asks again.
   if (shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "timeout: other cursors of the key were searched for");
+  const Result<ValueRoom::Share> share = co_await room->Await(kFieldBytesAtOnce, deadline);
+  if (!share) co_return Fail(share.error());
   // Read meets an error again.
   const Result<Bytes> name = co_await FindCursor(std::move(key), page->cursor);
   if (name && name->empty()) page->cursor = 0;

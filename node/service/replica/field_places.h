@@ -18,6 +18,7 @@
 
 #include "node/core/redis/some_fields.h"
 #include "node/service/base/shard_context.h"
+#include "node/service/base/value_room.h"
 #include "node/service/replica/key_locks.h"
 
 namespace dynamo {
@@ -37,8 +38,9 @@ class FieldPlaces {
   Async<Result<bool>> Read(KeyPtr key, uint64_t count, const redis::FieldsNeeded* needed, redis::SomeFields* some);
 
   // Precedes Read and needs no lock, so that writers do not wait while a cursor is searched for. A cursor that no field
-  // has becomes 0. The searches of a key take turns. `page` outlives the call. kTimeout, kOverloaded: no turn.
-  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline);
+  // has becomes 0. The searches of a key take turns, and only then a share of `room`. `page` and `room` outlive the
+  // call. kTimeout, kOverloaded: no turn.
+  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, ValueRoom* room, TimePoint deadline);
 
   // Whether random fields of a key with `count` fields are drawn. If not, all fields are read.
   static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);

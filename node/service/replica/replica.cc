@@ -146,7 +146,7 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
 Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed,
                                                                           TimePoint deadline) {
   if (needed.page) {
-    Status prepared = co_await places_.PreparePage(key, &*needed.page, deadline);
+    Status prepared = co_await PreparePage(key, &*needed.page, deadline);
     if (!prepared) co_return Fail(std::move(prepared.error()));
   }
   // Named fields wait for writers only after one has come between.

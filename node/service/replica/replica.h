@@ -112,6 +112,10 @@ class Replica {
     redis::SomeFields fields;
   };
   Async<Result<std::optional<SomeFields>>> ReadSomeFields(KeyPtr key, redis::FieldsNeeded needed, TimePoint deadline);
+  // The part of that which may take long, for a caller that would hold memory meanwhile. As in FieldPlaces.
+  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline) {
+    return places_.PreparePage(std::move(key), page, &field_reads_, deadline);
+  }
   // Whether this object is stored under the position, as far as memory shows.
   bool IsKnownToHave(const Hash128& position, const Hash128& digest) const {
     return !hints_.Has(position) && cache_.Has(position, digest);

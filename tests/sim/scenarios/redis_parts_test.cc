@@ -212,6 +212,22 @@ TEST_F(RedisParts, NoSearchForACursorBeginsAfterItsDeadline) {
   EXPECT_LT(TakeScanned(), kClients * 3 / 4);
 }
 
+TEST_F(RedisParts, SearchesForCursorsDoNotHoldUpAScanOfAnotherKey) {
+  const auto of_other_key = [&](redis::Command command) {
+    const CommandsRequest request{redis::ObjectOf(0, "{set}2"), {std::move(command)}, 2, {}};
+    Must(cluster_.Await(NodeAt(0).service().redis_requests(0).Execute(request)));
+  };
+  redis::Command add{"sadd", ""};
+  add.insert(add.end(), members_.begin(), std::next(members_.begin(), 200));
+  of_other_key(add);
+  NodeAt(0).SetLag(std::chrono::milliseconds(30));
+  for (int i = 1; i <= 200; ++i) cluster_.Begin(Send(0, {"sscan", "", std::to_string(i)}));
+  cluster_.RunFor(std::chrono::milliseconds(500));
+  const TimePoint began = cluster_.now();
+  of_other_key({"sscan", "", "0"});
+  EXPECT_LT(cluster_.now() - began, std::chrono::seconds(2));
+}
+
 TEST_F(RedisParts, EmptyingASetReadsLessThanASmallSetForEachMember) {
   for (size_t i = 0; i < kMembers; ++i) ASSERT_EQ(members_.erase(Do(i % kNodes, {"spop", ""}).text()), 1u);
   EXPECT_EQ(Do(1, {"exists", ""}).number(), 0);

@@ -178,6 +178,10 @@ TEST_F(RedisLua, CountsTheWorkWithinAnInstruction) {
   }
 }
 
+TEST_F(RedisLua, ChargesForTheDigitsOfEnormousNumbers) {
+  ExpectError("for i = 1, 15000 do string.format('%.99f', 1e308) end", "too long");
+}
+
 TEST_F(RedisLua, ChargesForRebuiltTablesAndChainsOfNumbers) {
   const std::string chain = "local t = {} for i = 1, 1500 do t[2^52 + i * 2^32 + 2^31 - i] = 1 end ";
   for (const char* rest : {"for i = 1, 20 do unpack(t, 1, 7000) end", "table.insert(t, -1e5, 1)",

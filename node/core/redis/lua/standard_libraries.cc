@@ -45,6 +45,10 @@ int ToString(lua_State* lua) {
 int Formatting(lua_State* lua) {
   for (int i = 2; i <= lua_gettop(lua); ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER || lua_type(lua, i) == LUA_TSTRING) Charge(lua, kNumberTextUnits);
+    // The digits of a very large or small number come from long divisions.
+    const double number = lua_type(lua, i) == LUA_TNUMBER ? lua_tonumber(lua, i) : 1;
+    const int bits = std::isnormal(number) ? std::abs(std::ilogb(number)) : 0;
+    if (bits > 64) Charge(lua, static_cast<uint64_t>(bits) / 3);
   }
   const int results = Scanning(lua);
   Charge(lua, lua_objlen(lua, -1) / kCodedBytesPerUnit);
@@ -134,6 +138,23 @@ int Unpack(lua_State* lua) {
   return static_cast<int>(count);
 }
 
+// Moves so many items of the first argument by one place, beginning with the one that goes to `to`. `step`: 1 moves
+// them down, -1 up.
+void MoveItems(lua_State* lua, int64_t to, int64_t count, int step) {
+  bool in_array = false;
+  for (; count > 0; --count, to += step) {
+    const int64_t last = to + count * step;
+    in_array = in_array || AreInArray(lua, 1, std::min(to, last), std::max(to, last));
+    if (in_array) {
+      lua_rawgeti(lua, 1, static_cast<int>(to + step));
+      lua_rawseti(lua, 1, static_cast<int>(to));
+    } else {
+      PushItem(lua, 1, to + step);
+      SetItem(lua, 1, to);
+    }
+  }
+}
+
 int Inserting(lua_State* lua) {
   const int64_t end = CheckLength(lua) + 1;
   const int arguments = lua_gettop(lua);
@@ -142,10 +163,7 @@ int Inserting(lua_State* lua) {
   const int64_t position = arguments == 3 ? OptionalPosition(lua, 2, end) : end;
   const auto moved = static_cast<uint64_t>(std::max<int64_t>(end - position, 0));
   Charge(lua, position < 1 ? 2 * moved : moved / 3);
-  for (int64_t i = end; i > position; --i) {
-    PushItem(lua, 1, i - 1);
-    SetItem(lua, 1, i);
-  }
+  MoveItems(lua, end, end - position, -1);
   SetItem(lua, 1, position);
   return 0;
 }
@@ -155,10 +173,7 @@ int Removing(lua_State* lua) {
   if (position < 1 || position > length) return 0;
   Charge(lua, static_cast<uint64_t>(length - position) / 3);
   PushItem(lua, 1, position);
-  for (int64_t i = position; i < length; ++i) {
-    PushItem(lua, 1, i + 1);
-    SetItem(lua, 1, i);
-  }
+  MoveItems(lua, position, length - position, 1);
   lua_pushnil(lua);
   SetItem(lua, 1, length);
   return 1;

@@ -369,6 +369,11 @@ uint64_t ItemStoreCost(lua_State* lua, int table, int index) {
   return CostOfRawAccess(ValueAt(lua, table), NumberValue(index), /*stores=*/true);
 }
 
+bool AreInArray(lua_State* lua, int table, int64_t first, int64_t last) {
+  const VmValue value = ValueAt(lua, table);
+  return value.type == LUA_TTABLE && first >= 1 && last <= value.table->array_size;
+}
+
 uint64_t GrowthCost(lua_State* lua, int table) {
   const VmValue value = ValueAt(lua, table);
   return value.type == LUA_TTABLE ? CostOfMovingNumbers(*value.table, 2 * NodesOf(*value.table)) : 0;

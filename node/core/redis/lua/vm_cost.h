@@ -26,6 +26,8 @@ uint64_t LookupCost(lua_State* lua, int table, int key);
 uint64_t StoreCost(lua_State* lua, int table, int key);  // Includes rebuilding the table, if it is full.
 uint64_t ItemCost(lua_State* lua, int table, int index);
 uint64_t ItemStoreCost(lua_State* lua, int table, int index);
+// Whether both cost nothing for all these items.
+bool AreInArray(lua_State* lua, int table, int64_t first, int64_t last);
 uint64_t GrowthCost(lua_State* lua, int table);  // Of the numbers whose hashes meet once the table has doubled.
 uint64_t LengthCost(lua_State* lua, int table);
 uint64_t TraversalCost(lua_State* lua, int table);
