@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <span>
 
 #include "node/env/task_group.h"
 
@@ -14,6 +15,12 @@ namespace {
 constexpr size_t kKeysAtFirst = 2, kKeysAtOnce = 128, kValueBytesAtOnce = 4u << 20;
 // Beyond it each connection runs one key at a time, so that together they stay far below requests-in-flight-max.
 constexpr size_t kKeysOfAShard = 512;
+// A short reply can come from a large value. The keys that run together must end well within their timeout.
+constexpr size_t kSlowKeysAtOnce = 16;
+
+size_t WidthWithin(const RedisShard& shard, size_t width) {
+  return std::clamp<size_t>(kKeysOfAShard - std::min(shard.keys_at_once, kKeysOfAShard), 1, width);
+}
 
 }  // namespace
 
@@ -49,7 +56,12 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
   const bool returns_value = redis::MayReturnValue(type, command);
   group.repeats |= type.Has(redis::CommandType::kRepeats) || (returns_value && group.returns_values);
   group.returns_values |= returns_value;
+  if (is_new) group.first = requests_.size();
   group.last = requests_.size();
+  group.changes_value |= type.writes() && !type.Has(redis::CommandType::kOfExpiry);
+  if (type.writes() && !(group.changes_value && type.Has(redis::CommandType::kOfExpiry)))
+    group.last_change = requests_.size();
+  if (returns_value && added.request->keys.size() > 1) group.shared_read = group.count;
   added.parts.push_back({found->second, group.count++});
   group.commands.push_back(std::move(command));
 }
@@ -88,11 +100,70 @@ size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
   for (const std::string& name : reply->unknown) client_->shard->metrics.OnUnsupported(name);
   size_t bytes = 0;
   for (const redis::Reply& one : reply->replies) bytes += one.bytes();
+  group->at_limit = std::ranges::any_of(reply->replies, redis::IsErrorOfALimit);
   group->replies = std::move(reply->replies);
   const Status room = client_->replies.Take(bytes - std::min(bytes, group->reserved_bytes));
   // Replies to writes are always sent, since the client must learn the result.
   if (!room && !group->writes) Take(group, Fail(room.error()));
   return bytes;
+}
+
+std::vector<RedisBatch::Group*> RedisBatch::GroupsInTheirOrder() {
+  std::vector<Group*> left;
+  for (Group& group : groups_) {
+    if (group.replies.empty()) left.push_back(&group);
+  }
+  std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
+  return left;
+}
+
+Async<bool> RedisBatch::TryKey(Group* group) {
+  std::vector<redis::Command> reads{group->shared_read ? group->commands[*group->shared_read]
+                                                       : redis::Command{"exists", ""}};
+  if (group->writes) reads.push_back({std::string(redis::kMarkCommand), ""});
+  // Only the size of the reply comes back.
+  const auto read =
+      co_await client_->keys.Run(group->key, std::move(reads), client_->protocol, /*denied=*/0, /*reply_bytes_max=*/1);
+  Status may = read ? Status() : Fail(read.error());
+  if (read && group->shared_read) {
+    may = client_->replies.Take(read->withheld_bytes);
+    if (may) group->reserved_bytes = read->withheld_bytes;
+  }
+  if (may) co_return true;
+  const Errc code = may.error().code;
+  const bool out_of_reach = code == Errc::kTimeout || code == Errc::kQuorumUnmet || code == Errc::kUnavailable;
+  // A damaged key, for one, can be deleted although it cannot be read.
+  if (!out_of_reach && !group->shared_read) co_return true;
+  // The other codes say that a write may take effect.
+  Take(group, Fail(out_of_reach && group->writes ? Errc::kUnavailable : code, may.error().message));
+  co_return false;
+}
+
+Async<std::optional<redis::Reply>> RedisBatch::TryKeysBeforehand(const WatchedKey* watched, RedisTimeAllowance* time) {
+  const auto found = watched == nullptr ? group_of_.end() : group_of_.find(watched->key);
+  const Group* const first = found == group_of_.end() ? nullptr : &groups_[found->second];
+  size_t last_change = first == nullptr ? 0 : first->last_change;
+  std::vector<Group*> doubtful;
+  for (Group* group : GroupsInTheirOrder()) {
+    const bool overtaken = group != first && group->first < last_change;
+    last_change = std::max(last_change, group->last_change);
+    // A write that needs no read is taken by any node.
+    if ((overtaken && !redis::ReplacesAll(group->commands)) || (group->shared_read && group->writes))
+      doubtful.push_back(group);
+  }
+  for (size_t begin = 0; begin < doubtful.size() && time->Admits(client_->env->clock->Now());) {
+    std::vector<Async<bool>> tries;
+    const size_t count = std::min(WidthWithin(*client_->shard, kSlowKeysAtOnce), doubtful.size() - begin);
+    for (Group* group : std::span(doubtful).subspan(begin, count)) tries.push_back(TryKey(group));
+    client_->shard->keys_at_once += count;
+    co_await AwaitAll(client_->env->scope, std::move(tries));
+    client_->shard->keys_at_once -= count;
+    for (const size_t end = begin + count; begin < end; ++begin) {
+      if (doubtful[begin]->failure) co_return doubtful[begin]->replies.front();
+    }
+    co_await client_->env->scope->Yield();
+  }
+  co_return std::nullopt;
 }
 
 Async<std::optional<redis::Reply>> RedisBatch::RunUnlessChanged(WatchedKey watched) {
@@ -126,8 +197,6 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
 Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   // Large values may follow small ones.
   constexpr size_t kValuesAtOnce = 32;
-  // A short reply can come from a large value. The keys that run together must end well within their timeout.
-  constexpr size_t kSlowKeysAtOnce = 16;
   constexpr Duration kTimeOfARound = std::chrono::seconds(1);
   const Clock& clock = *client_->env->clock;
   const bool values = groups.front()->returns_values;
@@ -136,7 +205,7 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
   for (size_t next = 0; next < groups.size();) {
     std::vector<Async<size_t>> work;
     size_t& of_shard = client_->shard->keys_at_once;
-    width = std::clamp<size_t>(kKeysOfAShard - std::min(of_shard, kKeysOfAShard), 1, width);
+    width = WidthWithin(*client_->shard, width);
     // A key that is named twice returns its value twice.
     for (size_t commands = 0; next < groups.size() && commands < width; ++next) {
       Group* group = groups[next];
@@ -173,6 +242,12 @@ redis::Reply RedisBatch::ReplyTo(const Added& added) {
   std::vector<redis::Reply> replies;
   replies.reserve(added.parts.size());
   for (const Part& part : added.parts) replies.push_back(std::move(groups_[part.group].replies[part.at]));
+  // The first error is the reply, and should name the cause.
+  if (replies.front() == redis::NotRun()) {
+    const auto cause =
+        std::ranges::find_if(replies, [](const redis::Reply& one) { return one.is_error() && one != redis::NotRun(); });
+    if (cause != replies.end()) replies.front() = *cause;
+  }
   const auto failed = static_cast<size_t>(std::ranges::count_if(replies, &redis::Reply::is_error));
   const bool in_part = type.writes() && failed > 0 && replies.size() > 1 &&
                        std::ranges::count(replies, replies.front()) != std::ssize(replies);
@@ -181,12 +256,9 @@ redis::Reply RedisBatch::ReplyTo(const Added& added) {
 }
 
 Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
-  std::vector<Group*> left;
-  for (Group& group : groups_) {
-    if (group.replies.empty()) left.push_back(&group);
-    *failed |= group.failure.has_value();
-  }
-  std::ranges::sort(left, {}, [](const Group* group) { return std::pair(group->last, group); });
+  const auto stops_writes = [](const Group& group) { return group.failure || group.at_limit; };
+  *failed |= std::ranges::any_of(groups_, stops_writes);
+  const std::vector<Group*> left = GroupsInTheirOrder();
   for (auto begin = left.begin(); begin != left.end();) {
     const auto end = std::ranges::upper_bound(begin, left.end(), (*begin)->last, {}, &Group::last);
     const bool in_time = time->Admits(client_->env->clock->Now());
@@ -195,16 +267,19 @@ Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
       if (in_time && !(*failed && group->writes)) {
         admitted.push_back(group);
       } else {
-        group->replies.assign(group->count, in_time ? NotRun() : RedisTimeAllowance::Refusal());
+        group->replies.assign(group->count, in_time ? redis::NotRun() : RedisTimeAllowance::Refusal());
+        group->failure = Errc::kUnavailable;
       }
     }
     if (!admitted.empty()) co_await RunAtOnce(std::move(admitted));
-    for (; begin != end; ++begin) *failed |= (*begin)->failure.has_value();
+    for (; begin != end; ++begin) *failed |= stops_writes(**begin);
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();
   }
   for (const Added& added : requests_) {
     added.request->reply = ReplyTo(added);
+    added.request->failed =
+        std::ranges::all_of(added.parts, [this](Part part) { return groups_[part.group].failure.has_value(); });
     added.request->step_too_large = groups_[added.parts.front().group].failure == Errc::kTooLarge;
   }
 }

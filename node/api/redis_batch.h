@@ -20,6 +20,13 @@ class RedisBatch {
   // The request has keys, and outlives this. It loses its words, and gets its reply from Run.
   void Add(RedisRequest* request);
 
+  bool has_several_keys() const { return groups_.size() > 1; }
+  // A step can remove a value before an earlier command has used it: the DEL of a value's old place may run before the
+  // write of the new one, and a key of MGET is deleted before the other keys are read. This reads the keys of such
+  // commands before anything runs, and takes the room for their replies. A key that is out of reach or has no room has
+  // failed, and this is its reply. `watched` may be nullptr, and outlives the call.
+  Async<std::optional<redis::Reply>> TryKeysBeforehand(const WatchedKey* watched, RedisTimeAllowance* time);
+
   // Runs the commands of the watched key, unless it has changed. Then, and after an error, nothing may run any more,
   // and this is the reply to the transaction.
   Async<std::optional<redis::Reply>> RunUnlessChanged(WatchedKey watched);
@@ -27,10 +34,6 @@ class RedisBatch {
   // Runs all others, as far as `time` admits them. `*failed`: a step of the transaction has failed in a way in which
   // none fails in Redis. No later step writes then, since it may remove what that step should have copied or returned.
   Async<> Run(RedisTimeAllowance* time, bool* failed);
-  // The reply of those. It is short, since each remaining command gets it.
-  static redis::Reply NotRun() {
-    return redis::Reply::Error("ERR not run: another command of the transaction has failed");
-  }
 
  private:
   // The commands of one key.
@@ -38,12 +41,16 @@ class RedisBatch {
     RedisKeyspace::Key key;
     std::vector<redis::Command> commands = {};  // They are moved out when they run.
     size_t count = 0;
-    size_t last = 0;  // The number of the last request that has a command here.
+    // Numbers of the requests that have a command here. `last_change`: of the value, or else of the expiry.
+    size_t first = 0, last = 0, last_change = 0;
+    bool changes_value = false;
+    std::optional<size_t> shared_read = std::nullopt;  // The place of a part of MGET or its like.
     std::vector<redis::Reply> replies = {};
     size_t reserved_bytes = 0;  // Of the budget, for the replies, before the commands have run.
     bool writes = false, returns_values = false, has_script = false;
-    std::optional<Errc> failure = std::nullopt;
-    bool repeats = false;  // The replies can be many times as long as the key's value.
+    std::optional<Errc> failure = std::nullopt;  // Of the whole step.
+    bool at_limit = false;                       // A command has passed a limit.
+    bool repeats = false;                        // The replies can be many times as long as the key's value.
   };
   // Where the reply for one key of a request is.
   struct Part {
@@ -54,6 +61,10 @@ class RedisBatch {
     std::vector<Part> parts = {};
   };
 
+  // Those that have not run.
+  std::vector<Group*> GroupsInTheirOrder();
+  // False: the group has failed.
+  Async<bool> TryKey(Group* group);
   void AddPart(std::string key, redis::Command command);
   Async<Result<CommandsReply>> Send(Group* group);
   Async<Result<CommandsReply>> SendWithRoomForReplies(Group* group, redis::Rights denied);

@@ -252,6 +252,10 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
     for (auto at = next; at != barrier; ++at) {
       if (RunsOnKeys(*at)) batch.Add(&*at);
     }
+    if (batch.has_several_keys() && !*failed) {
+      auto refusal = co_await batch.TryKeysBeforehand(watched ? &*watched : nullptr, time);
+      if (refusal && watched) co_return refusal;
+    }
     if (watched) {
       auto refusal = co_await batch.RunUnlessChanged(*std::exchange(watched, std::nullopt));
       if (refusal) co_return refusal;
@@ -259,10 +263,9 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
     co_await batch.Run(time, failed);
     for (const auto end = barrier == requests.end() ? barrier : barrier + 1; next != end; ++next) {
       if (!next->reply && !time->Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
-      if (*failed && next == barrier && MayWrite(*next)) next->reply = RedisBatch::NotRun();
-      if (next->reply) continue;
-      co_await RunAlone(client, &*next);
-      *failed |= next == barrier && HasFailed(*next->reply);
+      if (*failed && next == barrier && MayWrite(*next)) next->reply = redis::NotRun();
+      if (!next->reply) co_await RunAlone(client, &*next);
+      if (next == barrier && HasFailed(*next->reply)) *failed = next->failed = true;
     }
   } while (next != requests.end());
   co_return std::nullopt;
@@ -326,8 +329,11 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     Status taken;
     if (holds) taken = co_await client->holds.Take(std::move(part.keys));
     if (!taken && watched) co_return RedisErrorOf(taken.error());
-    if (!taken) std::ranges::find_if(some, MayWrite)->reply = RedisErrorOf(taken.error());
-    failed |= !taken;
+    if (!taken) {
+      RedisRequest& first = *std::ranges::find_if(some, MayWrite);
+      first.reply = RedisErrorOf(taken.error());
+      failed = first.failed = true;
+    }
     auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
     if (holds) co_await client->holds.Release();
     if (refusal) co_return refusal;

@@ -86,6 +86,7 @@ json::object ToObject(const ExportBegin& begin) {
     } else {
       one["datatype"] = type.datatype;
     }
+    if (type.synced) one["synced"] = true;
     types.push_back(std::move(one));
   }
   return {{"format", kExportFormat}, {"version", kExportVersion}, {"types", std::move(types)}};
@@ -240,8 +241,8 @@ Result<ExportLine> BeginFrom(const json::object& object) {
   ExportBegin begin;
   Members members(object);
   members.ForEach("types", [&](Members& one) {
-    begin.types.push_back(
-        {one.Text("name"), one.Text("datatype", /*required=*/false), one.Has("last_write_wins"), one.Number("n_val")});
+    begin.types.push_back({one.Text("name"), one.Text("datatype", /*required=*/false), one.Has("last_write_wins"),
+                           one.Number("n_val"), one.Has("synced")});
   });
   if (members.missing().empty()) return begin;
   return Fail(Errc::kInvalidArgument, fmt::format("\"{}\" is missing or malformed", members.missing()));

@@ -18,7 +18,8 @@ struct StoredType {
   std::string name;
   std::string datatype;  // "counter", "set" or "gset"; empty: objects.
   bool last_write_wins = false;
-  int64_t n_val = 0;  // 0: not known.
+  int64_t n_val = 0;    // 0: not known.
+  bool synced = false;  // Its writes are known to wait for the disk.
 };
 
 // The first line.

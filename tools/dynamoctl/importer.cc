@@ -24,8 +24,8 @@ std::string CommandFor(const StoredType& type) {
   if (!type.datatype.empty()) command += " --datatype " + type.datatype;
   if (type.datatype.empty() && type.last_write_wins) command += " --policy lww";
   if (type.n_val != 0 && type.n_val != kUsualCopies) command += fmt::format(" --n {}", type.n_val);
-  // A source does not tell the durability. That of this type cannot be corrected by another type.
-  if (type.name == redis::kBucketType) command += " --durability interval";
+  // The durability of this type cannot be corrected by another type.
+  if (type.name == redis::kBucketType) command += type.synced ? " --durability sync" : " --durability interval";
   return command;
 }
 

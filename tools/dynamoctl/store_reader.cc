@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <set>
@@ -63,23 +62,8 @@ Result<NameList> SelectedBuckets(ObjectClient& client, const std::string& type, 
   return buckets;
 }
 
-// Whether a new type for Redis, with the durability interval, has these properties.
-bool AreUsual(const json::object& properties) {
-  const json::object usual{{"allow_mult", true},
-                           {"r", "quorum"},
-                           {"w", "quorum"},
-                           {"dw", 0},
-                           {"rw", "quorum"},
-                           {"pr", 0},
-                           {"pw", 0},
-                           {"node_confirms", 0},
-                           {"basic_quorum", false},
-                           {"notfound_ok", true}};
-  return std::ranges::all_of(properties, [&](const auto& one) { return usual.at(one.key()) == one.value(); });
-}
-
-// The databases of Redis that no listing shows, and whose properties are unusual or not those of their type. A database
-// for locks is often empty. Those that the user may not read are left out.
+// The databases of Redis that no listing shows, and whose properties are not those of their type. A database for locks
+// is often empty. Those that the user may not read are left out.
 Result<std::vector<StoredBucket>> EmptyDatabases(ObjectClient& client, Retries& retries, NameList& listed) {
   std::set<std::string> with_keys;
   const Status noted = listed.ForEach([&](const std::string& bucket) {
@@ -96,8 +80,7 @@ Result<std::vector<StoredBucket>> EmptyDatabases(ObjectClient& client, Retries& 
     if (with_keys.contains(redis::BucketOf(database))) continue;
     Result<StoredBucket> empty = read(redis::BucketOf(database));
     if (!empty && IsTransient(empty.error().code)) return Fail(empty.error());
-    if (empty && (empty->properties != of_type->properties || !AreUsual(empty->properties)))
-      databases.push_back(*std::move(empty));
+    if (empty && empty->properties != of_type->properties) databases.push_back(*std::move(empty));
   }
   return databases;
 }
@@ -116,6 +99,7 @@ Result<StoredType> ReadType(ObjectClient& client, const std::string& name) {
   };
   type.last_write_wins = member("last_write_wins") == true;
   if (const json::value n_val = member("n_val"); n_val.is_int64()) type.n_val = n_val.get_int64();
+  type.synced = !member("dw").is_null() && member("dw") != 0;
   const json::value datatype = member("datatype");
   if (!datatype.is_string()) return type;
   type.datatype = std::string_view(datatype.get_string());

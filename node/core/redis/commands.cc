@@ -192,7 +192,13 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   std::vector<Reply> replies;
   replies.reserve(commands.size());
   const size_t string_bytes = key->value().size();
+  // Only in a transaction does a script share its step.
+  bool script_was_ended = false;
   for (const Command& command : commands) {
+    if (script_was_ended && !IsRead(command)) {
+      replies.push_back(NotRun());
+      continue;
+    }
     if (step.work > kStepWorkMax) {
       return Fail(Errc::kTooLarge,
                   fmt::format("the commands of one key take more than {} units of work together, and have changed "
@@ -204,6 +210,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));
+    script_was_ended |= step.in_script && IsErrorOfALimit(replies.back());
     // A string that is too long already can still be renewed, shortened and deleted.
     const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
     Status fits = CheckMemory(std::max(step.memory_bytes, grown), terms.memory_bytes_max);
@@ -291,6 +298,15 @@ Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSumma
 bool IsRead(const Command& command) {
   const CommandType* type = KeyCommandOf(command);
   return type != nullptr && !type->writes();
+}
+
+Reply NotRun() { return Reply::Error("ERR not run: another command of the transaction has failed"); }
+
+bool IsErrorOfALimit(const Reply& reply) {
+  constexpr std::string_view kParts[] = {"object-bytes-max", "the script runs for too long", "the limit of a script is",
+                                         "the pattern exceeds the limit", "is nested too deeply: the limit"};
+  const auto has = [&reply](std::string_view part) { return reply.view().text.find(part) != std::string_view::npos; };
+  return reply.is_error() && std::ranges::any_of(kParts, has);
 }
 
 std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands) {

@@ -94,6 +94,7 @@ struct CommandType {
     kRepeats = 1 << 7,        // Its reply can have one field many times.
     kRunsScript = 1 << 8,     // The replies of the commands that it calls go to a script.
     kPrecedesWrite = 1 << 9,  // What its step reads is written elsewhere, so the step needs the quorum of a write.
+    kOfExpiry = 1 << 10,      // It writes only the expiry.
   };
 
   std::string_view name;  // In lower case.
@@ -192,6 +193,10 @@ size_t BytesOfPadding(const std::vector<Command>& commands, size_t value_bytes_m
 uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
+// Whether the reply of a command or script names a limit that Redis does not have.
+bool IsErrorOfALimit(const Reply& reply);
+// For the writes of a transaction that follow a failure. It is short, since each remaining command gets it.
+Reply NotRun();
 bool PrecedesWrite(const Command& command);
 // If few bytes can make these commands take long on a small key: the text of their script, or the name of a command
 // that repeats fields, matches a pattern, or is one of several that return the value.

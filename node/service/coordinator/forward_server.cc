@@ -84,9 +84,21 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
                                       [this, id](SharedBytes answer) { requests_.Finish(id, std::move(answer)); }));
 }
 
+bool ForwardServer::HasRoomFor(size_t bytes) const {
+  // Their number bounds the memory of these.
+  constexpr size_t kSmallBytes = 4u << 10;
+  // A write that waits takes twice its bytes.
+  const size_t bytes_max = shard_->config->step_memory_bytes_max / 4;
+  // One write of any size has room beside short ones.
+  return bytes <= kSmallBytes || bytes_in_progress_ <= bytes_max / 64 || bytes_in_progress_ + bytes <= bytes_max;
+}
+
 Async<> ForwardServer::Coordinate(KeyPtr key, peer::Request request, Origin origin, Responder respond) {
+  const size_t bytes = request.ByteSizeLong();
   const auto run = [&](auto decoded, auto method) {
-    return Run(std::move(decoded), method, std::move(key), origin, std::move(respond));
+    if (!HasRoomFor(bytes))
+      decoded = Fail(Errc::kOverloaded, "overload: too many large writes wait at the key's owner");
+    return Run(std::move(decoded), method, std::move(key), origin, bytes, std::move(respond));
   };
   switch (request.kind_case()) {
     case peer::Request::kForwardGet: return run(DecodeForward(request.forward_get()), &Coordinator::Get);
@@ -100,9 +112,11 @@ Async<> ForwardServer::Coordinate(KeyPtr key, peer::Request request, Origin orig
 
 template <class Request, class Reply>
 Async<> ForwardServer::Run(Result<Request> request, Async<Reply> (Coordinator::*method)(KeyPtr, Request, Origin),
-                           KeyPtr key, Origin origin, Responder respond) {
+                           KeyPtr key, Origin origin, size_t bytes, Responder respond) {
   if (!request) co_return respond(EncodeFailure(request.error()));
+  bytes_in_progress_ += bytes;
   const Reply reply = co_await (coordinator_->*method)(std::move(key), std::move(*request), origin);
+  bytes_in_progress_ -= bytes;
   respond(EncodeForwardReply(reply));
 }
 

@@ -28,11 +28,14 @@ class ForwardServer {
   Async<> Coordinate(KeyPtr key, peer::Request request, Origin origin, Responder respond);
   template <class Request, class Reply>
   Async<> Run(Result<Request> request, Async<Reply> (Coordinator::*method)(KeyPtr, Request, Origin), KeyPtr key,
-              Origin origin, Responder respond);
+              Origin origin, size_t bytes, Responder respond);
+  // Each sender bounds only its own requests, and all of them may have the same key.
+  bool HasRoomFor(size_t bytes) const;
 
   ShardContext* shard_;
   Coordinator* coordinator_;
   ForwardedRequests requests_, rejected_;
+  size_t bytes_in_progress_ = 0;
 };
 
 }  // namespace dynamo

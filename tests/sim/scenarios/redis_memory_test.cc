@@ -131,5 +131,25 @@ TEST_P(KeyAboveTheLimitOfAStep, IsNotReadAsAnObjectByAReadWithALimit) {
 // At the first owner, another owner, and a node without a copy.
 INSTANTIATE_TEST_SUITE_P(RedisMemory, KeyAboveTheLimitOfAStep, testing::Values(0, 1, 4));
 
+TEST(RedisMemory, AnOwnerBoundsTheBytesOfForwardedWritesAndTakesShortOnes) {
+  SimClusterConfig config = FiveNodes(kNoBug);
+  config.service.step_memory_bytes_max = 1'000'000;
+  RedisCluster cluster(config);
+  const auto walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  const auto accepted = [&](size_t writes, size_t bytes) {
+    std::vector<Answer<Result<CommandsReply>>> answers;
+    answers.reserve(writes);
+    for (size_t i = 0; i < writes; ++i)
+      answers.push_back(cluster.Begin(cluster.Send(walk[1 + i % 4], kKeyName, {{"getset", "", Bytes(bytes, 'x')}})));
+    EXPECT_TRUE(
+        cluster.RunUntil([&] { return std::ranges::all_of(answers, [](const auto& a) { return a->has_value(); }); }));
+    return std::ranges::count_if(
+        answers, [](const auto& a) { return a->value() || a->value().error().code != Errc::kOverloaded; });
+  };
+  EXPECT_LT(accepted(40, 60'000), 20);
+  EXPECT_EQ(accepted(4, 60'000), 4);
+  EXPECT_EQ(accepted(200, 3000), 200);
+}
+
 }  // namespace
 }  // namespace dynamo::sim

@@ -34,7 +34,8 @@ TEST_F(RedisSessionTest, ATransactionHasOneStepForEachKeyInTheOrderOfTheirLastCo
       Ask("MULTI\r\nGET lock\r\nINCR data\r\nPING\r\nEVAL \"return redis.call('incr', KEYS[1])\" 1 data\r\nDEL lock\r\n"
           "SELECT 1\r\nGET data\r\nEXEC\r\n");
   EXPECT_THAT(replies, EndsWith("*7\r\n$-1\r\n:1\r\n+PONG\r\n:2\r\n:0\r\n+OK\r\n$-1\r\n"));
-  EXPECT_THAT(redis_.steps, ElementsAre("data:2", "lock:2", "data:1"));
+  // The first step only tries whether the key can be read.
+  EXPECT_THAT(redis_.steps, ElementsAre("lock:2", "data:2", "lock:2", "data:1"));
 }
 
 TEST_F(RedisSessionTest, WatchGuardsScriptsAndWhatFollowsACommandWithoutAKey) {
@@ -189,6 +190,70 @@ TEST_F(RedisSessionTest, ATransactionWritesNothingAfterAStepThatHasFailed) {
   }
 }
 
+TEST_F(RedisSessionTest, AMoveWhoseDeletionRunsFirstDeletesNothingWhileItsTargetIsDown) {
+  Ask("SET old v\r\n");
+  redis_.before_step = [](const std::string& key) {
+    return key == "new" ? Fail(Errc::kQuorumUnmet, "down") : Status();
+  };
+  for (const char* move :
+       {"MULTI\r\nHSET new f v\r\nDEL old\r\nEXPIRE new 9", "WATCH old\r\nMULTI\r\nHSET new f v\r\nDEL old",
+        "MULTI\r\nHSET new f v\r\nEXPIRE old 0\r\nHLEN new"}) {
+    EXPECT_THAT(Ask(std::string(move) + "\r\nEXEC\r\n"), testing::EndsWith("+QUEUED\r\n-CLUSTERDOWN down\r\n")) << move;
+    EXPECT_EQ(Ask("EXISTS old\r\n"), ":1\r\n") << move;
+  }
+}
+
+TEST_F(RedisSessionTest, NoKeyIsDeletedWhoseValueAFailedReadOfSeveralKeysWouldDrop) {
+  std::string keys;
+  for (int i = 0; i < 6; ++i) {
+    keys += fmt::format(" k{}", i);
+    Ask(SetOf(fmt::format("k{}", i), 1'000'000));
+  }
+  EXPECT_THAT(Ask("MULTI\r\nMGET" + keys + "\r\nDEL" + keys + "\r\nEXEC\r\n"), HasSubstr("the reply would exceed"));
+  redis_.before_step = [](const std::string& key) { return key == "down" ? Fail(Errc::kQuorumUnmet, "") : Status(); };
+  Ask("MULTI\r\nMGET k0 down\r\nDEL k0\r\nSET down 0\r\nEXEC\r\n");
+  EXPECT_EQ(Ask("EXISTS" + keys + "\r\n"), ":6\r\n");
+  // The room that is taken beforehand is not taken again.
+  EXPECT_THAT(Ask("MULTI\r\nMGET k0 k1 k2\r\nDEL k0 k1 k2\r\nEXEC\r\n"), testing::EndsWith("x\r\n:3\r\n"));
+}
+
+TEST_F(RedisSessionTest, AKeyIsNotDeletedAfterItsScriptHasPassedALimit) {
+  Ask("SET k v\r\n");
+  EXPECT_THAT(Ask("MULTI\r\nEVAL \"while 1 do end\" 1 k\r\nDEL k\r\nGET k\r\nEXEC\r\n"),
+              testing::EndsWith("has failed\r\n$1\r\nv\r\n"));
+}
+
+TEST_F(RedisSessionTest, KeysThatOnlyGetTheirExpiryLaterAreNotReadBeforehand) {
+  Ask("MULTI\r\nHSET a f v\r\nSADD b m\r\nEXPIRE a 9\r\nEXPIRE b 9\r\nEXEC\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:2"));
+}
+
+TEST_F(RedisSessionTest, ATransactionOfWhichAllHasFailedGetsOneError) {
+  redis_.before_step = [](const std::string& key) {
+    return Fail(key == "slow" ? Errc::kTimeout : Errc::kUnavailable, key);
+  };
+  const auto exec = [&](const std::string& commands) {
+    const std::string replies = Ask("MULTI\r\n" + commands + "\r\nEXEC\r\n");
+    return replies.substr(replies.rfind("+QUEUED\r\n") + 9);
+  };
+  EXPECT_EQ(exec("INCR a\r\nPTTL a"), "-CLUSTERDOWN a\r\n");
+  EXPECT_EQ(exec("RENAME a b\r\nSET a 0\r\nCOPY c d"), "-CLUSTERDOWN a\r\n");
+  EXPECT_THAT(exec("EXPIRE a 9\r\nMSET a 1 slow 2"), StartsWith("-ERR"));
+  EXPECT_THAT(exec("INCR a\r\nPING"), StartsWith("*2"));
+}
+
+TEST_F(RedisSessionTest, ATransactionWritesNoOtherKeyAfterACommandHasPassedALimit) {
+  const std::string half(600'000, 'x');
+  Ask("SET old v\r\n" + SetOf("text", half.size()));
+  const std::string fill = fmt::format("*4\r\n$4\r\nHSET\r\n$4\r\nhash\r\n$1\r\n?\r\n${}\r\n{}\r\n", half.size(), half);
+  Ask(fill);
+  for (const std::string& first :
+       {std::string(fill).replace(fill.find('?'), 1, "f"), std::string("SETRANGE text 2000000 x\r\n"),
+        std::string("EVAL \"while 1 do end\" 1 k\r\n"), std::string("EVAL \"return ('x'):rep(2^24)\" 1 k\r\n")}) {
+    EXPECT_THAT(Ask("MULTI\r\n" + first + "DEL old\r\nEXEC\r\n"), HasSubstr("-ERR not run")) << first.substr(0, 30);
+  }
+}
+
 TEST_F(RedisSessionTest, ATransactionGoesOnAfterTheErrorsOfRedis) {
   Ask("SET text v\r\n");
   for (const char* first : {"RENAME none a", "COPY a a", "COPY a b DB 99", "COPY a b DB x", "COPY a b c", "SCAN x",
@@ -228,7 +293,7 @@ TEST_F(RedisSessionTest, ATransactionHoldsTheKeysThatItWritesAroundARenameOrCopy
 TEST_F(RedisSessionTest, TheStepOfTheWatchedKeyIsTheFirstAfterTheHolds) {
   Ask("SET a 1\r\nWATCH w\r\n");
   redis_.steps.clear();
-  Ask("MULTI\r\nSET x 1\r\nINCR a\r\nSET w 1\r\nRENAME a b\r\nEXEC\r\n");
+  Ask("MULTI\r\nSET x 1\r\nSET a 2\r\nSET w 1\r\nRENAME a b\r\nEXEC\r\n");
   redis_.steps.resize(5);
   EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "b:hold", "w:hold", "x:hold", "w:3"));
 }

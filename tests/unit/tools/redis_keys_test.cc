@@ -281,10 +281,12 @@ TEST_F(RedisKeysTest, ExportsThePropertiesOfAnEmptyDatabaseIfItHasItsOwn) {
   EXPECT_THAT(file, HasSubstr(R"("allow_mult":false)"));
 }
 
-TEST_F(RedisKeysTest, ExportsThePropertiesThatEmptyDatabasesHaveFromAnUnusualType) {
-  store_.objects.clear();
+TEST_F(RedisKeysTest, AdvisesTheDurabilityOfTheSourceAndLeavesUnusedDatabasesAlone) {
   store_.synced = true;
-  EXPECT_EQ(std::ranges::count(Run({"export", "-", "--type", "redis"}).out, '\n'), 2 + redis::kDatabases);
+  const std::string file = Run({"export", "-", "--type", "redis"}).out;
+  EXPECT_LT(std::ranges::count(file, '\n'), redis::kDatabases);
+  store_.status["/types/redis/props"] = 404;
+  EXPECT_THAT(Run({"import", "-"}, file).err, HasSubstr("--durability sync"));
 }
 
 TEST_F(RedisKeysTest, SaysThatACopySelectsNothing) {
