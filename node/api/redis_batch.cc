@@ -58,10 +58,8 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
   group.returns_values |= returns_value;
   if (is_new) group.first = requests_.size();
   group.last = requests_.size();
-  group.changes_value |= type.writes() && !type.Has(redis::CommandType::kOfExpiry);
-  if (type.writes() && !(group.changes_value && type.Has(redis::CommandType::kOfExpiry)))
-    group.last_change = requests_.size();
-  if (returns_value && added.request->keys.size() > 1) group.shared_read = group.count;
+  if (type.writes()) group.last_write = requests_.size();
+  if (returns_value && !group.writes && added.request->keys.size() > 1) group.shared_read = group.count;
   added.parts.push_back({found->second, group.count++});
   group.commands.push_back(std::move(command));
 }
@@ -120,10 +118,11 @@ std::vector<RedisBatch::Group*> RedisBatch::GroupsInTheirOrder() {
 Async<bool> RedisBatch::TryKey(Group* group) {
   std::vector<redis::Command> reads{group->shared_read ? group->commands[*group->shared_read]
                                                        : redis::Command{"exists", ""}};
-  if (group->writes) reads.push_back({std::string(redis::kMarkCommand), ""});
+  // With no token this changes nothing, but takes the way of a write and needs its quorums.
+  if (group->writes) reads.push_back({std::string(redis::kReleaseCommand), "", ""});
   // Only the size of the reply comes back.
   const auto read =
-      co_await client_->keys.Run(group->key, std::move(reads), client_->protocol, /*denied=*/0, /*reply_bytes_max=*/1);
+      co_await client_->holds.Run(group->key, std::move(reads), client_->protocol, /*denied=*/0, /*reply_bytes_max=*/1);
   Status may = read ? Status() : Fail(read.error());
   if (read && group->shared_read) {
     may = client_->replies.Take(read->withheld_bytes);
@@ -132,8 +131,8 @@ Async<bool> RedisBatch::TryKey(Group* group) {
   if (may) co_return true;
   const Errc code = may.error().code;
   const bool out_of_reach = code == Errc::kTimeout || code == Errc::kQuorumUnmet || code == Errc::kUnavailable;
-  // A damaged key, for one, can be deleted although it cannot be read.
-  if (!out_of_reach && !group->shared_read) co_return true;
+  // A damaged key can be deleted although it cannot be read, and so can one on a full disk.
+  if (code == Errc::kReadOnly || (!out_of_reach && !group->shared_read)) co_return true;
   // The other codes say that a write may take effect.
   Take(group, Fail(out_of_reach && group->writes ? Errc::kUnavailable : code, may.error().message));
   co_return false;
@@ -142,14 +141,21 @@ Async<bool> RedisBatch::TryKey(Group* group) {
 Async<std::optional<redis::Reply>> RedisBatch::TryKeysBeforehand(const WatchedKey* watched, RedisTimeAllowance* time) {
   const auto found = watched == nullptr ? group_of_.end() : group_of_.find(watched->key);
   const Group* const first = found == group_of_.end() ? nullptr : &groups_[found->second];
-  size_t last_change = first == nullptr ? 0 : first->last_change;
+  // Of the steps that begin no later than the current one.
+  size_t last_write = first == nullptr ? 0 : first->last_write;
+  const std::vector<Group*> order = GroupsInTheirOrder();
   std::vector<Group*> doubtful;
-  for (Group* group : GroupsInTheirOrder()) {
-    const bool overtaken = group != first && group->first < last_change;
-    last_change = std::max(last_change, group->last_change);
-    // A write that needs no read is taken by any node.
-    if ((overtaken && !redis::ReplacesAll(group->commands)) || (group->shared_read && group->writes))
-      doubtful.push_back(group);
+  for (auto begin = order.begin(); begin != order.end();) {
+    const auto end = std::ranges::upper_bound(begin, order.end(), (*begin)->last, {}, &Group::last);
+    size_t with_these = last_write;
+    for (const Group* group : std::ranges::subrange(begin, end)) with_these = std::max(with_these, group->last_write);
+    if (end - begin > 1) last_write = with_these;
+    for (; begin != end; ++begin) {
+      Group* group = *begin;
+      if ((group != first && group->first < last_write) || (group->shared_read && group->writes))
+        doubtful.push_back(group);
+    }
+    last_write = with_these;
   }
   for (size_t begin = 0; begin < doubtful.size() && time->Admits(client_->env->clock->Now());) {
     std::vector<Async<bool>> tries;
@@ -249,8 +255,10 @@ redis::Reply RedisBatch::ReplyTo(const Added& added) {
     if (cause != replies.end()) replies.front() = *cause;
   }
   const auto failed = static_cast<size_t>(std::ranges::count_if(replies, &redis::Reply::is_error));
-  const bool in_part = type.writes() && failed > 0 && replies.size() > 1 &&
-                       std::ranges::count(replies, replies.front()) != std::ssize(replies);
+  const bool in_part =
+      type.writes() && failed > 0 && replies.size() > 1 && std::ranges::any_of(replies, [&](const redis::Reply& one) {
+        return one != replies.front() && one != redis::NotRun();
+      });
   redis::Reply reply = redis::Combine(type, std::move(replies));
   return in_part ? AfterPartialEffect(reply, "some of the keys may have changed") : std::move(reply);
 }
@@ -268,7 +276,6 @@ Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
         admitted.push_back(group);
       } else {
         group->replies.assign(group->count, in_time ? redis::NotRun() : RedisTimeAllowance::Refusal());
-        group->failure = Errc::kUnavailable;
       }
     }
     if (!admitted.empty()) co_await RunAtOnce(std::move(admitted));
@@ -278,8 +285,6 @@ Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
   }
   for (const Added& added : requests_) {
     added.request->reply = ReplyTo(added);
-    added.request->failed =
-        std::ranges::all_of(added.parts, [this](Part part) { return groups_[part.group].failure.has_value(); });
     added.request->step_too_large = groups_[added.parts.front().group].failure == Errc::kTooLarge;
   }
 }

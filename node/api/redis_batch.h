@@ -22,7 +22,7 @@ class RedisBatch {
 
   bool has_several_keys() const { return groups_.size() > 1; }
   // A step can remove a value before an earlier command has used it: the DEL of a value's old place may run before the
-  // write of the new one, and a key of MGET is deleted before the other keys are read. This reads the keys of such
+  // write of the new one, and a key of MGET is deleted before the other keys are read. This tries the keys of such
   // commands before anything runs, and takes the room for their replies. A key that is out of reach or has no room has
   // failed, and this is its reply. `watched` may be nullptr, and outlives the call.
   Async<std::optional<redis::Reply>> TryKeysBeforehand(const WatchedKey* watched, RedisTimeAllowance* time);
@@ -41,10 +41,8 @@ class RedisBatch {
     RedisKeyspace::Key key;
     std::vector<redis::Command> commands = {};  // They are moved out when they run.
     size_t count = 0;
-    // Numbers of the requests that have a command here. `last_change`: of the value, or else of the expiry.
-    size_t first = 0, last = 0, last_change = 0;
-    bool changes_value = false;
-    std::optional<size_t> shared_read = std::nullopt;  // The place of a part of MGET or its like.
+    size_t first = 0, last = 0, last_write = 0;        // Numbers of the requests that have a command here.
+    std::optional<size_t> shared_read = std::nullopt;  // The place of a part of MGET or its like, before any write.
     std::vector<redis::Reply> replies = {};
     size_t reserved_bytes = 0;  // Of the budget, for the replies, before the commands have run.
     bool writes = false, returns_values = false, has_script = false;

@@ -47,7 +47,6 @@ struct RedisRequest {
   std::vector<size_t> keys = {};  // Indices of words.
   std::optional<redis::Reply> reply = std::nullopt;
   bool fails_alone = false;     // As in Redis, its error comes with EXEC, and does not discard the transaction.
-  bool failed = false;          // Each of its steps has failed in a way in which none fails in Redis, or has not run.
   bool step_too_large = false;  // The step of its first key has passed a limit, and has changed nothing.
 };
 

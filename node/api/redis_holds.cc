@@ -15,7 +15,8 @@ Async<Status> RedisHolds::Take(Keys keys) {
   token_ = std::to_string(env_->random->rng().Next());
   used_ = false;
   for (const RedisKeyspace::Key& key : keys) {
-    Result<CommandsReply> taken = Fail(Errc::kOverloaded, "other clients have held the keys for too long");
+    Result<CommandsReply> taken =
+        Fail(Errc::kOverloaded, "the keys of RENAME or COPY were not all held within the limit of 10 s");
     if (env_->clock->Now() < deadline) {
       // A step that fails may have begun the hold.
       held_.insert(key);

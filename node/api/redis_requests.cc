@@ -265,7 +265,7 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
       if (!next->reply && !time->Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
       if (*failed && next == barrier && MayWrite(*next)) next->reply = redis::NotRun();
       if (!next->reply) co_await RunAlone(client, &*next);
-      if (next == barrier && HasFailed(*next->reply)) *failed = next->failed = true;
+      *failed |= next == barrier && HasFailed(*next->reply);
     }
   } while (next != requests.end());
   co_return std::nullopt;
@@ -329,11 +329,8 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     Status taken;
     if (holds) taken = co_await client->holds.Take(std::move(part.keys));
     if (!taken && watched) co_return RedisErrorOf(taken.error());
-    if (!taken) {
-      RedisRequest& first = *std::ranges::find_if(some, MayWrite);
-      first.reply = RedisErrorOf(taken.error());
-      failed = first.failed = true;
-    }
+    if (!taken) std::ranges::find_if(some, MayWrite)->reply = RedisErrorOf(taken.error());
+    failed |= !taken;
     auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
     if (holds) co_await client->holds.Release();
     if (refusal) co_return refusal;

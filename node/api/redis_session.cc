@@ -53,18 +53,6 @@ bool NeedsGrantsAfterLogin(const std::vector<RedisRequest>& requests) {
   return false;
 }
 
-// The reply to a transaction of which every command has failed. Libraries such as ioredis take a list for an answer,
-// whatever it has.
-std::optional<redis::Reply> ErrorOfAll(const std::vector<RedisRequest>& requests) {
-  if (requests.empty() || !std::ranges::all_of(requests, &RedisRequest::failed)) return std::nullopt;
-  // After ERR a write may take effect, so no code that denies this may hide it.
-  const auto rank = [](const RedisRequest& request) {
-    const std::string_view text = request.reply->view().text;
-    return text.starts_with("ERR not run") ? 2 : text.starts_with("ERR") ? 0 : 1;
-  };
-  return std::ranges::min_element(requests, {}, rank)->reply;
-}
-
 // Whether the request of a pipeline takes effect together with these. A script, or a command that reads all fields,
 // may take the whole work of a step.
 bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& request) {
@@ -406,13 +394,12 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
   if (auto refusal = co_await RunRedisRequests(&client_, &transaction.requests, std::move(watched))) {
     co_return *std::move(refusal);
   }
-  std::optional<redis::Reply> error = ErrorOfAll(transaction.requests);
   redis::Reply replies = redis::Reply::Array();
   for (RedisRequest& request : transaction.requests) {
     Count(request, began);
     replies.Add(std::exchange(*request.reply, {}));
   }
-  co_return error ? *std::move(error) : std::move(replies);
+  co_return replies;
 }
 
 }  // namespace dynamo

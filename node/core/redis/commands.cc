@@ -193,12 +193,10 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   replies.reserve(commands.size());
   const size_t string_bytes = key->value().size();
   // Only in a transaction does a script share its step.
-  bool script_was_ended = false;
+  std::optional<Error> of_script;
   for (const Command& command : commands) {
-    if (script_was_ended && !IsRead(command)) {
-      replies.push_back(NotRun());
-      continue;
-    }
+    // It may remove what the script should have used, and the other writes take effect only together with it.
+    if (of_script && !IsRead(command)) return Fail(*std::move(of_script));
     if (step.work > kStepWorkMax) {
       return Fail(Errc::kTooLarge,
                   fmt::format("the commands of one key take more than {} units of work together, and have changed "
@@ -210,7 +208,11 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));
-    script_was_ended |= step.in_script && IsErrorOfALimit(replies.back());
+    if (step.in_script && IsErrorOfALimit(replies.back())) {
+      const std::string_view text = replies.back().text();
+      of_script = Error{Errc::kTooLarge, fmt::format("the commands of this key have changed nothing: {}",
+                                                     text.substr(text.find(' ') + 1))};
+    }
     // A string that is too long already can still be renewed, shortened and deleted.
     const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
     Status fits = CheckMemory(std::max(step.memory_bytes, grown), terms.memory_bytes_max);
@@ -303,8 +305,12 @@ bool IsRead(const Command& command) {
 Reply NotRun() { return Reply::Error("ERR not run: another command of the transaction has failed"); }
 
 bool IsErrorOfALimit(const Reply& reply) {
-  constexpr std::string_view kParts[] = {"object-bytes-max", "the script runs for too long", "the limit of a script is",
-                                         "the pattern exceeds the limit", "is nested too deeply: the limit"};
+  constexpr std::string_view kParts[] = {"object-bytes-max",
+                                         "the script runs for too long",
+                                         "the limit of a script is",
+                                         "the pattern exceeds the limit",
+                                         "is nested too deeply: the limit",
+                                         "out of range: the limit is"};
   const auto has = [&reply](std::string_view part) { return reply.view().text.find(part) != std::string_view::npos; };
   return reply.is_error() && std::ranges::any_of(kParts, has);
 }

@@ -94,7 +94,6 @@ struct CommandType {
     kRepeats = 1 << 7,        // Its reply can have one field many times.
     kRunsScript = 1 << 8,     // The replies of the commands that it calls go to a script.
     kPrecedesWrite = 1 << 9,  // What its step reads is written elsewhere, so the step needs the quorum of a write.
-    kOfExpiry = 1 << 10,      // It writes only the expiry.
   };
 
   std::string_view name;  // In lower case.

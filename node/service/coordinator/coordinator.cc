@@ -583,6 +583,10 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
     const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
     if (head && shard.MustRest(request.commands)) {
+      size_t in_memory = 0;
+      for (const auto& [name, field] : some->fields.fields) in_memory += name.size() + field.value.size();
+      if (!held->Grow(in_memory))
+        co_return Fail(Errc::kOverloaded, "overload: too many large fields wait for their turn");
       if (Status turn = co_await shard.AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
     }
     if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);

@@ -158,7 +158,7 @@ Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr
       co_return Fail(Errc::kTimeout, "timeout: the key was busy until the deadline");
     Result<Bytes> head = co_await ReadStored(key);
     if (!head || !redis::IsHead(*head)) co_return std::nullopt;
-    auto fields = co_await ReadNeeded(key, *head, &needed);
+    auto fields = co_await ReadNeeded(key, *head, &needed, deadline);
     if (fields && *fields) co_return SomeFields{std::move(*head), std::move(**fields)};
     if (!fields && IsOfLoad(fields.error())) co_return Fail(std::move(fields.error()));
     if (!fields || locks) co_return std::nullopt;
@@ -166,12 +166,13 @@ Async<Result<std::optional<Replica::SomeFields>>> Replica::ReadSomeFields(KeyPtr
 }
 
 Async<Result<std::optional<redis::SomeFields>>> Replica::ReadNeeded(KeyPtr key, Bytes head,
-                                                                    const redis::FieldsNeeded* needed) {
+                                                                    const redis::FieldsNeeded* needed,
+                                                                    TimePoint deadline) {
   const Result<Object> object = redis::DecodeHead(head);
   if (!object) co_return Fail(object.error());
   const redis::FieldsSummary all = redis::SummaryOf(*object).value_or(redis::FieldsSummary());
-  const Result<ValueRoom::Share> room = co_await field_reads_.Await(
-      RoomToRead(*needed, all, field_reads_.bytes_max()), shard_->Now() + shard_->config->request_timeout_max);
+  const Result<ValueRoom::Share> room =
+      co_await field_reads_.Await(RoomToRead(*needed, all, field_reads_.bytes_max()), deadline);
   if (!room) co_return Fail(room.error());
   auto named = co_await ReadFields(&shard_->env, key, head, needed->names);
   if (!named) co_return Fail(std::move(named.error()));
@@ -781,7 +782,7 @@ Async<Result<Replica::LockedState>> Replica::ReadLocked(KeyPtr key, std::optiona
   state.has_records = redis::IsHead(*stored);
   if (state.has_records && now && HasExpired(*key, *stored, *now)) only.emplace();
   if (state.has_records && only && !ReadsHints(*key)) {
-    auto fields = co_await ReadNeeded(key, *stored, &*only);
+    auto fields = co_await ReadNeeded(key, *stored, &*only, shard_->Now() + shard_->config->request_timeout_max);
     if (!fields) {
       if (!IsOfLoad(fields.error())) ReadFailed(*key, fields.error());
       co_return Fail(std::move(fields.error()));

@@ -270,7 +270,8 @@ class Replica {
   // The same, once `objects` has been read.
   Async<Result<StoredWhole>> WithRecords(KeyPtr key, Result<Bytes> stored);
   // As ReadFields. The caller holds the key's lock, unless it needs only named fields. `needed` outlives the call.
-  Async<Result<std::optional<redis::SomeFields>>> ReadNeeded(KeyPtr key, Bytes head, const redis::FieldsNeeded* needed);
+  Async<Result<std::optional<redis::SomeFields>>> ReadNeeded(KeyPtr key, Bytes head, const redis::FieldsNeeded* needed,
+                                                             TimePoint deadline);
   Async<Result<std::vector<Hint>>> ReadHints(KeyPtr key);
   // The hints that a change of this one concerns. There may be one for each operation on a set: only this one then.
   Async<Result<std::vector<Hint>>> HintsToChange(KeyPtr key, NodeId owner, Hash128 digest, bool adds);

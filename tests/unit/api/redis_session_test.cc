@@ -34,7 +34,7 @@ TEST_F(RedisSessionTest, ATransactionHasOneStepForEachKeyInTheOrderOfTheirLastCo
       Ask("MULTI\r\nGET lock\r\nINCR data\r\nPING\r\nEVAL \"return redis.call('incr', KEYS[1])\" 1 data\r\nDEL lock\r\n"
           "SELECT 1\r\nGET data\r\nEXEC\r\n");
   EXPECT_THAT(replies, EndsWith("*7\r\n$-1\r\n:1\r\n+PONG\r\n:2\r\n:0\r\n+OK\r\n$-1\r\n"));
-  // The first step only tries whether the key can be read.
+  // The first step only tries whether the key can be written.
   EXPECT_THAT(redis_.steps, ElementsAre("lock:2", "data:2", "lock:2", "data:1"));
 }
 
@@ -197,8 +197,10 @@ TEST_F(RedisSessionTest, AMoveWhoseDeletionRunsFirstDeletesNothingWhileItsTarget
   };
   for (const char* move :
        {"MULTI\r\nHSET new f v\r\nDEL old\r\nEXPIRE new 9", "WATCH old\r\nMULTI\r\nHSET new f v\r\nDEL old",
-        "MULTI\r\nHSET new f v\r\nEXPIRE old 0\r\nHLEN new"}) {
-    EXPECT_THAT(Ask(std::string(move) + "\r\nEXEC\r\n"), testing::EndsWith("+QUEUED\r\n-CLUSTERDOWN down\r\n")) << move;
+        "MULTI\r\nHSET new f v\r\nEXPIRE old 0\r\nHLEN new", "WATCH old\r\nMULTI\r\nSET new v\r\nDEL old",
+        "MULTI\r\nHSET new f v\r\nDEL old\r\nEXISTS new old",
+        "MULTI\r\nSET old w\r\nHSET new f v\r\nEXPIRE old 0\r\nEXPIRE new 9"}) {
+    EXPECT_THAT(Ask(std::string(move) + "\r\nEXEC\r\n"), HasSubstr("-CLUSTERDOWN down")) << move;
     EXPECT_EQ(Ask("EXISTS old\r\n"), ":1\r\n") << move;
   }
 }
@@ -213,33 +215,23 @@ TEST_F(RedisSessionTest, NoKeyIsDeletedWhoseValueAFailedReadOfSeveralKeysWouldDr
   redis_.before_step = [](const std::string& key) { return key == "down" ? Fail(Errc::kQuorumUnmet, "") : Status(); };
   Ask("MULTI\r\nMGET k0 down\r\nDEL k0\r\nSET down 0\r\nEXEC\r\n");
   EXPECT_EQ(Ask("EXISTS" + keys + "\r\n"), ":6\r\n");
+  // Values that are replaced first need no room.
+  EXPECT_THAT(Ask("MULTI\r\nSET k5 v\r\nSET k4 v\r\nSET k3 v\r\nMGET" + keys + "\r\nEXEC\r\n"),
+              testing::EndsWith("\r\nv\r\n"));
   // The room that is taken beforehand is not taken again.
   EXPECT_THAT(Ask("MULTI\r\nMGET k0 k1 k2\r\nDEL k0 k1 k2\r\nEXEC\r\n"), testing::EndsWith("x\r\n:3\r\n"));
 }
 
-TEST_F(RedisSessionTest, AKeyIsNotDeletedAfterItsScriptHasPassedALimit) {
-  Ask("SET k v\r\n");
-  EXPECT_THAT(Ask("MULTI\r\nEVAL \"while 1 do end\" 1 k\r\nDEL k\r\nGET k\r\nEXEC\r\n"),
-              testing::EndsWith("has failed\r\n$1\r\nv\r\n"));
+TEST_F(RedisSessionTest, TheWritesOfAKeyDoNothingIfOneFollowsAScriptThatHasPassedALimit) {
+  Ask("SET k 1\r\n");
+  EXPECT_THAT(Ask("MULTI\r\nINCR k\r\nEVAL \"while 1 do end\" 1 k\r\nDEL k\r\nEXEC\r\n"),
+              HasSubstr("have changed nothing: the script runs for too long"));
+  EXPECT_EQ(Ask("GET k\r\n"), "$1\r\n1\r\n");
 }
 
-TEST_F(RedisSessionTest, KeysThatOnlyGetTheirExpiryLaterAreNotReadBeforehand) {
-  Ask("MULTI\r\nHSET a f v\r\nSADD b m\r\nEXPIRE a 9\r\nEXPIRE b 9\r\nEXEC\r\n");
-  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:2"));
-}
-
-TEST_F(RedisSessionTest, ATransactionOfWhichAllHasFailedGetsOneError) {
-  redis_.before_step = [](const std::string& key) {
-    return Fail(key == "slow" ? Errc::kTimeout : Errc::kUnavailable, key);
-  };
-  const auto exec = [&](const std::string& commands) {
-    const std::string replies = Ask("MULTI\r\n" + commands + "\r\nEXEC\r\n");
-    return replies.substr(replies.rfind("+QUEUED\r\n") + 9);
-  };
-  EXPECT_EQ(exec("INCR a\r\nPTTL a"), "-CLUSTERDOWN a\r\n");
-  EXPECT_EQ(exec("RENAME a b\r\nSET a 0\r\nCOPY c d"), "-CLUSTERDOWN a\r\n");
-  EXPECT_THAT(exec("EXPIRE a 9\r\nMSET a 1 slow 2"), StartsWith("-ERR"));
-  EXPECT_THAT(exec("INCR a\r\nPING"), StartsWith("*2"));
+TEST_F(RedisSessionTest, KeysThatRunInTheOrderOfTheirCommandsAreNotTriedBeforehand) {
+  Ask("MULTI\r\nHSET a f v\r\nEXPIRE a 9\r\nSADD b m\r\nEXPIRE b 9\r\nMSET c 1 d 2\r\nMGET e f\r\nEXEC\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:2", "c:1", "d:1", "e:1", "f:1"));
 }
 
 TEST_F(RedisSessionTest, ATransactionWritesNoOtherKeyAfterACommandHasPassedALimit) {
@@ -293,9 +285,9 @@ TEST_F(RedisSessionTest, ATransactionHoldsTheKeysThatItWritesAroundARenameOrCopy
 TEST_F(RedisSessionTest, TheStepOfTheWatchedKeyIsTheFirstAfterTheHolds) {
   Ask("SET a 1\r\nWATCH w\r\n");
   redis_.steps.clear();
-  Ask("MULTI\r\nSET x 1\r\nSET a 2\r\nSET w 1\r\nRENAME a b\r\nEXEC\r\n");
+  Ask("MULTI\r\nSET w 1\r\nSET x 1\r\nSET a 2\r\nGET w\r\nRENAME a b\r\nEXEC\r\n");
   redis_.steps.resize(5);
-  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "b:hold", "w:hold", "x:hold", "w:3"));
+  EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "b:hold", "w:hold", "x:hold", "w:4"));
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {
