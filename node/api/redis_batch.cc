@@ -64,6 +64,21 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
   group.commands.push_back(std::move(command));
 }
 
+bool RedisBatch::IsPlain(const RedisRequest& request) const {
+  if (request.reply || client_->watched) return false;
+  const redis::CommandType& type = *request.type;
+  return type.keys == redis::CommandType::Keys::kFirst && !type.of_session() &&
+         !type.Has(redis::CommandType::kRepeats) && !(type.writes() && redis::MayReturnValue(type, request.words));
+}
+
+Async<> RedisBatch::RunPlain(RedisRequest* request) {
+  Group group{
+      .key = {request->database, std::exchange(request->words[1], {})}, .count = 1, .writes = request->type->writes()};
+  group.commands.push_back(std::move(request->words));
+  Take(&group, co_await client_->keys.Run(std::move(group.key), std::move(group.commands), client_->protocol));
+  request->reply = std::move(group.replies.front());
+}
+
 Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
   const redis::Rights denied = group->has_script ? client_->DeniedIn(group->key.database) : 0;
   if (group->repeats || group->has_script || (group->writes && group->returns_values))
@@ -91,7 +106,8 @@ Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, re
 size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
   if (!reply) {
     group->failure = reply.error().code;
-    group->replies.assign(group->count, (group->writes ? RedisErrorOf : RedisErrorOfRead)(reply.error()));
+    // A new vector, since a string keeps its memory if a short text is assigned to it.
+    group->replies = std::vector(group->count, (group->writes ? RedisErrorOf : RedisErrorOfRead)(reply.error()));
     return 0;
   }
   if (group->writes) client_->OnWrite(reply->copies);

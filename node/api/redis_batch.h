@@ -20,6 +20,10 @@ class RedisBatch {
   // The request has keys, and outlives this. It loses its words, and gets its reply from Run.
   void Add(RedisRequest* request);
 
+  // Whether Add and Run would send just this request, once. Most requests are so, and RunPlain takes less time for one.
+  bool IsPlain(const RedisRequest& request) const;
+  Async<> RunPlain(RedisRequest* request);
+
   bool has_several_keys() const { return groups_.size() > 1; }
   // A step can remove a value before an earlier command has used it: the DEL of a value's old place may run before the
   // write of the new one, and a key of MGET is deleted before the other keys are read. This tries the keys of such

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "node/api/redis_batch.h"
 #include "node/api/redis_commands.h"
 #include "node/api/redis_requests.h"
 #include "node/core/redis/resp_writer.h"
@@ -267,8 +268,12 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
     joined.reserve(requests.size());
     for (const RedisRequest& request : requests) joined.push_back(request.words);
   }
-  // What is refused here is alone in its step, and has its reply.
-  co_await RunRedisRequests(&client_, &requests, std::nullopt);
+  if (RedisBatch alone(&client_); requests.size() == 1 && alone.IsPlain(requests.front())) {
+    co_await alone.RunPlain(&requests.front());
+  } else {
+    // What is refused here is alone in its step, and has its reply.
+    co_await RunRedisRequests(&client_, &requests, std::nullopt);
+  }
   client_.replies.ForgetRefusal();
   if (!joined.empty() && requests.front().step_too_large) {
     for (redis::Command& words : joined) {

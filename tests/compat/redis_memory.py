@@ -65,6 +65,21 @@ def list_large_strings_after_small_ones(node: Node) -> int:
     return node.peak_mib() - before
 
 
+def read_more_values_than_a_reply_takes(node: Node) -> int:
+    """The absent keys let the node read many of the others at a time."""
+    names = [b"string-%d" % number for number in range(32)]
+    for name in names:
+        Client(ADDRESS).call(b"SETRANGE", name, b"9999999", b"x")
+    node.kill(signal.SIGTERM)
+    node.start()
+    wait_until(node.is_ready)
+    before = node.peak_mib()
+    reply = Client(ADDRESS).call(b"MGET", *(b"absent-%d" % number for number in range(18)), *names)
+    if b"the reply would exceed" not in reply:
+        raise SystemExit(f"MGET: {reply!r:.200}")
+    return node.peak_mib() - before
+
+
 def return_long_results_of_scripts(node: Node) -> int:
     script = b"local s, t = string.rep('x', 100000), {} for i = 1, 100 do t[i] = s end return t"
     before = node.peak_mib()
@@ -182,7 +197,8 @@ def main() -> int:
     options = [*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}Mi", "--request-timeout-ms", "60000"]
     binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
     cases = (list_at_once, list_large_strings_after_small_ones, return_long_results_of_scripts, count_keys_at_once, expire_together)
-    for case in (*cases, expire_long_names_together, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike):
+    more = (expire_long_names_together, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike)
+    for case in (*cases, *more, read_more_values_than_a_reply_takes):
         with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
             growths[case.__name__] = case(cluster.nodes[0])
     with Cluster(binaries, [ADDRESS, "127.0.17.21", "127.0.17.22"], partitions=16, options=options) as cluster:

@@ -141,6 +141,13 @@ Async<CachedState> OwnState(DataPath parts, KeyPtr key) {
   co_return std::move(own).value_or(CachedState{});
 }
 
+// False for most reads, which then take a shorter way.
+bool MayHaveLargeCopy(const DataPath& parts, const PlacedKey& key) {
+  if (!parts.shard->IsOwner(parts.shard->self, key)) return false;
+  const std::optional<CachedState> own = parts.replica->Known(key);
+  return !own || own->is_large_key();
+}
+
 // Members of the first release with Redis commands take only forwarded writes, and run them.
 bool MayPassOn(const DataPath& parts) {
   return parts.replica->redis_format().Current() != redis::MetadataFormat::kFirst;
@@ -554,50 +561,9 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
     if (auto reply = co_await PassRead(FirstOwnerOf(*key), request, /*key_bytes=*/0, deadline))
       co_return *std::move(reply);
   }
-  bool expired = false;
-  if (!needed || needed->random != 0) expired = co_await HasExpiredFields(parts_, key, now);
-  if (expired) needed.emplace();
-  if (needed) {
-    const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
-    size_t bytes = RoomForFields(*needed);
-    if (bytes > ValueRoom::kUncountedBytes && !(co_await OwnState(parts_, key)).is_large_key()) bytes = 0;
-    if (needed->page && bytes != 0) {
-      if (Status found = co_await parts_.replica->PreparePage(key, &*needed->page, deadline); !found)
-        co_return Fail(found.error());
-    }
-    Result<ValueRoom::Share> held = co_await fields_room_.Await(bytes, deadline);
-    if (!held) co_return Fail(held.error());
-    auto read = co_await ReadMergedFields(key, *properties, *needed, deadline,
-                                          others_can ? IfLagging::kRefuse : IfLagging::kFetch);
-    if (may_pass && !read && read.error().code == Errc::kUnavailable) {
-      *held = {};
-      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, /*key_bytes=*/0, deadline);
-      if (reply) co_return *std::move(reply);
-      held = co_await fields_room_.Await(bytes, deadline);
-      if (!held) co_return Fail(held.error());
-      read = co_await ReadMergedFields(key, *properties, *std::move(needed), deadline, IfLagging::kFetch);
-    }
-    if (!read) co_return Fail(std::move(read.error()));
-    std::optional<Replica::SomeFields>& some = *read;
-    // Another owner may have renewed it.
-    if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
-    const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
-    if (head && shard.MustRest(request.commands)) {
-      size_t in_memory = 0;
-      for (const auto& [name, field] : some->fields.fields) in_memory += name.size() + field.value.size();
-      if (!held->Grow(in_memory))
-        co_return Fail(Errc::kOverloaded, "overload: too many large fields wait for their turn");
-      if (Status turn = co_await shard.AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
-    }
-    if (head) co_return ReplyOfRead(parts_, key->partition, request, *head, &some->fields, now);
-  }
-  // A node with a full disk cannot catch up with a large hash or set.
-  if (may_pass && parts_.replica->read_only()) {
-    const std::optional<CachedState> own = co_await parts_.replica->ReadKnown(key);
-    if (own && own->is_large_key()) {
-      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), request, own->bytes, deadline);
-      if (reply) co_return *std::move(reply);
-    }
+  if (MayHaveLargeCopy(parts_, *key)) {
+    if (auto reply = co_await ReadLargeCopy(key, *properties, &request, std::move(needed), origin, now))
+      co_return *std::move(reply);
   }
   Result<ValueRoom::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
   if (!room) co_return Fail(room.error());
@@ -642,6 +608,62 @@ Async<Result<CommandsReply>> Coordinator::ReadForCommands(KeyPtr key, CommandsRe
   const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
   if (!object) co_return Fail(object.error());
   co_return ReplyOfRead(parts_, key->partition, request, *object, /*some=*/nullptr, now);
+}
+
+Async<std::optional<Result<CommandsReply>>> Coordinator::ReadLargeCopy(KeyPtr key, BucketProperties properties,
+                                                                       const CommandsRequest* request,
+                                                                       std::optional<redis::FieldsNeeded> needed,
+                                                                       Origin origin, WallMicros now) {
+  const ShardContext& shard = *parts_.shard;
+  const TimePoint deadline = origin.deadline;
+  const bool may_pass = !origin.forwarded;
+  bool expired = false;
+  if (!needed || needed->random != 0) expired = co_await HasExpiredFields(parts_, key, now);
+  if (expired) needed.emplace();
+  if (needed) {
+    const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
+    size_t bytes = RoomForFields(*needed);
+    if (bytes > ValueRoom::kUncountedBytes && !(co_await OwnState(parts_, key)).is_large_key()) bytes = 0;
+    if (needed->page && bytes != 0) {
+      if (Status found = co_await parts_.replica->PreparePage(key, &*needed->page, deadline); !found)
+        co_return Fail(found.error());
+    }
+    Result<ValueRoom::Share> held = co_await fields_room_.Await(bytes, deadline);
+    if (!held) co_return Fail(held.error());
+    auto read = co_await ReadMergedFields(key, properties, *needed, deadline,
+                                          others_can ? IfLagging::kRefuse : IfLagging::kFetch);
+    if (may_pass && !read && read.error().code == Errc::kUnavailable) {
+      *held = {};
+      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), *request, /*key_bytes=*/0, deadline);
+      if (reply) co_return reply;
+      held = co_await fields_room_.Await(bytes, deadline);
+      if (!held) co_return Fail(held.error());
+      read = co_await ReadMergedFields(key, properties, *std::move(needed), deadline, IfLagging::kFetch);
+    }
+    if (!read) co_return Fail(std::move(read.error()));
+    std::optional<Replica::SomeFields>& some = *read;
+    // Another owner may have renewed it.
+    if (expired && some && !HasExpired(*key, some->head, now)) some.reset();
+    const Result<Object> head = some ? redis::DecodeHead(some->head) : Fail(Errc::kNotFound, "");
+    if (head && shard.MustRest(request->commands)) {
+      size_t in_memory = 0;
+      for (const auto& [name, field] : some->fields.fields) in_memory += name.size() + field.value.size();
+      if (!held->Grow(in_memory))
+        co_return Fail(Errc::kOverloaded, "overload: too many large fields wait for their turn");
+      if (Status turn = co_await shard.AwaitEndOfRest(&request->commands, deadline); !turn)
+        co_return Fail(turn.error());
+    }
+    if (head) co_return ReplyOfRead(parts_, key->partition, *request, *head, &some->fields, now);
+  }
+  // A node with a full disk cannot catch up with a large hash or set.
+  if (may_pass && parts_.replica->read_only()) {
+    const std::optional<CachedState> own = co_await parts_.replica->ReadKnown(key);
+    if (own && own->is_large_key()) {
+      auto reply = co_await PassRead(AnotherOwnerOf(*parts_.shard, *key), *request, own->bytes, deadline);
+      if (reply) co_return reply;
+    }
+  }
+  co_return std::nullopt;
 }
 
 Async<Result<std::optional<Replica::SomeFields>>> Coordinator::ReadMergedFields(KeyPtr key, BucketProperties properties,
@@ -722,6 +744,13 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::PassRead(NodeId owner, 
 
 Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                                        TimePoint deadline) {
+  const std::optional<size_t> known = KnownBytesOfStep(parts_, *key, *commands);
+  return known ? AwaitRoomFor(commands, *known, deadline) : MeasureAndAwaitRoom(std::move(key), commands, deadline);
+}
+
+Async<Result<ValueRoom::Share>> Coordinator::MeasureAndAwaitRoom(KeyPtr key,
+                                                                 const std::vector<redis::Command>* commands,
+                                                                 TimePoint deadline) {
   const Result<size_t> bytes = co_await BytesOfStep(parts_, std::move(key), commands);
   if (!bytes) co_return Fail(bytes.error());
   co_return co_await AwaitRoomFor(commands, *bytes, deadline);
@@ -729,8 +758,11 @@ Async<Result<ValueRoom::Share>> Coordinator::AwaitRoom(KeyPtr key, const std::ve
 
 Async<Result<ValueRoom::Share>> Coordinator::AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
                                                           TimePoint deadline) {
-  if (bytes <= ValueRoom::kUncountedBytes || !parts_.shard->long_steps.MayBeLong(*commands))
-    co_return co_await room_.Await(bytes, deadline);
+  const bool may_rest = bytes > ValueRoom::kUncountedBytes && parts_.shard->long_steps.MayBeLong(*commands);
+  return may_rest ? AwaitRoomOfLongStep(bytes, deadline) : room_.Await(bytes, deadline);
+}
+
+Async<Result<ValueRoom::Share>> Coordinator::AwaitRoomOfLongStep(size_t bytes, TimePoint deadline) {
   Result<ValueRoom::Share> part = co_await part_of_long_steps_.Await(bytes, deadline);
   if (!part) co_return part;
   Result<ValueRoom::Share> room = co_await room_.Await(bytes, deadline);

@@ -56,6 +56,12 @@ class Coordinator {
   Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
   Async<Result<FetchReply>> ReadValue(KeyPtr key, ReadOptions options, TimePoint deadline);
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
+  // Reads only the `needed` fields of this owner's copy, or passes the read to another owner. nullopt: the key is to be
+  // read whole. `request` outlives the call.
+  Async<std::optional<Result<CommandsReply>>> ReadLargeCopy(KeyPtr key, BucketProperties properties,
+                                                            const CommandsRequest* request,
+                                                            std::optional<redis::FieldsNeeded> needed, Origin origin,
+                                                            WallMicros now);
   // Lets an owner run commands that only read. nullopt: it has not. Half of the time is then left, unless they
   // read all fields. `key_bytes`: the size of the key; 0: unknown.
   Async<std::optional<Result<CommandsReply>>> PassRead(
@@ -112,6 +118,9 @@ class Coordinator {
   // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.
   Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
                                             TimePoint deadline);
+  Async<Result<ValueRoom::Share>> MeasureAndAwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
+                                                      TimePoint deadline);
+  Async<Result<ValueRoom::Share>> AwaitRoomOfLongStep(size_t bytes, TimePoint deadline);
   Async<Result<ValueRoom::Share>> AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
                                                TimePoint deadline);
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <deque>
-#include <map>
 #include <set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -45,6 +45,10 @@ class ForwardedRequests {
     std::vector<Responder> waiting;
     SharedBytes answer;
   };
+  // The numbers are random.
+  struct HashOfId {
+    size_t operator()(const RequestId& id) const noexcept { return id.second; }
+  };
   void Purge(TimePoint now);
   // Does nothing if the request is not known.
   void Forget(RequestId id);
@@ -52,9 +56,9 @@ class ForwardedRequests {
   TimePoint last_{};
   Duration awake_{};  // Since the start; idle time is cut as described at Begin.
   size_t requests_max_;
-  std::map<RequestId, Entry> requests_;
-  std::set<std::pair<Duration, RequestId>> by_end_;  // By Entry::end.
-  std::deque<RequestId> answered_;                   // In the order of their answers; some may be forgotten already.
+  std::unordered_map<RequestId, Entry, HashOfId> requests_;  // tidy: lookup only
+  std::set<std::pair<Duration, RequestId>> by_end_;          // By Entry::end.
+  std::deque<RequestId> answered_;  // In the order of their answers; some may be forgotten already.
 };
 
 }  // namespace dynamo

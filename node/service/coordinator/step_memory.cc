@@ -7,13 +7,26 @@
 #include "node/service/replica/expiry_notes.h"
 
 namespace dynamo {
+namespace {
+
+size_t BytesOfWords(const ShardContext& shard, const std::vector<redis::Command>& commands) {
+  return redis::BytesForManyFields(commands) + redis::BytesOfPadding(commands, shard.config->object_bytes_max);
+}
+
+}  // namespace
+
+std::optional<size_t> KnownBytesOfStep(const DataPath& parts, const PlacedKey& key,
+                                       const std::vector<redis::Command>& commands) {
+  ShardContext& shard = *parts.shard;
+  if (!shard.IsOwner(shard.self, key)) return BytesOfWords(shard, commands);
+  const std::optional<CachedState> own = parts.replica->Known(key);
+  return own && !own->has_records ? std::optional(BytesOfWords(shard, commands) + own->bytes) : std::nullopt;
+}
 
 Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands) {
   constexpr size_t kRoomOfAFieldRead = 64;
   ShardContext& shard = *parts.shard;
-  const size_t of_words =
-      redis::BytesForManyFields(*commands) + redis::BytesOfPadding(*commands, shard.config->object_bytes_max);
-  if (!shard.IsOwner(shard.self, *key)) co_return of_words;
+  const size_t of_words = BytesOfWords(shard, *commands);
   const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
   if (own && !own->has_records) co_return of_words + own->bytes;
   const std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(*commands);

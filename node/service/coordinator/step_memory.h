@@ -1,6 +1,7 @@
 // How much memory the Redis commands of one key need, as far as this node's own copy tells before they run.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "node/core/redis/commands.h"
@@ -11,8 +12,11 @@ namespace dynamo {
 // Fields take more memory than their names and values.
 inline constexpr size_t kDecodedFieldsFactor = 4;
 
-// For ValueRoom. kTooLarge: the commands read all fields of a key that is too large for that. `commands` outlives the
-// call.
+// For ValueRoom. nullopt: this node is an owner, and only BytesOfStep can tell.
+std::optional<size_t> KnownBytesOfStep(const DataPath& parts, const PlacedKey& key,
+                                       const std::vector<redis::Command>& commands);
+// The same at an owner, from its disk. kTooLarge: the commands read all fields of a key that is too large for that.
+// `commands` outlives the call.
 Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<redis::Command>* commands);
 
 // For a read of these fields, whose sizes are not known beforehand.

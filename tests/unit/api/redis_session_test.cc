@@ -215,11 +215,15 @@ TEST_F(RedisSessionTest, NoKeyIsDeletedWhoseValueAFailedReadOfSeveralKeysWouldDr
   redis_.before_step = [](const std::string& key) { return key == "down" ? Fail(Errc::kQuorumUnmet, "") : Status(); };
   Ask("MULTI\r\nMGET k0 down\r\nDEL k0\r\nSET down 0\r\nEXEC\r\n");
   EXPECT_EQ(Ask("EXISTS" + keys + "\r\n"), ":6\r\n");
-  // Values that are replaced first need no room.
-  EXPECT_THAT(Ask("MULTI\r\nSET k5 v\r\nSET k4 v\r\nSET k3 v\r\nMGET" + keys + "\r\nEXEC\r\n"),
-              testing::EndsWith("\r\nv\r\n"));
   // The room that is taken beforehand is not taken again.
   EXPECT_THAT(Ask("MULTI\r\nMGET k0 k1 k2\r\nDEL k0 k1 k2\r\nEXEC\r\n"), testing::EndsWith("x\r\n:3\r\n"));
+  // Values that are replaced first need no room.
+  std::string replacements;
+  for (int i = 0; i < 6; ++i) {
+    Ask(SetOf(fmt::format("k{}", i), 1'000'000));
+    replacements += fmt::format("SET k{} v\r\n", i);
+  }
+  EXPECT_THAT(Ask("MULTI\r\n" + replacements + "MGET" + keys + "\r\nEXEC\r\n"), testing::EndsWith("\r\nv\r\n"));
 }
 
 TEST_F(RedisSessionTest, TheWritesOfAKeyDoNothingIfOneFollowsAScriptThatHasPassedALimit) {
