@@ -170,8 +170,9 @@ def users_with_few_rights(trial: Trial) -> None:
     trial.redis.run([[b"SELECT", b"2"], [b"SET", b"hidden", b"1"]])
     counts, only_some = "Imported 1 objects; 1 were there already; 1 failed", user(b"+@read", b"+info", b"+select|0", b"+select|5")
     trial.expect("SELECT of some databases", 1, counts, "1 keys of the databases from 1 on, except 5, were not copied", url=only_some)
+    counts, not_0 = "Imported 0 objects; 2 were there already; 1 failed", user(b"+@read", b"+info", b"+select|5")
+    trial.expect("no SELECT of database 0", 1, counts, "1 keys of the databases from 1 on, except 5, were not copied", url=not_0)
     trial.redis.run([[b"DEL", b"hidden"], [b"SELECT", b"20"], [b"SET", b"far", b"1"]])
-    counts = "Imported 0 objects; 2 were there already; 1 failed"
     trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
 
 
@@ -321,6 +322,19 @@ def what_type_does_not_show(trial: Trial) -> None:
         said = "0/codes: not copied: it has fields with a time to live", "1 HyperLogLog was not copied, for example redis/0/visitors"
         trial.expect("fields that expire, and a HyperLogLog", 1, "Imported 2 objects; 2 failed", *said, url=FROM_STAND_IN)
     check("neither is in the store", trial.ours.call(b"EXISTS", b"codes", b"visitors"), 0)
+
+
+def fields_that_expire_while_they_are_read(trial: Trial) -> None:
+    trial.redis.run([[b"HSET", b"user", b"code", b"4711", b"name", b"ann"], [b"HSET", b"login", b"code", b"4711"]])
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] != b"HPTTL":
+            return None
+        return b"*%d" % len(command[4:]) + b"".join(b"\r\n:-2" if field == b"code" else b"\r\n:-1" for field in command[4:])
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        check("fields that have just expired", trial.run(FROM_STAND_IN).returncode, 0)
+    check("they are not in the store", trial.ours.run([[b"HKEYS", b"user"], [b"EXISTS", b"login"]]), [[b"name"], 0])
 
 
 def keys_in_pieces(trial: Trial) -> None:
@@ -493,7 +507,7 @@ def addresses(trial: Trial) -> None:
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
-CASES += [a_refused_piece_without_the_right_to_delete]
+CASES += [a_refused_piece_without_the_right_to_delete, fields_that_expire_while_they_are_read]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]

@@ -251,7 +251,12 @@ Result<std::optional<std::string>> RedisClient::Select(int database) {
   if (database == database_) return std::nullopt;
   const auto done = Exchange({{"SELECT", std::to_string(database)}});
   if (!done) return Fail(done.error());
-  if (done->front().kind == RedisReply::Kind::kError) return done->front().text;
+  if (done->front().kind == RedisReply::Kind::kError) {
+    if (database != 0) return done->front().text;
+    // A new connection is in database 0, also for a user who may not select it.
+    connection_->Close();
+    if (Status ready = Connect(); !ready) return Fail(ready.error());
+  }
   database_ = database;
   return std::nullopt;
 }

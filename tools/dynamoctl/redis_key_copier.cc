@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <string_view>
+#include <utility>
 
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
@@ -91,13 +92,23 @@ RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& pr
 // With R=1 a read may show an old value. A transaction with this write reads with the quorum of a write.
 RedisCommand NoChangeOf(const std::string& key) { return {"SETRANGE", key, "0", ""}; }
 
+// A field that is gone since its value was read may have expired, and would stay in the store for good.
+void DropFields(const std::vector<bool>& gone, ImportedKey* hash) {
+  if (std::ranges::count(gone, true) == 0) return;
+  std::vector<RedisReply> all = std::exchange(hash->value.items, {});
+  for (size_t at = 0; at < all.size(); ++at) {
+    if (at / 2 >= gone.size() || !gone[at / 2]) hash->value.items.push_back(std::move(all[at]));
+  }
+  if (hash->value.items.empty()) hash->End(ImportedKey::Fate::kGone);
+}
+
 }  // namespace
 
 void ImportedKey::End(Fate end, std::string why) {
   fate = end;
   reason = std::move(why);
   bytes = 0;
-  value = {};
+  std::exchange(value, {});
 }
 
 bool ImportedKey::expired() const { return expiry && *expiry <= ImportNow(); }
@@ -129,7 +140,7 @@ Status KeyCopier::Copy(int database, std::span<ImportedKey> keys) {
     while (count < keys.size() && bytes + keys[count].bytes <= kBytesOfAConnection) bytes += keys[count++].bytes;
     const ByteGate::Pass pass(gate_, bytes);
     const Status copied = CopyValues(keys.first(count));
-    for (ImportedKey& key : keys.first(count)) key.value = {};
+    for (ImportedKey& key : keys.first(count)) std::exchange(key.value, {});
     if (!copied) return copied;
     keys = keys.subspan(count);
   }
@@ -234,6 +245,7 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
 Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
   for (ImportedKey* key : keys) {
     if (key->kind->name != "hash") continue;
+    std::vector<bool> gone;  // By field.
     for (const Piece piece : PiecesOf(*key->kind, key->value.items)) {
       if (!fields_can_expire_ || !key->open()) break;
       RedisCommand ask{"HPTTL", key->name, "FIELDS", std::to_string(piece.size() / 2)};
@@ -243,13 +255,15 @@ Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
       const RedisReply& times = replies->front();
       if (times.kind == RedisReply::Kind::kError && times.text.starts_with("ERR unknown command")) {
         fields_can_expire_ = false;
-      } else if (times.kind != RedisReply::Kind::kArray) {
+      } else if (times.kind != RedisReply::Kind::kArray || times.items.size() != piece.size() / 2) {
         key->End(ImportedKey::Fate::kFailed, Unexpected("HPTTL", times));
       } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
         key->End(ImportedKey::Fate::kFieldsExpire,
                  "not copied: it has fields with a time to live, which the store has for keys only");
       }
+      for (const RedisReply& time : times.items) gone.push_back(time.number == -2);
     }
+    if (key->open()) DropFields(gone, key);
   }
   return {};
 }
