@@ -225,7 +225,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
                               ReplyBytesMax(terms.value_bytes_max)));
     }
     if (type != nullptr && type->name == kUnchangedCommand && replies.back() != Reply::Ok()) break;
-    if (terms.reply_bytes_max != 0 && step.reply_bytes > terms.reply_bytes_max) replies.back() = {};
+    if (terms.reply_bytes_max != 0 && step.reply_bytes > terms.reply_bytes_max) std::exchange(replies.back(), {});
   }
   replies.resize(commands.size());
   return Results{std::move(replies), std::move(step.unknown), step.reply_bytes};
@@ -289,9 +289,10 @@ Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSumma
   for (const Command& command : commands) {
     const CommandType* type = KeyCommandOf(command);
     if (type == nullptr || !type->Takes(command.size())) continue;
-    bytes += FieldsNamedBy(*type, command) * (type->writes() ? kMemoryOfAFieldWritten : kMemoryOfAFieldRead);
-    if (!type->writes()) continue;
-    writes = true;
+    const uint64_t fields = FieldsNamedBy(*type, command);
+    bytes += fields * (type->writes() ? kMemoryOfAFieldWritten : kMemoryOfAFieldRead);
+    writes |= type->writes();
+    if (!type->writes() && fields == 0) continue;
     for (const Bytes& word : command) bytes += kMemoryOfAByte * word.size();
   }
   return CheckMemory(bytes + whole.count * (writes ? kMemoryOfAFieldRewritten : kMemoryOfAFieldRead), bytes_max);

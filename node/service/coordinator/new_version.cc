@@ -144,6 +144,14 @@ size_t BytesOfFieldsRead(const StateBefore& state) {
   return bytes;
 }
 
+// A write that only merges siblings or removes what has expired keeps the time of the key's last change. Otherwise a
+// restore that has begun since would take it for the write of a client.
+WallMicros TimeOfLastChange(const Object& before, const redis::KeyState& value, WallMicros now) {
+  WallMicros latest = value.latest();
+  for (const Sibling& sibling : before.siblings) latest = std::max(latest, sibling.last_modified_us);
+  return std::min(latest, now);
+}
+
 Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const PlacedKey& key, ActorId actor,
                                                       CommandsRun* run, const StateBefore& state) {
   const Object& before = std::get<Object>(state.state);
@@ -156,7 +164,8 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = replica.Timestamp(now, value.latest());
   if (!time) return Fail(time.error());
-  value.BeginWrite({*time, actor}, replica.redis_format().Current());
+  const redis::MetadataFormat format = replica.redis_format().Current();
+  value.BeginWrite({*time, actor}, format);
 
   redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
   if (state.fields) terms.some = &*state.fields;
@@ -179,7 +188,10 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   if (value.exists() && value.kind() == redis::Kind::kString) {
     if (Status room = GrowRoom(run, value.value().size()); !room) return Fail(std::move(room.error()));
   }
-  Write change{actor, !value.exists(), value.ToContent(now), now};
+  // In the first format the time of a sibling is also a stamp.
+  const bool only_tidies = value.latest() < *time && format != redis::MetadataFormat::kFirst;
+  const WallMicros written_at = only_tidies ? TimeOfLastChange(before, value, now) : now;
+  Write change{actor, !value.exists(), value.ToContent(written_at), written_at};
   // A script, a transaction or RESTORE can make many fields of few words.
   const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
   if (Status room = GrowRoom(run, bytes); !room) return Fail(std::move(room.error()));
@@ -270,6 +282,9 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   }
   Write write{actor, tombstone, std::move(content),
               conflicts.by_clock() ? shard.TrueTime() : shard.env.clock->WallNow(), 0};
+  // It is the stamp of a value without metadata. Those of commands follow the member whose clock is furthest ahead.
+  if (redis::IsRedisKey(key.key) && !context.vclock.Dominates(before.vclock))
+    write.now_us = std::max(write.now_us, redis::KeyState(before, 0).latest() + 1);
   if (conflicts.by_clock()) {
     Result<uint64_t> timestamp = replica.Timestamp(write.now_us, LatestTimestamp(before, context));
     if (!timestamp) return Fail(std::move(timestamp.error()));

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "node/core/redis/restored_key.h"
 #include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/redis_cluster.h"
@@ -36,6 +37,46 @@ TEST(Redis, AWrongClockDeletesNoKey) {
     EXPECT_EQ(ValueAfterAWrongClock(kNoBug, off, ahead), "$1\r\nv\r\n$1\r\nv\r\n");
     EXPECT_TRUE(ValueAfterAWrongClock("redis-ignores-wrong-clock", off, ahead).ends_with("$-1\r\n"));
   }
+}
+
+TEST(Redis, APutReplacesAValueWhoseStampIsAhead) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const size_t first = cluster.WalkOf(key)[0];
+  cluster.node(first).SetSkew(std::chrono::seconds(20));
+  cluster.Do(first, kKeyName, {{"set", "", "earlier"}});
+  cluster.node(first).SetSkew(Duration(0));
+  cluster.RunFor(std::chrono::seconds(1));
+  Must(cluster.Put(first, key, "later"));
+  EXPECT_EQ(cluster.Do(first, kKeyName, {{"get", ""}}), "$5\r\nlater\r\n");
+}
+
+// The key is backed up. A restore begins a second after `mistake`, and reaches the key after `meanwhile`.
+RestoreOutcome RestoreAfter(const std::function<void(RedisCluster*)>& mistake, std::vector<Command> meanwhile) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const size_t first = cluster.WalkOf(key)[0];
+  const auto stored = [&] { return Must(DecodeObject(*cluster.StoredAt(first, key))); };
+  cluster.Do(first, kKeyName, {{"set", "", "right"}});
+  const Object backed_up = stored();
+  mistake(&cluster);
+  cluster.RunFor(std::chrono::seconds(1));
+  const WallMicros began = cluster.node(first).service().shard(0).context().TrueTime();
+  const Object before = stored();
+  cluster.RunFor(std::chrono::milliseconds(10));
+  cluster.Do(first, kKeyName, std::move(meanwhile));
+  EXPECT_NE(EncodeObject(stored()), EncodeObject(before));
+  const RestoreTerms terms{ActorId{7}, began, began, /*replace=*/true};
+  return redis::RestoreKey(stored(), backed_up, terms, redis::MetadataFormat::kLives, began).outcome;
+}
+
+TEST(Redis, ARestoreTakesNeitherAMergeNorTheRemovalOfAnExpiredValueForTheWriteOfAClient) {
+  const auto expire = [](RedisCluster* cluster) { cluster->Do(0, kKeyName, {{"pexpire", "", "500"}}); };
+  const auto add_sibling = [](RedisCluster* cluster) { Must(cluster->Put(0, redis::ObjectOf(0, kKeyName), "wrong")); };
+  EXPECT_EQ(RestoreAfter(expire, {}), RestoreOutcome::kRestored);
+  EXPECT_EQ(RestoreAfter(add_sibling, {}), RestoreOutcome::kRestored);
+  EXPECT_EQ(RestoreAfter(expire, {{"set", "", "new"}, {"del", ""}}), RestoreOutcome::kYounger);
+  EXPECT_EQ(RestoreAfter(add_sibling, {{"append", "", "new"}}), RestoreOutcome::kYounger);
 }
 
 // Of three nodes the first owner has a wrong clock, and the last one is down.

@@ -119,6 +119,13 @@ TEST_P(KeyAboveTheLimitOfAStep, IsNotSentWholeWhenOwnersAreSlow) {
   EXPECT_LT(cluster_.network().counts().bytes - before, 15'000u);
 }
 
+TEST_P(KeyAboveTheLimitOfAStep, CountsTheNamesThatAReadLooksFor) {
+  const auto read = cluster_.Await(cluster_.Send(at_, kKeyName, {{"sismember", "", Bytes(40'000, 'x')}}));
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, Errc::kTooLarge);
+  EXPECT_EQ(Do({{"sismember", "", Bytes(20'000, 'x')}}), ":0\r\n");
+}
+
 TEST_P(KeyAboveTheLimitOfAStep, IsNotReadAsAnObjectByAReadWithALimit) {
   ReadOptions options;
   options.bytes_max = 1000;
