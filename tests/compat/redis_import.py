@@ -324,17 +324,45 @@ def what_type_does_not_show(trial: Trial) -> None:
     check("neither is in the store", trial.ours.call(b"EXISTS", b"codes", b"visitors"), 0)
 
 
-def fields_that_expire_while_they_are_read(trial: Trial) -> None:
-    trial.redis.run([[b"HSET", b"user", b"code", b"4711", b"name", b"ann"], [b"HSET", b"login", b"code", b"4711"]])
+def fields_that_go_while_they_are_read(trial: Trial) -> None:
+    hashes = {b"user": [b"code", b"name"], b"login": [b"code"], b"tokens": [b"old"], b"busy": [b"always"]}
+    trial.redis.run([[b"HSET", name, field, b"v"] for name, fields in hashes.items() for field in fields])
 
     def answer(command: Command) -> bytes | None:
         if command[0] != b"HPTTL":
             return None
-        return b"*%d" % len(command[4:]) + b"".join(b"\r\n:-2" if field == b"code" else b"\r\n:-1" for field in command[4:])
+        name, fields, source = command[1], command[4:], Client(REDIS_ADDRESS)
+        if name == b"tokens":
+            source.call(b"HSET", name, b"new", b"v")
+        source.call(b"HDEL", name, b"code", b"old")
+        return b"*%d" % len(fields) + b"".join(b"\r\n:-1" if field in (b"name", b"new") else b"\r\n:-2" for field in fields)
 
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
-        check("fields that have just expired", trial.run(FROM_STAND_IN).returncode, 0)
-    check("they are not in the store", trial.ours.run([[b"HKEYS", b"user"], [b"EXISTS", b"login"]]), [[b"name"], 0])
+        counts = "Imported 2 objects; 1 were deleted or have expired at the source meanwhile; 1 failed"
+        trial.expect("fields that go", 1, counts, "0/busy: clients have replaced all its fields", url=FROM_STAND_IN)
+    check("they are not in the store", trial.ours.run([[b"HKEYS", name] for name in hashes]), [[b"name"], [], [b"new"], []])
+
+
+def a_source_with_little_room_for_replies(trial: Trial) -> None:
+    trial.redis.run([hash_of(b"hash", 500, b"v" * 10_000), [b"SADD", b"set", *(b"%100d" % number for number in range(50_000))]])
+    trial.redis.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 2mb 0 0")
+    trial.expect("large keys are read in pages", 0, "Imported 2 objects", options=("--retry-seconds", "0"))
+    check("they are whole", trial.ours.run([[b"HLEN", b"hash"], [b"SCARD", b"set"]]), [500, 50_000])
+
+
+def pages_that_repeat_or_are_refused(trial: Trial) -> None:
+    trial.redis.run([hash_of(b"hash", 10_000), [b"SADD", b"set", *(b"%d" % number for number in range(10_000))]])
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] == b"HSCAN" and command[2] == b"0":
+            # Redis takes the cursor 00 for the start.
+            return b"*2\r\n$2\r\n00\r\n*2\r\n$1\r\n7\r\n$3\r\nold"
+        return b"-NOPERM no grant" if command[0] == b"SSCAN" else None
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        trial.expect("a field in two pages, and no SSCAN", 0, "Imported 2 objects", url=FROM_STAND_IN)
+        trial.expect("a second import finds the same", 0, "Imported 0 objects; 2 were there already", url=FROM_STAND_IN)
+    check("the later value counts", trial.ours.run([[b"HGET", b"hash", b"7"], [b"SCARD", b"set"]]), [b"v", 10_000])
 
 
 def keys_in_pieces(trial: Trial) -> None:
@@ -507,7 +535,8 @@ def addresses(trial: Trial) -> None:
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
-CASES += [a_refused_piece_without_the_right_to_delete, fields_that_expire_while_they_are_read]
+CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they_are_read]
+CASES += [a_source_with_little_room_for_replies, pages_that_repeat_or_are_refused]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]

@@ -92,14 +92,10 @@ RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& pr
 // With R=1 a read may show an old value. A transaction with this write reads with the quorum of a write.
 RedisCommand NoChangeOf(const std::string& key) { return {"SETRANGE", key, "0", ""}; }
 
-// A field that is gone since its value was read may have expired, and would stay in the store for good.
-void DropFields(const std::vector<bool>& gone, ImportedKey* hash) {
-  if (std::ranges::count(gone, true) == 0) return;
-  std::vector<RedisReply> all = std::exchange(hash->value.items, {});
-  for (size_t at = 0; at < all.size(); ++at) {
-    if (at / 2 >= gone.size() || !gone[at / 2]) hash->value.items.push_back(std::move(all[at]));
-  }
-  if (hash->value.items.empty()) hash->End(ImportedKey::Fate::kGone);
+size_t ElementsOfAPage(int64_t bytes, int64_t elements) {
+  constexpr int64_t kPageBytes = 512 << 10, kPageElementsMax = 5000;
+  const int64_t of_one = bytes / std::max<int64_t>(elements, 1);
+  return static_cast<size_t>(std::clamp<int64_t>(kPageBytes / std::max<int64_t>(of_one, 1), 1, kPageElementsMax));
 }
 
 }  // namespace
@@ -195,8 +191,11 @@ Status KeyCopier::ReadSizes(const std::vector<ImportedKey*>& keys) {
     return static_cast<size_t>(std::clamp<int64_t>((next++)->number, 0, kBytesOfAllCopiers));
   };
   for (ImportedKey* key : keys) {
+    const auto first = next;
     key->bytes = take();
-    if (!key->kind->count.empty()) key->bytes += take() * kBytesBesideAnElement;
+    if (key->kind->count.empty()) continue;
+    key->bytes += take() * kBytesBesideAnElement;
+    key->page_elements = key->bytes > kBytesOfAConnection ? ElementsOfAPage(first[0].number, first[1].number) : 0;
   }
   return AddSizesInStore(keys);
 }
@@ -217,13 +216,26 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> reads;
-  for (const ImportedKey* key : keys) reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+  std::vector<std::optional<RedisReply>> from_pages(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const ImportedKey& key = *keys[i];
+    if (key.page_elements != 0) {
+      auto value = source_->ReadInPages(database_, *key.kind, key.name, key.page_elements);
+      if (!value) return Fail(value.error());
+      from_pages[i] = *std::move(value);
+    }
+    if (!from_pages[i]) reads.push_back({key.kind->read, key.name});
+    reads.push_back({"PTTL", key.name});
+  }
   auto replies = source_->Run(database_, reads);
   if (!replies) return Fail(replies.error());
   const auto now = ImportNow();
+  auto next = replies->begin();
   for (size_t i = 0; i < keys.size(); ++i) {
     ImportedKey& key = *keys[i];
-    RedisReply &value = (*replies)[2 * i], &lives = (*replies)[2 * i + 1];
+    std::optional<RedisReply>& paged = from_pages[i];
+    RedisReply& value = paged ? *paged : *next++;
+    const RedisReply& lives = *next++;
     if (!IsValue(*key.kind, value)) {
       key.End(ImportedKey::Fate::kFailed, Unexpected(key.kind->read, value));
     } else if (lives.kind != RedisReply::Kind::kNumber) {
@@ -243,29 +255,46 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
 }
 
 Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
+  constexpr int kReadsMax = 10;
   for (ImportedKey* key : keys) {
-    if (key->kind->name != "hash") continue;
-    std::vector<bool> gone;  // By field.
-    for (const Piece piece : PiecesOf(*key->kind, key->value.items)) {
-      if (!fields_can_expire_ || !key->open()) break;
-      RedisCommand ask{"HPTTL", key->name, "FIELDS", std::to_string(piece.size() / 2)};
-      for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
-      const auto replies = source_->Run(database_, {ask});
-      if (!replies) return Fail(replies.error());
-      const RedisReply& times = replies->front();
-      if (times.kind == RedisReply::Kind::kError && times.text.starts_with("ERR unknown command")) {
-        fields_can_expire_ = false;
-      } else if (times.kind != RedisReply::Kind::kArray || times.items.size() != piece.size() / 2) {
-        key->End(ImportedKey::Fate::kFailed, Unexpected("HPTTL", times));
-      } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
-        key->End(ImportedKey::Fate::kFieldsExpire,
-                 "not copied: it has fields with a time to live, which the store has for keys only");
+    for (int reads = 1; key->open() && key->kind->name == "hash"; ++reads) {
+      const auto gone = GoneFieldsOf(key);
+      if (!gone) return Fail(gone.error());
+      if (!key->open() || std::ranges::count(*gone, true) == 0) break;
+      // Such a field may have expired, and would stay in the store for good. Or a client has put another in its place.
+      DropElements(*key->kind, *gone, &key->value);
+      if (!key->value.items.empty() && (reads == kReadsMax || key->page_elements != 0)) break;
+      if (reads == kReadsMax) {
+        key->End(ImportedKey::Fate::kFailed,
+                 fmt::format("clients have replaced all its fields during {} reads", reads));
+      } else if (Status read = ReadValues({key}); !read) {
+        return read;
       }
-      for (const RedisReply& time : times.items) gone.push_back(time.number == -2);
     }
-    if (key->open()) DropFields(gone, key);
   }
   return {};
+}
+
+Result<std::vector<bool>> KeyCopier::GoneFieldsOf(ImportedKey* hash) {
+  std::vector<bool> gone;
+  for (const Piece piece : PiecesOf(*hash->kind, hash->value.items)) {
+    if (!fields_can_expire_ || !hash->open()) break;
+    RedisCommand ask{"HPTTL", hash->name, "FIELDS", std::to_string(piece.size() / 2)};
+    for (size_t at = 0; at < piece.size(); at += 2) ask.push_back(piece[at].text);
+    const auto replies = source_->Run(database_, {ask});
+    if (!replies) return Fail(replies.error());
+    const RedisReply& times = replies->front();
+    if (times.kind == RedisReply::Kind::kError && times.text.starts_with("ERR unknown command")) {
+      fields_can_expire_ = false;
+    } else if (times.kind != RedisReply::Kind::kArray || times.items.size() != piece.size() / 2) {
+      hash->End(ImportedKey::Fate::kFailed, Unexpected("HPTTL", times));
+    } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
+      hash->End(ImportedKey::Fate::kFieldsExpire,
+                "not copied: it has fields with a time to live, which the store has for keys only");
+    }
+    for (const RedisReply& time : times.items) gone.push_back(time.number == -2);
+  }
+  return gone;
 }
 
 // The reads of each key share a transaction with NoChangeOf.

@@ -50,7 +50,8 @@ struct ImportedKey {
   Fate fate = Fate::kOpen;
   std::string reason = {};  // kFailed: the error; kUnsupported: the kind.
   const KindOfValue* kind = nullptr;
-  size_t bytes = 0;  // An estimate, before the value is read.
+  size_t bytes = 0;          // An estimate, before the value is read.
+  size_t page_elements = 0;  // Of a large hash or set at the source; 0: it is read in one step.
   RedisReply value = {};
   std::optional<std::chrono::milliseconds> expiry = {};  // By the steady clock.
   // What the store has is from an import, and is to be completed.
@@ -83,6 +84,8 @@ class KeyCopier {
   Status ReadValues(const std::vector<ImportedKey*>& keys);
   // Since Redis 7.4 a field can have a time to live of its own, which neither TYPE nor PTTL shows.
   Status FindFieldsThatExpire(const std::vector<ImportedKey*>& keys);
+  // Which fields of the value are no longer at the source. Gives the hash a fate if one has a time to live.
+  Result<std::vector<bool>> GoneFieldsOf(ImportedKey* hash);
   // Leaves the keys that have to be written.
   Result<std::vector<RedisReply>> ReadToCompare(const std::vector<RedisCommand>& reads);
   Status Compare(const std::vector<ImportedKey*>& keys);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace dynamo::ctl {
 
@@ -35,6 +36,29 @@ Status CheckSourceLink(RedisClient& client, int database, std::atomic<SourceLink
 
 Result<std::vector<RedisReply>> SharedSource::Run(int database, const std::vector<RedisCommand>& commands) {
   const std::lock_guard lock(mutex_);
+  return RunLocked(database, commands);
+}
+
+Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const KindOfValue& kind,
+                                                            const std::string& key, size_t elements) {
+  const std::lock_guard lock(mutex_);
+  RedisReply value{.kind = RedisReply::Kind::kArray, .text = {}, .items = {}};
+  std::string cursor = "0";
+  do {
+    const RedisCommand ask{kind.scan, key, cursor, "COUNT", std::to_string(elements)};
+    // A new connection may lead to another process, in which the cursor would skip elements.
+    auto replies = cursor == "0" ? RunLocked(database, {ask}) : client_.Continue({ask});
+    if (!replies) return Fail(replies.error());
+    std::vector<RedisReply>& page = replies->front().items;
+    if (page.size() != 2 || page[0].kind != RedisReply::Kind::kText || !IsValue(kind, page[1])) return std::nullopt;
+    cursor = std::move(page[0].text);
+    std::ranges::move(page[1].items, std::back_inserter(value.items));
+  } while (cursor != "0");
+  DropRepeatedElements(kind, &value);
+  return value;
+}
+
+Result<std::vector<RedisReply>> SharedSource::RunLocked(int database, const std::vector<RedisCommand>& commands) {
   if (commands.empty()) return std::vector<RedisReply>();
   // The check comes first: a replica that has restarted may lack keys now, and have its link right afterwards.
   const auto refusal = client_.Select(database);

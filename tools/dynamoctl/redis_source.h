@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "common/base/result.h"
 #include "tools/dynamoctl/redis_client.h"
+#include "tools/dynamoctl/redis_values.h"
 
 namespace dynamo::ctl {
 
@@ -32,8 +34,14 @@ class SharedSource {
 
   // As RedisClient::Run.
   Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands);
+  // The reply to `kind.read`, from pages of about `elements`: a server counts a reply as its memory until it is sent,
+  // and serves nobody while it builds one. nullopt: the server refuses a page. The errors are those of Run.
+  Result<std::optional<RedisReply>> ReadInPages(int database, const KindOfValue& kind, const std::string& key,
+                                                size_t elements);
 
  private:
+  Result<std::vector<RedisReply>> RunLocked(int database, const std::vector<RedisCommand>& commands);
+
   std::mutex mutex_;
   RedisClient client_;
   std::atomic<SourceLink>* link_;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
+#include <utility>
 
 namespace dynamo::ctl {
 namespace {
@@ -12,8 +14,8 @@ namespace {
 constexpr size_t kPieceBytesMax = size_t{1} << 20, kPieceWordsMax = 10'000;
 
 const KindOfValue kKinds[] = {{"string", "GET", "SET", 1},
-                              {"hash", "HGETALL", "HSET", 2, "HEXISTS", "HLEN", "HDEL"},
-                              {"set", "SMEMBERS", "SADD", 1, "SISMEMBER", "SCARD", "SREM"}};
+                              {"hash", "HGETALL", "HSET", 2, "HEXISTS", "HLEN", "HDEL", "HSCAN"},
+                              {"set", "SMEMBERS", "SADD", 1, "SISMEMBER", "SCARD", "SREM", "SSCAN"}};
 
 // The elements of a hash or set in an order that does not depend on the server.
 std::vector<std::vector<std::string>> Elements(const KindOfValue& kind, const RedisReply& reply) {
@@ -52,6 +54,26 @@ bool IsValue(const KindOfValue& kind, const RedisReply& reply) {
 bool IsHyperLogLog(std::string_view value) {
   return value.size() >= 16 && value.starts_with("HYLL") && (value[4] == 0 || value[4] == 1) &&
          value.substr(5, 3).find_first_not_of('\0') == std::string_view::npos;
+}
+
+void DropElements(const KindOfValue& kind, const std::vector<bool>& dropped, RedisReply* value) {
+  size_t kept = 0;
+  for (size_t at = 0; at < value->items.size(); ++at) {
+    const size_t element = at / kind.words;
+    if (element >= dropped.size() || !dropped[element]) std::swap(value->items[kept++], value->items[at]);
+  }
+  value->items.resize(kept);
+}
+
+void DropRepeatedElements(const KindOfValue& kind, RedisReply* value) {
+  const auto name_of = [&](size_t element) -> const std::string& { return value->items[element * kind.words].text; };
+  std::vector<size_t> by_name(value->items.size() / kind.words);
+  std::iota(by_name.begin(), by_name.end(), 0);
+  std::ranges::sort(by_name, {},
+                    [&](size_t element) { return std::pair(std::string_view(name_of(element)), element); });
+  std::vector<bool> repeated(by_name.size());
+  for (size_t i = 1; i < by_name.size(); ++i) repeated[by_name[i - 1]] = name_of(by_name[i - 1]) == name_of(by_name[i]);
+  DropElements(kind, repeated, value);
 }
 
 std::string Unexpected(std::string_view command, const RedisReply& reply) {

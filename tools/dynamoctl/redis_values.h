@@ -14,8 +14,8 @@ namespace dynamo::ctl {
 // How a kind of value is read and written.
 struct KindOfValue {
   std::string name, read, write;
-  size_t words;                                   // In the reply for each element.
-  std::string has = {}, count = {}, remove = {};  // Commands for elements; a string has none.
+  size_t words;                                              // In the reply for each element.
+  std::string has = {}, count = {}, remove = {}, scan = {};  // Commands for elements; a string has none.
 };
 
 // By the reply to TYPE. nullptr: the store lacks the kind.
@@ -29,6 +29,11 @@ bool SameValue(const KindOfValue& kind, const RedisReply& a, const RedisReply& b
 bool IsAbsent(const RedisReply& value);
 // TYPE calls a HyperLogLog a string.
 bool IsHyperLogLog(std::string_view value);
+
+// Removes the elements of a hash or set for which `dropped` is true; it may be shorter than the value.
+void DropElements(const KindOfValue& kind, const std::vector<bool>& dropped, RedisReply* value);
+// Of the elements that have the same name, the last one stays.
+void DropRepeatedElements(const KindOfValue& kind, RedisReply* value);
 
 // Why a reply is not the one that `command` should have.
 std::string Unexpected(std::string_view command, const RedisReply& reply);
