@@ -6,19 +6,27 @@
 
 #include "node/env/task_group.h"
 #include "node/service/replica/data_path.h"
+#include "node/service/replica/data_records.h"
 
 namespace dynamo {
 namespace {
 
+void FillByDigest(const Hash128& digest, uint32_t siblings, bool owner, KeyLocation::Holder* holder) {
+  holder->reachable = holder->has_object = true;
+  holder->digest = digest;
+  holder->siblings = siblings;
+  holder->hint = !owner;
+}
+
+// `object`: as ReadForDigest returns it.
 void Fill(const Bytes& object, bool owner, KeyLocation::Holder* holder) {
+  if (IsHeadOfRecords(object)) return FillByDigest(DigestOf(object), 1, owner, holder);
   holder->reachable = true;
   const auto header = object.empty() ? ObjectHeader{} : DecodeObjectHeader(object);
   if (!header || header->never_written()) return;
-  holder->has_object = true;
-  holder->digest = DigestOf(object);
   const Result<Object> decoded = DecodeObject(object);
-  holder->siblings = decoded ? static_cast<uint32_t>(decoded->siblings.size()) : 1;  // A counter or set has one value.
-  holder->hint = !owner;
+  // A counter or set has one value.
+  FillByDigest(DigestOf(object), decoded ? static_cast<uint32_t>(decoded->siblings.size()) : 1, owner, holder);
 }
 
 Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
@@ -26,12 +34,16 @@ Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
   KeyLocation::Holder holder;
   holder.node = node;
   if (node == context.self) {
-    const Result<Bytes> own = co_await shard->ReadLocal(key);
+    const Result<Bytes> own = co_await shard->parts().replica->ReadForDigest(key);
     if (own) Fill(*own, context.IsOwner(node, *key), &holder);
   } else {
     const auto state = co_await shard->peers().Call<peer::ReplicaState>(
-        node, ReplicaGetBody(context, *key, /*digest_only=*/false), context.ReplicaDeadline());
-    if (state) Fill(state->object(), state->authoritative(), &holder);
+        node, ReplicaGetBody(context, *key, /*digest_only=*/false, {.unless_large = true}), context.ReplicaDeadline());
+    if (state && state->object().empty() && !state->digest().empty()) {
+      FillByDigest(ByteReader(state->digest()).Hash(), 1, state->authoritative(), &holder);
+    } else if (state) {
+      Fill(state->object(), state->authoritative(), &holder);
+    }
   }
   co_return holder;
 }

@@ -50,8 +50,6 @@ class Shard {
   Coordinator& coordinator() { return coordinator_; }
   ListingCoordinator& listings() { return listings_; }
   NamesServer& names_server() { return names_server_; }
-  // This node's own state of the key: an encoded object, empty if there is none.
-  Async<Result<Bytes>> ReadLocal(KeyPtr key) { return replica_.Read(std::move(key)); }
   Peers& peers() { return peers_; }
   PeerRequests& peer_requests() { return peer_requests_; }
   // For classes outside of the shard that answer peers.

@@ -333,5 +333,20 @@ TEST_F(RedisParts, MembersOfAnExpiredSetGo) {
   EXPECT_LT(TakeScanned(), 3 * 1.25);
 }
 
+TEST(Redis, LocateComparesTheCopiesOfALargeKeyWithoutSendingThem) {
+  RedisCluster cluster(WithoutAntiEntropy(5, 0, kNoBug));
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const size_t first = cluster.WalkOf(key)[0];
+  cluster.Do(first, kKeyName, {ManyFields(Bytes(500'000, 'x'))});
+  cluster.RunFor(std::chrono::seconds(5));
+  const uint64_t before = cluster.network().counts().bytes;
+  const KeyLocation location = Must(cluster.Await(cluster.node(first).admin().Locate(key)));
+  EXPECT_LT(cluster.network().counts().bytes - before, 50'000u);
+  const auto is_copy = [&](const KeyLocation::Holder& holder) {
+    return holder.has_object && holder.siblings == 1 && holder.digest == location.holders.front().digest;
+  };
+  EXPECT_EQ(std::ranges::count_if(location.holders, is_copy), 3);
+}
+
 }  // namespace
 }  // namespace dynamo::sim
