@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
 #include "node/core/redis/key_state.h"
 
 namespace dynamo::redis {
@@ -35,6 +36,19 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
 
   RestoredObject restored = RestoreObject(there, backed_up, ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
+}
+
+void RestoreNameOfMetadata(Content* copy) {
+  for (auto& [name, text] : copy->user_metadata) {
+    if (SameWord(name, kMetadataName)) name = kMetadataName;
+  }
+}
+
+bool IsStringWrittenBack(const Content& copy) {
+  return std::ranges::any_of(copy.user_metadata, [](const auto& entry) {
+    const auto metadata = entry.first == kMetadataName ? DecodeMetadata(entry.second) : std::nullopt;
+    return metadata && metadata->kind == Kind::kString && metadata->format != MetadataFormat::kFirst;
+  });
 }
 
 std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& seen, WallMicros now,

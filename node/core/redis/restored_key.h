@@ -19,7 +19,14 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
 // no Redis command has made the content, which stays as it is.
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
 
-// The time for that stamp. A copy of a key that seemed absent counts as written `in_flight` earlier, so that it removes
+// Clients and proxies of HTTP change the case of the name of the key's metadata.
+void RestoreNameOfMetadata(Content* copy);
+
+// Whether a client has put a string with the metadata of a get. That is a SET, whatever its context has seen. Imports
+// write the first format, to stay beside what clients write.
+bool IsStringWrittenBack(const Content& copy);
+
+// The time for StampCopy. A copy of a key that seemed absent counts as written `in_flight` earlier, so that it removes
 // nothing that clients write meanwhile. nullopt: they have written already; the copy is to stay beside their value.
 std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& seen, WallMicros now,
                                      WallMicros in_flight);

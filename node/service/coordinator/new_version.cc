@@ -146,9 +146,12 @@ size_t BytesOfFieldsRead(const StateBefore& state) {
 
 // A write that only merges siblings or removes what has expired keeps the time of the key's last change. Otherwise a
 // restore that has begun since would take it for the write of a client.
-WallMicros TimeOfLastChange(const Object& before, const redis::KeyState& value, WallMicros now) {
-  WallMicros latest = value.latest();
-  for (const Sibling& sibling : before.siblings) latest = std::max(latest, sibling.last_modified_us);
+WallMicros TimeOfLastChange(const Object& before, WallMicros now) {
+  WallMicros latest = 0;
+  for (const Sibling& sibling : before.siblings) {
+    const uint64_t expiry_ms = redis::MetadataOf(sibling).value_or(redis::KeyMetadata()).expiry.at_ms;
+    latest = std::max({latest, sibling.last_modified_us, expiry_ms <= now / 1000 ? expiry_ms * 1000 : 0});
+  }
   return std::min(latest, now);
 }
 
@@ -190,7 +193,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   }
   // In the first format the time of a sibling is also a stamp.
   const bool only_tidies = value.latest() < *time && format != redis::MetadataFormat::kFirst;
-  const WallMicros written_at = only_tidies ? TimeOfLastChange(before, value, now) : now;
+  const WallMicros written_at = only_tidies ? TimeOfLastChange(before, now) : now;
   Write change{actor, !value.exists(), value.ToContent(written_at), written_at};
   // A script, a transaction or RESTORE can make many fields of few words.
   const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
@@ -207,6 +210,22 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   auto version = VersionOf(parts, key, actor, state.has_records, std::move(after));
   std::get<Object>(version->state).siblings.clear();
   return version;
+}
+
+// Returns whether the put replaces all of `before`, also what its context has not seen.
+Result<bool> StampPutOfRedisKey(DataPath parts, ActorId actor, const Object& before, const VersionVector& seen,
+                                Content* content) {
+  const Result<uint64_t> now = parts.replica->Timestamp(parts.shard->TrueTime(), /*at_least=*/0);
+  if (!now) return Fail(now.error());
+  redis::RestoreNameOfMetadata(content);
+  const auto in_flight = static_cast<WallMicros>(parts.shard->config->request_timeout.count());
+  std::optional<WallMicros> time = redis::TimeOfCopy(before, seen, *now, in_flight);
+  if (!time && redis::IsStringWrittenBack(*content)) time = *now;
+  if (time && redis::StampCopy(before, {*time, actor}, parts.replica->redis_format().Current(), content)) return true;
+  // A value without metadata has its stamp from the wall clock, and would lose against stamps that are ahead of it.
+  const auto is_ours = [](const auto& entry) { return entry.first == redis::kMetadataName; };
+  return !seen.Dominates(before.vclock) && std::ranges::none_of(content->user_metadata, is_ours) &&
+         redis::KeyState(before, /*now=*/0).latest() >= parts.shard->env.clock->WallNow();
 }
 
 }  // namespace
@@ -273,18 +292,12 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
   if (!tombstone && redis::IsRedisKey(key.key)) {
-    const Result<uint64_t> now = replica.Timestamp(shard.TrueTime(), /*at_least=*/0);
-    if (!now) return Fail(now.error());
-    const auto in_flight = static_cast<WallMicros>(shard.config->request_timeout.count());
-    const std::optional<WallMicros> time = redis::TimeOfCopy(before, context.vclock, *now, in_flight);
-    if (time && redis::StampCopy(before, {*time, actor}, replica.redis_format().Current(), &content))
-      context.vclock.Join(before.vclock);
+    const Result<bool> replaces = StampPutOfRedisKey(parts, actor, before, context.vclock, &content);
+    if (!replaces) return Fail(replaces.error());
+    if (*replaces) context.vclock.Join(before.vclock);
   }
   Write write{actor, tombstone, std::move(content),
               conflicts.by_clock() ? shard.TrueTime() : shard.env.clock->WallNow(), 0};
-  // It is the stamp of a value without metadata. Those of commands follow the member whose clock is furthest ahead.
-  if (redis::IsRedisKey(key.key) && !context.vclock.Dominates(before.vclock))
-    write.now_us = std::max(write.now_us, redis::KeyState(before, 0).latest() + 1);
   if (conflicts.by_clock()) {
     Result<uint64_t> timestamp = replica.Timestamp(write.now_us, LatestTimestamp(before, context));
     if (!timestamp) return Fail(std::move(timestamp.error()));

@@ -49,6 +49,30 @@ TEST(Redis, APutReplacesAValueWhoseStampIsAhead) {
   cluster.RunFor(std::chrono::seconds(1));
   Must(cluster.Put(first, key, "later"));
   EXPECT_EQ(cluster.Do(first, kKeyName, {{"get", ""}}), "$5\r\nlater\r\n");
+  // A restore that begins now must not take it for a later write.
+  const Object stored = Must(DecodeObject(*cluster.StoredAt(first, key)));
+  EXPECT_LE(stored.siblings.back().last_modified_us, cluster.node(first).service().shard(0).context().TrueTime());
+}
+
+TEST(Redis, APutWithTheMetadataOfAGetSetsTheStringAndKeepsItsExpiry) {
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  for (const char* name : {"dynamo-redis", "Dynamo-Redis"}) {
+    for (const bool with_context : {true, false}) {
+      RedisCluster cluster;
+      const size_t first = cluster.WalkOf(key)[0];
+      cluster.Do(first, kKeyName, {{"set", "", "guest", "ex", "1000"}});
+      const GetReply got = Must(cluster.Get(first, key));
+      cluster.Do(first, kKeyName, {{"expire", "", "1000"}});
+      PutRequest put;
+      put.key = key;
+      put.content = got.object.siblings.front().content;
+      put.content.value = "admin";
+      put.content.user_metadata.front().first = name;
+      if (with_context) put.context = got.context;
+      Must(cluster.Put(first, std::move(put)));
+      EXPECT_EQ(cluster.Do(first, kKeyName, {{"get", ""}, {"persist", ""}}), "$5\r\nadmin\r\n:1\r\n") << name;
+    }
+  }
 }
 
 // The key is backed up. A restore begins a second after `mistake`, and reaches the key after `meanwhile`.
