@@ -1,4 +1,6 @@
 // Commands that take a value to another key, which other nodes may own.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -43,6 +45,13 @@ Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Ke
   const size_t bytes = bytes_of(read);
   if (room->TakeForResponse(bytes) || !read) co_return read;
   read->dump.reset();
+  // The replies of its own transaction do not leave while this waits.
+  const size_t own = client->replies.bytes(), limit = client->env->limits.answers->bytes_max();
+  if (own > BodyReservation::kFree && own + bytes > limit) {
+    co_return Fail(Errc::kTooLarge, fmt::format("the value and the earlier replies would exceed the limit of {} bytes, "
+                                                "which follows from memory-budget-bytes: ask for less",
+                                                limit));
+  }
   // Other writers need not wait meanwhile, unless they would come between the writes of a transaction.
   RedisHolds::Keys released;
   if (!client->holds.used()) released = co_await client->holds.Release();

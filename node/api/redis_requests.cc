@@ -78,7 +78,8 @@ struct ScriptsAhead {
 
   void Note(const redis::Command& words) {
     if (SameWord(words[1], "flush") && redis_command::HasOnlyModeOfFlush(words, 2)) *this = {{}, true};
-    if (SameWord(words[1], "load") && words.size() == 3) loaded[redis::Sha1Hex(words[2])] = &words[2];
+    if (SameWord(words[1], "load") && words.size() == 3 && words[2].size() <= redis::kScriptWorkMax)
+      loaded[redis::Sha1Hex(words[2])] = &words[2];
   }
 };
 

@@ -62,6 +62,10 @@ Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, cons
 }
 
 Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
+  // Its SHA-1 would hold the shard for longer than any script.
+  if (text.size() > redis::kScriptWorkMax) {
+    if (auto refusal = redis::CheckScript(text, env->clock->thread_time())) co_return *std::move(refusal);
+  }
   const std::string sha = redis::Sha1Hex(text);
   if (std::optional<redis::Reply> error = co_await Compile(env, &text, sha)) co_return *std::move(error);
   const RedisKeyspace keys(env);
@@ -74,6 +78,7 @@ Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
 }
 
 Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
+  if (text.size() > redis::kScriptWorkMax) co_return;
   const std::string sha = redis::Sha1Hex(text);
   if (const Known* known = Recall(sha, env->clock->Now())) {
     if (!stores || known->stored != Stored::kNot) co_return;

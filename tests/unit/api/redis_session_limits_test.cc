@@ -428,6 +428,16 @@ TEST_F(RedisSessionTest, ARenameHoldsNoKeyWhileItWaitsForRoom) {
                                         "from:release"));
 }
 
+TEST_F(RedisSessionTest, ACopyDoesNotWaitForTheRoomThatTheRepliesOfItsTransactionHold) {
+  Ask(SetOf("from", 1'000'000));
+  const std::string reads = Repeated("GET from\r\n", answers_.bytes_max() / 1'000'000);
+  for (const std::string command : {"COPY from to", "RENAME from to"}) {
+    const std::string replies = Ask("MULTI\r\n" + reads + command + "\r\nEXEC\r\n");
+    EXPECT_THAT(replies.substr(replies.size() - 200), HasSubstr("the value and the earlier replies would exceed"));
+    EXPECT_EQ(Ask("EXISTS from to\r\n"), ":1\r\n");
+  }
+}
+
 TEST_F(RedisSessionTest, ACopyWaitsForRoomAndHoldsItUntilItIsWritten) {
   for (const std::string command : {"COPY from to REPLACE", "RENAME from to"}) {
     Ask(SetOf("from", 400'000));
