@@ -350,6 +350,14 @@ def a_source_with_little_room_for_replies(trial: Trial) -> None:
     check("they are whole", trial.ours.run([[b"HLEN", b"hash"], [b"SCARD", b"set"]]), [500, 50_000])
 
 
+def a_source_with_long_strings_near_its_maxmemory(trial: Trial) -> None:
+    for number in range(24):
+        trial.redis.call(b"SETRANGE", b"%d" % number, b"3999999", b"x")
+    used = int(trial.redis.call(b"INFO", b"memory").split(b"used_memory:")[1].split()[0])
+    trial.redis.call(b"CONFIG", b"SET", b"maxmemory", b"%d" % (used + 10_000_000), b"maxmemory-policy", b"allkeys-lru")
+    trial.expect("long replies take turns", 0, "Imported 24 objects", "evicts keys")
+
+
 def pages_that_repeat_or_are_refused(trial: Trial) -> None:
     trial.redis.run([hash_of(b"hash", 10_000), [b"SADD", b"set", *(b"%d" % number for number in range(10_000))]])
 
@@ -375,7 +383,7 @@ def keys_in_pieces(trial: Trial) -> None:
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
         trial.expect("interrupted keys", 1, "Imported 0 objects; 2 failed", "0/hash: ", "0/set: ", options=(*TO_STAND_IN, "--retry-seconds", "0"))
     trial.ours.run([[b"HSET", b"hash", b"0", b"mine"], [b"SADD", b"set", b"mine"], [b"PERSIST", b"set"]])
-    trial.expect("are completed", 0, "Imported 2 objects")
+    trial.expect("are completed", 0, "Imported 0 objects; 2 have another value, and keep it (see --existing)")
     reads = [[b"HGET", b"hash", b"0"], [b"SREM", b"set", b"mine"], [b"TTL", b"set"]]
     check("with what clients have written", trial.ours.run(reads), [b"mine", 1, -1])
     trial.ours.run([[b"HSET", b"hash", b"0", b"v"], [b"EXPIREAT", b"set", b"99999999999"]])
@@ -390,6 +398,12 @@ def keys_in_pieces(trial: Trial) -> None:
         trial.expect("also if they cannot be read whole", 0, "Imported 0 objects; 2 were there already", options=TO_STAND_IN)
         trial.ours.run([[b"HSET", b"hash", b"11999", b"mine"], [b"SREM", b"set", b"24999"], [b"SADD", b"set", b"mine"]])
         trial.expect("unless they differ", 0, "Imported 2 objects", options=(*TO_STAND_IN, "--existing", "replace"))
+
+    trial.ours.call(b"FLUSHALL")
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
+        trial.run(f"redis://{REDIS_ADDRESS}", (*TO_STAND_IN, "--retry-seconds", "0"))
+    trial.redis.call(b"EXPIRE", b"hash", b"5000")
+    trial.expect("a key that has changed since its first piece", 0, "Imported 1 objects; 1 have another value, and keep it (see --existing)")
 
 
 def clients_in_between(trial: Trial) -> None:
@@ -536,7 +550,7 @@ def addresses(trial: Trial) -> None:
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they_are_read]
-CASES += [a_source_with_little_room_for_replies, pages_that_repeat_or_are_refused]
+CASES += [a_source_with_little_room_for_replies, a_source_with_long_strings_near_its_maxmemory, pages_that_repeat_or_are_refused]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]

@@ -17,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "tools/dynamoctl/byte_gate.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_text.h"
@@ -119,7 +118,7 @@ class RedisImporter {
 
   KeyCopier NewCopier() {
     if (sources_.size() < kSourceConnections) sources_.emplace_back(import_.source, &link_);
-    return {import_, &gate_, &sources_[copiers_++ % kSourceConnections]};
+    return {import_, &gates_, &sources_[copiers_++ % kSourceConnections]};
   }
 
   void Report(const std::string& line) {
@@ -467,7 +466,7 @@ class RedisImporter {
   std::string source_run_;          // Its run_id; empty: unknown.
   bool source_refuses_info_ = false;
   int listing_restarts_ = 0;
-  ByteGate gate_{kBytesOfAllCopiers};
+  CopierGates gates_;
   std::deque<SharedSource> sources_;
   size_t copiers_ = 0;
   OrderedWork<KeyCopier, Done> work_;  // Last, since its threads use the others.

@@ -92,10 +92,11 @@ RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& pr
 // With R=1 a read may show an old value. A transaction with this write reads with the quorum of a write.
 RedisCommand NoChangeOf(const std::string& key) { return {"SETRANGE", key, "0", ""}; }
 
-size_t ElementsOfAPage(int64_t bytes, int64_t elements) {
+void ChoosePages(int64_t bytes, int64_t elements, ImportedKey* key) {
   constexpr int64_t kPageBytes = 512 << 10, kPageElementsMax = 5000;
-  const int64_t of_one = bytes / std::max<int64_t>(elements, 1);
-  return static_cast<size_t>(std::clamp<int64_t>(kPageBytes / std::max<int64_t>(of_one, 1), 1, kPageElementsMax));
+  const int64_t of_one = std::max<int64_t>(bytes / std::max<int64_t>(elements, 1), 1);
+  key->page_elements = static_cast<size_t>(std::clamp<int64_t>(kPageBytes / of_one, 1, kPageElementsMax));
+  key->page_bytes = static_cast<size_t>(std::max(kPageBytes, of_one));
 }
 
 }  // namespace
@@ -134,7 +135,7 @@ Status KeyCopier::Copy(int database, std::span<ImportedKey> keys) {
   while (!keys.empty()) {
     size_t count = 1, bytes = keys.front().bytes;
     while (count < keys.size() && bytes + keys[count].bytes <= kBytesOfAConnection) bytes += keys[count++].bytes;
-    const ByteGate::Pass pass(gate_, bytes);
+    const ByteGate::Pass pass(&gates_->values, bytes);
     const Status copied = CopyValues(keys.first(count));
     for (ImportedKey& key : keys.first(count)) std::exchange(key.value, {});
     if (!copied) return copied;
@@ -195,7 +196,7 @@ Status KeyCopier::ReadSizes(const std::vector<ImportedKey*>& keys) {
     key->bytes = take();
     if (key->kind->count.empty()) continue;
     key->bytes += take() * kBytesBesideAnElement;
-    key->page_elements = key->bytes > kBytesOfAConnection ? ElementsOfAPage(first[0].number, first[1].number) : 0;
+    if (key->bytes > kBytesOfAConnection) ChoosePages(first[0].number, first[1].number, key);
   }
   return AddSizesInStore(keys);
 }
@@ -217,17 +218,25 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> reads;
   std::vector<std::optional<RedisReply>> from_pages(keys.size());
+  size_t bytes = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
     const ImportedKey& key = *keys[i];
     if (key.page_elements != 0) {
+      const ByteGate::Pass pass(&gates_->replies_of_source, key.page_bytes);
       auto value = source_->ReadInPages(database_, *key.kind, key.name, key.page_elements);
       if (!value) return Fail(value.error());
       from_pages[i] = *std::move(value);
     }
-    if (!from_pages[i]) reads.push_back({key.kind->read, key.name});
+    if (!from_pages[i]) {
+      reads.push_back({key.kind->read, key.name});
+      bytes += key.bytes;
+    }
     reads.push_back({"PTTL", key.name});
   }
-  auto replies = source_->Run(database_, reads);
+  auto replies = [&] {
+    const ByteGate::Pass pass(&gates_->replies_of_source, bytes);
+    return source_->Run(database_, reads);
+  }();
   if (!replies) return Fail(replies.error());
   const auto now = ImportNow();
   auto next = replies->begin();
@@ -459,7 +468,11 @@ Status KeyCopier::WritePieces(ImportedKey* key) {
   }
   if (Status corrected = CorrectExpiry(*key); !corrected) return corrected;
   if (Status finished = key->lacks == ImportedKey::Lacks::kExpiry ? Status() : Finish(*key); !finished) return finished;
-  key->End(ImportedKey::Fate::kWritten);
+  // The earlier pieces are from an earlier read of the source.
+  if (key->lacks == ImportedKey::Lacks::kPieces && !key->expired()) {
+    if (Status compared = Compare({key}); !compared) return compared;
+  }
+  if (key->open()) key->End(ImportedKey::Fate::kWritten);
   return {};
 }
 

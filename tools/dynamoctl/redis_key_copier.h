@@ -22,6 +22,13 @@ namespace dynamo::ctl {
 // Of the values that all copiers hold at a time. Each value is in memory several times.
 inline constexpr size_t kBytesOfAllCopiers = size_t{32} << 20;
 
+// What all copiers share.
+struct CopierGates {
+  ByteGate values{kBytesOfAllCopiers};
+  // The source counts its replies towards maxmemory until they are sent.
+  ByteGate replies_of_source{size_t{4} << 20};
+};
+
 // A key on its way. Each step takes those without a fate.
 struct ImportedKey {
   enum class Fate {
@@ -52,6 +59,7 @@ struct ImportedKey {
   const KindOfValue* kind = nullptr;
   size_t bytes = 0;          // An estimate, before the value is read.
   size_t page_elements = 0;  // Of a large hash or set at the source; 0: it is read in one step.
+  size_t page_bytes = 0;     // An estimate of such a page.
   RedisReply value = {};
   std::optional<std::chrono::milliseconds> expiry = {};  // By the steady clock.
   // What the store has is from an import, and is to be completed.
@@ -66,8 +74,8 @@ std::vector<ImportedKey*> OpenKeys(std::span<ImportedKey> keys);
 class KeyCopier {
  public:
   // All outlive this.
-  KeyCopier(const RedisImport& import, ByteGate* gate, SharedSource* source)
-      : import_(import), gate_(gate), source_(source), target_(import.target) {}
+  KeyCopier(const RedisImport& import, CopierGates* gates, SharedSource* source)
+      : import_(import), gates_(gates), source_(source), target_(import.target) {}
 
   // Gives each key a fate. After an error, which is one of RedisClient::Run, some have none, and it can be repeated.
   Status Copy(int database, std::span<ImportedKey> keys);
@@ -117,7 +125,7 @@ class KeyCopier {
                             const std::function<std::vector<RedisCommand>(Piece)>& writes);
 
   const RedisImport& import_;
-  ByteGate* gate_;
+  CopierGates* gates_;
   SharedSource* source_;
   RedisClient target_;
   int database_ = 0;
