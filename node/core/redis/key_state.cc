@@ -213,10 +213,18 @@ Content KeyState::ToContent(WallMicros written_at) const {
   return content;
 }
 
-Object WithMergedSiblings(Object object, WallMicros now) {
+Object WithMergedSiblings(Object object, WallMicros now, MetadataFormat format) {
   if (object.siblings.empty()) return object;
   const KeyState key(object, now);
-  if (key.exists() && object.siblings.size() == 1) return object;
+  if (key.exists() && object.siblings.size() == 1) {
+    for (auto& [name, text] : object.siblings.front().content.user_metadata) {
+      auto metadata = name == kMetadataName ? MetadataOf(object.siblings.front()) : std::nullopt;
+      if (!metadata || metadata->kind != Kind::kString || metadata->format >= format) continue;
+      metadata->format = format;
+      text = EncodeMetadata(*metadata);
+    }
+    return object;
+  }
   Sibling merged = *std::ranges::max_element(object.siblings, {}, &Sibling::last_modified_us);
   merged.tombstone = !key.exists();
   merged.content = key.exists() ? key.ToContent() : Content();

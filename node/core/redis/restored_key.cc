@@ -16,6 +16,14 @@ Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write, Me
   return key.ToContent();
 }
 
+// `copy` keeps its content type and the other metadata, which another API has written.
+void TakeStamps(Content stamped, Content* copy) {
+  copy->value = std::move(stamped.value);
+  const auto entry = std::ranges::find(copy->user_metadata, kMetadataName, &std::pair<std::string, std::string>::first);
+  (entry == copy->user_metadata.end() ? copy->user_metadata.emplace_back() : *entry) =
+      std::move(stamped.user_metadata.front());
+}
+
 }  // namespace
 
 RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
@@ -27,12 +35,11 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   const bool same = existing.ShowsTheSameAs(wanted);
   for (Sibling& sibling : there.siblings) sibling.tombstone |= !existing.exists();
 
-  // What another API has written keeps its content type and metadata.
-  const bool plain = backed_up.siblings.size() == 1 && !MetadataOf(backed_up.siblings.front());
+  if (backed_up.siblings.size() > 1) backed_up.siblings.front().content = {};
   backed_up.siblings.resize(1);
   Sibling& value = backed_up.siblings.front();
   value.tombstone = false;
-  if (!plain) value.content = WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}, format);
+  TakeStamps(WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}, format), &value.content);
 
   RestoredObject restored = RestoreObject(there, backed_up, ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
@@ -61,13 +68,10 @@ std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& s
 
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
   const auto is_ours = [](const auto& entry) { return entry.first == kMetadataName; };
-  const auto entry = std::ranges::find_if(copy->user_metadata, is_ours);
-  if (entry == copy->user_metadata.end()) return false;
+  if (std::ranges::none_of(copy->user_metadata, is_ours)) return false;
   Object alone;
   alone.siblings.emplace_back().content = *copy;
-  Content stamped = WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format);
-  copy->value = std::move(stamped.value);
-  *entry = std::move(stamped.user_metadata.front());
+  TakeStamps(WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format), copy);
   return true;
 }
 

@@ -99,8 +99,9 @@ uint32_t ReadQuorumOfCommands(ShardContext& shard, const PlacedKey& key, uint32_
   return std::max(Resolve({}, properties.r, n), std::min(overlapping, static_cast<uint32_t>(up)));
 }
 
-Object ForClient(const ShardContext& shard, const PlacedKey& key, const BucketProperties& properties, Object object) {
-  return redis::IsRedisKey(key.key) ? redis::WithMergedSiblings(std::move(object), shard.TrueTime())
+Object ForClient(const DataPath& parts, const PlacedKey& key, const BucketProperties& properties, Object object) {
+  return redis::IsRedisKey(key.key) ? redis::WithMergedSiblings(std::move(object), parts.shard->TrueTime(),
+                                                                parts.replica->redis_format().Current())
                                     : AsRead(std::move(object), properties.allow_mult);
 }
 
@@ -208,7 +209,7 @@ Async<Result<GetReply>> Coordinator::Read(KeyPtr key, ReadOptions options, Origi
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   Result<GetReply> reply = co_await ReadObject(key, *properties, options, origin.deadline);
-  if (reply && !origin.forwarded) reply->object = ForClient(*parts_.shard, *key, *properties, std::move(reply->object));
+  if (reply && !origin.forwarded) reply->object = ForClient(parts_, *key, *properties, std::move(reply->object));
   co_return reply;
 }
 
@@ -348,7 +349,7 @@ Async<Result<PutReply>> Coordinator::Put(KeyPtr key, PutRequest request, Origin 
   auto reply = co_await Serve(Operation::kPut, key, origin, Write<Result<PutReply>>(key, std::move(request), origin));
   if (!reply || !reply->object || origin.forwarded) co_return reply;
   const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
-  if (properties) reply->object = ForClient(*parts_.shard, *key, *properties, *std::move(reply->object));
+  if (properties) reply->object = ForClient(parts_, *key, *properties, *std::move(reply->object));
   co_return reply;
 }
 
@@ -399,7 +400,7 @@ Async<Status> Coordinator::CheckCondition(KeyPtr key, BucketProperties propertie
   if (condition.kind == PutCondition::Kind::kNone) co_return Status{};
   Result<GetReply> now = co_await ReadObject(key, properties, {}, deadline);
   if (!now) co_return Fail(std::move(now.error()));
-  const Object shown = ForClient(*parts_.shard, *key, properties, std::move(now->object));
+  const Object shown = ForClient(parts_, *key, properties, std::move(now->object));
   co_return CheckPutCondition(condition, shown, parts_.shard->signer(), key->storage_key);
 }
 

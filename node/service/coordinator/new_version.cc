@@ -219,8 +219,8 @@ Result<bool> StampPutOfRedisKey(DataPath parts, ActorId actor, const Object& bef
   if (!now) return Fail(now.error());
   redis::RestoreNameOfMetadata(content);
   const auto in_flight = static_cast<WallMicros>(parts.shard->config->request_timeout.count());
-  std::optional<WallMicros> time = redis::TimeOfCopy(before, seen, *now, in_flight);
-  if (!time && redis::IsStringWrittenBack(*content)) time = *now;
+  const std::optional<WallMicros> time =
+      redis::IsStringWrittenBack(*content) ? *now : redis::TimeOfCopy(before, seen, *now, in_flight);
   if (time && redis::StampCopy(before, {*time, actor}, parts.replica->redis_format().Current(), content)) return true;
   // A value without metadata has its stamp from the wall clock, and would lose against stamps that are ahead of it.
   const auto is_ours = [](const auto& entry) { return entry.first == redis::kMetadataName; };

@@ -75,6 +75,22 @@ TEST(Redis, APutWithTheMetadataOfAGetSetsTheStringAndKeepsItsExpiry) {
   }
 }
 
+TEST(Redis, APutWithTheMetadataOfAGetWinsAgainstASetThatItsOwnerHasMissed) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
+  cluster.CutOffOneOwner(walk);
+  cluster.Do(walk[1], kKeyName, {{"set", "", "old", "ex", "1000"}});
+  PutRequest put;
+  put.key = key;
+  put.content = Must(cluster.Get(walk[1], key)).object.siblings.front().content;
+  put.content.value = "new";
+  Must(cluster.Put(walk[0], std::move(put)));
+  cluster.network().HealAll();
+  ASSERT_TRUE(cluster.AwaitDelivered());
+  EXPECT_EQ(cluster.Do(walk[1], kKeyName, {{"get", ""}}), "$3\r\nnew\r\n");
+}
+
 // The key is backed up. A restore begins a second after `mistake`, and reaches the key after `meanwhile`.
 RestoreOutcome RestoreAfter(const std::function<void(RedisCluster*)>& mistake, std::vector<Command> meanwhile) {
   RedisCluster cluster;

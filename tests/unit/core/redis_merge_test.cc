@@ -133,7 +133,7 @@ TEST_F(RedisMerge, ACopyOverTheOtherApisHasTheMergedValue) {
   Later(a_, {{"del", "k"}});
   Later(b_, {{"hset", "k", "b", "2"}});
   a_.MeetWith(&b_);
-  const Object shown = WithMergedSiblings(a_.object, a_.now);
+  const Object shown = WithMergedSiblings(a_.object, a_.now, MetadataFormat::kLives);
   ASSERT_EQ(shown.siblings.size(), 1u);
   KeyCopy imported{{3}, ApplyWrite({}, {}, {{3}, false, shown.siblings[0].content, a_.now}), a_.now};
   EXPECT_EQ(imported.Do({{"hkeys", "k"}}), "*1\r\n$1\r\nb\r\n");
@@ -178,6 +178,20 @@ TEST_F(RedisMerge, ARestoreKeepsWhatClientsWriteMeanwhileAndOutlivesEarlierDelet
             RestoreOutcome::kKept);
 }
 
+TEST_F(RedisMerge, ARestoredStringOutlivesEarlierWritesThatItHasNotSeenAndKeepsItsContentType) {
+  for (const Command& mistake : {Command{"set", "k", "wrong"}, {"pexpire", "k", "0"}, {"append", "k", "wrong"}}) {
+    KeyCopy unseen{{3}};
+    unseen.Do({{"set", "k", "right"}});
+    Object backed_up = unseen.object;
+    backed_up.siblings[0].content.content_type = "text/html";
+    unseen.Do({mistake});
+    const RestoreTerms terms{{9}, unseen.now + kOneSecond, unseen.now + kOneSecond};
+    const Object restored = RestoreKey({}, backed_up, terms, MetadataFormat::kLives, /*now=*/0).object;
+    EXPECT_EQ(restored.siblings.at(0).content.content_type, "text/html");
+    EXPECT_EQ(KeyState(Join(restored, unseen.object), terms.wall_us).value(), "right") << mistake[0];
+  }
+}
+
 TEST_F(RedisMerge, ARestoreTakesAnExpiredKeyForDeleted) {
   a_.Do({{"set", "k", "backed up"}});
   b_.Do({{"set", "k", "expired", "px", "5"}});
@@ -200,6 +214,17 @@ TEST_F(RedisMerge, TheFirstFormatHasNoTombstonesWithContent) {
     EXPECT_EQ(a_.object.siblings[0].content.user_metadata[0].second[0], '\1');
     a_.Do({removal});
     EXPECT_EQ(EncodeObject(a_.object)[0], '\1');
+  }
+}
+
+TEST_F(RedisMerge, AStringOfTheFirstFormatCanBeWrittenBackOnceTheClusterHasTheSecond) {
+  a_.format = MetadataFormat::kFirst;
+  for (const Command& write : {Command{"set", "k", "5", "ex", "9"}, {"incr", "k"}}) {
+    a_.Do({write});
+    EXPECT_EQ(EncodeObject(WithMergedSiblings(a_.object, a_.now, MetadataFormat::kFirst)), EncodeObject(a_.object));
+    const Object shown = WithMergedSiblings(a_.object, a_.now, MetadataFormat::kLives);
+    EXPECT_TRUE(IsStringWrittenBack(shown.siblings[0].content));
+    EXPECT_TRUE(KeyState(shown, a_.now).ShowsTheSameAs({a_.object, a_.now}));
   }
 }
 
