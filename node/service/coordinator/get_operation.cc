@@ -68,6 +68,9 @@ void GetOperation::Start() {
   if (plan_.roles.self) AskSelf();
   Advance();
   if (decided_.is_set() || !data_node_ || asked_[data_node_].answered) return;
+  // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
+  // neither node has counted its memory.
+  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes) return;
   const TimePoint now = parts_.shard->Now();
   ArmHedge(now + std::max(parts_.shard->config->hedge_after_min, parts_.peers->latency().P95(data_node_, now)));
 }

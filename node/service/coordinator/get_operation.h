@@ -48,7 +48,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   static Async<Result<ReadState>> CarryOut(DataPath parts, GetPlan plan);
 
  private:
-  static constexpr size_t kLargeBytes = 64u << 10;
+  static constexpr size_t kLargeBytes = 64u << 10, kUnhedgedBytes = 1u << 20;
   // kFirst: the whole object, from the data node. It may take until the client's deadline, since a hedge follows.
   // kWhole: the same from another node. kFetch: the object of a digest that no whole object covers yet.
   enum class Ask : uint8_t { kDigest, kFirst, kWhole, kFetch };

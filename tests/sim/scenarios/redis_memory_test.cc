@@ -51,6 +51,18 @@ TEST(RedisMemory, OwnersSendOnlyWhatTheAskingNodeHasRoomFor) {
   EXPECT_LE(BytesUnderWay(kNoBug, hash, {"hvals", ""}, kSlow), kMost);
 }
 
+TEST(RedisMemory, AnOwnerWithASlowDiskFetchesNoSecondCopyOfALargeHash) {
+  RedisCluster cluster;
+  const size_t at = cluster.WalkOf(redis::ObjectOf(0, kKeyName))[0];
+  const std::string value(2u << 20, 'v');
+  cluster.Do(at, kKeyName, {{"hset", "", "f", value, "g", "w"}});
+  cluster.RunFor(std::chrono::seconds(5));
+  cluster.node(at).disk().SetSlowness(100);
+  const uint64_t before = cluster.network().counts().bytes;
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(cluster.Do(at, kKeyName, {{"hkeys", ""}}), "*2\r\n$1\r\nf\r\n$1\r\ng\r\n");
+  EXPECT_LT(cluster.network().counts().bytes - before, value.size());
+}
+
 // An owner has restarted, and the other nodes do not answer. Returns the bytes of the values whose reads have begun.
 size_t BytesReadAtOnce(size_t value_bytes) {
   SimClusterConfig config = FiveNodes(kNoBug);
