@@ -114,7 +114,7 @@ size_t RedisBatch::Take(Group* group, Result<CommandsReply> reply) {
   for (const std::string& name : reply->unknown) client_->shard->metrics.OnUnsupported(name);
   size_t bytes = 0;
   for (const redis::Reply& one : reply->replies) bytes += one.bytes();
-  group->at_limit = std::ranges::any_of(reply->replies, redis::IsErrorOfALimit);
+  group->at_limit = reply->at_limit;
   group->replies = std::move(reply->replies);
   const Status room = client_->replies.Take(bytes - std::min(bytes, group->reserved_bytes));
   // Replies to writes are always sent, since the client must learn the result.
@@ -149,8 +149,10 @@ Async<bool> RedisBatch::TryKey(Group* group) {
   const bool out_of_reach = code == Errc::kTimeout || code == Errc::kQuorumUnmet || code == Errc::kUnavailable;
   // A damaged key can be deleted although it cannot be read, and so can one on a full disk.
   if (code == Errc::kReadOnly || (!out_of_reach && !group->shared_read)) co_return true;
-  // The other codes say that a write may take effect.
-  Take(group, Fail(out_of_reach && group->writes ? Errc::kUnavailable : code, may.error().message));
+  // The other codes say that a write may take effect, and so does the last clause of their message.
+  std::string why = may.error().message;
+  if (why.ends_with(" write may still take effect")) why.resize(std::min(why.size(), why.rfind(';')));
+  Take(group, Fail(out_of_reach && group->writes ? Errc::kUnavailable : code, std::move(why)));
   co_return false;
 }
 

@@ -18,7 +18,6 @@ inline constexpr std::string_view kRedisVersionText = "7.2.0";
 inline redis::Reply NoSuchKey() { return redis::Reply::Error("ERR no such key"); }
 inline redis::Reply SameKeys() { return redis::Reply::Error("ERR source and destination objects are the same"); }
 inline redis::Reply NoSuchDatabase() { return redis::Reply::Error("ERR DB index is out of range"); }
-inline redis::Reply InvalidCursor() { return redis::Reply::Error("ERR invalid cursor"); }
 
 // The number of a database, or the error reply.
 std::variant<int, redis::Reply> DatabaseNamed(std::string_view number);

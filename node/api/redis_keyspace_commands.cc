@@ -74,7 +74,7 @@ Async<Result<RedisKeyspace::Names>> NamesMatching(RedisClient* client, uint64_t 
 
 Async<Reply> Scan(RedisClient* client, redis::Command command) {
   const auto cursor = redis::ParseCursor(command[1]);
-  if (!cursor || *cursor < 0) co_return InvalidCursor();
+  if (!cursor || *cursor < 0) co_return redis::InvalidCursor();
   auto options = OptionsOfScan(command);
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
   const auto& [pattern, type] = std::get<ScanOptions>(options);

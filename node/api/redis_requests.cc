@@ -15,7 +15,6 @@
 #include "node/api/redis_subcommands.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
-#include "node/core/redis/lua/script.h"
 
 namespace dynamo {
 namespace {
@@ -54,7 +53,11 @@ bool MayWrite(const RedisRequest& request) {
 bool MayChange(const RedisRequest& request, const RedisKeyspace::Key& key) {
   if (request.reply) return false;
   if (request.type->Is(SessionCommand::kFlushAll)) return true;
-  if (request.type->Is(SessionCommand::kCopy)) return request.words[2] == key.name;
+  if (request.type->Is(SessionCommand::kCopy)) {
+    const auto options = redis_command::OptionsOfCopy(request.words, request.database);
+    const auto* copy = std::get_if<redis_command::CopyOptions>(&options);
+    return copy != nullptr && copy->to_database == key.database && request.words[2] == key.name;
+  }
   const auto is_key = [&](size_t at) { return request.words[at] == key.name; };
   return request.type->writes() && request.database == key.database &&
          (request.type->Is(SessionCommand::kFlushDb) || std::ranges::any_of(request.keys, is_key));
@@ -75,24 +78,31 @@ std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& req
 struct ScriptsAhead {
   std::map<std::string, const Bytes*> loaded;  // Texts by their SHA-1.
   bool flushed = false;
+  // The texts of EVAL after the flush, by their SHA-1. They are stored once the flush has run.
+  struct Evaluated {
+    Bytes text;
+    bool stores = false;
+  };
+  std::map<std::string, Evaluated> evaluated = {};
 
   void Note(const redis::Command& words) {
     if (SameWord(words[1], "flush") && redis_command::HasOnlyModeOfFlush(words, 2)) *this = {{}, true};
-    if (SameWord(words[1], "load") && words.size() == 3 && words[2].size() <= redis::kScriptWorkMax)
-      loaded[redis::Sha1Hex(words[2])] = &words[2];
+    if (!SameWord(words[1], "load") || words.size() != 3) return;
+    if (const std::optional<std::string> sha = RedisScripts::ShaOf(words[2])) loaded[*sha] = &words[2];
   }
 };
 
 Async<redis::Reply> FindScript(RedisClient* client, const ScriptsAhead* ahead, std::string sha) {
   const auto found = ahead->loaded.find(redis::LowerCase(sha));
   if (found != ahead->loaded.end()) co_return redis::Reply::Bulk(*found->second);
+  const auto sent = ahead->evaluated.find(redis::LowerCase(sha));
+  if (sent != ahead->evaluated.end()) co_return redis::Reply::Bulk(sent->second.text);
   if (ahead->flushed) co_return RedisScripts::NoScript();
   co_return co_await client->shard->scripts.Find(client->env, std::move(sha));
 }
 
 // Makes EVAL and EVALSHA the command that runs the text. Returns the error reply.
-Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, const ScriptsAhead* ahead,
-                                                 RedisRequest* request) {
+Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, ScriptsAhead* ahead, RedisRequest* request) {
   redis::Command& words = request->words;
   RedisScripts& scripts = client->shard->scripts;
   if (request->type->Has(redis::CommandType::kBySha)) {
@@ -105,8 +115,10 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, const Scri
       co_return RedisErrorOf(room.error());
     }
     words[1] = std::move(text).TakeText();
-  } else {
-    co_await scripts.OnEval(client->env, words[1], (client->DeniedIn(request->database) & redis::kMayPut) == 0);
+  } else if (const bool stores = (client->DeniedIn(request->database) & redis::kMayPut) == 0; !ahead->flushed) {
+    co_await scripts.OnEval(client->env, words[1], stores);
+  } else if (const std::optional<std::string> sha = RedisScripts::ShaOf(words[1])) {
+    ahead->evaluated[*sha] = {words[1], stores};
   }
   // From EVAL TEXT COUNT [KEY] ARGUMENTS to NAME KEY TEXT ARGUMENTS.
   const bool has_key = !request->keys.empty();
@@ -123,18 +135,17 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, const Scri
 
 // Before anything runs, so that a script is in the step of its key. Returns the reply to the whole transaction.
 Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vector<RedisRequest>* requests,
-                                                  RedisTimeAllowance* time) {
-  ScriptsAhead ahead;
+                                                  ScriptsAhead* ahead, RedisTimeAllowance* time) {
   for (RedisRequest& request : *requests) {
     if (request.reply) continue;
     if (request.type->Is(SessionCommand::kScript)) {
-      ahead.Note(request.words);
+      ahead->Note(request.words);
       co_await client->env->scope->Yield();
     }
     if (!request.type->Is(SessionCommand::kEval)) continue;
     request.reply =
         time->Admits(client->env->clock->Now()) ? std::nullopt : std::optional(RedisTimeAllowance::Refusal());
-    if (!request.reply) request.reply = co_await ResolveScript(client, &ahead, &request);
+    if (!request.reply) request.reply = co_await ResolveScript(client, ahead, &request);
     if (request.reply && !request.reply->text().starts_with("NOSCRIPT")) co_return request.reply;
     // Neither compiling nor running a script need suspend.
     co_await client->env->scope->Yield();
@@ -228,7 +239,7 @@ bool HasFailed(const redis::Reply& reply) {
   namespace command = redis_command;
   const auto is = [&reply](const redis::Reply& error) { return reply == error; };
   return reply.is_error() && !is(command::NoSuchKey()) && !is(command::SameKeys()) && !is(command::NoSuchDatabase()) &&
-         !is(command::InvalidCursor()) && !is(redis::SyntaxError()) && !is(redis::NotAnInteger());
+         !is(redis::InvalidCursor()) && !is(redis::SyntaxError()) && !is(redis::NotAnInteger());
 }
 
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
@@ -320,7 +331,8 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
   }
   RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
-  if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
+  ScriptsAhead ahead;
+  if (auto refusal = co_await ResolveScripts(client, requests, &ahead, &time)) co_return refusal;
   bool failed = false;
   size_t begin = 0;
   for (HeldPart& part : HeldPartsOf(*requests, watched)) {
@@ -335,6 +347,11 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
     if (holds) co_await client->holds.Release();
     if (refusal) co_return refusal;
+  }
+  for (auto& [sha, script] : ahead.evaluated) {
+    if (!time.Admits(client->env->clock->Now())) break;
+    co_await client->shard->scripts.OnEval(client->env, std::move(script.text), script.stores);
+    co_await client->env->scope->Yield();
   }
   co_return std::nullopt;
 }

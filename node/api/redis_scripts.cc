@@ -61,12 +61,13 @@ Async<std::optional<redis::Reply>> RedisScripts::Compile(const ApiEnv* env, cons
   co_return error;
 }
 
+std::optional<std::string> RedisScripts::ShaOf(std::string_view text) {
+  return text.size() > redis::kScriptWorkMax ? std::nullopt : std::optional(redis::Sha1Hex(text));
+}
+
 Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
-  // Its SHA-1 would hold the shard for longer than any script.
-  if (text.size() > redis::kScriptWorkMax) {
-    if (auto refusal = redis::CheckScript(text, env->clock->thread_time())) co_return *std::move(refusal);
-  }
-  const std::string sha = redis::Sha1Hex(text);
+  // A text without a name does not compile.
+  const std::string sha = ShaOf(text).value_or("");
   if (std::optional<redis::Reply> error = co_await Compile(env, &text, sha)) co_return *std::move(error);
   const RedisKeyspace keys(env);
   std::vector<redis::Command> store{StoreScript(text, kKeptAfterUse)};
@@ -78,8 +79,8 @@ Async<redis::Reply> RedisScripts::Load(const ApiEnv* env, std::string text) {
 }
 
 Async<> RedisScripts::OnEval(const ApiEnv* env, std::string text, bool stores) {
-  if (text.size() > redis::kScriptWorkMax) co_return;
-  const std::string sha = redis::Sha1Hex(text);
+  const std::string sha = ShaOf(text).value_or("");
+  if (sha.empty()) co_return;
   if (const Known* known = Recall(sha, env->clock->Now())) {
     if (!stores || known->stored != Stored::kNot) co_return;
   } else if (co_await Compile(env, &text, sha)) {

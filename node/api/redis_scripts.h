@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/time.h"
 #include "node/api/redis_keyspace.h"
@@ -24,6 +25,8 @@ class RedisScripts {
   // Replies the text, or NOSCRIPT.
   Async<redis::Reply> Find(const ApiEnv* env, std::string sha);
   static redis::Reply NoScript();
+  // nullopt: the text is too long for a script, and its SHA-1 would hold the shard for longer than any script does.
+  static std::optional<std::string> ShaOf(std::string_view text);
   // Replies 1 if the cluster has the script, or 0. While its owners are down, whether this shard has it.
   Async<redis::Reply> Exists(const ApiEnv* env, std::string sha);
   Async<redis::Reply> Flush(const ApiEnv* env);

@@ -32,6 +32,7 @@ struct CommandsReply {
   int protocol = 2;  // Of the request. Between nodes replies travel in it, since earlier releases pass them on unread.
   // Not 0: the replies would have so many bytes, which is above `reply_bytes_max`. There are none, and nothing changed.
   size_t withheld_bytes = 0;
+  bool at_limit = false;  // As in redis::Results.
 };
 
 class RedisHandler {

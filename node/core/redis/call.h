@@ -17,6 +17,7 @@ namespace dynamo::redis {
 inline Reply NotAnInteger() { return Reply::Error("ERR value is not an integer or out of range"); }
 inline Reply NotAFloat() { return Reply::Error("ERR value is not a valid float"); }
 inline Reply SyntaxError() { return Reply::Error("ERR syntax error"); }
+inline Reply InvalidCursor() { return Reply::Error("ERR invalid cursor"); }
 inline Reply WouldOverflow() { return Reply::Error("ERR increment or decrement would overflow"); }
 inline Reply NotFinite() { return Reply::Error("ERR increment would produce NaN or Infinity"); }
 inline Reply WrongType() { return Reply::Error("WRONGTYPE Operation against a key holding the wrong kind of value"); }
@@ -37,7 +38,13 @@ struct Step {
   uint64_t memory_bytes = 0;  // The most that it was found to need.
   uint64_t reply_bytes = 0;   // Of the commands that have run, and of a reply that MayReply has refused.
   bool in_script = false;     // The replies go to a script, which has its own limits.
+  bool at_limit = false;      // The running command has met a limit that Redis does not have.
 
+  // The error reply for such a limit.
+  Reply PastLimit(Bytes text) {
+    at_limit = true;
+    return Reply::Error(std::move(text));
+  }
   // Precedes a reply of at least so many bytes. False: the step's replies are dropped, so it need not be built.
   bool MayReply(uint64_t bytes);
   // Precedes new fields. False: there is no memory for them. The step then fails whatever the command replies.

@@ -138,12 +138,6 @@ Reply UnknownCommand(std::string_view name) {
 // The largest hash fits with the lengths of its fields, unless these are tiny.
 size_t ReplyBytesMax(size_t value_bytes_max) { return std::max<size_t>(16u << 20, value_bytes_max * 3 / 2); }
 
-Reply ReplyTooLarge(size_t value_bytes_max) {
-  return Reply::Error(
-      fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
-                  ReplyBytesMax(value_bytes_max)));
-}
-
 std::optional<long double> Call::Float(std::string_view text) const {
   const std::optional<long double> number = ParseFloat(text);
   step.work += WorkOfDigits(text.size()) + (number ? WorkOfMagnitude(*number) : 0);
@@ -194,6 +188,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   const size_t string_bytes = key->value().size();
   // Only in a transaction does a script share its step.
   std::optional<Error> of_script;
+  bool any_at_limit = false;
   for (const Command& command : commands) {
     // It may remove what the script should have used, and the other writes take effect only together with it.
     if (of_script && !IsRead(command)) return Fail(*std::move(of_script));
@@ -208,7 +203,10 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : RunOne(*type, command, terms, &step));
-    if (step.in_script && IsErrorOfALimit(replies.back())) {
+    // A script can catch the error of a command.
+    const bool at_limit = std::exchange(step.at_limit, false) && replies.back().is_error();
+    any_at_limit |= at_limit;
+    if (step.in_script && at_limit) {
       const std::string_view text = replies.back().text();
       of_script = Error{Errc::kTooLarge, fmt::format("the commands of this key have changed nothing: {}",
                                                      text.substr(text.find(' ') + 1))};
@@ -228,7 +226,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     if (terms.reply_bytes_max != 0 && step.reply_bytes > terms.reply_bytes_max) std::exchange(replies.back(), {});
   }
   replies.resize(commands.size());
-  return Results{std::move(replies), std::move(step.unknown), step.reply_bytes};
+  return Results{std::move(replies), std::move(step.unknown), step.reply_bytes, any_at_limit};
 }
 
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) {
@@ -304,17 +302,6 @@ bool IsRead(const Command& command) {
 }
 
 Reply NotRun() { return Reply::Error("ERR not run: another command of the transaction has failed"); }
-
-bool IsErrorOfALimit(const Reply& reply) {
-  constexpr std::string_view kParts[] = {"object-bytes-max",
-                                         "the script runs for too long",
-                                         "the limit of a script is",
-                                         "the pattern exceeds the limit",
-                                         "is nested too deeply: the limit",
-                                         "out of range: the limit is"};
-  const auto has = [&reply](std::string_view part) { return reply.view().text.find(part) != std::string_view::npos; };
-  return reply.is_error() && std::ranges::any_of(kParts, has);
-}
 
 std::optional<std::string_view> KindOfLongStep(const std::vector<Command>& commands) {
   size_t values = 0;

@@ -134,7 +134,6 @@ Reply ArityError(std::string_view name);
 Reply UnknownCommand(std::string_view name);
 // The replies to the commands of one step, or the reply to one command, may have so many bytes.
 size_t ReplyBytesMax(size_t value_bytes_max);
-Reply ReplyTooLarge(size_t value_bytes_max);
 
 // Commands that the API makes of those of clients. Their first argument is the key, which may be left empty.
 
@@ -171,6 +170,7 @@ struct Results {
   std::vector<Reply> replies;
   std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
   size_t bytes = 0;                       // Of the replies. Above Terms::reply_bytes_max the key must not be written.
+  bool at_limit = false;                  // A command or script has failed at a limit that Redis does not have.
 };
 
 // Runs the commands of one key in order, as one step. Returns the reply to each. kTooLarge: together they ask for too
@@ -192,8 +192,6 @@ size_t BytesOfPadding(const std::vector<Command>& commands, size_t value_bytes_m
 uint64_t MemoryToReadAtMost(uint64_t bytes);
 // False also for what is no command.
 bool IsRead(const Command& command);
-// Whether the reply of a command or script names a limit that Redis does not have.
-bool IsErrorOfALimit(const Reply& reply);
 // For the writes of a transaction that follow a failure. It is short, since each remaining command gets it.
 Reply NotRun();
 bool PrecedesWrite(const Command& command);

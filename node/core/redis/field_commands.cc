@@ -29,6 +29,12 @@ ReplyView ViewOfField(const Call& call, const Bytes& name) {
 }
 
 // Writes all of the fields or none, and replies how many are new. A key that exceeds the limit already may shrink.
+Reply ReplyTooLarge(const Call& call) {
+  return call.step.PastLimit(
+      fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
+                  ReplyBytesMax(call.terms.value_bytes_max)));
+}
+
 Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
   uint64_t bytes = call.key.field_bytes(), created = 0;
   for (const auto& [name, value] : fields) {
@@ -37,8 +43,9 @@ Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
     created += before == nullptr ? 1 : 0;
   }
   if (bytes > std::max<uint64_t>(call.terms.value_bytes_max, call.key.field_bytes())) {
-    return Reply::Error(fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max)",
-                                    bytes, call.terms.value_bytes_max));
+    return call.step.PastLimit(
+        fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max)", bytes,
+                    call.terms.value_bytes_max));
   }
   const uint64_t more_bytes = bytes - std::min(bytes, call.key.field_bytes());
   if (!call.step.MayAdd(created, more_bytes)) return NoMemoryForFields();
@@ -77,7 +84,7 @@ struct ScanOptions {
 std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
   constexpr uint64_t kUsualCount = 10;
   const std::optional<int64_t> cursor = ParseCursor(words[2]);
-  if (!cursor) return Reply::Error("ERR invalid cursor");
+  if (!cursor) return InvalidCursor();
   ScanOptions options{{static_cast<uint64_t>(*cursor), kUsualCount}};
   for (size_t at = 3; at < words.size(); at += 2) {
     if (at + 1 == words.size()) return SyntaxError();
@@ -98,8 +105,12 @@ std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
 Reply ScanFields(Call& call, Kind kind) {
   constexpr int64_t kStepsOfAWorkUnit = 8;
   auto options = OptionsOfFieldScan(call.words);
-  if (auto* error = std::get_if<Reply>(&options)) return std::move(*error);
+  auto* error = std::get_if<Reply>(&options);
+  // Redis looks at the cursor, then at the key, and then at the options.
+  if (error != nullptr && *error == InvalidCursor()) return std::move(*error);
   if (!call.Is(kind)) return WrongType();
+  if (!call.key.exists()) return std::move(Reply::Array().AddBulk("0").Add(Reply::Array()));
+  if (error != nullptr) return std::move(*error);
   const SomeFields::Page page = call.key.is_part() ? call.terms.some->page.value() : SomeFields::Page();
   const Fields& fields = call.key.fields();
   Reply found = Reply::Array();
@@ -110,7 +121,7 @@ Reply ScanFields(Call& call, Kind kind) {
     call.step.work += static_cast<uint64_t>((matcher.steps() - before) / kStepsOfAWorkUnit);
     if (matcher.gave_up()) {
       call.step.work += found.bytes() / kReplyBytesOfAWorkUnit;
-      return Reply::Error(
+      return call.step.PastLimit(
           fmt::format("ERR the pattern exceeds the limit of {} steps: use a simpler one, or a lower COUNT",
                       GlobMatcher::kStepsMax));
     }
@@ -160,14 +171,15 @@ Reply RandomFields(Call& call, Kind kind) {
   const bool many = call.words.size() > 2;
   const std::optional<int64_t> count = many ? call.Integer(2) : 1;
   if (!count) return NotAnInteger();
-  if (*count < -kChosenMax) return Reply::Error(fmt::format("ERR value is out of range: the limit is {}", -kChosenMax));
+  if (*count < -kChosenMax)
+    return call.step.PastLimit(fmt::format("ERR value is out of range: the limit is {}", -kChosenMax));
   if (!call.Is(kind)) return WrongType();
   const Chosen chosen = ChooseFields(call, *count);
   if (!many) return chosen.empty() ? Reply::Null() : Reply::Bulk(chosen[0]->first);
 
   size_t bytes = 0;
   for (const auto* field : chosen) bytes += field->first.size() + (with_values ? field->second.value.size() : 0);
-  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call.terms.value_bytes_max);
+  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call);
   if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply reply = Reply::Array();
   for (const auto* field : chosen) {
@@ -215,7 +227,7 @@ Reply HMGet(Call& call) {
   for (size_t at = 2; at < call.words.size(); ++at) {
     bytes += found.emplace_back(ViewOfField(call, call.words[at])).text.size();
   }
-  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call.terms.value_bytes_max);
+  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call);
   if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply values = Reply::Array();
   for (const ReplyView& value : found) values.Add(value);

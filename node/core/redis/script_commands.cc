@@ -67,6 +67,7 @@ Reply Script(Call& call) {
     return RunInScript(call, command, protocol, read_only);
   };
   script.work = &call.step.work;
+  script.at_limit = &call.step.at_limit;
   script.thread_time = call.terms.thread_time;
   return RunScript(script);
 }

@@ -59,8 +59,8 @@ Reply StoredString(const Call& call) { return call.key.exists() ? Reply::Bulk(ca
 bool StringFits(const Call& call, size_t bytes) { return bytes <= call.terms.value_bytes_max; }
 
 Reply StringTooLong(const Call& call) {
-  return Reply::Error(fmt::format("ERR string exceeds maximum allowed size of {} bytes (object-bytes-max)",
-                                  call.terms.value_bytes_max));
+  return call.step.PastLimit(fmt::format("ERR string exceeds maximum allowed size of {} bytes (object-bytes-max)",
+                                         call.terms.value_bytes_max));
 }
 
 Reply SetFor(Call& call, Unit unit) {

@@ -73,7 +73,8 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max) {
     return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
   }
-  return CommandsReply{std::move(results->replies), /*copies=*/0, std::move(results->unknown), request.protocol};
+  return CommandsReply{std::move(results->replies), /*copies=*/0,     std::move(results->unknown), request.protocol,
+                       /*withheld_bytes=*/0,        results->at_limit};
 }
 
 Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
@@ -841,8 +842,12 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   if (done.unbegun) co_return std::nullopt;
   if (run->withheld_bytes != 0) co_return CommandsReply{.replies = {}, .withheld_bytes = run->withheld_bytes};
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());
-  co_return CommandsReply{std::move(run->results.replies), static_cast<uint32_t>(done.participants.replicas.size()),
-                          std::move(run->results.unknown), run->protocol};
+  co_return CommandsReply{std::move(run->results.replies),
+                          static_cast<uint32_t>(done.participants.replicas.size()),
+                          std::move(run->results.unknown),
+                          run->protocol,
+                          /*withheld_bytes=*/0,
+                          run->results.at_limit};
 }
 
 Async<Result<Coordinator::CaughtUp>> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline,

@@ -302,6 +302,7 @@ SharedBytes EncodeForwardReply(const Result<CommandsReply>& reply) {
   for (const redis::Reply& one : reply->replies) redis::WriteResp(one.view(), reply->protocol, forward->add_replies());
   for (const std::string& name : reply->unknown) forward->add_unknown(name);
   forward->set_copies(reply->copies);
+  forward->set_at_limit(reply->at_limit);
   forward->set_withheld_bytes(reply->withheld_bytes);
   return EncodeResponse(response);
 }
@@ -314,6 +315,7 @@ Result<CommandsReply> DecodeForwardReply(const CommandsRequest& request, peer::R
     return Fail(Errc::kCorrupt, "a forwarded request has another number of replies than of commands");
   }
   CommandsReply reply{{}, message->copies(), {message->unknown().begin(), message->unknown().end()}};
+  reply.at_limit = message->at_limit();
   for (const Bytes& written : message->replies()) {
     // Earlier releases leave the replies after a failed WATCH empty.
     std::optional<redis::Reply> one = written.empty() ? redis::Reply::Null() : redis::ReadResp(written);

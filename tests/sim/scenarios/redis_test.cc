@@ -245,6 +245,16 @@ TEST(Redis, TheLastMemberStaysRemoved) {
   EXPECT_EQ(MembersAfterTheLastOneWasRemoved("redis-last-member-forgets"), "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
 }
 
+TEST(Redis, EachNodeLearnsThatACommandHasMetALimit) {
+  RedisCluster cluster;
+  for (const size_t at : cluster.WalkOf(redis::ObjectOf(0, kKeyName))) {
+    const auto at_limit = [&](Command one) { return Must(cluster.Await(cluster.Send(at, kKeyName, {one}))).at_limit; };
+    EXPECT_TRUE(at_limit({"setrange", "", "500000000", "x"})) << at;
+    EXPECT_TRUE(at_limit({"srandmember", "", "-9999999"})) << at;
+    EXPECT_FALSE(at_limit({"incrby", "", "no number"})) << at;
+  }
+}
+
 TEST(Redis, BothSidesOfACutAreInTheSum) {
   RedisCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));

@@ -30,7 +30,10 @@ class FakeRedisHandler : public RedisHandler {
       co_return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
     const uint32_t copies = after.object.vclock == CopyOf(request.key).object.vclock ? 0 : 3;
     CopyOf(request.key) = std::move(after);
-    co_return CommandsReply{std::move(results->replies), copies, std::move(results->unknown)};
+    co_return CommandsReply{.replies = std::move(results->replies),
+                            .copies = copies,
+                            .unknown = std::move(results->unknown),
+                            .at_limit = results->at_limit};
   }
   WallMicros TrueTime() const override { return true_time; }
   Status CheckNotRemoved() const override { return membership; }

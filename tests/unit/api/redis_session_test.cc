@@ -88,6 +88,11 @@ TEST_F(RedisSessionTest, ATransactionThatWatchCannotGuardIsRefused) {
   EXPECT_THAT(Ask("WATCH l\r\nMULTI\r\nSET l 1\r\nRENAME k m\r\nEXEC\r\n"), EndsWith("*2\r\n+OK\r\n+OK\r\n"));
 }
 
+TEST_F(RedisSessionTest, AWatchedKeyCanBeCopiedToItsNameInAnotherDatabase) {
+  EXPECT_THAT(Ask("SET k 1\r\nWATCH k\r\nMULTI\r\nCOPY k k DB 1\r\nEXEC\r\n"), EndsWith("*1\r\n:1\r\n"));
+  EXPECT_THAT(Ask("WATCH k\r\nMULTI\r\nSELECT 1\r\nCOPY k k DB 0 REPLACE\r\nEXEC\r\n"), HasSubstr("-EXECABORT"));
+}
+
 TEST_F(RedisSessionTest, ATransactionIsRefusedAfterWatchHasFailed) {
   const std::string transaction = "MULTI\r\nINCR k\r\nEXEC\r\n";
   EXPECT_THAT(Ask("WATCH k l\r\n" + transaction),
@@ -205,6 +210,14 @@ TEST_F(RedisSessionTest, AMoveWhoseDeletionRunsFirstDeletesNothingWhileItsTarget
   }
 }
 
+TEST_F(RedisSessionTest, AKeyThatIsTriedBeforehandDoesNotSayThatAWriteMayTakeEffect) {
+  redis_.before_step = [](const std::string& key) {
+    return key == "new" ? Fail(Errc::kTimeout, "timeout; the write may still take effect") : Status();
+  };
+  EXPECT_THAT(Ask("MULTI\r\nHSET new f v\r\nDEL old\r\nEXPIRE new 9\r\nEXEC\r\n"),
+              HasSubstr("-CLUSTERDOWN timeout\r\n"));
+}
+
 TEST_F(RedisSessionTest, NoKeyIsDeletedWhoseValueAFailedReadOfSeveralKeysWouldDrop) {
   std::string keys;
   for (int i = 0; i < 6; ++i) {
@@ -231,6 +244,24 @@ TEST_F(RedisSessionTest, TheWritesOfAKeyDoNothingIfOneFollowsAScriptThatHasPasse
   EXPECT_THAT(Ask("MULTI\r\nINCR k\r\nEVAL \"while 1 do end\" 1 k\r\nDEL k\r\nEXEC\r\n"),
               HasSubstr("have changed nothing: the script runs for too long"));
   EXPECT_EQ(Ask("GET k\r\n"), "$1\r\n1\r\n");
+}
+
+TEST_F(RedisSessionTest, AScriptsOwnErrorStopsNothingWhateverItSays) {
+  for (const std::string script : {"return redis.error_reply('out of range: the limit is 9 (object-bytes-max)')",
+                                   "redis.pcall('setrange', KEYS[1], 9999999, 'x') return 0"}) {
+    EXPECT_THAT(Ask("MULTI\r\nEVAL \"" + script + "\" 1 k\r\nSET k 1\r\nSET l 1\r\nEXEC\r\n"),
+                EndsWith("+OK\r\n+OK\r\n"));
+  }
+}
+
+TEST_F(RedisSessionTest, EachLimitOfAScriptStopsTheLaterWrites) {
+  for (const std::string script :
+       {"return redis.call('setrange', KEYS[1], 9999999, 'x')", "return redis.call('srandmember', KEYS[1], -9999999)",
+        "return string.rep('x', 9000000)", "local t = {} t[1] = t return t",
+        "return cmsgpack.unpack(string.rep(string.char(145), 2000))"}) {
+    Ask("MULTI\r\nEVAL \"" + script + "\" 1 k\r\nSET l 1\r\nEXEC\r\n");
+    EXPECT_EQ(Ask("EXISTS l\r\n"), ":0\r\n") << script;
+  }
 }
 
 TEST_F(RedisSessionTest, KeysThatRunInTheOrderOfTheirCommandsAreNotTriedBeforehand) {
@@ -428,6 +459,12 @@ TEST_F(RedisSessionTest, AScriptThatAnotherNodeHasFlushedIsGoneAfterAMinute) {
   EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
 }
 
+TEST_F(RedisSessionTest, ATextThatIsTooLongForAScriptGetsNoNameAndDoesNotCompile) {
+  const std::string text(redis::kScriptWorkMax + 1, ' ');
+  EXPECT_EQ(RedisScripts::ShaOf(text), std::nullopt);
+  EXPECT_THAT(redis::CheckScript(text).value_or(redis::Reply()).text(), HasSubstr("runs for too long"));
+}
+
 TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {
   const std::string run = "EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0\r\n";
   const std::string load = "SCRIPT LOAD \"return 1\"\r\n";
@@ -435,6 +472,8 @@ TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {
   EXPECT_THAT(Ask(run), StartsWith("-NOSCRIPT"));
   EXPECT_THAT(Ask("MULTI\r\nSCRIPT FLUSH\r\n" + load + run + "EXEC\r\n" + run), EndsWith(":1\r\n:1\r\n"));
   EXPECT_THAT(Ask("MULTI\r\n" + run + "SCRIPT FLUSH\r\n" + run + "EXEC\r\n"), HasSubstr(":1\r\n+OK\r\n-NOSCRIPT"));
+  EXPECT_THAT(Ask("MULTI\r\nSCRIPT FLUSH\r\nEVAL \"return 1\" 0\r\n" + run + "EXEC\r\n" + run),
+              EndsWith("+OK\r\n:1\r\n:1\r\n:1\r\n"));
 }
 
 TEST_F(RedisSessionTest, ATransactionIsOpenFromWatchToExec) {

@@ -223,6 +223,15 @@ TEST(RedisKeyState, RestoreRefusesAnUnknownKindAndAnEndlessTime) {
   EXPECT_TRUE(a.Do({{"restore", "k", "9223372036854775807", dump}}).starts_with("-ERR Invalid TTL"));
 }
 
+TEST(RedisKeyState, AScanChecksItsCursorThenItsKeyAndThenItsOptions) {
+  Copy a{kA};
+  EXPECT_EQ(a.Do({{"hscan", "k", "x"}}), "-ERR invalid cursor\r\n");
+  EXPECT_EQ(a.Do({{"hscan", "k", "0", "count", "0"}}), "*2\r\n$1\r\n0\r\n*0\r\n");
+  a.Do({{"sadd", "k", "a"}});
+  EXPECT_TRUE(a.Do({{"hscan", "k", "0", "count", "0"}}).starts_with("-WRONGTYPE"));
+  EXPECT_EQ(a.Do({{"sscan", "k", "0", "count", "0"}}), "-ERR syntax error\r\n");
+}
+
 TEST(RedisKeyState, AnEnormousTimeOfExpiryIsNotInThePast) {
   Copy a{kA};
   a.Do({{"set", "k", "v", "pxat", "18446744073709553"}});

@@ -66,6 +66,14 @@ class RedisLua : public testing::Test {
   uint64_t work_ = 0, command_bytes_ = 0;
 };
 
+TEST_F(RedisLua, GarbageEndsNoScriptThatHoldsTwoMegabytes) {
+  ExpectResults({
+      {"local s = ('x'):rep(1000000) for i = 1, 20 do s = s .. i % 10 end return #s", "1000020"},
+      {"local t, s = {}, '' for i = 1, 18000 do t[i] = {i} end for i = 1, 300 do s = s .. ('x'):rep(200) end return #s",
+       "60000"},
+  });
+}
+
 TEST_F(RedisLua, ReturnsEveryKindOfResult) {
   ExpectResults({
       {"", "nil"},

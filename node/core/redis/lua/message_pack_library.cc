@@ -112,7 +112,10 @@ struct MessageReader {
   }
 
   void PushTable(uint64_t count, bool is_map, int depth) {
-    if (depth == kUnpackDepthMax) Raise(lua, "The input is nested too deeply: the limit is 1000 levels.");
+    if (depth == kUnpackDepthMax) {
+      SandboxOf(lua).NoteLimit();
+      Raise(lua, "The input is nested too deeply: the limit is 1000 levels.");
+    }
     lua_newtable(lua);
     for (uint64_t i = 1; i <= count; ++i) {
       is_map ? PushValue(depth + 1) : lua_pushinteger(lua, static_cast<lua_Integer>(i));

@@ -122,6 +122,7 @@ void StoreResult(lua_State* lua) {
   }
   reader.sandbox.reply = reader.Take(0);
   if (reader.too_deep) {
+    reader.sandbox.NoteLimit();
     reader.sandbox.reply = Reply::Error(
         fmt::format("ERR the result of the script is nested too deeply: the limit is {} levels", kResultDepthMax));
   }

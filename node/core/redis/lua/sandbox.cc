@@ -63,6 +63,15 @@ void Charge(lua_State* lua, uint64_t units) {
   if (!SandboxOf(lua).Spend(units)) lua_newuserdata(lua, 1);
 }
 
+void CollectGarbage(lua_State* lua) {
+  constexpr size_t kLiveBytesPerUnit = 64, kBytesBetweenMin = kMemoryBytesMax / 16;
+  Sandbox& sandbox = SandboxOf(lua);
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  const size_t live = sandbox.memory_bytes;
+  sandbox.collect_above_bytes = live + std::max(kBytesBetweenMin, (kMemoryBytesMax - live) / 3);
+  Charge(lua, live / kLiveBytesPerUnit);
+}
+
 void Raise(lua_State* lua, const char* format, const char* detail) {
   luaL_error(lua, format, detail);
   std::abort();

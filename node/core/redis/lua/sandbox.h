@@ -45,6 +45,9 @@ struct Sandbox {
   }
   // Raises the work to what the processor time so far stands for.
   void CountTime();
+  void NoteLimit() const {
+    if (call.at_limit != nullptr) *call.at_limit = true;
+  }
 
   const ScriptCall& call;
   uint64_t own_work = 0;  // Counts if the call has no counter.
@@ -53,6 +56,7 @@ struct Sandbox {
   Duration time_at_start;
   uint64_t ticks = 0;
   size_t memory_bytes = 0;
+  size_t collect_above_bytes = kMemoryBytesMax / 2;
   Limit passed = Limit::kNone;
 
   int protocol = 2;  // As redis.setresp chose.
@@ -70,6 +74,9 @@ Sandbox& SandboxOf(lua_State* lua);
 
 // Ends the script if it has passed a limit. Whatever catches that error gets it again at its next instruction.
 void Charge(lua_State* lua, uint64_t units);
+// Frees all garbage, and sets `collect_above_bytes`. The steps of Lua's own collector fall behind long strings, and the
+// allocator may not collect.
+void CollectGarbage(lua_State* lua);
 // Raises an error with the position in the script. The format is that of lua_pushfstring.
 [[noreturn]] void Raise(lua_State* lua, const char* format, const char* detail = "");
 // Ends the script if so many bytes cannot fit into its memory.

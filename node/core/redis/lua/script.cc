@@ -121,6 +121,7 @@ void SetWords(lua_State* lua, const char* name, std::span<const Bytes> words) {
 
 void BeforeInstruction(lua_State* lua, lua_Debug* /*where*/) {
   Sandbox& sandbox = SandboxOf(lua);
+  if (sandbox.memory_bytes > sandbox.collect_above_bytes) CollectGarbage(lua);
   if (!sandbox.Spend(InstructionCost(lua, &sandbox.joined_register))) Charge(lua, 0);
 }
 
@@ -164,6 +165,7 @@ Reply RunProtected(const ScriptCall& call, lua_CFunction function) {
   if (sandbox.lua == nullptr) return Reply::Error("ERR no memory for the script");
   const bool done = lua_cpcall(sandbox.lua, function, nullptr) == 0;
   sandbox.CountTime();
+  if (sandbox.passed != Limit::kNone) sandbox.NoteLimit();
   if (sandbox.passed == Limit::kWork) {
     // The charge that passed the limit may be for far more than was done.
     *sandbox.work = std::min(*sandbox.work, sandbox.work_at_start + 2 * kScriptWorkMax);

@@ -31,6 +31,7 @@ struct ScriptCall {
   std::function<Reply(std::vector<Bytes> words, int protocol, bool read_only)> command;
   // Grows by all that the script does. The script may add kScriptWorkMax to the value that it has at the start.
   uint64_t* work = nullptr;
+  bool* at_limit = nullptr;  // Is set when the script meets one of its limits.
   // Tells the processor time of this thread. nullptr: only counted work is limited.
   Duration (*thread_time)() = nullptr;
 };
