@@ -348,6 +348,9 @@ def a_source_with_little_room_for_replies(trial: Trial) -> None:
     trial.redis.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 2mb 0 0")
     trial.expect("large keys are read in pages", 0, "Imported 2 objects", options=("--retry-seconds", "0"))
     check("they are whole", trial.ours.run([[b"HLEN", b"hash"], [b"SCARD", b"set"]]), [500, 50_000])
+    trial.redis.run([hash_of(b"long fields", 8, b"v" * 900_000), [b"SADD", b"long members", *(b"%10000d" % number for number in range(500))]])
+    trial.redis.run([[b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 1700kb 0 0"], [b"ACL", b"SETUSER", b"default", b"-memory"]])
+    trial.expect("also without MEMORY", 0, "Imported 2 objects; 2 were there already", options=("--retry-seconds", "0"))
 
 
 def a_source_with_long_strings_near_its_maxmemory(trial: Trial) -> None:

@@ -92,8 +92,12 @@ RedisCommand RemovalOf(const ImportedKey& key, Piece piece, const RedisReply& pr
 // With R=1 a read may show an old value. A transaction with this write reads with the quorum of a write.
 RedisCommand NoChangeOf(const std::string& key) { return {"SETRANGE", key, "0", ""}; }
 
-void ChoosePages(int64_t bytes, int64_t elements, ImportedKey* key) {
+// `elements`: 0 for a string.
+void NoteSize(int64_t bytes, int64_t elements, ImportedKey* key) {
   constexpr int64_t kPageBytes = 512 << 10, kPageElementsMax = 5000;
+  key->bytes =
+      static_cast<size_t>(std::clamp<int64_t>(bytes, 0, kBytesOfAllCopiers) + elements * kBytesBesideAnElement);
+  if (key->kind->count.empty() || key->bytes <= kBytesOfAConnection) return;
   const int64_t of_one = std::max<int64_t>(bytes / std::max<int64_t>(elements, 1), 1);
   key->page_elements = static_cast<size_t>(std::clamp<int64_t>(kPageBytes / of_one, 1, kPageElementsMax));
   key->page_bytes = static_cast<size_t>(std::max(kPageBytes, of_one));
@@ -188,16 +192,20 @@ Status KeyCopier::ReadSizes(const std::vector<ImportedKey*>& keys) {
   const auto sizes = source_->Run(database_, asks);
   if (!sizes) return Fail(sizes.error());
   auto next = sizes->begin();
-  const auto take = [&next] {
-    return static_cast<size_t>(std::clamp<int64_t>((next++)->number, 0, kBytesOfAllCopiers));
-  };
+  std::vector<SharedSource::NamedKey> unknown;
+  std::vector<std::pair<ImportedKey*, int64_t>> elements_of_unknown;
   for (ImportedKey* key : keys) {
-    const auto first = next;
-    key->bytes = take();
-    if (key->kind->count.empty()) continue;
-    key->bytes += take() * kBytesBesideAnElement;
-    if (key->bytes > kBytesOfAConnection) ChoosePages(first[0].number, first[1].number, key);
+    const RedisReply& bytes = *next++;
+    const int64_t elements = key->kind->count.empty() ? 0 : std::clamp<int64_t>((next++)->number, 0, INT32_MAX);
+    NoteSize(bytes.number, elements, key);
+    if (bytes.kind != RedisReply::Kind::kError || elements == 0) continue;
+    unknown.push_back({key->kind, key->name});
+    elements_of_unknown.emplace_back(key, elements);
   }
+  const auto means = source_->SampleElementBytes(database_, unknown);
+  if (!means) return Fail(means.error());
+  auto mean = means->begin();
+  for (const auto& [key, elements] : elements_of_unknown) NoteSize(*mean++ * elements, elements, key);
   return AddSizesInStore(keys);
 }
 
@@ -223,7 +231,9 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
     const ImportedKey& key = *keys[i];
     if (key.page_elements != 0) {
       const ByteGate::Pass pass(&gates_->replies_of_source, key.page_bytes);
-      auto value = source_->ReadInPages(database_, *key.kind, key.name, key.page_elements);
+      auto value = key.page_elements == 1 && key.kind->name == "hash"
+                       ? source_->ReadByFields(database_, key.name)
+                       : source_->ReadInPages(database_, *key.kind, key.name, key.page_elements);
       if (!value) return Fail(value.error());
       from_pages[i] = *std::move(value);
     }

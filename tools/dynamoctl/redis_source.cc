@@ -58,6 +58,51 @@ Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const 
   return value;
 }
 
+Result<std::optional<RedisReply>> SharedSource::ReadByFields(int database, const std::string& key) {
+  auto names = Run(database, {{"HKEYS", key}});
+  if (!names) return Fail(names.error());
+  if (names->front().kind != RedisReply::Kind::kArray) return std::nullopt;
+  RedisReply value{.kind = RedisReply::Kind::kArray, .text = {}, .items = {}};
+  for (RedisReply& name : names->front().items) {
+    auto field = Run(database, {{"HGET", key, name.text}});
+    if (!field) return Fail(field.error());
+    if (field->front().kind == RedisReply::Kind::kNull) continue;
+    if (field->front().kind != RedisReply::Kind::kText) return std::nullopt;
+    value.items.push_back(std::move(name));
+    value.items.push_back(std::move(field->front()));
+  }
+  // The hash lives on if clients have replaced all its fields.
+  if (value.items.empty()) return std::nullopt;
+  return value;
+}
+
+Result<std::vector<int64_t>> SharedSource::SampleElementBytes(int database, const std::vector<NamedKey>& keys) {
+  constexpr const char* kSampled = "8";
+  std::vector<RedisCommand> asks;
+  asks.reserve(keys.size());
+  for (const NamedKey& key : keys)
+    asks.push_back({key.kind->words == 2 ? "HRANDFIELD" : "SRANDMEMBER", key.name, kSampled});
+  const auto names = Run(database, asks);
+  if (!names) return Fail(names.error());
+  asks.clear();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (keys[i].kind->words != 2) continue;
+    for (const RedisReply& name : (*names)[i].items) asks.push_back({"HSTRLEN", keys[i].name, name.text});
+  }
+  const auto lengths = Run(database, asks);
+  if (!lengths) return Fail(lengths.error());
+  auto length = lengths->begin();
+  std::vector<int64_t> means;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    int64_t bytes = 0;
+    for (const RedisReply& name : (*names)[i].items)
+      bytes += std::ssize(name.text) +
+               (keys[i].kind->words == 2 ? std::clamp<int64_t>((length++)->number, 0, INT32_MAX) : 0);
+    means.push_back(bytes / std::max<int64_t>(std::ssize((*names)[i].items), 1));
+  }
+  return means;
+}
+
 Result<std::vector<RedisReply>> SharedSource::RunLocked(int database, const std::vector<RedisCommand>& commands) {
   if (commands.empty()) return std::vector<RedisReply>();
   // The check comes first: a replica that has restarted may lack keys now, and have its link right afterwards.

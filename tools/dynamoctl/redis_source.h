@@ -38,6 +38,14 @@ class SharedSource {
   // and serves nobody while it builds one. nullopt: the server refuses a page. The errors are those of Run.
   Result<std::optional<RedisReply>> ReadInPages(int database, const KindOfValue& kind, const std::string& key,
                                                 size_t elements);
+  // The same for a hash, field by field: a page has at least the fields of one slot of the server's table.
+  Result<std::optional<RedisReply>> ReadByFields(int database, const std::string& key);
+  // For a server without MEMORY USAGE: the mean size of a few elements of each hash or set. 0: unknown.
+  struct NamedKey {
+    const KindOfValue* kind;
+    std::string name;
+  };
+  Result<std::vector<int64_t>> SampleElementBytes(int database, const std::vector<NamedKey>& keys);
 
  private:
   Result<std::vector<RedisReply>> RunLocked(int database, const std::vector<RedisCommand>& commands);
