@@ -54,7 +54,7 @@ Reply TimeOfExpiry(const Call& call, Unit unit, bool relative) {
   const auto at = static_cast<int64_t>(call.key.expires_at());
   if (at == 0) return Reply::Integer(-1);
   const int64_t time = relative ? std::max<int64_t>(0, at - call.now_ms()) : at;
-  return Reply::Integer(unit == Unit::kMilliseconds ? time : relative ? (time + 500) / 1000 : time / 1000);
+  return Reply::Integer(unit == Unit::kMilliseconds ? time : time / 1000 + (time % 1000 >= 500 ? 1 : 0));
 }
 
 }  // namespace

@@ -65,11 +65,12 @@ const SiblingValue* LastToSetExpiry(const std::vector<SiblingValue>& values, con
   return last;
 }
 
-// A renewal that has missed a removal of fields would bring these back.
+// A renewal that has missed a removal of fields would bring these back. A sibling that has not seen the latest DEL or
+// SET of the value has seen none of its fields either, and has removed none.
 bool Renews(const SiblingValue& value, const SiblingValue& freed) {
+  const auto is_seen = [&](const Stamp& one) { return Covers(value.metadata.seen, one); };
   return value.metadata.expiry > freed.metadata.expiry &&
-         std::ranges::all_of(freed.metadata.removals,
-                             [&](const Stamp& one) { return Covers(value.metadata.seen, one); });
+         (value.metadata.removed > freed.metadata.removed || std::ranges::all_of(freed.metadata.removals, is_seen));
 }
 
 void JoinSum(const Sum& sum, std::vector<Sum>* sums) {

@@ -232,6 +232,12 @@ TEST(RedisKeyState, AScanChecksItsCursorThenItsKeyAndThenItsOptions) {
   EXPECT_EQ(a.Do({{"sscan", "k", "0", "count", "0"}}), "-ERR syntax error\r\n");
 }
 
+TEST(RedisKeyState, TheTimeOfExpiryIsRoundedToTheNearestSecond) {
+  Copy a{kA};
+  EXPECT_EQ(a.Do({{"set", "k", "v", "pxat", "4000000000499"}, {"expiretime", "k"}}), "+OK\r\n:4000000000\r\n");
+  EXPECT_EQ(a.Do({{"set", "k", "v", "pxat", "4000000000500"}, {"expiretime", "k"}}), "+OK\r\n:4000000001\r\n");
+}
+
 TEST(RedisKeyState, AnEnormousTimeOfExpiryIsNotInThePast) {
   Copy a{kA};
   a.Do({{"set", "k", "v", "pxat", "18446744073709553"}});

@@ -113,6 +113,20 @@ TEST_F(RedisMerge, ARenewalBringsNoRemovedFieldBack) {
   }
 }
 
+TEST_F(RedisMerge, AHashThatWasWrittenAnewOutlivesTheExpiryOfItsEarlierLife) {
+  for (const Command& of_old_life : {Command{"hset", "k", "c", "3"}, {"hdel", "k", "b"}}) {
+    a_ = {{1}};
+    b_ = {{2}};
+    Both({{"hset", "k", "a", "1", "b", "2", "c", "2"}, {"hdel", "k", "a"}, {"expire", "k", "10"}});
+    Later(b_, {{"del", "k"}, {"hset", "k", "new", "1"}, {"expire", "k", "1000"}});
+    Later(a_, {of_old_life});
+    a_.now += 20 * kOneSecond;
+    a_.Do({});
+    ASSERT_TRUE(a_.object.deleted());
+    EXPECT_EQ(MergedNames(), "new") << of_old_life[0];
+  }
+}
+
 TEST_F(RedisMerge, ASetTakesTheExpiryAwayFromALaterIncrement) {
   Both({{"incr", "k"}, {"expire", "k", "10"}});
   Later(b_, {{"set", "k", "100"}});
