@@ -57,7 +57,7 @@ TEST(RedisMemory, AnOwnerWithASlowDiskFetchesNoSecondCopyOfALargeHash) {
   const std::string value(2u << 20, 'v');
   cluster.Do(at, kKeyName, {{"hset", "", "f", value, "g", "w"}});
   cluster.RunFor(std::chrono::seconds(5));
-  cluster.node(at).disk().SetSlowness(100);
+  cluster.node(at).disk().SetSlowness(300);
   const uint64_t before = cluster.network().counts().bytes;
   for (int i = 0; i < 5; ++i) EXPECT_EQ(cluster.Do(at, kKeyName, {{"hkeys", ""}}), "*2\r\n$1\r\nf\r\n$1\r\ng\r\n");
   EXPECT_LT(cluster.network().counts().bytes - before, value.size());
