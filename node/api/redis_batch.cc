@@ -34,14 +34,19 @@ void RedisBatch::Add(RedisRequest* request) {
     std::string key = keys == Keys::kFirst ? std::exchange(words[1], {}) : words[1];
     return AddPart(std::move(key), std::move(words));
   }
-  // SUNION and its like need each set once. Only the first one has a meaning of its own, in SDIFF.
-  const bool of_sets = request->type->needs == redis::CommandType::Needs::kAll;
-  std::set<std::string> later_sets;
-  for (const size_t at : request->keys) {
-    if (of_sets && at != request->keys.front() && !later_sets.insert(words[at]).second) continue;
-    redis::Command one{words[0], ""};
-    if (keys == Keys::kPairs) one.push_back(std::move(words[at + 1]));
-    AddPart(std::move(words[at]), std::move(one));
+  keys_left_ = request->keys;
+  AddMoreKeys();
+}
+
+void RedisBatch::AddMoreKeys() {
+  constexpr size_t kKeysAtATime = 4096;
+  RedisRequest& request = *requests_.back().request;
+  const std::span some = keys_left_.first(std::min(keys_left_.size(), kKeysAtATime));
+  keys_left_ = keys_left_.subspan(some.size());
+  for (const size_t at : some) {
+    redis::Command one{request.words[0], ""};
+    if (request.type->keys == redis::CommandType::Keys::kPairs) one.push_back(std::move(request.words[at + 1]));
+    AddPart(std::move(request.words[at]), std::move(one));
   }
 }
 
@@ -51,6 +56,11 @@ void RedisBatch::AddPart(std::string key, redis::Command command) {
   const auto [found, is_new] = group_of_.try_emplace({added.request->database, std::move(key)}, groups_.size());
   if (is_new) groups_.push_back({found->first});
   Group& group = groups_[found->second];
+  // SUNION and its like need each set once. Only the first one has a meaning of its own, in SDIFF.
+  if (type.needs == redis::CommandType::Needs::kAll && !added.parts.empty() && group.last == requests_.size()) {
+    const Part& first = added.parts.front();
+    if (first.group != found->second || first.at + 1 < group.count) return;
+  }
   group.writes |= type.writes();
   group.has_script |= type.Is(redis::SessionCommand::kEval);
   const bool returns_value = redis::MayReturnValue(type, command);
@@ -218,7 +228,7 @@ Async<size_t> RedisBatch::RunGroup(Group* group) {
   co_return Take(group, std::move(reply));
 }
 
-Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
+Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups, RedisTimeAllowance* time) {
   // Large values may follow small ones.
   constexpr size_t kValuesAtOnce = 32;
   constexpr Duration kTimeOfARound = std::chrono::seconds(1);
@@ -251,6 +261,11 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups) {
       of_shard -= count;
     }
     if (next == groups.size()) break;
+    if (!time->Admits(clock.Now(), std::ssize(done))) {
+      for (Group* group : std::span(groups).subspan(next))
+        group->replies.assign(group->count, RedisTimeAllowance::Refusal());
+      break;
+    }
     for (const size_t bytes : done) largest = std::max(largest, bytes);
     const size_t in_time = width * kTimeOfARound / std::max(clock.Now() - began, TimePoint::duration(1));
     width = std::clamp<size_t>(kValueBytesAtOnce / largest, 1,
@@ -296,7 +311,7 @@ Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
         group->replies.assign(group->count, in_time ? redis::NotRun() : RedisTimeAllowance::Refusal());
       }
     }
-    if (!admitted.empty()) co_await RunAtOnce(std::move(admitted));
+    if (!admitted.empty()) co_await RunAtOnce(std::move(admitted), time);
     for (; begin != end; ++begin) *failed |= stops_writes(**begin);
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "node/api/redis_client.h"
@@ -18,7 +19,10 @@ class RedisBatch {
   explicit RedisBatch(RedisClient* client) : client_(client) {}
 
   // The request has keys, and outlives this. It loses its words, and gets its reply from Run.
+  // It takes only the first of many keys, so that the caller can let other clients be served before it adds more.
   void Add(RedisRequest* request);
+  bool has_keys_to_add() const { return !keys_left_.empty(); }
+  void AddMoreKeys();
 
   // Whether Add and Run would send just this request, once. Most requests are so, and RunPlain takes less time for one.
   bool IsPlain(const RedisRequest& request) const;
@@ -74,11 +78,13 @@ class RedisBatch {
   size_t Take(Group* group, Result<CommandsReply> reply);
   // Send and Take: a reply for which there is no memory is dropped before those of other keys have come.
   Async<size_t> RunGroup(Group* group);
-  Async<> RunAtOnce(std::vector<Group*> groups);
+  // `time` has admitted the first groups.
+  Async<> RunAtOnce(std::vector<Group*> groups, RedisTimeAllowance* time);
   redis::Reply ReplyTo(const Added& added);
 
   RedisClient* client_;
   std::vector<Added> requests_;
+  std::span<const size_t> keys_left_;  // Of the last request.
   std::vector<Group> groups_;
   std::map<RedisKeyspace::Key, size_t> group_of_;
 };

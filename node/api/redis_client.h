@@ -48,6 +48,8 @@ struct RedisRequest {
   std::optional<redis::Reply> reply = std::nullopt;
   bool fails_alone = false;     // As in Redis, its error comes with EXEC, and does not discard the transaction.
   bool step_too_large = false;  // The step of its first key has passed a limit, and has changed nothing.
+  // The text of an EVAL that is stored in its turn among the SCRIPT commands of its transaction.
+  std::optional<Bytes> script_to_remember = std::nullopt;
 };
 
 // The key that a client watches, and its version then.

@@ -76,17 +76,12 @@ std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& req
 
 // What the SCRIPT commands of a transaction will have done by the time a script has its turn.
 struct ScriptsAhead {
-  std::map<std::string, const Bytes*> loaded;  // Texts by their SHA-1.
+  bool has_commands = false;                        // Without any, the order of storing texts does not matter.
+  std::map<std::string, const Bytes*> loaded = {};  // Texts by their SHA-1.
   bool flushed = false;
-  // The texts of EVAL after the flush, by their SHA-1. They are stored once the flush has run.
-  struct Evaluated {
-    Bytes text;
-    bool stores = false;
-  };
-  std::map<std::string, Evaluated> evaluated = {};
 
   void Note(const redis::Command& words) {
-    if (SameWord(words[1], "flush") && redis_command::HasOnlyModeOfFlush(words, 2)) *this = {{}, true};
+    if (SameWord(words[1], "flush") && redis_command::HasOnlyModeOfFlush(words, 2)) *this = {has_commands, {}, true};
     if (!SameWord(words[1], "load") || words.size() != 3) return;
     if (const std::optional<std::string> sha = RedisScripts::ShaOf(words[2])) loaded[*sha] = &words[2];
   }
@@ -95,16 +90,18 @@ struct ScriptsAhead {
 Async<redis::Reply> FindScript(RedisClient* client, const ScriptsAhead* ahead, std::string sha) {
   const auto found = ahead->loaded.find(redis::LowerCase(sha));
   if (found != ahead->loaded.end()) co_return redis::Reply::Bulk(*found->second);
-  const auto sent = ahead->evaluated.find(redis::LowerCase(sha));
-  if (sent != ahead->evaluated.end()) co_return redis::Reply::Bulk(sent->second.text);
   if (ahead->flushed) co_return RedisScripts::NoScript();
   co_return co_await client->shard->scripts.Find(client->env, std::move(sha));
+}
+
+Async<> RememberScript(RedisClient* client, int database, Bytes text) {
+  return client->shard->scripts.OnEval(client->env, std::move(text),
+                                       (client->DeniedIn(database) & redis::kMayPut) == 0);
 }
 
 // Makes EVAL and EVALSHA the command that runs the text. Returns the error reply.
 Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, ScriptsAhead* ahead, RedisRequest* request) {
   redis::Command& words = request->words;
-  RedisScripts& scripts = client->shard->scripts;
   if (request->type->Has(redis::CommandType::kBySha)) {
     redis::Reply text = co_await FindScript(client, ahead, words[1]);
     if (text.is_error()) co_return text;
@@ -115,10 +112,10 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, ScriptsAhe
       co_return RedisErrorOf(room.error());
     }
     words[1] = std::move(text).TakeText();
-  } else if (const bool stores = (client->DeniedIn(request->database) & redis::kMayPut) == 0; !ahead->flushed) {
-    co_await scripts.OnEval(client->env, words[1], stores);
+  } else if (!ahead->has_commands) {
+    co_await RememberScript(client, request->database, words[1]);
   } else if (const std::optional<std::string> sha = RedisScripts::ShaOf(words[1])) {
-    ahead->evaluated[*sha] = {words[1], stores};
+    ahead->loaded[*sha] = &request->script_to_remember.emplace(words[1]);
   }
   // From EVAL TEXT COUNT [KEY] ARGUMENTS to NAME KEY TEXT ARGUMENTS.
   const bool has_key = !request->keys.empty();
@@ -135,17 +132,21 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, ScriptsAhe
 
 // Before anything runs, so that a script is in the step of its key. Returns the reply to the whole transaction.
 Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vector<RedisRequest>* requests,
-                                                  ScriptsAhead* ahead, RedisTimeAllowance* time) {
+                                                  RedisTimeAllowance* time) {
+  const auto is_script_command = [](const RedisRequest& one) {
+    return !one.reply && one.type->Is(SessionCommand::kScript);
+  };
+  ScriptsAhead ahead{std::ranges::any_of(*requests, is_script_command)};
   for (RedisRequest& request : *requests) {
     if (request.reply) continue;
     if (request.type->Is(SessionCommand::kScript)) {
-      ahead->Note(request.words);
+      ahead.Note(request.words);
       co_await client->env->scope->Yield();
     }
     if (!request.type->Is(SessionCommand::kEval)) continue;
     request.reply =
         time->Admits(client->env->clock->Now()) ? std::nullopt : std::optional(RedisTimeAllowance::Refusal());
-    if (!request.reply) request.reply = co_await ResolveScript(client, ahead, &request);
+    if (!request.reply) request.reply = co_await ResolveScript(client, &ahead, &request);
     if (request.reply && !request.reply->text().starts_with("NOSCRIPT")) co_return request.reply;
     // Neither compiling nor running a script need suspend.
     co_await client->env->scope->Yield();
@@ -156,12 +157,13 @@ Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vect
 // Each key of a command is a step of its own, and takes far more memory than its name. Requests of one key are counted
 // while they wait.
 size_t MemoryOfKeys(const std::vector<RedisRequest>& requests) {
-  constexpr size_t kOfAKey = 350, kOfAKeyWithValue = 800;
+  constexpr size_t kOfAKey = 400, kOfAKeyWithValue = 800, kCopiesOfAName = 2;
   size_t bytes = 0;
   for (const RedisRequest& request : requests) {
     if (!RunsOnKeys(request) || request.keys.size() == 1) continue;
     bytes +=
         request.keys.size() * (request.type->keys == redis::CommandType::Keys::kPairs ? kOfAKeyWithValue : kOfAKey);
+    for (const size_t at : request.keys) bytes += kCopiesOfAName * request.words[at].size();
   }
   return bytes;
 }
@@ -263,6 +265,7 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
     RedisBatch batch(client);
     for (auto at = next; at != barrier; ++at) {
       if (RunsOnKeys(*at)) batch.Add(&*at);
+      for (; batch.has_keys_to_add(); batch.AddMoreKeys()) co_await client->env->scope->Yield();
     }
     if (batch.has_several_keys() && !*failed) {
       auto refusal = co_await batch.TryKeysBeforehand(watched ? &*watched : nullptr, time);
@@ -275,6 +278,10 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
     co_await batch.Run(time, failed);
     for (const auto end = barrier == requests.end() ? barrier : barrier + 1; next != end; ++next) {
       if (!next->reply && !time->Admits(client->env->clock->Now())) next->reply = RedisTimeAllowance::Refusal();
+      if (next->script_to_remember && time->Admits(client->env->clock->Now())) {
+        co_await RememberScript(client, next->database, *std::move(next->script_to_remember));
+        co_await client->env->scope->Yield();
+      }
       if (*failed && next == barrier && MayWrite(*next)) next->reply = redis::NotRun();
       if (!next->reply) co_await RunAlone(client, &*next);
       *failed |= next == barrier && HasFailed(*next->reply);
@@ -331,8 +338,7 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
   }
   RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
-  ScriptsAhead ahead;
-  if (auto refusal = co_await ResolveScripts(client, requests, &ahead, &time)) co_return refusal;
+  if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
   bool failed = false;
   size_t begin = 0;
   for (HeldPart& part : HeldPartsOf(*requests, watched)) {
@@ -347,11 +353,6 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
     if (holds) co_await client->holds.Release();
     if (refusal) co_return refusal;
-  }
-  for (auto& [sha, script] : ahead.evaluated) {
-    if (!time.Admits(client->env->clock->Now())) break;
-    co_await client->shard->scripts.OnEval(client->env, std::move(script.text), script.stores);
-    co_await client->env->scope->Yield();
   }
   co_return std::nullopt;
 }

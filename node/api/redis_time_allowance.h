@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <utility>
 
@@ -20,11 +21,11 @@ class RedisTimeAllowance {
   RedisTimeAllowance(TimePoint now, const std::function<bool()>* client_has_gone)
       : client_has_gone_(client_has_gone), last_(now) {}
 
-  // Before each step. Once false, it stays false.
-  bool Admits(TimePoint now) {
+  // Before each step. Once false, it stays false. `steps`: those that have run together since the last call.
+  bool Admits(TimePoint now, int64_t steps = 1) {
     if (ended_) return false;
-    const Duration taken = std::min<Duration>(now - std::exchange(last_, now), kCountedOfAStepMax);
-    behind_ = std::max(behind_ + taken - kOfAStep, Duration(0));
+    const Duration taken = std::min<Duration>(now - std::exchange(last_, now), steps * kCountedOfAStepMax);
+    behind_ = std::max(behind_ + taken - steps * kOfAStep, Duration(0));
     total_ += taken;
     ended_ = behind_ > kBehindMax || (total_ > kWithoutClient && (*client_has_gone_)());
     return !ended_;

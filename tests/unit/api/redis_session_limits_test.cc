@@ -75,17 +75,18 @@ TEST_F(RedisSessionTest, ARefusedCommandKeepsNoMemory) {
 }
 
 TEST_F(RedisSessionTest, TheKeysOfCommandsShareALimit) {
-  BodyBudget keys(350'000, &metrics_, /*wait_max=*/{});
+  BodyBudget keys(402'000, &metrics_, /*wait_max=*/{});
   env_.limits.redis_keys = &keys;
-  constexpr char kLimit[] = "350000 bytes, which follows from memory-budget-bytes";
+  constexpr char kLimit[] = "402000 bytes, which follows from memory-budget-bytes";
   const std::string half = "EXISTS" + Repeated(" k", 501) + "\r\n";
   EXPECT_THAT(Ask("MGET" + Repeated(" k", 1001) + "\r\n"), HasSubstr(kLimit));
-  EXPECT_THAT(Ask("MSET" + Repeated(" k v", 500) + "\r\n"), HasSubstr(kLimit));
+  EXPECT_THAT(Ask("MGET" + Repeated(" " + std::string(50, 'k'), 900) + "\r\n"), HasSubstr(kLimit));
+  EXPECT_THAT(Ask("MSET" + Repeated(" k v", 502) + "\r\n"), HasSubstr(kLimit));
   EXPECT_THAT(Ask("MULTI\r\nSET k v\r\n" + half + half + "EXEC\r\n"), HasSubstr(kLimit));
   EXPECT_THAT(redis_.steps, ElementsAre());
   EXPECT_EQ(Ask(half + half), ":0\r\n:0\r\n");
   BodyReservation of_another_client(&keys);
-  ASSERT_TRUE(of_another_client.Add(200'000));
+  ASSERT_TRUE(of_another_client.Add(250'000));
   EXPECT_THAT(Ask(half), StartsWith("-TRYAGAIN"));
 }
 
@@ -248,6 +249,30 @@ TEST_F(RedisSessionTest, ATransactionOfManySlowStepsEndsAtItsTimeLimit) {
   EXPECT_EQ(steps_run(10, std::chrono::minutes(5)), 10u);
   session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, [] { return true; }});
   EXPECT_EQ(steps_run(3000, std::chrono::milliseconds(25)), 2401u) << "its client has gone";
+}
+
+TEST_F(RedisSessionTest, TheTimeLimitAlsoEndsKeysThatShareTheirLastCommand) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
+  redis_.before_step = [&](const std::string&) {
+    clock.now += std::chrono::milliseconds(500);
+    return Status();
+  };
+  session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, [] { return true; }});
+  std::string command = "MSET";
+  for (int i = 0; i < 3000; ++i) command += fmt::format(" k{} v", i);
+  EXPECT_THAT(Ask(command + "\r\n"), HasSubstr("some of the keys may have changed: not run"));
+  EXPECT_EQ(redis_.steps.size(), 128u) << "the first multiple of 16 keys that takes more than a minute";
+}
+
+TEST_F(RedisSessionTest, ACommandHasAllOfManyKeysAndEachSetOnce) {
+  Ask("SADD a 1 2\r\nSADD b 2\r\n");
+  EXPECT_EQ(Ask("EXISTS" + Repeated(" a", 10'000) + "\r\n"), ":10000\r\n");
+  redis_.steps.clear();
+  EXPECT_EQ(Ask("SINTER" + Repeated(" a b", 5000) + "\r\n"), "*1\r\n$1\r\n2\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("a:2", "b:1"));
+  EXPECT_THAT(Ask("MULTI\r\nSCARD a\r\nSDIFF a b b\r\nSDIFF a b a\r\nEXEC\r\n"),
+              EndsWith(":2\r\n*1\r\n$1\r\n1\r\n*0\r\n"));
 }
 
 TEST_F(RedisSessionTest, ATransactionHasAtMost100CommandsThatListADatabase) {

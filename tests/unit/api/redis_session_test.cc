@@ -474,6 +474,11 @@ TEST_F(RedisSessionTest, ScriptsOfATransactionAreLoadedAndFlushedInItsOrder) {
   EXPECT_THAT(Ask("MULTI\r\n" + run + "SCRIPT FLUSH\r\n" + run + "EXEC\r\n"), HasSubstr(":1\r\n+OK\r\n-NOSCRIPT"));
   EXPECT_THAT(Ask("MULTI\r\nSCRIPT FLUSH\r\nEVAL \"return 1\" 0\r\n" + run + "EXEC\r\n" + run),
               EndsWith("+OK\r\n:1\r\n:1\r\n:1\r\n"));
+  for (const auto& [text, keys] : {std::pair("return 7", "0"), {"return 3 + 4", "1 k"}}) {
+    const std::string exists = "SCRIPT EXISTS " + redis::Sha1Hex(text) + "\r\n";
+    EXPECT_THAT(Ask(fmt::format("MULTI\r\n{0}EVAL \"{1}\" {2}\r\n{0}EXEC\r\n", exists, text, keys)),
+                EndsWith("*1\r\n:0\r\n:7\r\n*1\r\n:1\r\n"));
+  }
 }
 
 TEST_F(RedisSessionTest, ATransactionIsOpenFromWatchToExec) {
