@@ -28,13 +28,13 @@ ReplyView ViewOfField(const Call& call, const Bytes& name) {
   return value == nullptr ? ReplyView() : ReplyView{ReplyKind::kBulk, 0, *value};
 }
 
-// Writes all of the fields or none, and replies how many are new. A key that exceeds the limit already may shrink.
 Reply ReplyTooLarge(const Call& call) {
   return call.step.PastLimit(
       fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
                   ReplyBytesMax(call.terms.value_bytes_max)));
 }
 
+// Writes all of the fields or none, and replies how many are new. A key that exceeds the limit already may shrink.
 Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
   uint64_t bytes = call.key.field_bytes(), created = 0;
   for (const auto& [name, value] : fields) {
