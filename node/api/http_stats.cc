@@ -79,6 +79,7 @@ std::string StatsToJson(const ApiEnv& env) {
   stats["riak_kv_version"] = kRiakApiVersion;
   stats["riak_core_version"] = kRiakApiVersion;
   stats["nodename"] = env.node_name;
+  stats["dynamo_node_id"] = ToString(env.handler->node_id());
   AddRing(env.handler->RingMembers(), env.node_name, &stats);
   if (env.request_stats != nullptr) AddRequests(*env.request_stats, &stats);
   if (env.metrics != nullptr) AddMetrics(*env.metrics, &stats);

@@ -114,12 +114,14 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string
     calls += fmt::format("cmdstat_{}:calls={},usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls={}\r\n", name,
                          counts.first, counts.second);
   }
-  // dynamoctl import takes a server with a run_id for Redis itself.
+  // dynamoctl import takes a server with a run_id for Redis itself, and compares the node with that of /stats.
   return {
-      {"Server", fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
-                             "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-                             kRedisVersionText, 8 * sizeof(void*), client.env->redis->TrueTime(), uptime.count(),
-                             uptime.count() / kDaySeconds)},
+      {"Server",
+       fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
+                   "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n"
+                   "dynamo_node_name:{}\r\ndynamo_node_id:{}\r\n",
+                   kRedisVersionText, 8 * sizeof(void*), client.env->redis->TrueTime(), uptime.count(),
+                   uptime.count() / kDaySeconds, client.env->node_name, ToString(client.env->handler->node_id()))},
       {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:0\r\n", figures.clients)},
       {"Memory", fmt::format("used_memory:{0}\r\nused_memory_human:{1:.2f}M\r\nused_memory_rss:{0}\r\nmaxmemory:0\r\n"
                              "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n",

@@ -20,7 +20,7 @@ import threading
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from nodes import HTTP_PORT, WITH_REDIS, Cluster, wait_until
@@ -30,7 +30,7 @@ ADDRESSES = [f"127.0.17.{number}" for number in range(1, 4)]
 REDIS_ADDRESS = "127.0.17.9"
 STAND_IN_ADDRESS = "127.0.17.10"
 OTHER_STAND_IN_ADDRESS = "127.0.17.11"
-TLS_PORT = 6390
+TLS_PORT, OTHER_PORT = 6390, 6391
 PASSWORD = "se cret"
 BINARY = bytes(range(256))
 FEW: dict[int, list[Command]] = {
@@ -239,6 +239,46 @@ def a_write_that_is_held_up(trial: Trial) -> None:
         trial.expect("a write that is held up", 0, "Imported 1 objects", options=TO_STAND_IN)
     late = trial.ours.call(b"PEXPIRETIME", b"one") - trial.redis.call(b"PEXPIRETIME", b"one")
     check("has the expiry of the source", abs(late) < 2000, True)
+
+
+def a_comparison_that_is_held_up(trial: Trial) -> None:
+    def late_reply(command: Command) -> bytes | None:
+        if command[0] != b"EXEC":
+            return None
+        lives = trial.ours.call(b"PTTL", b"one")
+        time.sleep(3)
+        return b"*3\r\n:1\r\n$1\r\n1\r\n:%d" % lives
+
+    for server in trial.redis, trial.ours:
+        server.call(b"SET", b"one", b"1", b"EX", b"5000")
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], late_reply):
+        trial.expect("a comparison that is held up", 0, "Imported 0 objects; 1 were there already", options=TO_STAND_IN)
+
+
+def a_source_whose_values_are_slow(trial: Trial) -> None:
+    of_connection = threading.local()
+
+    def delay_second_value(command: Command) -> None:
+        of_connection.values = getattr(of_connection, "values", 0) + (command[0] == b"GET")
+        time.sleep(3 if command[0] == b"GET" and of_connection.values == 2 else 0)
+
+    at, names = int(time.time()) + 5000, [b"key%d" % number for number in range(100)]
+    trial.redis.run([[b"SET", name, b"1", b"EXAT", b"%d" % at] for name in names])
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, delay_second_value):
+        trial.expect("a source whose values are slow", 0, "Imported 100 objects", url=FROM_STAND_IN)
+    check("gives its expiries", max(trial.ours.run([[b"EXPIRETIME", name] for name in names])) <= at + 2, True)
+
+
+def another_cluster_at_the_port_of_the_node(trial: Trial) -> None:
+    for name in "node-elsewhere", f"node-{ADDRESSES[0]}":
+        info = b"# Server\r\ndynamo_node_name:%s\r\ndynamo_node_id:0\r\n" % name.encode()
+        reply = b"$%d\r\n%s" % (len(info), info)
+        with serve_stand_in(ADDRESSES[0], ADDRESSES[0], answer_to_info(reply), port=OTHER_PORT):
+            trial.expect(f"{name} of another cluster", 2, "", "another cluster", options=("--redis-port", str(OTHER_PORT)))
+
+
+def answer_to_info(reply: bytes) -> Callable[[Command], bytes | None]:
+    return lambda command: reply if command[0] == b"INFO" else None
 
 
 def a_node_of_a_redis_cluster(trial: Trial) -> None:
@@ -556,6 +596,7 @@ CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they
 CASES += [a_source_with_little_room_for_replies, a_source_with_long_strings_near_its_maxmemory, pages_that_repeat_or_are_refused]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
+CASES += [a_comparison_that_is_held_up, a_source_whose_values_are_slow, another_cluster_at_the_port_of_the_node]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 

@@ -62,7 +62,7 @@ def _message(stream: BinaryIO) -> bytes:
 
 
 @contextlib.contextmanager
-def serve_stand_in(address: str, behind: str, answer: Callable[[Command], bytes | None]) -> Iterator[None]:
+def serve_stand_in(address: str, behind: str, answer: Callable[[Command], bytes | None], port: int = REDIS_PORT) -> Iterator[None]:
     """Passes commands on to the server `behind`, except those for which `answer` has a reply; an empty one ends the connection."""
 
     class Connection(socketserver.StreamRequestHandler):
@@ -84,7 +84,7 @@ def serve_stand_in(address: str, behind: str, answer: Callable[[Command], bytes 
         allow_reuse_address = daemon_threads = True
         request_queue_size = 128
 
-    with Server((address, REDIS_PORT), Connection) as server:
+    with Server((address, port), Connection) as server:
         threading.Thread(target=server.serve_forever, args=(0.02,)).start()
         try:
             yield

@@ -150,6 +150,19 @@ Result<http::Answer> ObjectClient::Send(const http::Request& request, const admi
 
 Status ObjectClient::Ping() { return WithoutReply(Check(Send({"GET", "/ping", {}, ""}), {200})); }
 
+bool ObjectClient::IsOfAnotherCluster(std::string_view name, std::string_view id) {
+  const auto reply = Check(Send({"GET", "/stats", {}, ""}), {200});
+  if (!reply) return false;
+  auto stats = ObjectIn(reply->body, {});
+  if (!stats) return false;
+  const json::value& own_id = (*stats)["dynamo_node_id"];
+  if (own_id.is_string() && stats->contains("nodename") && stats->at("nodename") == json::value(name))
+    return own_id != json::value(id);
+  // Behind a load balancer the two ports can be those of different members.
+  const json::array* members = (*stats)["ring_members"].if_array();
+  return members != nullptr && !members->empty() && std::ranges::count(*members, json::value(name)) == 0;
+}
+
 Result<Duration> ObjectClient::ClockAhead() {
   constexpr WallMicros kPrecisionOfADate = 1'000'000;
   const WallMicros before = WallTimeHere();

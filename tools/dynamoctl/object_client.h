@@ -47,6 +47,8 @@ class ObjectClient {
 
   // Whether the node responds.
   Status Ping();
+  // Whether /stats shows that the node of this name and id is of another cluster. False also if it cannot be read.
+  bool IsOfAnotherCluster(std::string_view name, std::string_view id);
   // How far the node's clock is ahead of this machine's. 0: too little to tell from the date of a response.
   Result<Duration> ClockAhead();
 

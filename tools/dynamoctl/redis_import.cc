@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tools/dynamoctl/name_list.h"
+#include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/progress.h"
@@ -159,11 +160,15 @@ class RedisImporter {
   Status CheckIsNode(RedisClient& target, int database) {
     const auto info = Ask(target, database, {"INFO", "server"});
     if (!info) return Fail(info.error());
-    if (info->kind == RedisReply::Kind::kText && FieldOfInfo(info->text, "run_id").empty()) return {};
+    const bool of_store = info->kind == RedisReply::Kind::kText && FieldOfInfo(info->text, "run_id").empty();
+    // Earlier releases do not give their name.
+    const std::string name = FieldOfInfo(info->text, "dynamo_node_name"),
+                      id = FieldOfInfo(info->text, "dynamo_node_id");
+    if (of_store && (name.empty() || !ObjectClient(settings_.http).IsOfAnotherCluster(name, id))) return {};
     return Fail(Errc::kInvalidArgument,
-                fmt::format("the port {} at {} is that of a Redis server, not of the node: name the node's with "
-                            "--redis-port",
-                            import_.target.server.port, import_.target.server.host));
+                fmt::format("the port {} at {} is that of {}, not of the node: name the node's with --redis-port",
+                            import_.target.server.port, import_.target.server.host,
+                            of_store ? "another cluster" : "a Redis server"));
   }
 
   // A server that misses a client certificate may end the connection without a reason.

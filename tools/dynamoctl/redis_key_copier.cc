@@ -1,7 +1,6 @@
 #include "tools/dynamoctl/redis_key_copier.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <string_view>
 #include <utility>
 
@@ -35,6 +34,17 @@ const RedisReply* FirstError(std::span<const RedisReply> replies) {
 // In milliseconds, since nanoseconds cannot hold a time to live of centuries.
 std::chrono::milliseconds ImportNow() {
   return std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+int64_t LivesMsAt(const ImportedKey& key, std::chrono::milliseconds time) {
+  return std::clamp<int64_t>((*key.expiry - time).count(), 1, kLivesMsMax);
+}
+
+// `lives_ms`: the reply to a PTTL, which the store has run at some time from `asked` to `answered`.
+bool HasSameExpiry(const ImportedKey& key, int64_t lives_ms, std::chrono::milliseconds asked,
+                   std::chrono::milliseconds answered) {
+  if (!key.expiry || lives_ms < 0) return !key.expiry && lives_ms < 0;
+  return LivesMsAt(key, answered) - kSameExpiryMs <= lives_ms && lives_ms <= LivesMsAt(key, asked) + kSameExpiryMs;
 }
 
 // The one command that makes the key of a string or piece. Unless it replaces, it leaves a key that exists.
@@ -114,7 +124,7 @@ void ImportedKey::End(Fate end, std::string why) {
 
 bool ImportedKey::expired() const { return expiry && *expiry <= ImportNow(); }
 
-int64_t ImportedKey::LivesMs() const { return std::clamp<int64_t>((*expiry - ImportNow()).count(), 1, kLivesMsMax); }
+int64_t ImportedKey::LivesMs() const { return LivesMsAt(*this, ImportNow()); }
 
 void ImportedKey::NoteSent() {
   if (!std::exchange(sent, true) && expiry) sent_lives_ms = LivesMs();
@@ -224,7 +234,7 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 }
 
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
-  std::vector<RedisCommand> reads;
+  std::vector<RedisCommand> reads, asks_for_times;
   std::vector<std::optional<RedisReply>> from_pages(keys.size());
   size_t bytes = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -241,20 +251,23 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
       reads.push_back({key.kind->read, key.name});
       bytes += key.bytes;
     }
-    reads.push_back({"PTTL", key.name});
+    asks_for_times.push_back({"PTTL", key.name});
   }
   auto replies = [&] {
     const ByteGate::Pass pass(&gates_->replies_of_source, bytes);
     return source_->Run(database_, reads);
   }();
   if (!replies) return Fail(replies.error());
+  // Behind the values these replies would be older than `now` by the time that the values take.
+  const auto times = source_->Run(database_, asks_for_times);
+  if (!times) return Fail(times.error());
   const auto now = ImportNow();
   auto next = replies->begin();
   for (size_t i = 0; i < keys.size(); ++i) {
     ImportedKey& key = *keys[i];
     std::optional<RedisReply>& paged = from_pages[i];
     RedisReply& value = paged ? *paged : *next++;
-    const RedisReply& lives = *next++;
+    const RedisReply& lives = (*times)[i];
     if (!IsValue(*key.kind, value)) {
       key.End(ImportedKey::Fate::kFailed, Unexpected(key.kind->read, value));
     } else if (lives.kind != RedisReply::Kind::kNumber) {
@@ -350,6 +363,7 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
     reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
     if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
   }
+  const auto asked = ImportNow();
   auto replies = ReadToCompare(reads);
   if (!replies) return Fail(replies.error());
   // The limit that a large value meets fails the other reads of its transaction, too.
@@ -361,6 +375,7 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
     if (!alone) return Fail(alone.error());
     (*replies)[i] = std::move(alone->front());
   }
+  const auto answered = ImportNow();
   auto next = replies->begin();
   for (ImportedKey* key : keys) {
     const RedisReply& value = *next++;
@@ -376,7 +391,7 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
       same = HasSamePieces(*key);
     }
     if (!same) return Fail(same.error());
-    CompareWith(*same, value, lives, key);
+    CompareWith(*same, HasSameExpiry(*key, lives.number, asked, answered), value, lives, key);
   }
   return {};
 }
@@ -404,12 +419,10 @@ Result<std::optional<bool>> KeyCopier::HasSamePieces(const ImportedKey& key) {
   return true;
 }
 
-void KeyCopier::CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& lives,
-                            ImportedKey* key) const {
+void KeyCopier::CompareWith(std::optional<bool> same_value, bool same_expiry, const RedisReply& value,
+                            const RedisReply& lives, ImportedKey* key) const {
   const bool readable = same_value.has_value();
   const bool known = readable && lives.kind == RedisReply::Kind::kNumber;
-  const bool same_expiry =
-      key->expiry ? lives.number >= 0 && std::abs(lives.number - key->LivesMs()) <= kSameExpiryMs : lives.number < 0;
   const bool same = known && same_value == true;
   if (same && same_expiry) return key->End(key->sent ? ImportedKey::Fate::kWritten : ImportedKey::Fate::kUnchanged);
   if (replaces()) return;

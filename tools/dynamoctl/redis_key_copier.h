@@ -94,13 +94,13 @@ class KeyCopier {
   Status FindFieldsThatExpire(const std::vector<ImportedKey*>& keys);
   // Which fields of the value are no longer at the source. Gives the hash a fate if one has a time to live.
   Result<std::vector<bool>> GoneFieldsOf(ImportedKey* hash);
-  // Leaves the keys that have to be written.
   Result<std::vector<RedisReply>> ReadToCompare(const std::vector<RedisCommand>& reads);
+  // Leaves the keys that have to be written.
   Status Compare(const std::vector<ImportedKey*>& keys);
   // For a hash or set that the store does not read in one step. nullopt: it has refused a piece, too.
   Result<std::optional<bool>> HasSamePieces(const ImportedKey& key);
   // `same_value`: nullopt if the store has refused `value`.
-  void CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& lives,
+  void CompareWith(std::optional<bool> same_value, bool same_expiry, const RedisReply& value, const RedisReply& lives,
                    ImportedKey* key) const;
   bool replaces() const { return import_.existing == Existing::kReplace; }
   Status WriteSmall(const std::vector<ImportedKey*>& keys);
