@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import random
 import signal
 import subprocess
 import sys
@@ -146,6 +147,17 @@ def restart_with_long_members_that_begin_alike(node: Node) -> int:
     return node.resident_mib() - empty
 
 
+def back_up_large_hashes_of_one_partition(cluster: Cluster) -> int:
+    client, chance = Client(ADDRESS), random.Random(1)
+    for number in range(400):
+        client.call(b"HSET", b"{tag}%d" % number, b"field", chance.randbytes(1 << 20))
+    with tempfile.TemporaryDirectory(prefix="dynamo-backup-") as folder, ThreadPoolExecutor(1) as pool:
+        backup = pool.submit(cluster.administer, "backup", "create", pathlib.Path(folder).as_uri())
+        growth = growth_until(cluster.nodes[0], backup.done)
+        backup.result()
+    return growth
+
+
 def read_a_large_hash_at_its_last_owner(cluster: Cluster) -> int:
     """The fallbacks have nothing, so each read fails before the owner has read its own copy."""
     for first in range(0, 80_000, 1000):
@@ -205,6 +217,8 @@ def main() -> int:
         growths[read_beside_a_paused_owner.__name__] = read_beside_a_paused_owner(cluster)
     with Cluster(binaries, [f"127.0.17.{number}" for number in range(20, 25)], partitions=16, options=options) as cluster:
         growths[read_a_large_hash_at_its_last_owner.__name__] = read_a_large_hash_at_its_last_owner(cluster)
+    with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
+        growths[back_up_large_hashes_of_one_partition.__name__] = back_up_large_hashes_of_one_partition(cluster)
     pipe_over_tls(binaries)
     for name, growth in growths.items():
         print(f"{name}: the node grows by {growth} MiB; its budget is {BUDGET_MIB} MiB")

@@ -105,12 +105,17 @@ Async<Status> TreeBackup::WriteObjects() {
     // While the page was read, the partition may have moved away, been deleted here, and come back.
     if (shard.topology().version != version) continue;
     result_.set_unreadable(result_.unreadable() + scan.unreadable());
-    for (KeyValue& stored : *page) co_await Add(std::move(stored));
-    const Status put = co_await Put(writer_->TakePacks());
-    if (!put) co_return put;
+    for (KeyValue& stored : *page) {
+      co_await Add(std::move(stored));
+      // A page has only the heads of large objects.
+      if (bytes_read_ < shard.config->background_page_bytes && &stored != &page->back()) continue;
+      Status put = MayWrite();
+      if (put) put = co_await Put(writer_->TakePacks());
+      if (!put) co_return put;
+      co_await throttle_->Spend(std::exchange(bytes_read_, 0));
+    }
     more = !scan.at_end();
     if (more) range.begin = scan.next_begin();
-    co_await throttle_->Spend(std::exchange(bytes_read_, 0));
   }
   co_return Status{};
 }

@@ -1,21 +1,35 @@
 #include "node/service/expiry/expirer.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "node/core/redis/commands.h"
+#include "node/core/redis/large_key.h"
 #include "node/env/task_group.h"
+#include "node/service/base/value_room.h"
 
 namespace dynamo {
 namespace {
 
 constexpr Duration kInterval{5'000'000};
 constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
+// Each owner reads the values of a round again, and deletes the first records of large keys with them.
+constexpr size_t kReapBytesAtOnce = 16u << 20;
+constexpr size_t kReadsAtOnce = 8;
 // Rounds hold each name several times, so a longer one counts as several keys.
 constexpr size_t kNameBytesOfAKey = 128;
 // Owners that hold different states for so long are not waited for.
 constexpr WallMicros kSameWithin = 300'000'000;
 // The leader removes the notes of others with their keys. After this time they look themselves.
 constexpr WallMicros kLeaderTakes = 60'000'000;
+
+size_t BytesOfRemoval(std::string_view stored) {
+  if (!redis::IsHead(stored)) return stored.size();
+  const Result<Object> head = redis::DecodeHead(stored);
+  const redis::FieldsSummary fields = (head ? redis::SummaryOf(*head) : std::nullopt).value_or(redis::FieldsSummary());
+  return fields.bytes + redis::BytesForFields(fields.count);
+}
 
 }  // namespace
 
@@ -63,66 +77,91 @@ Async<> Expirer::RemoveDue(NotesPlace place) {
   for (NotesScan scan(storage, std::move(place), shard.env.clock->WallNow());;) {
     const Result<std::vector<Bytes>> page = co_await scan.Next();
     if (!page || page->empty()) co_return;
-    WriteOps notes, malformed;
-    std::vector<Async<bool>> work;
+    WriteOps served;
+    std::vector<DueKey> keys;
     for (const Bytes& note : *page) {
       const auto key = PlaceStorageKey(Bytes(KeyOfExpiryNote(note)), shard.topology());
       if (!IsHere(key)) continue;
-      (key ? notes : malformed).push_back(scan.Deletion(note));
-      if (key) work.push_back(Settle(this, *key, TimeOfExpiryNote(note)));
+      if (key) {
+        keys.push_back({*key, TimeOfExpiryNote(note), scan.Deletion(note)});
+      } else {
+        served.push_back(scan.Deletion(note));
+      }
     }
-    const std::vector<bool> settled = co_await AwaitAll(shard.env.scope, std::move(work));
-    size_t kept = 0;
-    for (size_t i = 0; i < settled.size(); ++i) {
-      if (settled[i]) std::swap(notes[kept++], notes[i]);
+    co_await ExamineAll(keys);
+    // They take turns in the room of commands.
+    TaskGroup writes(shard.env.scope);
+    for (DueKey& key : keys) {
+      if (key.verdict == Verdict::kNeedsWrite) writes.Spawn(RemoveAsClient(&key));
     }
-    notes.resize(kept);
-    notes.insert(notes.end(), malformed.begin(), malformed.end());
-    if (!notes.empty() && !co_await storage->Write(std::move(notes))) co_return;
+    co_await writes.WaitAll();
+    for (DueKey& key : keys) {
+      if (key.verdict == Verdict::kServed) served.push_back(std::move(key.deletion));
+    }
+    if (!served.empty() && !co_await storage->Write(std::move(served))) co_return;
+  }
+}
+
+// The size of a value is known only once it is read. So more keys are read at a time only while their values are small.
+Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
+  for (size_t width = 1; !keys.empty();) {
+    std::vector<Async<size_t>> reads;
+    for (DueKey& key : keys.first(std::min(width, keys.size()))) reads.push_back(Examine(&key));
+    keys = keys.subspan(reads.size());
+    const std::vector<size_t> bytes = co_await AwaitAll(parts_.shard->env.scope, std::move(reads));
+    width = std::ranges::max(bytes) > ValueRoom::kSmallBytes ? 1 : std::min(width + 1, kReadsAtOnce);
     if (expired_keys_ >= kReapAtOnce) co_await ReapExpired();
   }
 }
 
-// Whether the note has served: the key is gone, or was renewed and has another note.
-Async<bool> Expirer::Settle(Expirer* self, KeyPtr key, WallMicros due) {
-  const ShardContext& shard = *self->parts_.shard;
+Async<size_t> Expirer::Examine(DueKey* due_key) {
+  const ShardContext& shard = *parts_.shard;
+  const KeyPtr key = due_key->key;
   const WallMicros now = shard.TrueTime();
-  const bool leads = self->coordinator_->RunsCommandsOf(*key);
-  if (!leads && now < due + kLeaderTakes) co_return false;
-  Result<Bytes> stored = co_await self->parts_.replica->ReadForDigest(key);
+  const bool leads = coordinator_->RunsCommandsOf(*key);
+  if (!leads && now < due_key->due + kLeaderTakes) co_return 0;
   // A clock that is ahead would delete keys that live.
-  if (!stored || !shard.IsClockConfirmed() || !shard.CheckClock()) co_return false;
+  if (!shard.IsClockConfirmed() || !shard.CheckClock()) co_return 0;
+  const Result<Bytes> stored = co_await parts_.replica->ReadForDigest(key);
+  if (!stored) co_return 0;
   const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
-  if (!work) co_return true;
-  if (!leads) co_return false;
+  if (!work) due_key->verdict = Verdict::kServed;
+  if (!work || !leads) co_return stored->size();
   // What is left of several siblings at an owner that misses the removal could show a value. And the round moves all
   // clocks past the expiry, so that no later write counts as earlier.
-  if (!work->has_siblings && self->reaper_->MayBegin() && now < due + kSameWithin &&
-      self->parts_.replica->Observe(work->latest)) {
-    const TreeName tree{key->partition, shard.NOf(key->key)};
-    if (self->expired_[tree].emplace(key->storage_key, DigestOf(*stored)).second)
-      self->expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
-    co_return false;
+  const TreeName tree{key->partition, shard.NOf(key->key)};
+  if (work->has_siblings || !reaper_->MayBegin() || now >= due_key->due + kSameWithin ||
+      !parts_.replica->Observe(work->latest)) {
+    due_key->verdict = Verdict::kNeedsWrite;
+  } else if (expired_[tree].emplace(key->storage_key, Expired{DigestOf(*stored), BytesOfRemoval(*stored)}).second) {
+    expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
   }
-  // The removals of a page of notes take turns in the room of commands.
-  Bytes().swap(*stored);
+  co_return stored->size();
+}
+
+Async<> Expirer::RemoveAsClient(DueKey* key) {
+  const ShardContext& shard = *parts_.shard;
   const Origin origin{shard.Now() + shard.config->request_timeout, /*forwarded=*/true};
   CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
-  removal.key = key->key;
-  co_return (co_await self->coordinator_->Execute(key, std::move(removal), origin)).has_value();
+  removal.key = key->key->key;
+  if (co_await coordinator_->Execute(key->key, std::move(removal), origin)) key->verdict = Verdict::kServed;
 }
 
 // The notes go with their keys, or are settled next time.
 Async<> Expirer::ReapExpired() {
   expired_keys_ = 0;
+  size_t bytes = 0;
   std::vector<Async<bool>> rounds;
   for (const auto& [tree, keys] : std::exchange(expired_, {})) {
     ReapItems items;
-    for (const auto& [key, digest] : keys) {
-      items.objects.push_back({key, digest});
-      if (items.objects.size() < kRoundKeysMax && key != keys.rbegin()->first) continue;
+    for (const auto& [key, expired] : keys) {
+      items.objects.push_back({key, expired.digest});
+      bytes += expired.bytes;
+      const bool full = bytes >= kReapBytesAtOnce;
+      if (!full && items.objects.size() < kRoundKeysMax && key != keys.rbegin()->first) continue;
       rounds.push_back(reaper_->RunRound(tree, std::exchange(items, {})));
-      if (rounds.size() < kRoundsAtOnce) continue;
+      if (!full && rounds.size() < kRoundsAtOnce) continue;
+      bytes = 0;
       co_await AwaitAll(parts_.shard->env.scope, std::exchange(rounds, {}));
     }
   }

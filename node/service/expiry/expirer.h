@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <span>
 
 #include "node/service/coordinator/coordinator.h"
 #include "node/service/reap/reaper.h"
@@ -23,16 +24,37 @@ class Expirer {
   Async<> Run();
 
  private:
+  // What becomes of a note.
+  enum class Verdict : uint8_t {
+    kServed,  // The key is gone, or was renewed and has another note.
+    kStays,
+    kNeedsWrite,
+  };
+  struct DueKey {
+    KeyPtr key;
+    WallMicros due = 0;
+    WriteOp deletion;  // Of the note.
+    Verdict verdict = Verdict::kStays;
+  };
+  struct Expired {
+    Hash128 digest;
+    size_t bytes = 0;  // The memory that its removal takes at each owner.
+  };
+
   bool IsHere(const Result<KeyPtr>& key) const;
   Async<bool> MoveEarlierNotes();
   Async<> RemoveDue(NotesPlace place);
-  static Async<bool> Settle(Expirer* self, KeyPtr key, WallMicros due);
+  // These set the verdicts. The keys outlive the calls.
+  Async<> ExamineAll(std::span<DueKey> keys);
+  // Returns the bytes that it has read.
+  Async<size_t> Examine(DueKey* key);
+  Async<> RemoveAsClient(DueKey* key);
   Async<> ReapExpired();
 
   DataPath parts_;
   Coordinator* coordinator_;
   Reaper* reaper_;
-  std::map<TreeName, std::map<Bytes, Hash128>> expired_;  // Digests by storage key.
+  std::map<TreeName, std::map<Bytes, Expired>> expired_;  // By storage key.
   size_t expired_keys_ = 0;
 };
 

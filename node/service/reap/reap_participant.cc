@@ -108,9 +108,9 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
     const auto known = key ? parts_.replica->TryDigest(**key) : std::nullopt;
     if (!known || !*known || (*known)->digest != object.digest) {
       const auto stored = co_await storage->Get(ColumnFamily::kObjects, object.storage_key);
-      const bool same = stored && DigestOf(stored->value_or(Bytes())) == object.digest;
-      if (!same) differing.push_back(index);
-      bytes += stored ? stored->value_or(Bytes()).size() : 0;
+      const std::string_view encoded = stored && *stored ? std::string_view(**stored) : std::string_view();
+      if (!stored || DigestOf(encoded) != object.digest) differing.push_back(index);
+      bytes += encoded.size();
     }
     ++index;
   }
@@ -121,7 +121,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
       if (!object || !HasDead(*object, entry)) differing.push_back(index);
       ++index;
     }
-    bytes += stored ? stored->value_or(Bytes()).size() : 0;
+    bytes += stored && *stored ? (*stored)->size() : 0;
   }
   co_await throttle_->SpendForPeer(bytes);
   co_return differing;

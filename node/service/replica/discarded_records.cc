@@ -65,6 +65,8 @@ Async<Result<WriteOps>> DiscardedRecords::Replace(KeyPtr key, WriteOps records, 
     }
     co_return co_await ReplaceRecords(storage, key, std::move(records));
   }
+  const Result<KeyLocks::Guard> turn = co_await first_pages_.Acquire(Hash128());
+  if (!turn) co_return Fail(turn.error());
   const auto page = co_await PageToDiscard(storage, key->position, HeadRecordKey(*key));
   if (!page) co_return Fail(page.error());
   if (IsLastToDiscard(*page)) co_return DeletionsOfRecords(*page);

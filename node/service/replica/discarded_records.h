@@ -8,6 +8,7 @@
 // write, which then stores only those that differ.
 #pragma once
 
+#include <cstdint>
 #include <map>
 
 #include "node/service/base/shard_context.h"
@@ -19,7 +20,8 @@ namespace dynamo {
 class DiscardedRecords {
  public:
   // `locks`: those of the shard's writers.
-  DiscardedRecords(ShardContext* shard, KeyLocks* locks) : shard_(shard), locks_(locks) {}
+  DiscardedRecords(ShardContext* shard, KeyLocks* locks)
+      : shard_(shard), locks_(locks), first_pages_(shard->env.scope, /*waiters_max=*/SIZE_MAX) {}
 
   // Goes on with what the last process has left. Needs a topology.
   Async<> Resume();
@@ -37,6 +39,8 @@ class DiscardedRecords {
 
   ShardContext* shard_;
   KeyLocks* locks_;
+  // One lock for all keys: a page has the values of its records, whose size is not known beforehand.
+  KeyLocks first_pages_;
   // The record to go on with. Empty: it is not known yet that the key has no head.
   std::map<Hash128, Bytes> left_;
   bool running_ = false;

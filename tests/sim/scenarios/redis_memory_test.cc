@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -87,6 +88,37 @@ TEST(RedisMemory, ValuesCountThatTheNodeHasNotUsedSinceItsStart) {
   const size_t bytes = BytesReadAtOnce(100'000);
   EXPECT_GT(bytes, ValueRoom::kBytesMin / 2);
   EXPECT_LT(bytes, ValueRoom::kBytesMin * 3 / 2);
+}
+
+// Eight keys of one partition are written and expire together. Returns the numbers of them that an owner has meanwhile.
+std::set<ptrdiff_t> CountsWhileKeysExpire(const Command& write) {
+  RedisCluster cluster;
+  const std::string at = std::to_string(cluster.node(0).service().shard(0).context().TrueTime() / 1'000'000 + 20);
+  std::vector<ObjectKey> keys;
+  for (int i = 0; i < 8; ++i) {
+    const std::string name = "{one partition}" + std::to_string(i);
+    cluster.Do(0, name, {write, {"expireat", "", at}});
+    keys.push_back(redis::ObjectOf(0, name));
+  }
+  const size_t first = cluster.WalkOf(keys.front())[0];
+  const auto left = [&] {
+    return std::ranges::count_if(keys, [&](const ObjectKey& key) { return cluster.StoredAt(first, key) != nullptr; });
+  };
+  // A round takes longer than a step of this loop.
+  cluster.network().config().delay_min = cluster.network().config().delay_max = std::chrono::milliseconds(40);
+  std::set<ptrdiff_t> counts;
+  for (int step = 0; step < 300 && !counts.contains(0); ++step) {
+    cluster.RunFor(std::chrono::milliseconds(200));
+    counts.insert(left());
+  }
+  return counts;
+}
+
+TEST(RedisMemory, LargeValuesThatExpireTogetherAreRemovedInSeveralRounds) {
+  Command many_members{"sadd", ""};
+  for (int i = 0; i < 11'000; ++i) many_members.push_back(std::to_string(i));
+  EXPECT_EQ(CountsWhileKeysExpire({"set", "", std::string(4u << 20, 'v')}), (std::set<ptrdiff_t>{0, 4, 8}));
+  EXPECT_EQ(CountsWhileKeysExpire(many_members), (std::set<ptrdiff_t>{0, 4, 8}));
 }
 
 class KeyAboveTheLimitOfAStep : public testing::TestWithParam<size_t> {
