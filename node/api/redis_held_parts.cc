@@ -19,6 +19,8 @@ bool CopiesAKey(const RedisRequest& request) {
 struct KeyUse {
   std::pair<int, std::string_view> key;  // With its database.
   bool writes = false;
+
+  bool Is(const RedisKeyspace::Key& other) const { return key.first == other.database && key.second == other.name; }
 };
 
 std::vector<KeyUse> KeyUsesOf(const RedisRequest& request) {
@@ -33,10 +35,16 @@ std::vector<KeyUse> KeyUsesOf(const RedisRequest& request) {
   return uses;
 }
 
-// nullopt: there are too many, or the requests go through a database, which may take longer than a hold lasts.
-std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> requests) {
-  RedisHolds::Keys keys;
-  if (std::ranges::none_of(requests, CopiesAKey)) return keys;
+// The key that the first part checks.
+struct Guarded {
+  size_t end = 0;                 // After its last request.
+  RedisHolds::Keys to_hold = {};  // It, if a request uses it in or after a barrier.
+};
+
+// Adds to `keys`. nullopt: there are too many, or the requests go through a database, which may take longer than a hold
+// lasts.
+std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> requests, RedisHolds::Keys keys) {
+  if (keys.empty() && std::ranges::none_of(requests, CopiesAKey)) return keys;
   for (const RedisRequest& request : requests) {
     if (IsBarrier(request) && !CopiesAKey(request)) return std::nullopt;
     for (const auto& [key, writes] : KeyUsesOf(request)) {
@@ -45,13 +53,13 @@ std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> request
     }
   }
   // A target that is written in one step, and comes last in the order, needs no hold.
-  if (requests.size() == 1 && !keys.empty() && keys.rbegin()->name == requests.front().words[2])
+  if (requests.size() == 1 && !keys.empty() && KeyUsesOf(requests.front()).back().Is(*keys.rbegin()))
     keys.erase(std::prev(keys.end()));
   return keys;
 }
 
-// Appends the parts of the requests from the end of `parts` to `end`. The first one reaches `first_end` if it can.
-void AddHeldParts(std::span<const RedisRequest> requests, size_t end, size_t first_end, std::vector<HeldPart>* parts) {
+// Appends the parts of the requests from the end of `parts` to `end`. The first one covers `guarded` if it can.
+void AddHeldParts(std::span<const RedisRequest> requests, size_t end, Guarded guarded, std::vector<HeldPart>* parts) {
   const auto done = [parts] { return parts->empty() ? 0 : parts->back().end; };
   std::map<std::pair<int, std::string_view>, size_t> ends;  // After the last request of each key.
   for (size_t at = done(); at < end; ++at) {
@@ -59,11 +67,11 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, size_t fir
   }
   while (done() < end) {
     const size_t from = done();
-    size_t to = std::max(from + 1, first_end);
+    size_t to = std::max(from + 1, guarded.end);
     for (size_t at = from; at < to; ++at) {
       for (const KeyUse& use : KeyUsesOf(requests[at])) to = std::max(to, ends.at(use.key));
     }
-    if (auto keys = KeysToHold(requests.subspan(from, to - from))) {
+    if (auto keys = KeysToHold(requests.subspan(from, to - from), std::exchange(guarded.to_hold, {}))) {
       if (keys->empty() && !parts->empty() && parts->back().keys.empty()) parts->pop_back();
       parts->push_back({to, *std::move(keys)});
       continue;
@@ -72,7 +80,7 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, size_t fir
     while (done() < to) {
       size_t next = done() + 1;
       while (next < to && !IsBarrier(requests[next])) ++next;
-      AddHeldParts(requests, next - done() == to - from ? from + 1 : next, /*first_end=*/0, parts);
+      AddHeldParts(requests, next - done() == to - from ? from + 1 : next, Guarded(), parts);
     }
   }
 }
@@ -81,14 +89,18 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, size_t fir
 
 std::vector<HeldPart> HeldPartsOf(std::span<const RedisRequest> requests, const std::optional<WatchedKey>& watched) {
   if (std::ranges::none_of(requests, CopiesAKey)) return {{requests.size()}};
-  size_t first_end = 0;
-  for (size_t at = 0; watched && at < requests.size() && !IsBarrier(requests[at]); ++at) {
-    for (const auto& [key, writes] : KeyUsesOf(requests[at])) {
-      if (key.first == watched->key.database && key.second == watched->key.name) first_end = at + 1;
+  Guarded guarded;
+  bool divided = false;
+  for (size_t at = 0; watched && at < requests.size(); ++at) {
+    divided |= IsBarrier(requests[at]);
+    for (const KeyUse& use : KeyUsesOf(requests[at])) {
+      if (!use.Is(watched->key)) continue;
+      guarded.end = at + 1;
+      if (divided) guarded.to_hold = {watched->key};
     }
   }
   std::vector<HeldPart> parts;
-  AddHeldParts(requests, requests.size(), first_end, &parts);
+  AddHeldParts(requests, requests.size(), std::move(guarded), &parts);
   return parts;
 }
 

@@ -23,7 +23,8 @@ struct HeldPart {
 };
 
 // Divides the requests only where no key is named on both sides, or at a barrier. A part holds the keys that it writes
-// if it has a RENAME or COPY. The first part has the first step of the watched key.
+// if it has a RENAME or COPY. The first part has the first step of the watched key, and holds that key if it is read
+// in a later step.
 std::vector<HeldPart> HeldPartsOf(std::span<const RedisRequest> requests, const std::optional<WatchedKey>& watched);
 
 }  // namespace dynamo

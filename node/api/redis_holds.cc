@@ -41,9 +41,9 @@ Async<RedisHolds::Keys> RedisHolds::Release() {
 
 Async<Result<CommandsReply>> RedisHolds::Run(RedisKeyspace::Key key, std::vector<redis::Command> commands, int protocol,
                                              redis::Rights denied, size_t reply_bytes_max) {
-  if (!held_.contains(key) || std::ranges::all_of(commands, redis::IsRead))
-    return keyspace_.Run(std::move(key), std::move(commands), protocol, denied, reply_bytes_max);
-  used_ = true;
+  const bool held = held_.contains(key), writes = held && !std::ranges::all_of(commands, redis::IsRead);
+  used_ |= writes || (held && commands.front().front() == redis::kUnchangedCommand);
+  if (!writes) return keyspace_.Run(std::move(key), std::move(commands), protocol, denied, reply_bytes_max);
   return RunHolding(std::move(key), std::move(commands), protocol, denied, reply_bytes_max);
 }
 

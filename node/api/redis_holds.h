@@ -24,7 +24,7 @@ class RedisHolds {
   Async<Result<CommandsReply>> Run(RedisKeyspace::Key key, std::vector<redis::Command> commands, int protocol = 2,
                                    redis::Rights denied = 0, size_t reply_bytes_max = 0);
 
-  // Whether a held key was written since Take.
+  // Whether a held key was written, or compared with its watched version, since Take.
   bool used() const { return used_; }
 
  private:

@@ -98,7 +98,8 @@ Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const c
 
 Result<std::optional<redis::Command>> RespReader::Typed() {
   const auto line = Line();
-  if (!line && buffer_.size() - at_ >= kLineBytesMax) return ProtocolError("too big inline request");
+  if (!line && buffer_.size() - at_ >= kLineBytesMax)
+    return ProtocolError(fmt::format("too big inline request: the limit is {} bytes", kLineBytesMax - 2));
   if (!line) return std::nullopt;
   std::optional<redis::Command> words = WordsOf(*line);
   if (!words) return ProtocolError("unbalanced quotes in request");

@@ -51,8 +51,6 @@ redis::MetadataFormat FormatOfFields(const std::vector<Value>& siblings) {
   return redis::MetadataFormat::kFirst;
 }
 
-bool IsRedisEntry(const std::pair<std::string, std::string>& entry) { return entry.first == redis::kMetadataName; }
-
 // Null if there is none.
 const json::value& MemberOrNull(const json::value& object, std::string_view name) {
   static const json::value kNull;
@@ -219,7 +217,7 @@ Value InFirstRedisFormat(Value value) {
 }
 
 Value AsEarlierWrite(Value value, WallMicros now) {
-  const auto entry = std::ranges::find_if(value.metadata, IsRedisEntry);
+  const auto entry = std::ranges::find_if(value.metadata, redis::IsMetadataEntry);
   std::optional<redis::KeyMetadata> metadata;
   if (entry != value.metadata.end()) {
     metadata = redis::DecodeMetadata(entry->second);
@@ -242,12 +240,12 @@ Value AsEarlierWrite(Value value, WallMicros now) {
 
 bool HasAttributes(const Value& value) {
   return FullContentType(value) != kTypeOfRedisValues || !value.content_encoding.empty() || !value.indexes.empty() ||
-         !value.links.empty() || !std::ranges::all_of(value.metadata, IsRedisEntry);
+         !value.links.empty() || !std::ranges::all_of(value.metadata, redis::IsMetadataEntry);
 }
 
 bool SameWithoutStamps(Value a, Value b) {
-  std::erase_if(a.metadata, IsRedisEntry);
-  std::erase_if(b.metadata, IsRedisEntry);
+  std::erase_if(a.metadata, redis::IsMetadataEntry);
+  std::erase_if(b.metadata, redis::IsMetadataEntry);
   return SameValue(a, b);
 }
 
@@ -274,7 +272,7 @@ Value ValueOfRedisKey(const redis::KeyState& key) {
 
 Value AsOrdinaryValue(const redis::KeyState& key, std::vector<Value> siblings) {
   Value value = siblings.size() == 1 ? std::move(siblings.front()) : ValueOfRedisKey(key);
-  std::erase_if(value.metadata, IsRedisEntry);
+  std::erase_if(value.metadata, redis::IsMetadataEntry);
   return value;
 }
 

@@ -116,7 +116,7 @@ constexpr CommandType kTable[] = {
     {"unwatch", 1, SessionCommand::kUnwatch},
     {"wait", 3, SessionCommand::kWait},
     {"watch", -2, SessionCommand::kWatch, kMayGet, Keys::kAll, Needs::kNone, kNotQueued},
-    {"watch.unchanged", 3, Unchanged, kMayGet, Keys::kFirst, Needs::kNone, kInternal},
+    {"watch.unchanged", 3, Unchanged, kMayGet, Keys::kFirst, Needs::kNone, kInternal | kPrecedesWrite},
     {"watch.version", 2, Version, kMayGet, Keys::kFirst, Needs::kNone, kInternal},
 };
 static_assert(std::ranges::is_sorted(kTable, {}, &CommandType::name));

@@ -191,7 +191,8 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
   bool any_at_limit = false;
   for (const Command& command : commands) {
     // It may remove what the script should have used, and the other writes take effect only together with it.
-    if (of_script && !IsRead(command)) return Fail(*std::move(of_script));
+    if (of_script && !IsRead(command) && !command.empty() && command[0] != kHoldCommand)
+      return Fail(*std::move(of_script));
     if (step.work > kStepWorkMax) {
       return Fail(Errc::kTooLarge,
                   fmt::format("the commands of one key take more than {} units of work together, and have changed "

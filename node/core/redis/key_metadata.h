@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/core/redis/fields.h"
@@ -11,6 +13,9 @@
 namespace dynamo::redis {
 
 inline constexpr std::string_view kMetadataName = "dynamo-redis";
+
+// Of a name and a text in the metadata of an object.
+inline bool IsMetadataEntry(const std::pair<std::string, std::string>& entry) { return entry.first == kMetadataName; }
 
 enum class Kind : uint8_t { kString = 0, kHash = 1, kSet = 2 };
 

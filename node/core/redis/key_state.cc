@@ -59,7 +59,6 @@ void KeyState::Merge(std::vector<SiblingValue> values, WallMicros now) {
   if (removal != certain) {
     freed_ = values.size() == 1 ? values.front().metadata : MergeValues(values, certain).metadata;
     freed_->freed = true;
-    freed_->seen.clear();
     if (freed_->expiry.at_ms == 0) freed_.reset();
   }
   value_ = MergeValues(std::move(values), removal);

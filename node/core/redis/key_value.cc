@@ -65,12 +65,26 @@ const SiblingValue* LastToSetExpiry(const std::vector<SiblingValue>& values, con
   return last;
 }
 
-// A renewal that has missed a removal of fields would bring these back. A sibling that has not seen the latest DEL or
-// SET of the value has seen none of its fields either, and has removed none.
-bool Renews(const SiblingValue& value, const SiblingValue& freed) {
+// Whether the value has a later expiry, and lacks all fields that were removed before the other one was freed.
+bool Continues(const SiblingValue& value, const SiblingValue& freed) {
   const auto is_seen = [&](const Stamp& one) { return Covers(value.metadata.seen, one); };
-  return value.metadata.expiry > freed.metadata.expiry &&
-         (value.metadata.removed > freed.metadata.removed || std::ranges::all_of(freed.metadata.removals, is_seen));
+  return value.exists && value.metadata.expiry > freed.metadata.expiry &&
+         std::ranges::all_of(freed.metadata.removals, is_seen);
+}
+
+// A renewal that has missed a removal of fields would bring these back, unless it has no field of the freed value.
+bool Renews(const SiblingValue& value, const SiblingValue& freed) {
+  const auto is_shared = [&](const auto& entry) { return Covers(freed.metadata.seen, entry.second.written); };
+  return Continues(value, freed) ||
+         (value.metadata.expiry > freed.metadata.expiry && std::ranges::none_of(value.fields, is_shared));
+}
+
+// A freed value lacks all fields that it has seen. That removes none of them if a sibling continues the value.
+void ForgetWhatWasFreed(std::vector<SiblingValue>* values) {
+  for (SiblingValue& value : *values) {
+    const auto continues = [&](const SiblingValue& other) { return Continues(other, value); };
+    if (value.metadata.freed && std::ranges::any_of(*values, continues)) value.metadata.seen.clear();
+  }
 }
 
 void JoinSum(const Sum& sum, std::vector<Sum>* sums) {
@@ -165,7 +179,7 @@ bool SiblingValue::has_sums() const { return std::ranges::any_of(metadata.sums, 
 
 std::optional<KeyMetadata> MetadataOf(const Sibling& sibling) {
   const auto& entries = sibling.content.user_metadata;
-  const auto found = std::ranges::find(entries, kMetadataName, &std::pair<std::string, std::string>::first);
+  const auto found = std::ranges::find_if(entries, IsMetadataEntry);
   return found == entries.end() ? std::nullopt : DecodeMetadata(found->second, sibling.last_modified_us);
 }
 
@@ -210,6 +224,7 @@ Stamp LatestRemoval(const std::vector<SiblingValue>& values, WallMicros now) {
 
 SiblingValue MergeValues(std::vector<SiblingValue> values, const Stamp& removal) {
   if (values.size() == 1 && values.front().metadata.removed == removal) return std::move(values.front());
+  ForgetWhatWasFreed(&values);
   SiblingValue merged;
   KeyMetadata& metadata = merged.metadata;
   metadata.removed = removal;

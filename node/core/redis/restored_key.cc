@@ -19,9 +19,18 @@ Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write, Me
 // `copy` keeps its content type and the other metadata, which another API has written.
 void TakeStamps(Content stamped, Content* copy) {
   copy->value = std::move(stamped.value);
-  const auto entry = std::ranges::find(copy->user_metadata, kMetadataName, &std::pair<std::string, std::string>::first);
+  const auto entry = std::ranges::find_if(copy->user_metadata, IsMetadataEntry);
   (entry == copy->user_metadata.end() ? copy->user_metadata.emplace_back() : *entry) =
       std::move(stamped.user_metadata.front());
+}
+
+// The content type and the other metadata, which commands do not show. Merged siblings have none.
+Content WrittenByOtherApis(const Object& object) {
+  if (object.siblings.size() != 1) return {};
+  const Content& all = object.siblings.front().content;
+  Content rest{{}, all.content_type, all.charset, all.content_encoding, all.user_metadata, all.indexes, all.links};
+  std::erase_if(rest.user_metadata, IsMetadataEntry);
+  return rest;
 }
 
 }  // namespace
@@ -32,7 +41,7 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   if (!wanted.exists())
     return {KeyState(backed_up, /*now=*/0).exists() ? RestoreOutcome::kExpired : RestoreOutcome::kNoValue, {}};
   KeyState existing(there, terms.wall_us);
-  const bool same = existing.ShowsTheSameAs(wanted);
+  const bool same = existing.ShowsTheSameAs(wanted) && WrittenByOtherApis(there) == WrittenByOtherApis(backed_up);
   for (Sibling& sibling : there.siblings) sibling.tombstone |= !existing.exists();
 
   if (backed_up.siblings.size() > 1) backed_up.siblings.front().content = {};
@@ -45,6 +54,12 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
 }
 
+Content TombstoneOf(const Object& read) {
+  Content content;
+  content.user_metadata.emplace_back(kMetadataName, KeyState(read, /*now=*/0).Mark());
+  return content;
+}
+
 void RestoreNameOfMetadata(Content* copy) {
   for (auto& [name, text] : copy->user_metadata) {
     if (SameWord(name, kMetadataName)) name = kMetadataName;
@@ -53,7 +68,7 @@ void RestoreNameOfMetadata(Content* copy) {
 
 bool IsStringWrittenBack(const Content& copy) {
   return std::ranges::any_of(copy.user_metadata, [](const auto& entry) {
-    const auto metadata = entry.first == kMetadataName ? DecodeMetadata(entry.second) : std::nullopt;
+    const auto metadata = IsMetadataEntry(entry) ? DecodeMetadata(entry.second) : std::nullopt;
     return metadata && metadata->kind == Kind::kString && metadata->format != MetadataFormat::kFirst;
   });
 }
@@ -66,9 +81,20 @@ std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& s
   return std::max({ended.latest(), expired, now - std::min(now, in_flight)}) + 1;
 }
 
+void NoteSumsInPlainValue(const Object& there, const Stamp& write, MetadataFormat format, Content* plain) {
+  const auto has_sums = [](const Sibling& sibling) {
+    const std::optional<KeyMetadata> metadata = MetadataOf(sibling);
+    return metadata && !metadata->sums.empty();
+  };
+  if (format == MetadataFormat::kFirst || std::ranges::none_of(there.siblings, has_sums)) return;
+  KeyState key(there, /*now=*/0);
+  key.BeginWrite(write, format);
+  key.Set(std::move(plain->value));
+  TakeStamps(key.ToContent(), plain);
+}
+
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
-  const auto is_ours = [](const auto& entry) { return entry.first == kMetadataName; };
-  if (std::ranges::none_of(copy->user_metadata, is_ours)) return false;
+  if (std::ranges::none_of(copy->user_metadata, IsMetadataEntry)) return false;
   Object alone;
   alone.siblings.emplace_back().content = *copy;
   TakeStamps(WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format), copy);

@@ -19,6 +19,14 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
 // no Redis command has made the content, which stays as it is.
 bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
 
+// For a value without such metadata, which gets the stamp `write` if `there` has increments. Otherwise a concurrent
+// INCR would add all earlier increments of its node to the value.
+void NoteSumsInPlainValue(const Object& there, const Stamp& write, MetadataFormat format, Content* plain);
+
+// For a deletion over another API, in the second format. It removes the fields and increments that were read also from
+// siblings that commands write meanwhile.
+Content TombstoneOf(const Object& read);
+
 // Clients and proxies of HTTP change the case of the name of the key's metadata.
 void RestoreNameOfMetadata(Content* copy);
 

@@ -11,6 +11,7 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/redis/restored_key.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/service/coordinator/command_runner.h"
 #include "node/service/coordinator/condition.h"
@@ -61,6 +62,14 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
   return CheckMembersSpeak(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
 }
 
+CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies) {
+  return {.replies = std::move(results.replies),
+          .copies = static_cast<uint32_t>(copies),
+          .unknown = std::move(results.unknown),
+          .protocol = protocol,
+          .at_limit = results.at_limit};
+}
+
 Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, const CommandsRequest& request,
                                   const Object& object, const redis::SomeFields* some, WallMicros now) {
   redis::KeyState key = some == nullptr ? redis::KeyState(object, now) : redis::KeyState(object, some->fields, now);
@@ -73,8 +82,7 @@ Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, 
   if (request.reply_bytes_max != 0 && results->bytes > request.reply_bytes_max) {
     return CommandsReply{.replies = {}, .withheld_bytes = results->bytes};
   }
-  return CommandsReply{std::move(results->replies), /*copies=*/0,     std::move(results->unknown), request.protocol,
-                       /*withheld_bytes=*/0,        results->at_limit};
+  return ReplyOfResults(*std::move(results), request.protocol, /*copies=*/0);
 }
 
 Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
@@ -426,6 +434,8 @@ Async<std::optional<Status>> Coordinator::Run(WritePlan plan, BucketProperties p
     if (!found) co_return Fail(found.error());
     if (found->object.never_written() || found->object.deleted()) co_return Status{};
     removal.context = ContextOf(found->object);
+    if (redis::IsRedisKey(plan.key->key) && parts_.replica->redis_format().Current() != redis::MetadataFormat::kFirst)
+      removal.content = redis::TombstoneOf(found->object);
   }
   removal.tombstone = true;
   const PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(plan));
@@ -842,12 +852,7 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
   if (done.unbegun) co_return std::nullopt;
   if (run->withheld_bytes != 0) co_return CommandsReply{.replies = {}, .withheld_bytes = run->withheld_bytes};
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());
-  co_return CommandsReply{std::move(run->results.replies),
-                          static_cast<uint32_t>(done.participants.replicas.size()),
-                          std::move(run->results.unknown),
-                          run->protocol,
-                          /*withheld_bytes=*/0,
-                          run->results.at_limit};
+  co_return ReplyOfResults(std::move(run->results), run->protocol, done.participants.replicas.size());
 }
 
 Async<Result<Coordinator::CaughtUp>> Coordinator::CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline,

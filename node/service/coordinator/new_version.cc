@@ -218,14 +218,16 @@ Result<bool> StampPutOfRedisKey(DataPath parts, ActorId actor, const Object& bef
   const Result<uint64_t> now = parts.replica->Timestamp(parts.shard->TrueTime(), /*at_least=*/0);
   if (!now) return Fail(now.error());
   redis::RestoreNameOfMetadata(content);
+  const redis::MetadataFormat format = parts.replica->redis_format().Current();
+  // It replaces all, as SET does: its stamp from the wall clock would lose against stamps that are ahead of that clock.
+  if (std::ranges::none_of(content->user_metadata, redis::IsMetadataEntry)) {
+    redis::NoteSumsInPlainValue(before, {*now, actor}, format, content);
+    return true;
+  }
   const auto in_flight = static_cast<WallMicros>(parts.shard->config->request_timeout.count());
   const std::optional<WallMicros> time =
       redis::IsStringWrittenBack(*content) ? *now : redis::TimeOfCopy(before, seen, *now, in_flight);
-  if (time && redis::StampCopy(before, {*time, actor}, parts.replica->redis_format().Current(), content)) return true;
-  // A value without metadata has its stamp from the wall clock, and would lose against stamps that are ahead of it.
-  const auto is_ours = [](const auto& entry) { return entry.first == redis::kMetadataName; };
-  return !seen.Dominates(before.vclock) && std::ranges::none_of(content->user_metadata, is_ours) &&
-         redis::KeyState(before, /*now=*/0).latest() >= parts.shard->env.clock->WallNow();
+  return time && redis::StampCopy(before, {*time, actor}, format, content);
 }
 
 }  // namespace
@@ -304,6 +306,7 @@ Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* pla
     write.timestamp = *timestamp;
   }
   write.floor = replica.actors().FloorOf(key.partition);
+  write.tombstone_has_content = redis::IsRedisKey(key.key);
   Object after = replica.WithoutCut(key, ApplyWrite(before, context, std::move(write), conflicts));
   auto version = VersionOf(parts, key, actor, state.has_records, std::move(after));
   if (Status within = CheckLimits(*shard.config, key.key, *version, before); !within) {

@@ -75,6 +75,57 @@ TEST(Redis, APutWithTheMetadataOfAGetSetsTheStringAndKeepsItsExpiry) {
   }
 }
 
+TEST(Redis, ADeleteOfAnotherApiRemovesTheFieldsThatItHasReadFromAConcurrentWrite) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
+  cluster.Do(walk[0], kKeyName, {{"hset", "", "old", "1"}});
+  cluster.CutOffOneOwner(walk);
+  cluster.Do(walk[0], kKeyName, {{"hset", "", "new", "1"}});
+  Must(cluster.Delete(walk[1], key, QuorumValue::Quorum()));
+  cluster.network().HealAll();
+  ASSERT_TRUE(cluster.AwaitDelivered());
+  EXPECT_EQ(cluster.Do(walk[1], kKeyName, {{"hkeys", ""}}), "*1\r\n$3\r\nnew\r\n");
+}
+
+TEST(Redis, APutRemovesTheIncrementsThatItsOwnerHasSeen) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const std::vector<size_t> walk = cluster.WalkOf(key);
+  cluster.Do(walk[0], kKeyName, {{"incrby", "", "100"}});
+  cluster.CutOffOneOwner(walk);
+  Must(cluster.Put(walk[1], key, "5000"));
+  cluster.RunFor(std::chrono::seconds(1));
+  cluster.Do(walk[0], kKeyName, {{"incr", ""}});
+  cluster.network().HealAll();
+  ASSERT_TRUE(cluster.AwaitDelivered());
+  EXPECT_EQ(cluster.Do(walk[1], kKeyName, {{"get", ""}}), "$4\r\n5001\r\n");
+}
+
+TEST(Redis, APutLeavesNoSiblingForALaterMerge) {
+  RedisCluster cluster;
+  const ObjectKey key = redis::ObjectOf(0, kKeyName);
+  const size_t first = cluster.WalkOf(key)[0];
+  cluster.Do(first, kKeyName, {{"set", "", "old"}});
+  Must(cluster.Put(first, key, "new"));
+  EXPECT_EQ(Must(DecodeObject(*cluster.StoredAt(first, key))).siblings.size(), 1u);
+}
+
+TEST(Redis, TheCheckOfAWatchedKeyHasTheQuorumOfAWrite) {
+  RedisCluster cluster(WithoutAntiEntropy(5, 0, kNoBug));
+  const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kKeyName));
+  cluster.SetQuorums(QuorumValue::One(), {});
+  cluster.Do(walk[0], kKeyName, {{"set", "", "old"}});
+  cluster.RunFor(std::chrono::seconds(1));
+  const Bytes version =
+      Must(cluster.Await(cluster.Send(walk[2], kKeyName, {{Bytes(redis::kVersionCommand), ""}}))).replies[0].text();
+  cluster.CutOff({walk[2]});
+  cluster.Do(walk[0], kKeyName, {{"set", "", "new"}});
+  cluster.network().HealAll();
+  const auto checked = cluster.Await(cluster.Send(walk[2], kKeyName, {{Bytes(redis::kUnchangedCommand), "", version}}));
+  EXPECT_EQ(Must(checked).replies[0], redis::Reply::Null());
+}
+
 TEST(Redis, APutWithTheMetadataOfAGetWinsAgainstASetThatItsOwnerHasMissed) {
   RedisCluster cluster;
   const ObjectKey key = redis::ObjectOf(0, kKeyName);
@@ -112,7 +163,16 @@ RestoreOutcome RestoreAfter(const std::function<void(RedisCluster*)>& mistake, s
 
 TEST(Redis, ARestoreTakesNeitherAMergeNorTheRemovalOfAnExpiredValueForTheWriteOfAClient) {
   const auto expire = [](RedisCluster* cluster) { cluster->Do(0, kKeyName, {{"pexpire", "", "500"}}); };
-  const auto add_sibling = [](RedisCluster* cluster) { Must(cluster->Put(0, redis::ObjectOf(0, kKeyName), "wrong")); };
+  // As an import does.
+  const auto add_sibling = [](RedisCluster* cluster) {
+    redis::KeyCopy other{.actor = {9}, .format = redis::MetadataFormat::kFirst};
+    other.now = cluster->node(0).service().shard(0).context().TrueTime();
+    other.Do({{"set", "", "wrong", "ex", "9"}, {"persist", ""}});
+    PutRequest put;
+    put.key = redis::ObjectOf(0, kKeyName);
+    put.content = other.object.siblings.front().content;
+    Must(cluster->Put(0, std::move(put)));
+  };
   EXPECT_EQ(RestoreAfter(expire, {}), RestoreOutcome::kRestored);
   EXPECT_EQ(RestoreAfter(add_sibling, {}), RestoreOutcome::kRestored);
   EXPECT_EQ(RestoreAfter(expire, {{"set", "", "new"}, {"del", ""}}), RestoreOutcome::kYounger);

@@ -32,6 +32,24 @@ TEST_F(RedisSessionTest, OthersGetTheirTurnWithinAPipelineOfCostlyCommands) {
   EXPECT_EQ(steps_before_other, 1u);
 }
 
+TEST_F(RedisSessionTest, OthersGetTheirTurnWhileTheKeysOfACommandAreGrouped) {
+  const auto turns_before_the_step = [&](int keys) {
+    redis_.steps.clear();
+    int turns = 0;
+    const std::function<void()> other = [&] {
+      if (!redis_.steps.empty()) return;
+      ++turns;
+      asio::post(io_, other);
+    };
+    asio::post(io_, other);
+    Ask("SUNION" + Repeated(" k", keys) + "\r\n");
+    io_.restart();
+    io_.poll();
+    return turns;
+  };
+  EXPECT_GE(turns_before_the_step(30'000), turns_before_the_step(2) + 7);
+}
+
 TEST_F(RedisSessionTest, NeighboursOfManyWordsAreSeparateStepsAlsoIfTheyArriveTogether) {
   Ask(Repeated("SADD s" + Repeated(" m", 2500) + "\r\n", 3) + Repeated("INCR n\r\n", 1000));
   EXPECT_THAT(redis_.steps, testing::ElementsAre("s:1", "s:1", "s:1", "n:1000"));

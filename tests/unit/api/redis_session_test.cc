@@ -259,7 +259,8 @@ TEST_F(RedisSessionTest, EachLimitOfAScriptStopsTheLaterWrites) {
        {"return redis.call('setrange', KEYS[1], 9999999, 'x')", "return redis.call('srandmember', KEYS[1], -9999999)",
         "return string.rep('x', 9000000)", "local t = {} t[1] = t return t",
         "return cmsgpack.unpack(string.rep(string.char(145), 2000))"}) {
-    Ask("MULTI\r\nEVAL \"" + script + "\" 1 k\r\nSET l 1\r\nEXEC\r\n");
+    EXPECT_THAT(Ask("MULTI\r\nEVAL \"" + script + "\" 1 k\r\nSET l 1\r\nEXEC\r\n"), HasSubstr("-ERR not run"))
+        << script;
     EXPECT_EQ(Ask("EXISTS l\r\n"), ":0\r\n") << script;
   }
 }
@@ -323,6 +324,26 @@ TEST_F(RedisSessionTest, TheStepOfTheWatchedKeyIsTheFirstAfterTheHolds) {
   Ask("MULTI\r\nSET w 1\r\nSET x 1\r\nSET a 2\r\nGET w\r\nRENAME a b\r\nEXEC\r\n");
   redis_.steps.resize(5);
   EXPECT_THAT(redis_.steps, ElementsAre("a:hold", "b:hold", "w:hold", "x:hold", "w:4"));
+}
+
+TEST_F(RedisSessionTest, AWatchedKeyIsHeldUntilItsLastRead) {
+  const auto steps = [&](const std::string& commands) {
+    Ask("SET w 1\r\nSET a 1\r\nWATCH w\r\n");
+    redis_.steps.clear();
+    Ask("MULTI\r\n" + commands + "\r\nEXEC\r\n");
+    return redis_.steps;
+  };
+  EXPECT_THAT(steps("COPY w x"), ElementsAre("w:hold", "w:1", "w:4", "x:1", "w:release"));
+  EXPECT_THAT(steps("COPY w a DB 1"), ElementsAre("w:hold", "w:1", "w:4", "a:1", "w:release"));
+  EXPECT_THAT(steps("COPY a b\r\nGET w"),
+              ElementsAre("b:hold", "w:hold", "w:1", "a:4", "b:2", "w:1", "b:release", "w:release"));
+  Ask("SELECT 1\r\n");
+  EXPECT_THAT(steps("COPY w w DB 0"), testing::Contains("w:hold").Times(2));
+}
+
+TEST_F(RedisSessionTest, AHoldDoesNotUndoWhatAScriptHasWrittenBeforeItsLimit) {
+  Ask("SET a old\r\nMULTI\r\nRENAME a k\r\nEVAL \"redis.call('set', KEYS[1], 'half') while 1 do end\" 1 k\r\nEXEC\r\n");
+  EXPECT_EQ(Ask("GET k\r\n"), "$4\r\nhalf\r\n");
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {

@@ -54,8 +54,8 @@ TEST(RespReader, StopsAtWhatIsNoCommand) {
       {"*1\r\n$100001\r\n", "Protocol error: invalid bulk length: 100001 bytes in one word; the limit is 100000"},
       {"get \"a\"b\r\n", "Protocol error: unbalanced quotes in request"},
       {"get \"a\r\n", "Protocol error: unbalanced quotes in request"},
-      {std::string(70'000, 'a'), "Protocol error: too big inline request"},
-      {std::string(70'000, 'a') + "\r\n", "Protocol error: too big inline request"},
+      {std::string(70'000, 'a'), "Protocol error: too big inline request: the limit is 65536 bytes"},
+      {std::string(70'000, 'a') + "\r\n", "Protocol error: too big inline request: the limit is 65536 bytes"},
   };
   for (const auto& [text, error] : examples) {
     EXPECT_EQ(ReadAll(text, text.size()), std::vector<redis::Command>{{error}}) << text.substr(0, 20);

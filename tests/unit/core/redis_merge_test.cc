@@ -127,6 +127,53 @@ TEST_F(RedisMerge, AHashThatWasWrittenAnewOutlivesTheExpiryOfItsEarlierLife) {
   }
 }
 
+TEST_F(RedisMerge, ASetWithoutAMemberOfAnExpiredOneOutlivesItAndKeepsItsMembersAway) {
+  for (const bool had_old_life : {false, true}) {
+    a_ = {{1}};
+    b_ = {{2}};
+    a_.Do({{"sadd", "k", "a", "b"}, {"expire", "k", "10"}});
+    KeyCopy lagging{{3}, a_.object, a_.now};
+    if (had_old_life) a_.MeetWith(&b_);
+    Later(b_, {{"srem", "k", "a", "b"}, {"sadd", "k", "n"}, {"expire", "k", "1000"}});
+    Later(a_, {{"srem", "k", "a"}});
+    a_.now += 20 * kOneSecond;
+    a_.Do({});
+    EXPECT_EQ(MergedNames(), "n");
+    lagging.Do({{"expire", "k", "2000"}});
+    a_.Do({{"sadd", "k", "o"}});
+    a_.MeetWith(&lagging);
+    EXPECT_EQ(MergedNames(), "no");
+  }
+}
+
+TEST_F(RedisMerge, ARenewalThatKnowsAnEarlierDeletionBringsNoRemovedMemberBack) {
+  KeyCopy deleter{{3}};
+  deleter.Do({{"sadd", "k", "x"}, {"del", "k"}});
+  a_.now = deleter.now + kOneSecond;
+  Both({{"sadd", "k", "a", "b"}, {"expire", "k", "10"}});
+  b_.MeetWith(&deleter);
+  Later(b_, {{"expire", "k", "1000"}});
+  Later(a_, {{"srem", "k", "a"}});
+  a_.now += 20 * kOneSecond;
+  a_.Do({});
+  EXPECT_EQ(MergedNames(), "");
+}
+
+TEST_F(RedisMerge, ARestoreThatReplacesTakesBackAContentType) {
+  a_.Do({{"set", "k", "same"}});
+  Object backed_up = a_.object;
+  backed_up.siblings[0].content.content_type = "text/html";
+  RestoreTerms terms{{9}, a_.now + kOneSecond, a_.now + kOneSecond};
+  terms.replace = true;
+  const RestoredObject restored = RestoreKey(a_.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0);
+  ASSERT_EQ(restored.outcome, RestoreOutcome::kRestored);
+  EXPECT_EQ(restored.object.siblings.at(0).content.content_type, "text/html");
+  terms = {{10}, a_.now + 2 * kOneSecond, a_.now + 2 * kOneSecond};
+  terms.replace = true;
+  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0).outcome,
+            RestoreOutcome::kKept);
+}
+
 TEST_F(RedisMerge, ASetTakesTheExpiryAwayFromALaterIncrement) {
   Both({{"incr", "k"}, {"expire", "k", "10"}});
   Later(b_, {{"set", "k", "100"}});
