@@ -106,9 +106,10 @@ Async<Status> TreeBackup::WriteObjects() {
     if (shard.topology().version != version) continue;
     result_.set_unreadable(result_.unreadable() + scan.unreadable());
     for (KeyValue& stored : *page) {
+      const bool last = &stored == &page->back();
       co_await Add(std::move(stored));
       // A page has only the heads of large objects.
-      if (bytes_read_ < shard.config->background_page_bytes && &stored != &page->back()) continue;
+      if (bytes_read_ < shard.config->background_page_bytes && !last) continue;
       Status put = MayWrite();
       if (put) put = co_await Put(writer_->TakePacks());
       if (!put) co_return put;
