@@ -189,6 +189,11 @@ std::optional<FieldsSummary> SummaryOf(const Object& head) {
   return in.at_end() ? std::optional(summary) : std::nullopt;
 }
 
+std::optional<FieldsSummary> SummaryOfStored(std::string_view encoded) {
+  const Result<Object> head = DecodeHead(encoded);
+  return head ? SummaryOf(*head) : std::nullopt;
+}
+
 Bytes EncodeSummary(const FieldsSummary& summary) {
   Bytes encoded;
   ByteWriter out(&encoded);

@@ -40,6 +40,8 @@ Result<Object> DecodeHead(std::string_view encoded);
 Result<Object> DecodeStored(std::string_view encoded);
 // nullopt: the head has another value.
 std::optional<FieldsSummary> SummaryOf(const Object& head);
+// nullopt: it is no intact head.
+std::optional<FieldsSummary> SummaryOfStored(std::string_view encoded);
 Bytes EncodeSummary(const FieldsSummary& summary);
 
 Bytes EncodeRecord(const Field& field);

@@ -81,24 +81,17 @@ std::optional<WallMicros> TimeOfCopy(const Object& there, const VersionVector& s
   return std::max({ended.latest(), expired, now - std::min(now, in_flight)}) + 1;
 }
 
-void NoteSumsInPlainValue(const Object& there, const Stamp& write, MetadataFormat format, Content* plain) {
-  const auto has_sums = [](const Sibling& sibling) {
+bool HasSums(const Object& there) {
+  return std::ranges::any_of(there.siblings, [](const Sibling& sibling) {
     const std::optional<KeyMetadata> metadata = MetadataOf(sibling);
     return metadata && !metadata->sums.empty();
-  };
-  if (format == MetadataFormat::kFirst || std::ranges::none_of(there.siblings, has_sums)) return;
-  KeyState key(there, /*now=*/0);
-  key.BeginWrite(write, format);
-  key.Set(std::move(plain->value));
-  TakeStamps(key.ToContent(), plain);
+  });
 }
 
-bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
-  if (std::ranges::none_of(copy->user_metadata, IsMetadataEntry)) return false;
+void StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
   Object alone;
   alone.siblings.emplace_back().content = *copy;
   TakeStamps(WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format), copy);
-  return true;
 }
 
 }  // namespace dynamo::redis

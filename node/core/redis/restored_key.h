@@ -15,13 +15,12 @@ namespace dynamo::redis {
 RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
                           WallMicros now);
 
-// The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`. False:
-// no Redis command has made the content, which stays as it is.
-bool StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
+// The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`.
+void StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
 
-// For a value without such metadata, which gets the stamp `write` if `there` has increments. Otherwise a concurrent
-// INCR would add all earlier increments of its node to the value.
-void NoteSumsInPlainValue(const Object& there, const Stamp& write, MetadataFormat format, Content* plain);
+// Then a value without the key's metadata needs a stamp too. Otherwise a concurrent INCR would add all earlier
+// increments of its node to the value.
+bool HasSums(const Object& there);
 
 // For a deletion over another API, in the second format. It removes the fields and increments that were read also from
 // siblings that commands write meanwhile.

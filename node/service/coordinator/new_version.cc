@@ -221,13 +221,15 @@ Result<bool> StampPutOfRedisKey(DataPath parts, ActorId actor, const Object& bef
   const redis::MetadataFormat format = parts.replica->redis_format().Current();
   // It replaces all, as SET does: its stamp from the wall clock would lose against stamps that are ahead of that clock.
   if (std::ranges::none_of(content->user_metadata, redis::IsMetadataEntry)) {
-    redis::NoteSumsInPlainValue(before, {*now, actor}, format, content);
+    if (format != redis::MetadataFormat::kFirst && redis::HasSums(before))
+      redis::StampCopy(before, {*now, actor}, format, content);
     return true;
   }
   const auto in_flight = static_cast<WallMicros>(parts.shard->config->request_timeout.count());
   const std::optional<WallMicros> time =
       redis::IsStringWrittenBack(*content) ? *now : redis::TimeOfCopy(before, seen, *now, in_flight);
-  return time && redis::StampCopy(before, {*time, actor}, format, content);
+  if (time) redis::StampCopy(before, {*time, actor}, format, content);
+  return time.has_value();
 }
 
 }  // namespace

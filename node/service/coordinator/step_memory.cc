@@ -35,8 +35,7 @@ Async<Result<size_t>> BytesOfStep(DataPath parts, KeyPtr key, const std::vector<
   if (!stored) co_return of_words;
   // The key has a hint, which is read as well.
   if (!redis::IsHead(*stored)) co_return of_words + 2 * stored->size();
-  const Result<Object> head = redis::DecodeHead(*stored);
-  std::optional<redis::FieldsSummary> all = head ? redis::SummaryOf(*head) : std::nullopt;
+  std::optional<redis::FieldsSummary> all = redis::SummaryOfStored(*stored);
   if (!all || HasExpired(*key, *stored, shard.TrueTime())) co_return of_words;
   if (needed && needed->random <= FieldPlaces::kDrawsOfAnyKey &&
       (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count)))

@@ -25,10 +25,8 @@ constexpr WallMicros kSameWithin = 300'000'000;
 constexpr WallMicros kLeaderTakes = 60'000'000;
 
 size_t BytesOfRemoval(std::string_view stored) {
-  if (!redis::IsHead(stored)) return stored.size();
-  const Result<Object> head = redis::DecodeHead(stored);
-  const redis::FieldsSummary fields = (head ? redis::SummaryOf(*head) : std::nullopt).value_or(redis::FieldsSummary());
-  return fields.bytes + redis::BytesForFields(fields.count);
+  const std::optional<redis::FieldsSummary> fields = redis::SummaryOfStored(stored);
+  return fields ? fields->bytes + redis::BytesForFields(fields->count) : stored.size();
 }
 
 }  // namespace

@@ -205,7 +205,7 @@ TEST_F(RedisMerge, AnImportedCopyOutlivesAnEarlierExpiry) {
   Content copy = a_.object.siblings[0].content;
   a_.Do({{"pexpire", "k", "5"}});
   b_.now = a_.now + kOneSecond;
-  ASSERT_TRUE(StampCopy({}, {b_.now, b_.actor}, MetadataFormat::kLives, &copy));
+  StampCopy({}, {b_.now, b_.actor}, MetadataFormat::kLives, &copy);
   b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
   EXPECT_EQ(MergedNames(), "a");
 }
@@ -218,7 +218,7 @@ TEST_F(RedisMerge, AnImportOfAnAbsentKeyKeepsWhatClientsWriteMeanwhile) {
   b_.now = a_.now + kOneSecond;
   EXPECT_EQ(TimeOfCopy(a_.object, {}, b_.now, 5 * kOneSecond), std::nullopt);
   const WallMicros time = TimeOfCopy({}, {}, b_.now, 5 * kOneSecond).value_or(b_.now);
-  ASSERT_TRUE(StampCopy({}, {time, b_.actor}, MetadataFormat::kLives, &copy));
+  StampCopy({}, {time, b_.actor}, MetadataFormat::kLives, &copy);
   b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
   EXPECT_EQ(MergedNames(), "ab");
 }
