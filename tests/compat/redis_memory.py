@@ -147,6 +147,21 @@ def restart_with_long_members_that_begin_alike(node: Node) -> int:
     return node.resident_mib() - empty
 
 
+def delete_hashes_with_a_long_field(node: Node) -> int:
+    client, names = Client(ADDRESS), [b"hash-%d" % number for number in range(16)]
+    for name in names:
+        client.call(b"HSET", name, b"field", bytes(30_000_000))
+    node.kill(signal.SIGTERM)
+    node.start()
+    wait_until(lambda: node.is_ready() and node.metric("dynamo_storage_compaction_pending_bytes") == 0)
+    with ThreadPoolExecutor(1) as pool:
+        deleted = pool.submit(Client(ADDRESS).call, b"DEL", *names)
+        growth = growth_until(node, deleted.done)
+    if deleted.result() != len(names):
+        raise SystemExit(f"DEL: {deleted.result()!r}")
+    return growth
+
+
 def back_up_large_hashes_of_one_partition(cluster: Cluster) -> int:
     client, chance = Client(ADDRESS), random.Random(1)
     for number in range(400):
@@ -210,7 +225,7 @@ def main() -> int:
     binaries, growths = pathlib.Path(sys.argv[1]).resolve(), {}
     cases = (list_at_once, list_large_strings_after_small_ones, return_long_results_of_scripts, count_keys_at_once, expire_together)
     more = (expire_long_names_together, read_a_large_set_again_and_again, restart_with_long_members_that_begin_alike)
-    for case in (*cases, *more, read_more_values_than_a_reply_takes):
+    for case in (*cases, *more, read_more_values_than_a_reply_takes, delete_hashes_with_a_long_field):
         with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
             growths[case.__name__] = case(cluster.nodes[0])
     with Cluster(binaries, [ADDRESS, "127.0.17.21", "127.0.17.22"], partitions=16, options=options) as cluster:
