@@ -233,26 +233,31 @@ def a_balancer_before_two_replicas(trial: Trial) -> None:
         trial.expect("a balancer before two replicas", 1, "Imported 1 objects; 1 failed", "not connected to its master", url=FROM_STAND_IN)
 
 
-def a_write_that_is_held_up(trial: Trial) -> None:
-    trial.redis.call(b"SET", b"one", b"1", b"EX", b"5000")
-    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], lambda command: time.sleep(3 if command[0] == b"SET" else 0)):
-        trial.expect("a write that is held up", 0, "Imported 1 objects", options=TO_STAND_IN)
-    late = trial.ours.call(b"PEXPIRETIME", b"one") - trial.redis.call(b"PEXPIRETIME", b"one")
-    check("has the expiry of the source", abs(late) < 2000, True)
+def commands_that_are_held_up(trial: Trial) -> None:
+    """Meanwhile a client gives one of the keys a time to live that is shorter than that of the import's write."""
+    held: set[bytes] = set()
 
-
-def a_comparison_that_is_held_up(trial: Trial) -> None:
-    def late_reply(command: Command) -> bytes | None:
-        if command[0] != b"EXEC":
+    def hold_up(command: Command) -> bytes | None:
+        if command[0] not in {b"TIME", b"SET"} - held:
             return None
-        lives = trial.ours.call(b"PTTL", b"one")
-        time.sleep(3)
-        return b"*3\r\n:1\r\n$1\r\n1\r\n:%d" % lives
+        held.add(command[0])
+        if command[0] == b"TIME":
+            time.sleep(2.5)
+            return None
+        trial.ours.call(*command)
+        time.sleep(2.5)
+        trial.ours.call(b"PEXPIREAT", command[1], b"%d" % (at + 2200))
+        renewed.append(command[1])
+        return b"+OK"
 
-    for server in trial.redis, trial.ours:
-        server.call(b"SET", b"one", b"1", b"EX", b"5000")
-    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], late_reply):
-        trial.expect("a comparison that is held up", 0, "Imported 0 objects; 1 were there already", options=TO_STAND_IN)
+    at, names = int(time.time()) * 1000 + 5_000_000, [b"one", b"two"]
+    renewed: list[bytes] = []
+    trial.redis.run([[b"SET", name, b"1", b"PXAT", b"%d" % at] for name in names])
+    with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], hold_up):
+        trial.expect("commands that are held up", 0, "Imported 2 objects", options=TO_STAND_IN)
+    late = {name: trial.ours.call(b"PEXPIRETIME", name) - at for name in names}
+    check("leave the expiry of a client", late.pop(renewed[0]), 2200)
+    check("give the expiry of the source", [abs(by) < 2000 for by in late.values()], [True])
 
 
 def a_source_whose_values_are_slow(trial: Trial) -> None:
@@ -527,6 +532,7 @@ def many_large_values(trial: Trial) -> None:
 def the_latest_expiry(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"far", b"1"], [b"PEXPIREAT", b"far", b"%d" % (2**63 - 1)]])
     trial.expect("the latest expiry", 0, "Imported 1 objects")
+    check("stays", trial.ours.call(b"PEXPIRETIME", b"far") > 2**63 - 2000, True)
 
 
 def no_grant_on_database_0(trial: Trial) -> None:
@@ -595,8 +601,8 @@ CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_exp
 CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they_are_read]
 CASES += [a_source_with_little_room_for_replies, a_source_with_long_strings_near_its_maxmemory, pages_that_repeat_or_are_refused]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
-CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, a_write_that_is_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
-CASES += [a_comparison_that_is_held_up, a_source_whose_values_are_slow, another_cluster_at_the_port_of_the_node]
+CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, commands_that_are_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
+CASES += [a_source_whose_values_are_slow, another_cluster_at_the_port_of_the_node]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 

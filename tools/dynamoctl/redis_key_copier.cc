@@ -1,9 +1,11 @@
 #include "tools/dynamoctl/redis_key_copier.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string_view>
 #include <utility>
 
+#include "node/core/redis/numbers.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
 
@@ -13,10 +15,8 @@ namespace {
 // Of the values that one copier holds at a time.
 constexpr size_t kBytesOfAConnection = size_t{1} << 20;
 constexpr size_t kBytesBesideAnElement = 128;
-// Two servers say a little later or earlier how long a key has to live.
+// Two imports find a slightly different time for the expiry of a key.
 constexpr int64_t kSameExpiryMs = 2000;
-// Millions of years. The store adds its time, which must not overflow.
-constexpr int64_t kLivesMsMax = INT64_MAX / 2;
 // The element that a hash or set has until its last piece is written.
 constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
 // Of a transaction that finds its watched key changed.
@@ -36,22 +36,25 @@ std::chrono::milliseconds ImportNow() {
   return std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
 }
 
-int64_t LivesMsAt(const ImportedKey& key, std::chrono::milliseconds time) {
-  return std::clamp<int64_t>((*key.expiry - time).count(), 1, kLivesMsMax);
+// Of a reply to TIME.
+std::optional<int64_t> MillisecondsOf(const RedisReply& time) {
+  if (time.items.size() != 2) return std::nullopt;
+  const auto seconds = redis::ParseInteger(time.items[0].text), micros = redis::ParseInteger(time.items[1].text);
+  if (!seconds || !micros || !std::in_range<uint32_t>(*seconds)) return std::nullopt;
+  return *seconds * 1000 + *micros / 1000;
 }
 
-// `lives_ms`: the reply to a PTTL, which the store has run at some time from `asked` to `answered`.
-bool HasSameExpiry(const ImportedKey& key, int64_t lives_ms, std::chrono::milliseconds asked,
-                   std::chrono::milliseconds answered) {
-  if (!key.expiry || lives_ms < 0) return !key.expiry && lives_ms < 0;
-  return LivesMsAt(key, answered) - kSameExpiryMs <= lives_ms && lives_ms <= LivesMsAt(key, asked) + kSameExpiryMs;
+// `at_ms`: the store's reply to PEXPIRETIME.
+bool HasSameExpiry(const ImportedKey& key, int64_t at_ms) {
+  if (!key.expiry || at_ms < 0) return !key.expiry && at_ms < 0;
+  return std::abs(at_ms - key.expiry_in_store_ms) <= kSameExpiryMs;
 }
 
 // The one command that makes the key of a string or piece. Unless it replaces, it leaves a key that exists.
 RedisCommand WriteOf(const ImportedKey& key, Piece piece, bool replaces, bool unfinished) {
   if (key.value.kind != RedisReply::Kind::kArray) {
     RedisCommand set{key.kind->write, key.name, key.value.text};
-    if (key.expiry) set.insert(set.end(), {"PX", std::to_string(key.LivesMs())});
+    if (key.expiry) set.insert(set.end(), {"PXAT", std::to_string(key.expiry_in_store_ms)});
     if (!replaces) set.emplace_back("NX");
     return set;
   }
@@ -60,8 +63,9 @@ RedisCommand WriteOf(const ImportedKey& key, Piece piece, bool replaces, bool un
   for (size_t at = 0; at < piece.size(); at += key.kind->words)
     fields.emplace_back(piece[at].text, hash ? piece[at + 1].text : std::string_view());
   if (unfinished) fields.emplace_back(kUnfinishedMark, hash ? kUnfinishedMark : "");
-  RedisCommand restore{"RESTORE", key.name, std::to_string(key.expiry ? key.LivesMs() : 0)};
+  RedisCommand restore{"RESTORE", key.name, std::to_string(key.expiry ? key.expiry_in_store_ms : 0)};
   restore.push_back(DumpOfFields(hash ? redis::Kind::kHash : redis::Kind::kSet, fields));
+  restore.emplace_back("ABSTTL");
   if (replaces) restore.emplace_back("REPLACE");
   return restore;
 }
@@ -122,17 +126,7 @@ void ImportedKey::End(Fate end, std::string why) {
   std::exchange(value, {});
 }
 
-bool ImportedKey::expired() const { return expiry && *expiry <= ImportNow(); }
-
-int64_t ImportedKey::LivesMs() const { return LivesMsAt(*this, ImportNow()); }
-
-void ImportedKey::NoteSent() {
-  if (!std::exchange(sent, true) && expiry) sent_lives_ms = LivesMs();
-}
-
-bool ImportedKey::IsHeldUp(int64_t lives_ms) const {
-  return expiry && lives_ms > LivesMs() + kSameExpiryMs && lives_ms <= sent_lives_ms;
-}
+bool ImportedKey::may_have_expired() const { return expiry && (*expiry - ImportNow()).count() <= kSameExpiryMs; }
 
 std::vector<ImportedKey*> OpenKeys(std::span<ImportedKey> keys) {
   std::vector<ImportedKey*> open;
@@ -163,8 +157,8 @@ bool KeyCopier::Reaches(const std::string& name) {
 }
 
 Status KeyCopier::CopyValues(std::span<ImportedKey> keys) {
-  for (const auto step : {&KeyCopier::ReadValues, &KeyCopier::FindFieldsThatExpire, &KeyCopier::Compare,
-                          &KeyCopier::WriteSmall, &KeyCopier::WriteOthers}) {
+  for (const auto step : {&KeyCopier::ReadValues, &KeyCopier::FindFieldsThatExpire, &KeyCopier::ConvertExpiries,
+                          &KeyCopier::Compare, &KeyCopier::WriteSmall, &KeyCopier::WriteOthers}) {
     if (Status done = (this->*step)(OpenKeys(keys)); !done) return done;
   }
   return {};
@@ -329,6 +323,27 @@ Result<std::vector<bool>> KeyCopier::GoneFieldsOf(ImportedKey* hash) {
   return gone;
 }
 
+Status KeyCopier::ConvertExpiries(const std::vector<ImportedKey*>& keys) {
+  constexpr int kReadsMax = 5;
+  if (std::ranges::none_of(keys, [](const ImportedKey* key) { return key->expiry.has_value(); })) return {};
+  // Of the store's clock. Each reading is too great by the time until the node runs the command.
+  int64_t ahead_ms = INT64_MAX;
+  for (int read = 0; read < kReadsMax; ++read) {
+    const auto asked = ImportNow();
+    const auto replies = target_.Run(database_, {{"TIME"}});
+    if (!replies) return Fail(replies.error());
+    const std::optional<int64_t> now_ms = MillisecondsOf(replies->front());
+    if (!now_ms) return Fail(Errc::kCorrupt, Unexpected("TIME", replies->front()));
+    ahead_ms = std::min(ahead_ms, *now_ms - asked.count());
+    if ((ImportNow() - asked).count() < kSameExpiryMs / 4) break;
+  }
+  for (ImportedKey* key : keys) {
+    if (key->expiry && __builtin_add_overflow(key->expiry->count(), ahead_ms, &key->expiry_in_store_ms))
+      key->expiry_in_store_ms = INT64_MAX;
+  }
+  return {};
+}
+
 // The reads of each key share a transaction with NoChangeOf.
 Result<std::vector<RedisReply>> KeyCopier::ReadToCompare(const std::vector<RedisCommand>& reads) {
   std::vector<RedisCommand> commands;
@@ -360,10 +375,9 @@ Result<std::vector<RedisReply>> KeyCopier::ReadToCompare(const std::vector<Redis
 Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> reads;
   for (const ImportedKey* key : keys) {
-    reads.insert(reads.end(), {{key->kind->read, key->name}, {"PTTL", key->name}});
+    reads.insert(reads.end(), {{key->kind->read, key->name}, {"PEXPIRETIME", key->name}});
     if (!key->kind->has.empty()) reads.push_back({key->kind->has, key->name, kUnfinishedMark});
   }
-  const auto asked = ImportNow();
   auto replies = ReadToCompare(reads);
   if (!replies) return Fail(replies.error());
   // The limit that a large value meets fails the other reads of its transaction, too.
@@ -375,23 +389,22 @@ Status KeyCopier::Compare(const std::vector<ImportedKey*>& keys) {
     if (!alone) return Fail(alone.error());
     (*replies)[i] = std::move(alone->front());
   }
-  const auto answered = ImportNow();
   auto next = replies->begin();
   for (ImportedKey* key : keys) {
     const RedisReply& value = *next++;
-    const RedisReply& lives = *next++;
+    const RedisReply& expiry = *next++;
     const bool unfinished = !key->kind->has.empty() && (next++)->number == 1;
-    key->lacks = unfinished && !replaces() ? ImportedKey::Lacks::kPieces : ImportedKey::Lacks::kAll;
+    key->resumed = unfinished && !replaces();
     if (IsAbsent(value) || unfinished) continue;
     const bool other_kind = value.kind == RedisReply::Kind::kError && value.text.starts_with("WRONGTYPE");
     Result<std::optional<bool>> same = std::nullopt;
     if (other_kind || IsValue(*key->kind, value)) {
       same = SameValue(*key->kind, key->value, value);
-    } else if (!key->kind->has.empty() && lives.kind == RedisReply::Kind::kNumber && lives.number != -2) {
+    } else if (!key->kind->has.empty() && expiry.kind == RedisReply::Kind::kNumber && expiry.number != -2) {
       same = HasSamePieces(*key);
     }
     if (!same) return Fail(same.error());
-    CompareWith(*same, HasSameExpiry(*key, lives.number, asked, answered), value, lives, key);
+    CompareWith(*same, value, expiry, key);
   }
   return {};
 }
@@ -419,48 +432,36 @@ Result<std::optional<bool>> KeyCopier::HasSamePieces(const ImportedKey& key) {
   return true;
 }
 
-void KeyCopier::CompareWith(std::optional<bool> same_value, bool same_expiry, const RedisReply& value,
-                            const RedisReply& lives, ImportedKey* key) const {
+void KeyCopier::CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& expiry,
+                            ImportedKey* key) const {
   const bool readable = same_value.has_value();
-  const bool known = readable && lives.kind == RedisReply::Kind::kNumber;
-  const bool same = known && same_value == true;
-  if (same && same_expiry) return key->End(key->sent ? ImportedKey::Fate::kWritten : ImportedKey::Fate::kUnchanged);
+  const bool known = readable && expiry.kind == RedisReply::Kind::kNumber;
+  if (known && same_value == true && HasSameExpiry(*key, expiry.number))
+    return key->End(key->sent ? ImportedKey::Fate::kWritten : ImportedKey::Fate::kUnchanged);
   if (replaces()) return;
-  if (same && key->IsHeldUp(lives.number)) {
-    key->lacks = ImportedKey::Lacks::kExpiry;
-    return;
-  }
   if (known) return key->End(ImportedKey::Fate::kKept);
-  key->End(ImportedKey::Fate::kFailed, readable ? Unexpected("PTTL", lives) : Unexpected(key->kind->read, value));
+  key->End(ImportedKey::Fate::kFailed,
+           readable ? Unexpected("PEXPIRETIME", expiry) : Unexpected(key->kind->read, value));
 }
 
 Status KeyCopier::WriteSmall(const std::vector<ImportedKey*>& keys) {
   std::vector<RedisCommand> writes;
   std::vector<ImportedKey*> small;
-  const auto began = ImportNow();
   for (ImportedKey* key : keys) {
-    if (key->lacks != ImportedKey::Lacks::kAll || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
-    key->NoteSent();
+    if (key->resumed || PiecesOf(*key->kind, key->value.items).size() > 1) continue;
+    key->sent = true;
     writes.push_back(WriteOf(*key, key->value.items, replaces(), /*unfinished=*/false));
     small.push_back(key);
   }
   const auto replies = target_.Run(database_, writes);
   if (!replies) return Fail(replies.error());
-  // A time to live counts from when the node runs the write.
-  const bool held_up = (ImportNow() - began).count() > kSameExpiryMs;
-  for (size_t i = 0; i < small.size(); ++i) {
-    if (held_up && small[i]->expiry && (*replies)[i].kind == RedisReply::Kind::kText) {
-      small[i]->lacks = ImportedKey::Lacks::kExpiry;
-    } else {
-      EndByReply((*replies)[i], small[i]);
-    }
-  }
+  for (size_t i = 0; i < small.size(); ++i) EndByReply((*replies)[i], small[i]);
   return {};
 }
 
 Status KeyCopier::WriteOthers(const std::vector<ImportedKey*>& keys) {
   for (ImportedKey* key : keys) {
-    key->NoteSent();
+    key->sent = true;
     const Status written = WritePieces(key);
     if (written) continue;
     if (written.error().code != Errc::kCorrupt && written.error().code != Errc::kConflict) return written;
@@ -471,8 +472,8 @@ Status KeyCopier::WriteOthers(const std::vector<ImportedKey*>& keys) {
 
 Status KeyCopier::WritePieces(ImportedKey* key) {
   const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
-  size_t done = key->lacks == ImportedKey::Lacks::kExpiry ? pieces.size() : 0;
-  if (key->lacks == ImportedKey::Lacks::kAll) {
+  size_t done = 0;
+  if (!key->resumed) {
     // It is not repeated: only a new comparison tells an earlier attempt from a client.
     const auto first = target_.Run(database_, {WriteOf(*key, pieces[done++], replaces(), /*unfinished=*/true)});
     if (!first) return Fail(first.error());
@@ -489,10 +490,9 @@ Status KeyCopier::WritePieces(ImportedKey* key) {
     return Fail(Errc::kCorrupt, added.error().message + (removed ? "; the key is not in the store now"
                                                                  : "; a part of the key is in the store"));
   }
-  if (Status corrected = CorrectExpiry(*key); !corrected) return corrected;
-  if (Status finished = key->lacks == ImportedKey::Lacks::kExpiry ? Status() : Finish(*key); !finished) return finished;
+  if (Status finished = Finish(*key); !finished) return finished;
   // The earlier pieces are from an earlier read of the source.
-  if (key->lacks == ImportedKey::Lacks::kPieces && !key->expired()) {
+  if (key->resumed && !key->may_have_expired()) {
     if (Status compared = Compare({key}); !compared) return compared;
   }
   if (key->open()) key->End(ImportedKey::Fate::kWritten);
@@ -520,21 +520,11 @@ bool KeyCopier::TakeBack(const ImportedKey& key, std::span<const Piece> pieces) 
   return std::ranges::all_of(pieces, remove) && WriteUnfinished(key, {key.kind->count, key.name}, remove_mark);
 }
 
-Status KeyCopier::CorrectExpiry(const ImportedKey& key) {
-  if (!key.expiry) return {};
-  const auto corrected = WriteWatched(key, {{"PTTL", key.name}}, [&key](Piece found) {
-    const RedisCommand expire{"PEXPIRE", key.name, std::to_string(key.LivesMs())};
-    return std::vector<RedisCommand>(key.IsHeldUp(found.front().number) ? 1 : 0, expire);
-  });
-  if (!corrected) return Fail(corrected.error());
-  return {};
-}
-
 Status KeyCopier::Finish(const ImportedKey& key) {
   const auto count = Retries(import_.retry).Run([&] { return ReadToCompare({{key.kind->count, key.name}}); });
   if (!count) return Fail(count.error());
   if (const RedisReply* error = FirstError(*count)) return Fail(Errc::kCorrupt, error->text);
-  if (!key.expired() && std::cmp_less_equal(count->front().number, key.value.items.size() / key.kind->words)) {
+  if (!key.may_have_expired() && std::cmp_less_equal(count->front().number, key.value.items.size() / key.kind->words)) {
     return Fail(Errc::kConflict, "another client removed elements while the key was written; import it again");
   }
   const auto done = Retries(import_.retry).Run([&] {
@@ -555,7 +545,7 @@ Status KeyCopier::WriteUnfinished(const ImportedKey& key, const RedisCommand& as
     });
   });
   if (!written) return Fail(written.error());
-  if (*written || key.expired()) return {};
+  if (*written || key.may_have_expired()) return {};
   return Fail(Errc::kConflict, "another client removed or replaced the key while it was written");
 }
 

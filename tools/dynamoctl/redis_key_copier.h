@@ -46,12 +46,8 @@ struct ImportedKey {
 
   bool open() const { return fate == Fate::kOpen; }
   void End(Fate end, std::string why = {});
-  bool expired() const;
-  // At least 1, since 0 is no time to live.
-  int64_t LivesMs() const;
-  void NoteSent();
-  // Whether the store has this time to live from a write that was held up, and not from a client.
-  bool IsHeldUp(int64_t lives_ms) const;
+  // The clocks of the nodes differ a little.
+  bool may_have_expired() const;
 
   std::string name;
   Fate fate = Fate::kOpen;
@@ -62,10 +58,9 @@ struct ImportedKey {
   size_t page_bytes = 0;     // An estimate of such a page.
   RedisReply value = {};
   std::optional<std::chrono::milliseconds> expiry = {};  // By the steady clock.
-  // What the store has is from an import, and is to be completed.
-  enum class Lacks { kAll, kPieces, kExpiry } lacks = Lacks::kAll;
-  bool sent = false;          // An earlier attempt may have written it.
-  int64_t sent_lives_ms = 0;  // The time to live in the first attempt.
+  int64_t expiry_in_store_ms = 0;                        // The same by the store's clock.
+  bool resumed = false;  // What the store has is from an import, and is to be completed.
+  bool sent = false;     // An earlier attempt may have written it.
 };
 
 std::vector<ImportedKey*> OpenKeys(std::span<ImportedKey> keys);
@@ -77,7 +72,8 @@ class KeyCopier {
   KeyCopier(const RedisImport& import, CopierGates* gates, SharedSource* source)
       : import_(import), gates_(gates), source_(source), target_(import.target) {}
 
-  // Gives each key a fate. After an error, which is one of RedisClient::Run, some have none, and it can be repeated.
+  // Gives each key a fate. After an error some have none, and it can be repeated. The errors are those of
+  // RedisClient::Run, and kCorrupt if the store does not tell its time.
   Status Copy(int database, std::span<ImportedKey> keys);
   // Whether both servers answer a small question about the key.
   bool Reaches(const std::string& name);
@@ -94,13 +90,15 @@ class KeyCopier {
   Status FindFieldsThatExpire(const std::vector<ImportedKey*>& keys);
   // Which fields of the value are no longer at the source. Gives the hash a fate if one has a time to live.
   Result<std::vector<bool>> GoneFieldsOf(ImportedKey* hash);
+  // A time to live would count from when a node runs the write, which may be much later.
+  Status ConvertExpiries(const std::vector<ImportedKey*>& keys);
   Result<std::vector<RedisReply>> ReadToCompare(const std::vector<RedisCommand>& reads);
   // Leaves the keys that have to be written.
   Status Compare(const std::vector<ImportedKey*>& keys);
   // For a hash or set that the store does not read in one step. nullopt: it has refused a piece, too.
   Result<std::optional<bool>> HasSamePieces(const ImportedKey& key);
   // `same_value`: nullopt if the store has refused `value`.
-  void CompareWith(std::optional<bool> same_value, bool same_expiry, const RedisReply& value, const RedisReply& lives,
+  void CompareWith(std::optional<bool> same_value, const RedisReply& value, const RedisReply& expiry,
                    ImportedKey* key) const;
   bool replaces() const { return import_.existing == Existing::kReplace; }
   Status WriteSmall(const std::vector<ImportedKey*>& keys);
@@ -113,7 +111,6 @@ class KeyCopier {
                      RedisCommand (*change)(const ImportedKey&, Piece, const RedisReply&));
   // Removes these pieces, and the key if nothing else is in it. False: it is still there, with its mark.
   bool TakeBack(const ImportedKey& key, std::span<const Piece> pieces);
-  Status CorrectExpiry(const ImportedKey& key);
   Status Finish(const ImportedKey& key);
   // Runs the commands that `writes` makes of the reply to `ask`, which may be empty, if the key still has its mark.
   // Repeats them while the store is away.
