@@ -52,8 +52,8 @@ std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> request
       if (keys.size() > HeldPart::kKeysMax) return std::nullopt;
     }
   }
-  // A target that is written in one step, and comes last in the order, needs no hold.
-  if (requests.size() == 1 && !keys.empty() && KeyUsesOf(requests.front()).back().Is(*keys.rbegin()))
+  // A target that is written in one step, and comes last in the order, needs no hold if the source has one.
+  if (requests.size() == 1 && keys.size() > 1 && KeyUsesOf(requests.front()).back().Is(*keys.rbegin()))
     keys.erase(std::prev(keys.end()));
   return keys;
 }
@@ -71,16 +71,19 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, Guarded gu
     for (size_t at = from; at < to; ++at) {
       for (const KeyUse& use : KeyUsesOf(requests[at])) to = std::max(to, ends.at(use.key));
     }
-    if (auto keys = KeysToHold(requests.subspan(from, to - from), std::exchange(guarded.to_hold, {}))) {
+    if (auto keys = KeysToHold(requests.subspan(from, to - from), guarded.to_hold)) {
+      guarded = {};
       if (keys->empty() && !parts->empty() && parts->back().keys.empty()) parts->pop_back();
       parts->push_back({to, *std::move(keys)});
       continue;
     }
+    if (!KeysToHold(requests.first(guarded.end), guarded.to_hold)) guarded = {};
     // Each barrier goes with the requests up to the next one, or else alone.
     while (done() < to) {
-      size_t next = done() + 1;
+      const size_t least = std::max(done() + 1, guarded.end);
+      size_t next = least;
       while (next < to && !IsBarrier(requests[next])) ++next;
-      AddHeldParts(requests, next - done() == to - from ? from + 1 : next, Guarded(), parts);
+      AddHeldParts(requests, next - done() == to - from ? least : next, std::exchange(guarded, {}), parts);
     }
   }
 }

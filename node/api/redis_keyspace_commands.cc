@@ -125,7 +125,9 @@ Async<Reply> RandomKey(RedisClient* client) {
   for (int ends = 0; ends < 2; ends += cursor == 0 ? 1 : 0) {
     const auto page = co_await NamesFrom(client, cursor);
     if (!page) co_return RedisErrorOfRead(page.error());
-    if (!page->names.empty()) co_return Reply::Bulk(page->names.front());
+    // Keys with the same hash tag are neighbours, so the first name would always be the same.
+    if (const size_t count = page->names.size(); count != 0)
+      co_return Reply::Bulk(page->names[client->env->random->rng().Next() % count]);
     cursor = page->next;
   }
   co_return Reply::Null();

@@ -348,7 +348,7 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
     Status taken;
     if (holds) taken = co_await client->holds.Take(std::move(part.keys));
     if (!taken && watched) co_return RedisErrorOf(taken.error());
-    if (!taken) std::ranges::find_if(some, MayWrite)->reply = RedisErrorOf(taken.error());
+    if (!taken) std::ranges::find_if(some, MayWrite)->reply = RedisErrorOfRead(taken.error());
     failed |= !taken;
     auto refusal = co_await RunPart(client, some, std::exchange(watched, std::nullopt), &time, &failed);
     if (holds) co_await client->holds.Release();

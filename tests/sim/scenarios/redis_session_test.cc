@@ -166,6 +166,17 @@ TEST(RedisSessions, RenameIsOneStepForOtherWriters) {
   EXPECT_TRUE(RacesThatDivideARename("redis-rename-without-hold").contains(0));
 }
 
+TEST(RedisSessions, RandomKeyGivesDifferentKeysOfOneHashTag) {
+  SessionCluster cluster(kNoBug, 3);
+  Pipeline commands{{"mset", "{app}a", "1", "{app}b", "1", "{app}c", "1"}};
+  commands.insert(commands.end(), 40, {"randomkey"});
+  Bytes replies;
+  size_t ended = 0;
+  cluster.clients().Spawn(SendAfter(&cluster, 0, Duration(0), commands, &replies, &ended));
+  ASSERT_TRUE(cluster.RunUntil([&] { return ended == 1; }));
+  for (const char* key : {"{app}a", "{app}b", "{app}c"}) EXPECT_NE(replies.find(key), Bytes::npos) << key;
+}
+
 TEST(RedisSessions, ManyRenamesToOneKeyTakeTurns) {
   SessionCluster cluster;
   std::vector<Bytes> replies(100);

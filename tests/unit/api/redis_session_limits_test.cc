@@ -489,7 +489,8 @@ TEST_F(RedisSessionTest, ACopyWaitsForRoomAndHoldsItUntilItIsWritten) {
     bool held = false;
     redis_.before_step = [&](const std::string& key) {
       if (key == "from" && others.bytes() > 0) asio::post(io_, [&] { others.Free(); });
-      if (key == "to") held = others.bytes() == 0 && !BodyReservation(&answers_).Add(answers_.bytes_max());
+      const bool writes = key == "to" && redis_.steps.back() != "to:hold" && redis_.steps.back() != "to:release";
+      if (writes) held = others.bytes() == 0 && !BodyReservation(&answers_).Add(answers_.bytes_max());
       return Status();
     };
     EXPECT_THAT(Ask(command + "\r\n"), Not(StartsWith("-")));

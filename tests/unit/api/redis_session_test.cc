@@ -303,7 +303,7 @@ TEST_F(RedisSessionTest, ATransactionHoldsTheKeysThatItWritesAroundARenameOrCopy
     }
     return all;
   };
-  EXPECT_EQ(holds("SET a 1\r\nSET b 1\r\nCOPY c d"), "");
+  EXPECT_EQ(holds("SET a 1\r\nSET b 1\r\nCOPY c d"), "+d-d");
   EXPECT_EQ(holds("SET x 1\r\nRENAME a b\r\nSET y 1\r\nRENAME c d"), "+a-a+c-c");
   EXPECT_EQ(holds("RENAME c d\r\nGET x\r\nRENAME a b\r\nSET c 0\r\nSET a 0\r\nSET y 0"), "+a+b+c+d-a-b-c-d");
   EXPECT_EQ(holds("SADD c 1\r\nCOPY c d\r\nDEL c"), "+c+d-c-d");
@@ -337,8 +337,25 @@ TEST_F(RedisSessionTest, AWatchedKeyIsHeldUntilItsLastRead) {
   EXPECT_THAT(steps("COPY w a DB 1"), ElementsAre("w:hold", "w:1", "w:4", "a:1", "w:release"));
   EXPECT_THAT(steps("COPY a b\r\nGET w"),
               ElementsAre("b:hold", "w:hold", "w:1", "a:4", "b:2", "w:1", "b:release", "w:release"));
+  std::string many_keys = "MSET x 1";
+  for (int i = 0; i < 300; ++i) many_keys += " k" + std::to_string(i) + " 1";
+  for (const std::string& later : {std::string("DBSIZE"), many_keys}) {
+    for (const char* copy : {"COPY w x\r\n", "DEL x\r\nCOPY w x\r\n"}) {
+      std::vector<std::string> of_w = steps(copy + later + "\r\nGET x");
+      std::erase_if(of_w, [](const std::string& step) { return !step.starts_with("w:"); });
+      EXPECT_THAT(of_w, ElementsAre("w:hold", "w:1", "w:4", "w:release")) << copy << later.substr(0, 6);
+    }
+  }
   Ask("SELECT 1\r\n");
   EXPECT_THAT(steps("COPY w w DB 0"), testing::Contains("w:hold").Times(2));
+}
+
+// Otherwise it could put an older value over the copy of another client.
+TEST_F(RedisSessionTest, ACopyHoldsItsTargetWhileItReadsTheSource) {
+  Ask("SET a 1\r\n");
+  redis_.steps.clear();
+  EXPECT_EQ(Ask("COPY a b REPLACE\r\n"), ":1\r\n");
+  EXPECT_THAT(redis_.steps, ElementsAre("b:hold", "a:4", "b:2", "b:release"));
 }
 
 TEST_F(RedisSessionTest, AHoldDoesNotUndoWhatAScriptHasWrittenBeforeItsLimit) {
