@@ -58,7 +58,20 @@ std::optional<RedisHolds::Keys> KeysToHold(std::span<const RedisRequest> request
   return keys;
 }
 
-// Appends the parts of the requests from the end of `parts` to `end`. The first one covers `guarded` if it can.
+// Up to the last use of the key that one part can cover.
+Guarded GuardOf(std::span<const RedisRequest> requests, const RedisKeyspace::Key& watched) {
+  std::vector<size_t> ends{0};  // After each use.
+  for (size_t at = 0; at < requests.size(); ++at) {
+    if (std::ranges::any_of(KeyUsesOf(requests[at]), [&](const KeyUse& use) { return use.Is(watched); }))
+      ends.push_back(at + 1);
+  }
+  const auto undivided = static_cast<size_t>(std::ranges::find_if(requests, IsBarrier) - requests.begin());
+  const auto guard_until = [&](size_t end) { return end > undivided ? Guarded{end, {watched}} : Guarded{end}; };
+  const auto fits = [&](size_t end) { return KeysToHold(requests.first(end), guard_until(end).to_hold).has_value(); };
+  return guard_until(*std::prev(std::ranges::partition_point(ends, fits)));
+}
+
+// Appends the parts of the requests from the end of `parts` to `end`. The first one covers `guarded`.
 void AddHeldParts(std::span<const RedisRequest> requests, size_t end, Guarded guarded, std::vector<HeldPart>* parts) {
   const auto done = [parts] { return parts->empty() ? 0 : parts->back().end; };
   std::map<std::pair<int, std::string_view>, size_t> ends;  // After the last request of each key.
@@ -77,7 +90,6 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, Guarded gu
       parts->push_back({to, *std::move(keys)});
       continue;
     }
-    if (!KeysToHold(requests.first(guarded.end), guarded.to_hold)) guarded = {};
     // Each barrier goes with the requests up to the next one, or else alone.
     while (done() < to) {
       const size_t least = std::max(done() + 1, guarded.end);
@@ -92,18 +104,8 @@ void AddHeldParts(std::span<const RedisRequest> requests, size_t end, Guarded gu
 
 std::vector<HeldPart> HeldPartsOf(std::span<const RedisRequest> requests, const std::optional<WatchedKey>& watched) {
   if (std::ranges::none_of(requests, CopiesAKey)) return {{requests.size()}};
-  Guarded guarded;
-  bool divided = false;
-  for (size_t at = 0; watched && at < requests.size(); ++at) {
-    divided |= IsBarrier(requests[at]);
-    for (const KeyUse& use : KeyUsesOf(requests[at])) {
-      if (!use.Is(watched->key)) continue;
-      guarded.end = at + 1;
-      if (divided) guarded.to_hold = {watched->key};
-    }
-  }
   std::vector<HeldPart> parts;
-  AddHeldParts(requests, requests.size(), std::move(guarded), &parts);
+  AddHeldParts(requests, requests.size(), watched ? GuardOf(requests, watched->key) : Guarded(), &parts);
   return parts;
 }
 

@@ -16,7 +16,7 @@ bool StepEndsWith(const std::vector<redis::Command>& step, std::string_view name
 
 bool KeyHolds::Admits(const Hash128& key, const std::vector<redis::Command>& step) const {
   const auto hold = holds_.find(key);
-  if (hold == holds_.end() || clock_->Now() >= hold->second.until) return true;
+  if (hold == holds_.end() || clock_->Now() >= hold->second.until || step.empty()) return true;
   return StepEndsWith(step, redis::kHoldCommand) && step.back().back() == hold->second.token;
 }
 

@@ -107,6 +107,7 @@ class BusyHash : public RedisCluster {
     return std::ranges::any_of(node(at(place)).disk().applied(ColumnFamily::kObjects), is_large);
   }
 
+  void Hold() { Must(Await(Send({{std::string(redis::kHoldCommand), "", "token"}}))); }
   bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
   // nullopt: the hash can be read.
   std::optional<Errc> ErrorOfRead() {
@@ -290,6 +291,18 @@ TEST(RedisLarge, TheRecordsOfSiblingsGoIfASmallValueFollows) {
 TEST(RedisLarge, AReadHasLargeSiblingsMerged) {
   EXPECT_TRUE(DoReadsMergeSiblings(kNoBug));
   EXPECT_FALSE(DoReadsMergeSiblings("redis-read-leaves-siblings"));
+}
+
+TEST(RedisLarge, TheMergeOfSiblingsDoesNotWaitForAHold) {
+  BusyHash hash(5, 0, kNoBug);
+  hash.MakeSiblings();
+  hash.Hold();
+  const TimePoint began = hash.now();
+  EXPECT_TRUE(hash.CanRead());
+  EXPECT_FALSE(hash.StoresLargeValue(0));
+  EXPECT_LT(hash.now() - began, std::chrono::seconds(1));
+  hash.DeleteAndCount();
+  EXPECT_GT(hash.now() - began, std::chrono::seconds(1));
 }
 
 TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {

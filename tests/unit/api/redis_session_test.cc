@@ -341,9 +341,14 @@ TEST_F(RedisSessionTest, AWatchedKeyIsHeldUntilItsLastRead) {
   for (int i = 0; i < 300; ++i) many_keys += " k" + std::to_string(i) + " 1";
   for (const std::string& later : {std::string("DBSIZE"), many_keys}) {
     for (const char* copy : {"COPY w x\r\n", "DEL x\r\nCOPY w x\r\n"}) {
-      std::vector<std::string> of_w = steps(copy + later + "\r\nGET x");
-      std::erase_if(of_w, [](const std::string& step) { return !step.starts_with("w:"); });
-      EXPECT_THAT(of_w, ElementsAre("w:hold", "w:1", "w:4", "w:release")) << copy << later.substr(0, 6);
+      const auto of_w = [&](const char* last) {
+        std::vector<std::string> found = steps(copy + later + last);
+        std::erase_if(found, [](const std::string& step) { return !step.starts_with("w:"); });
+        return found;
+      };
+      SCOPED_TRACE(copy + later.substr(0, 6));
+      EXPECT_THAT(of_w("\r\nGET x"), ElementsAre("w:hold", "w:1", "w:4", "w:release"));
+      EXPECT_THAT(of_w("\r\nGET w"), ElementsAre("w:hold", "w:1", "w:4", "w:release", "w:1"));
     }
   }
   Ask("SELECT 1\r\n");
