@@ -62,7 +62,7 @@ Async<Result<bool>> FieldPlaces::Read(KeyPtr key, uint64_t count, const redis::F
     if (!drawn || !*drawn) co_return drawn;
   }
   if (!needed->page) co_return true;
-  const Status read = co_await ReadPage(key, *needed->page, some);
+  const Status read = co_await ReadPage(key, count, *needed->page, some);
   if (!read) co_return Fail(read.error());
   co_return true;
 }
@@ -199,18 +199,18 @@ Async<Result<bool>> FieldPlaces::DrawInOnePass(KeyPtr key, uint64_t count, const
 
 // ---- Pages
 
-Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
-  if (cursor == 0) co_return Bytes();
+Async<Result<FieldPlaces::Place>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
+  if (cursor == 0) co_return Place();
   if (const auto given = given_.all.find({key->position, cursor}); given != given_.all.end()) {
-    Bytes name = given->second.name;
+    Place place = given->second.place;
     if (--given->second.users == 0) {
-      given_.bytes -= kBytesOfAMapEntry + name.size();
+      given_.bytes -= kBytesOfAMapEntry + place.name.size();
       given_.all.erase(given);
     }
-    used_.Keep(key->position, name);
-    co_return name;
+    used_.Keep(key->position, place);
+    co_return place;
   }
-  if (const auto used = used_.all.find({key->position, cursor}); used != used_.all.end()) co_return used->second.name;
+  if (const auto used = used_.all.find({key->position, cursor}); used != used_.all.end()) co_return used->second.place;
   // The second cursor of a scan is near the beginning, and may be from another node.
   size_t items = kSpanFields;
   for (Bytes begin = RecordKey(*key, "");; items = std::min(2 * items, kFieldsAtOnce)) {
@@ -219,11 +219,11 @@ Async<Result<Bytes>> FieldPlaces::FindCursor(KeyPtr key, uint64_t cursor) {
     if (!page) co_return Fail(page.error());
     for (const KeyValue& record : *page) {
       if (redis::CursorOfField(NameInRecord(record.key)) != cursor) continue;
-      Bytes name(NameInRecord(record.key));
-      used_.Keep(key->position, name);
-      co_return name;
+      Place place{Bytes(NameInRecord(record.key))};
+      used_.Keep(key->position, place);
+      co_return place;
     }
-    if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Bytes();
+    if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Place();
     begin = page->back().key + '\0';
   }
 }
@@ -243,34 +243,41 @@ Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* pa
   const Result<ValueRoom::Share> share = co_await room->Await(kFieldBytesAtOnce, deadline);
   if (!share) co_return Fail(share.error());
   // Read meets an error again.
-  const Result<Bytes> name = co_await FindCursor(std::move(key), page->cursor);
-  if (name && name->empty()) page->cursor = 0;
+  const Result<Place> place = co_await FindCursor(std::move(key), page->cursor);
+  if (place && place->name.empty()) page->cursor = 0;
   co_return Status{};
 }
 
-void FieldPlaces::Cursors::Keep(const Hash128& position, const Bytes& name) {
-  const size_t more = kBytesOfAMapEntry + name.size();
+void FieldPlaces::Cursors::Keep(const Hash128& position, const Place& place) {
+  const size_t more = kBytesOfAMapEntry + place.name.size();
   if (more > kCursorMemoryBytesMax) return;
   // Most are of scans that have gone on, or were given up.
   if (bytes + more > kCursorMemoryBytesMax) *this = {};
-  const auto [cursor, is_new] = all.try_emplace({position, redis::CursorOfField(name)}, Cursor{name});
+  const auto [cursor, is_new] = all.try_emplace({position, redis::CursorOfField(place.name)}, Cursor{place});
+  // Scans share a cursor, also with those that were given up when the key was smaller.
+  Place& shared = cursor->second.place;
+  shared.count_at_start = std::max(shared.count_at_start, place.count_at_start);
+  shared.returned = std::max(shared.returned, place.returned);
   ++cursor->second.users;
   if (is_new) bytes += more;
 }
 
-Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some) {
-  Result<Bytes> from = co_await FindCursor(key, wanted.cursor);
+Async<Status> FieldPlaces::ReadPage(KeyPtr key, uint64_t count, redis::FieldsNeeded::Page wanted,
+                                    redis::SomeFields* some) {
+  Result<Place> from = co_await FindCursor(key, wanted.cursor);
   if (!from) co_return Fail(std::move(from.error()));
   Storage* storage = shard_->env.storage;
   const Bytes end = EndOfRecords(key->position);
-  const size_t items = std::min<uint64_t>(wanted.count, kFieldsAtOnce);
+  if (from->returned == 0) from->count_at_start = count;
+  const uint64_t surplus = from->returned - std::min(from->returned, from->count_at_start);
+  const size_t items = std::min<uint64_t>(std::max(wanted.count, surplus), kFieldsAtOnce);
   const auto page =
-      co_await storage->Scan(ColumnFamily::kElements, RecordKey(*key, *from), end, items, kFieldBytesAtOnce);
+      co_await storage->Scan(ColumnFamily::kElements, RecordKey(*key, from->name), end, items, kFieldBytesAtOnce);
   if (!page) co_return Fail(page.error());
   for (const KeyValue& record : *page) {
     if (Status added = AddField(record, &some->fields); !added) co_return added;
   }
-  some->page = {std::move(*from), std::nullopt};
+  some->page = {std::move(from->name), std::nullopt};
   if (!IsFull(*page, items, kFieldBytesAtOnce)) co_return Status{};
   // The cursor names a field that the client has not seen, since clients often remove those that they have seen.
   const auto next =
@@ -278,7 +285,7 @@ Async<Status> FieldPlaces::ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted
   if (!next) co_return Fail(next.error());
   if (next->empty()) co_return Status{};
   some->page->next = NameInRecord(next->front().key);
-  given_.Keep(key->position, *some->page->next);
+  given_.Keep(key->position, {*some->page->next, from->count_at_start, from->returned + page->size()});
   co_return Status{};
 }
 

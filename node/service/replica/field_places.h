@@ -7,7 +7,8 @@
 // records instead.
 //
 // For pages, memory has the names for the cursors that it has given, and apart from them for those that were used last,
-// since a read may be repeated. Any other cursor is searched for, page by page.
+// since a read may be repeated. Any other cursor is searched for, page by page. Clients may add fields ahead of a
+// cursor faster than it moves. So once a scan has returned as many fields as the key had, its pages keep doubling.
 #pragma once
 
 #include <cstdint>
@@ -62,8 +63,14 @@ class FieldPlaces {
     // Begins another span at `from`, after the first `count` records of this one.
     void Divide(size_t at, uint64_t count, Bytes from);
   };
+  // Of a scan. The numbers are 0 at its beginning, and once its cursor was forgotten.
+  struct Place {
+    Bytes name = {};              // To go on with.
+    uint64_t count_at_start = 0;  // Of the key's fields.
+    uint64_t returned = 0;
+  };
   struct Cursor {
-    Bytes name;
+    Place place;
     size_t users = 0;  // Scans that have got it, and have not come back with it.
   };
   struct Cursors {
@@ -71,7 +78,7 @@ class FieldPlaces {
     size_t bytes = 0;
 
     // Forgets all others if there is no room.
-    void Keep(const Hash128& position, const Bytes& name);
+    void Keep(const Hash128& position, const Place& place);
   };
 
   Spans TakeSpans(const Hash128& position, uint64_t count);
@@ -84,9 +91,8 @@ class FieldPlaces {
   // Before the timeout, which would not tell the client that nothing has changed.
   TimePoint EndOfDraws() const { return shard_->Now() + shard_->config->request_timeout * 4 / 5; }
 
-  // The name to go on with.
-  Async<Result<Bytes>> FindCursor(KeyPtr key, uint64_t cursor);
-  Async<Status> ReadPage(KeyPtr key, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
+  Async<Result<Place>> FindCursor(KeyPtr key, uint64_t cursor);
+  Async<Status> ReadPage(KeyPtr key, uint64_t count, redis::FieldsNeeded::Page wanted, redis::SomeFields* some);
 
   ShardContext* shard_;
   KeyLocks searches_;

@@ -245,6 +245,39 @@ TEST_F(RedisParts, AScanGoesOnAtAnyNodeAndReadsTheSetOnce) {
   EXPECT_LT(TakeScanned(), 1.2);
 }
 
+// The set keeps its size, and its names grow with time.
+TEST_F(RedisParts, AScanEndsAlthoughMembersAreAddedAheadOfIt) {
+  constexpr size_t kChangedForAPage = 150;
+  std::set<Bytes> seen, added;
+  Bytes cursor = "0";
+  size_t number = 100'000;
+  for (size_t page = 0; page == 0 || cursor != "0"; ++page) {
+    ASSERT_LT(page, 2 * kMembers / 100);
+    for (Bytes& member : Page(page % kNodes, &cursor)) seen.insert(std::move(member));
+    redis::Command remove{"srem", ""};
+    for (added.clear(); added.size() < kChangedForAPage; members_.erase(remove.back())) {
+      added.insert(fmt::format("zz{}", ++number));
+      remove.push_back(*members_.begin());
+    }
+    Do(0, remove);
+    Add(added);
+    members_.insert(added.begin(), added.end());
+  }
+  EXPECT_TRUE(seen.contains(fmt::format("zz{}", number - kChangedForAPage)));
+}
+
+TEST_F(RedisParts, PagesKeepTheirSizeAfterAScanOfTheSmallerSetWasGivenUp) {
+  Bytes cursor = "0";
+  Page(0, &cursor);
+  std::set<Bytes> more;
+  while (more.size() < 1000) more.insert(fmt::format("zz{}", more.size()));
+  Add(more);
+  cursor = "0";
+  do {
+    ASSERT_EQ(Page(0, &cursor).size(), 100u);
+  } while (cursor != "0");
+}
+
 TEST_F(RedisParts, AScanOutlastsARestartAndTheRemovalOfItsNextMember) {
   Bytes cursor = "0";
   for (int page = 0; page < 10; ++page) Page(0, &cursor);
