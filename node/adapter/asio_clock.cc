@@ -56,14 +56,14 @@ WallMicros AsioClock::WallNow() const {
   return static_cast<WallMicros>(std::chrono::duration_cast<Duration>(since_epoch).count());
 }
 
-Clock::ThreadTime AsioClock::thread_time() const {
-  return [] {
-    timespec used{};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
-                                                std::chrono::nanoseconds(used.tv_nsec));
-  };
+Duration ProcessorTimeOfThread() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
+                                              std::chrono::nanoseconds(used.tv_nsec));
 }
+
+Clock::ThreadTime AsioClock::thread_time() const { return ProcessorTimeOfThread; }
 
 TimerId AsioClock::At(TimePoint when, std::function<void()> fire) {
   // An idle wheel still has the time of its last timer.

@@ -7,6 +7,8 @@
 
 namespace dynamo {
 
+Duration ProcessorTimeOfThread();
+
 // Each shard has its own, used on its thread only. Nothing fires after the destructor.
 class AsioClock : public Clock {
  public:

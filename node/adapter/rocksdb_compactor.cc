@@ -13,6 +13,8 @@ namespace {
 constexpr uint64_t kCompactedBytesMin = 64u << 10;
 // Requests that never pause are served after so many times the pause.
 constexpr int kPausesMax = 30;
+// Less is not worth a flush.
+constexpr std::chrono::milliseconds kSlowScansMin{50};
 
 }  // namespace
 
@@ -50,16 +52,37 @@ void RocksdbCompactor::Request(Range range) {
   pending_->Set(static_cast<int64_t>(Pending()));
 }
 
+void RocksdbCompactor::OnSlowScan(Range range, Duration took) {
+  std::lock_guard lock(mutex_);
+  if (scanned_) return;
+  slow_scans_ += took;
+  if (slow_scans_ < kSlowScansMin || slow_scans_ < last_scanned_took_ || Clock::now() < last_scanned_ended_ + pause_)
+    return;
+  slow_scans_ = {};
+  scanned_ = std::move(range);
+  changed_.notify_all();
+}
+
 void RocksdbCompactor::WaitUntilIdle() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return Pending() == 0; });
+  changed_.wait(lock, [this] { return Pending() == 0 && !scanned_; });
 }
 
 void RocksdbCompactor::Run() {
   std::unique_lock lock(mutex_);
   while (!stop_) {
     const Clock::time_point due = std::min(last_request_ + pause_, first_request_ + kPausesMax * pause_);
-    if (requested_.empty()) {
+    if (scanned_) {
+      const Range range = *scanned_;
+      const Clock::time_point began = Clock::now();
+      lock.unlock();
+      CompactScanned(range);
+      lock.lock();
+      scanned_.reset();
+      last_scanned_ended_ = Clock::now();
+      last_scanned_took_ = last_scanned_ended_ - began;
+      changed_.notify_all();
+    } else if (requested_.empty()) {
       changed_.wait(lock);
     } else if (Clock::now() < due) {
       changed_.wait_until(lock, due);
@@ -84,15 +107,28 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
     if (health_->out_of_space() || health_->stopped() || health_->refuses_writes()) return;
     // An earlier range may have been in the same tables.
     if (TableBytes(range) < std::max(kCompactedBytesMin, 2 * range.live_bytes)) continue;
-    const rocksdb::Slice begin(range.begin), end(range.end);
-    const rocksdb::Status status = db_->CompactRange(rocksdb::CompactRangeOptions(), range.family, &begin, &end);
-    if (status.IsShutdownInProgress() || status.IsManualCompactionPaused()) return;
-    if (!status.ok()) return log_.Warn("space_not_released error={}", Quoted(status.ToString()));
+    if (!Compact(range, {})) return;
     ++compacted;
   }
   if (compacted == 0) return;
   log_.Info("space_released compactions={} ms={}", compacted,
             std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began).count());
+}
+
+void RocksdbCompactor::CompactScanned(const Range& range) {
+  if (health_->read_only() || health_->stopped() || health_->refuses_writes()) return;
+  rocksdb::CompactRangeOptions options;
+  // Otherwise a table that overlaps no other one moves to the last level as it is, with its deletions.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  Compact(range, options);
+}
+
+bool RocksdbCompactor::Compact(const Range& range, const rocksdb::CompactRangeOptions& options) {
+  const rocksdb::Slice begin(range.begin), end(range.end);
+  const rocksdb::Status status = db_->CompactRange(options, range.family, &begin, &end);
+  if (!status.ok() && !status.IsShutdownInProgress() && !status.IsManualCompactionPaused())
+    log_.Warn("space_not_released error={}", Quoted(status.ToString()));
+  return status.ok();
 }
 
 // 0: unknown.

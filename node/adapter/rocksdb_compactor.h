@@ -1,5 +1,6 @@
 // The thread that compacts key ranges whose content was deleted. RocksDB compacts when levels grow, and deletions are
-// small: by itself it would keep the deleted data until as much is written again.
+// small: by itself it would keep the deleted data until as much is written again, and scans would pass over the
+// deletions for as long.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -40,6 +42,9 @@ class RocksdbCompactor {
 
   // Compacts the range if at least half of what tables have of it is deleted. Does not block.
   void Request(Range range);
+  // A scan of the range would have been much quicker after a compaction. Once such scans have taken as long as the last
+  // compaction for them, and the pause has passed since, the range of the next one is compacted. Does not block.
+  void OnSlowScan(Range range, Duration took);
   // Returns once all requests are served.
   void WaitUntilIdle();
 
@@ -50,6 +55,9 @@ class RocksdbCompactor {
   void Run();
   size_t Pending() const { return requested_.size() + compacting_; }
   void CompactAll(const Ranges& ranges);
+  void CompactScanned(const Range& range);
+  // False: it has failed, or the store is stopping.
+  bool Compact(const Range& range, const rocksdb::CompactRangeOptions& options);
   uint64_t TableBytes(const Range& range);
 
   const Duration pause_;
@@ -60,9 +68,12 @@ class RocksdbCompactor {
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  Ranges requested_;  // Guarded by mutex_, like the next four members.
+  Ranges requested_;  // Guarded by mutex_, like the other members but the thread.
   Clock::time_point first_request_, last_request_;
-  size_t compacting_ = 0;  // Ranges that the thread has taken.
+  size_t compacting_ = 0;         // Ranges that the thread has taken.
+  std::optional<Range> scanned_;  // Until it is compacted.
+  Clock::duration slow_scans_{}, last_scanned_took_{};
+  Clock::time_point last_scanned_ended_;
   bool stop_ = false;
   std::thread thread_;
 };

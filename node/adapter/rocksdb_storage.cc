@@ -1,6 +1,7 @@
 #include "node/adapter/rocksdb_storage.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/perf_context.h>
 
 #include <algorithm>
 #include <span>
@@ -9,6 +10,7 @@
 
 #include "common/base/check.h"
 #include "node/adapter/allocator.h"
+#include "node/adapter/asio_clock.h"
 #include "node/adapter/rocksdb_status.h"
 #include "node/adapter/rocksdb_tables.h"
 #include "node/env/space_need.h"
@@ -147,6 +149,28 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   return found;
 }
 
+// As ScanNow, and tells the compactor if the scan was slow: a busy set or hash leaves many deletions between few
+// records, and each step of a scan may compare the versions of a long name that several tables have.
+Result<std::vector<KeyValue>> ScanElements(RocksdbStore& store, const ScanRange& range) {
+  constexpr uint64_t kQuickDeletions = 512;
+  constexpr Duration kLongScan = std::chrono::milliseconds(100);
+  constexpr std::chrono::nanoseconds kOfAByte{20};
+  const uint64_t& passed = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  const uint64_t passed_before = passed;
+  const Duration began = ProcessorTimeOfThread();
+  Result<std::vector<KeyValue>> found = ScanNow(store, range);
+  if (!found) return found;
+  const Duration took = ProcessorTimeOfThread() - began;
+  size_t bytes = 0;
+  for (const KeyValue& record : *found) bytes += record.key.size() + record.value.size();
+  if (passed - passed_before <= kQuickDeletions + 2 * found->size() && took <= kLongScan + bytes * kOfAByte)
+    return found;
+  Bytes end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
+  if (!found->empty() && (found->size() >= range.max_items || bytes >= range.max_bytes)) end = found->back().key;
+  store.compactor().OnSlowScan({store.family(range.family), range.begin, std::move(end)}, took);
+  return found;
+}
+
 // A batch keeps its memory when it is cleared, and doubles it when it grows.
 constexpr size_t kBatchBytesKept = 4u << 20;
 
@@ -216,8 +240,9 @@ Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std:
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                                           size_t max_bytes) {
   ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes};
-  co_return co_await OnReaders<std::vector<KeyValue>>(
-      [range = std::move(range)](RocksdbStore& store) { return ScanNow(store, range); });
+  co_return co_await OnReaders<std::vector<KeyValue>>([range = std::move(range)](RocksdbStore& store) {
+    return range.family == ColumnFamily::kElements ? ScanElements(store, range) : ScanNow(store, range);
+  });
 }
 
 class RocksdbStorage::Bulk final : public BulkWrite {

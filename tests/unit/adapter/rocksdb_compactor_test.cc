@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <rocksdb/perf_context.h>
 
 #include "common/base/rng.h"
 #include "tests/unit/adapter/rocksdb_fixture.h"
@@ -76,6 +77,61 @@ TEST_P(CompactorTest, DeletionsSurviveAStopAndAreReleasedLater) {
   Release(/*live_bytes=*/0);
   EXPECT_NEAR(ShareStored(), 0.5, 0.05);
   EXPECT_EQ(fixture_.stopped(), "");
+}
+
+// The deletions are in memory or in tables, and their keys have never reached a table.
+TEST(CompactorOfScans, DropsTheDeletionsThatScansKeepPassing) {
+  for (const bool flushed : {false, true}) {
+    StoreFixture fixture;
+    fixture.settings().memory.write_buffer_bytes = 32u << 20;
+    ASSERT_TRUE(fixture.Open());
+    WriteOps deletions;
+    for (int i = 0; i < 20'000; ++i)
+      deletions.push_back({WriteOp::Kind::kDelete, ColumnFamily::kElements, fmt::format("a{}", i), ""});
+    ASSERT_TRUE(fixture.shard().Run(fixture.shard().storage().Write(std::move(deletions))));
+    ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kElements, "b", "live"));
+    if (flushed) fixture.Flush();
+    const auto deletions_left = [&fixture] {
+      rocksdb::get_perf_context()->Reset();
+      const std::unique_ptr<rocksdb::Iterator> at(fixture.store().db().NewIterator({}));
+      at->Seek("a");
+      return rocksdb::get_perf_context()->internal_delete_skipped_count;
+    };
+    ASSERT_EQ(deletions_left(), 20'000u);
+    for (int scans = 0; deletions_left() > 0; ++scans) {
+      ASSERT_LT(scans, 2000) << flushed;
+      const auto found = fixture.shard().Run(fixture.shard().storage().Scan(ColumnFamily::kElements, "a", "c", 1, 100));
+      ASSERT_EQ(found->at(0).value, "live");
+      fixture.store().compactor().WaitUntilIdle();
+    }
+  }
+}
+
+// Two tables have short names in turns, and each of five others has the same long name.
+TEST(CompactorOfScans, MergesTablesWhoseLongNamesAScanKeepsComparing) {
+  constexpr size_t kNames = 10'000;
+  StoreFixture fixture;
+  fixture.settings().memory.write_buffer_bytes = 32u << 20;
+  ASSERT_TRUE(fixture.Open());
+  for (size_t table = 0; table < 7; ++table) {
+    WriteOps ops{{WriteOp::Kind::kPut, ColumnFamily::kElements, "0", "head"}};
+    for (size_t i = table; table < 2 && i < kNames; i += 2)
+      ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kElements, fmt::format("a{:05}", i), ""});
+    if (table >= 2) ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kElements, Bytes(2u << 20, 'b'), ""});
+    ASSERT_TRUE(fixture.shard().Run(fixture.shard().storage().Write(std::move(ops))));
+    ASSERT_TRUE(fixture.store().db().Flush({}, fixture.store().families()).ok());
+  }
+  const auto new_tables = [&fixture] {
+    fixture.store().compactor().WaitUntilIdle();
+    std::string count;
+    fixture.store().db().GetProperty("rocksdb.num-files-at-level0", &count);
+    return count;
+  };
+  ASSERT_EQ(new_tables(), "7");
+  const auto found =
+      fixture.shard().Run(fixture.shard().storage().Scan(ColumnFamily::kElements, "a", "c", kNames, 1u << 20));
+  EXPECT_EQ(found->size(), kNames);
+  EXPECT_EQ(new_tables(), "0");
 }
 
 INSTANTIATE_TEST_SUITE_P(Families, CompactorTest,
