@@ -50,7 +50,12 @@ Reply RunInScript(Call& script, const Command& command, int protocol, bool read_
   Terms terms = script.terms;
   terms.protocol = protocol;
   std::vector<Reply> replies;
+  const size_t fields = script.key.fields().size();
   replies.push_back(RunOne(*type, command, terms, &script.step));
+  // New fields are encoded, sent and stored after the script, where nothing ends the work. They take longer than
+  // this, but a script must be able to add 165,000, as in the first release with Redis commands.
+  constexpr uint64_t kNewFieldUnits = 16;
+  script.step.work += kNewFieldUnits * (std::max(script.key.fields().size(), fields) - fields);
   return Combine(*type, std::move(replies));
 }
 

@@ -60,6 +60,19 @@ TEST(RedisScript, GetsTheRepliesOfCommandsOfSeveralKeysAsAClientDoes) {
             "*2\r\n:1\r\n*1\r\n$1\r\nv\r\n");
 }
 
+TEST(RedisScript, NewFieldsCountAsWork) {
+  for (const std::string add : {"sadd", "hset"}) {
+    KeyCopy copy{.actor = {1}, .value_bytes_max = 50u << 20};
+    const std::string endless =
+        "local t = {} for n = 0, 1e9, 1000 do for i = 1, 1000 do t[i] = n + i end redis.call('" + add +
+        "', 'k', unpack(t)) end";
+    EXPECT_NE(copy.Do({{std::string(kScriptCommand), "k", endless}}).find("too long"), std::string::npos);
+    const int64_t fields = copy.Run({{add == "sadd" ? "scard" : "hlen", "k"}}).value().replies.at(0).number();
+    EXPECT_GE(fields, add == "sadd" ? 165'000 : 82'500);
+    EXPECT_LT(fields, 180'000) << add;
+  }
+}
+
 TEST(RedisScript, EnormousFloatsCountAsWork) {
   KeyCopy copy{{1}};
   copy.value_bytes_max = 10'000;
