@@ -274,6 +274,25 @@ def a_source_whose_values_are_slow(trial: Trial) -> None:
     check("gives its expiries", max(trial.ours.run([[b"EXPIRETIME", name] for name in names])) <= at + 2, True)
 
 
+def keys_that_change_while_they_are_read(trial: Trial) -> None:
+    """Each gets a new value and expiry just after its value was read: two of them once, and one each time."""
+    states: list[Command] = [[b"stays"], [b"ends", b"EX", b"5000"]]
+    changes, read = {b"first": [1], b"second": [0], b"restless": [0, 1] * 50}, set()
+    trial.redis.run([[b"SET", name, *states[1 - later[-1]]] for name, later in changes.items()])
+
+    def change(command: Command) -> None:
+        if command[0] == b"GET":
+            read.add(command[1])
+        elif command[0] == b"PTTL" and command[1] in read and changes[command[1]]:
+            read.remove(command[1])
+            trial.redis.call(b"SET", command[1], *states[changes[command[1]].pop()])
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, change):
+        trial.expect("keys that change while they are read", 1, "Imported 2 objects; 1 failed", "0/restless: ", url=FROM_STAND_IN)
+    found = [(trial.ours.call(b"GET", name), trial.ours.call(b"TTL", name) > 0) for name in (b"first", b"second")]
+    check("have the expiry of their value", found, [(b"ends", True), (b"stays", False)])
+
+
 def another_cluster_at_the_port_of_the_node(trial: Trial) -> None:
     for name in "node-elsewhere", f"node-{ADDRESSES[0]}":
         info = b"# Server\r\ndynamo_node_name:%s\r\ndynamo_node_id:0\r\n" % name.encode()
@@ -602,7 +621,7 @@ CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they
 CASES += [a_source_with_little_room_for_replies, a_source_with_long_strings_near_its_maxmemory, pages_that_repeat_or_are_refused]
 CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, commands_that_are_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
-CASES += [a_source_whose_values_are_slow, another_cluster_at_the_port_of_the_node]
+CASES += [a_source_whose_values_are_slow, keys_that_change_while_they_are_read, another_cluster_at_the_port_of_the_node]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
 CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 

@@ -21,6 +21,8 @@ constexpr int64_t kSameExpiryMs = 2000;
 constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
 // Of a transaction that finds its watched key changed.
 constexpr int kWatchedAttemptsMax = 50;
+// Of a key that clients of the source change while it is read.
+constexpr int kReadsMax = 10;
 
 // Also looks into the reply to EXEC. nullptr: there is none.
 const RedisReply* FirstError(std::span<const RedisReply> replies) {
@@ -34,6 +36,18 @@ const RedisReply* FirstError(std::span<const RedisReply> replies) {
 // In milliseconds, since nanoseconds cannot hold a time to live of centuries.
 std::chrono::milliseconds ImportNow() {
   return std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+// `lives_ms`: a reply to PTTL.
+std::optional<std::chrono::milliseconds> ExpiryAfter(std::chrono::milliseconds now, int64_t lives_ms) {
+  if (lives_ms < 0) return std::nullopt;
+  return now + std::chrono::milliseconds(std::min(lives_ms, INT64_MAX - now.count()));
+}
+
+// Of two replies to PTTL.
+bool IsSameLife(int64_t first_ms, int64_t second_ms, std::chrono::milliseconds apart_max) {
+  if (first_ms < 0 || second_ms < 0) return first_ms == second_ms;
+  return std::abs(first_ms - second_ms) <= apart_max.count() + kSameExpiryMs;
 }
 
 // Of a reply to TIME.
@@ -228,7 +242,21 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 }
 
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
-  std::vector<RedisCommand> reads, asks_for_times;
+  const auto began = ImportNow();
+  std::vector<ImportedKey*> left = keys;
+  for (int reads = 0; reads < kReadsMax && !left.empty(); ++reads) {
+    auto changed = ReadValuesOnce(left);
+    if (!changed) return Fail(changed.error());
+    left = *std::move(changed);
+  }
+  for (ImportedKey* key : left)
+    key->End(ImportedKey::Fate::kFailed,
+             fmt::format("clients have changed its expiry during each of {} reads", kReadsMax));
+  return CorrectLateExpiries(keys, ImportNow() - began);
+}
+
+Result<std::vector<ImportedKey*>> KeyCopier::ReadValuesOnce(const std::vector<ImportedKey*>& keys) {
+  std::vector<RedisCommand> reads;
   std::vector<std::optional<RedisReply>> from_pages(keys.size());
   size_t bytes = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -242,26 +270,25 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
       from_pages[i] = *std::move(value);
     }
     if (!from_pages[i]) {
-      reads.push_back({key.kind->read, key.name});
+      // MULTI would need a further right.
+      reads.insert(reads.end(), {{"PTTL", key.name}, {key.kind->read, key.name}});
       bytes += key.bytes;
     }
-    asks_for_times.push_back({"PTTL", key.name});
+    reads.push_back({"PTTL", key.name});
   }
-  auto replies = [&] {
-    const ByteGate::Pass pass(&gates_->replies_of_source, bytes);
-    return source_->Run(database_, reads);
-  }();
+  const ByteGate::Pass pass(&gates_->replies_of_source, bytes);
+  const auto asked = ImportNow();
+  auto replies = source_->Run(database_, reads);
   if (!replies) return Fail(replies.error());
-  // Behind the values these replies would be older than `now` by the time that the values take.
-  const auto times = source_->Run(database_, asks_for_times);
-  if (!times) return Fail(times.error());
   const auto now = ImportNow();
+  std::vector<ImportedKey*> changed;
   auto next = replies->begin();
   for (size_t i = 0; i < keys.size(); ++i) {
     ImportedKey& key = *keys[i];
     std::optional<RedisReply>& paged = from_pages[i];
+    const RedisReply& lived = *next++;
     RedisReply& value = paged ? *paged : *next++;
-    const RedisReply& lives = (*times)[i];
+    const RedisReply& lives = paged ? lived : *next++;
     if (!IsValue(*key.kind, value)) {
       key.End(ImportedKey::Fate::kFailed, Unexpected(key.kind->read, value));
     } else if (lives.kind != RedisReply::Kind::kNumber) {
@@ -270,18 +297,39 @@ Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
       key.End(ImportedKey::Fate::kGone);
     } else if (IsHyperLogLog(value.text)) {
       key.End(ImportedKey::Fate::kUnsupported, "HyperLogLog");
+    } else if (!IsSameLife(lived.number, lives.number, now - asked)) {
+      changed.push_back(&key);
     } else {
       key.value = std::move(value);
-      key.expiry.reset();
-      if (lives.number >= 0)
-        key.expiry = now + std::chrono::milliseconds(std::min(lives.number, INT64_MAX - now.count()));
+      key.expiry = ExpiryAfter(now, lives.number);
+    }
+  }
+  return changed;
+}
+
+Status KeyCopier::CorrectLateExpiries(std::vector<ImportedKey*> keys, std::chrono::milliseconds late_by_max) {
+  if (late_by_max.count() < kSameExpiryMs / 4) return {};
+  std::erase_if(keys, [](const ImportedKey* key) { return !key->open() || !key->expiry; });
+  std::vector<RedisCommand> asks;
+  asks.reserve(keys.size());
+  for (const ImportedKey* key : keys) asks.push_back({"PTTL", key->name});
+  const auto times = source_->Run(database_, asks);
+  if (!times) return Fail(times.error());
+  const auto now = ImportNow();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const RedisReply& lives = (*times)[i];
+    std::optional<std::chrono::milliseconds>& expiry = keys[i]->expiry;
+    const auto exact = ExpiryAfter(now, lives.number);
+    if (lives.number == -2) {
+      keys[i]->End(ImportedKey::Fate::kGone);
+    } else if (lives.kind == RedisReply::Kind::kNumber && exact && expiry && *expiry - *exact <= late_by_max) {
+      expiry = std::min(*expiry, *exact);
     }
   }
   return {};
 }
 
 Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
-  constexpr int kReadsMax = 10;
   for (ImportedKey* key : keys) {
     for (int reads = 1; key->open() && key->kind->name == "hash"; ++reads) {
       const auto gone = GoneFieldsOf(key);
@@ -324,11 +372,11 @@ Result<std::vector<bool>> KeyCopier::GoneFieldsOf(ImportedKey* hash) {
 }
 
 Status KeyCopier::ConvertExpiries(const std::vector<ImportedKey*>& keys) {
-  constexpr int kReadsMax = 5;
+  constexpr int kReadingsMax = 5;
   if (std::ranges::none_of(keys, [](const ImportedKey* key) { return key->expiry.has_value(); })) return {};
   // Of the store's clock. Each reading is too great by the time until the node runs the command.
   int64_t ahead_ms = INT64_MAX;
-  for (int read = 0; read < kReadsMax; ++read) {
+  for (int reading = 0; reading < kReadingsMax; ++reading) {
     const auto asked = ImportNow();
     const auto replies = target_.Run(database_, {{"TIME"}});
     if (!replies) return Fail(replies.error());

@@ -86,6 +86,10 @@ class KeyCopier {
   // The store's value is read, too, to compare it.
   Status AddSizesInStore(const std::vector<ImportedKey*>& keys);
   Status ReadValues(const std::vector<ImportedKey*>& keys);
+  // Returns the keys whose expiry has changed meanwhile, and so may be that of another value.
+  Result<std::vector<ImportedKey*>> ReadValuesOnce(const std::vector<ImportedKey*>& keys);
+  // A time to live that comes behind long values is old when it arrives.
+  Status CorrectLateExpiries(std::vector<ImportedKey*> keys, std::chrono::milliseconds late_by_max);
   // Since Redis 7.4 a field can have a time to live of its own, which neither TYPE nor PTTL shows.
   Status FindFieldsThatExpire(const std::vector<ImportedKey*>& keys);
   // Which fields of the value are no longer at the source. Gives the hash a fate if one has a time to live.
