@@ -50,11 +50,10 @@ Async<> PatchQueues::Run(Queues::iterator at) {
     if (whole) {
       writes.push_back(queue.Pop());
     } else {
-      Bytes patch = TakePatches(&queue, &writes);
-      response = co_await Send(&queue, std::move(patch), writes.front().reap_generation, &writes);
+      response = co_await SendPatches(&queue, &writes);
       whole = AsksForWhole(response);
     }
-    for (int attempt = 0; whole && attempt < kWholeAttemptsMax; ++attempt) {
+    for (int attempt = 0; whole && attempt < kAttemptsMax; ++attempt) {
       if (AsksForWhole(response)) {
         const ReapGeneration theirs = response->stale_generation().reap_generation();
         if (!co_await replica_->generations().Raise(queue.key->partition, theirs)) break;
@@ -68,12 +67,28 @@ Async<> PatchQueues::Run(Queues::iterator at) {
   queues_.erase(at);
 }
 
-Bytes PatchQueues::TakePatches(Queue* queue, Writes* taken) {
+// A patch applies only to the very state that it has changed. So it brings back nothing that was reaped, and may be
+// sent again at a later reap generation.
+Async<Result<peer::Response>> PatchQueues::SendPatches(Queue* queue, Writes* taken) {
+  const SharedBytes patch = TakePatches(queue, taken);
+  ReapGenerations& generations = replica_->generations();
+  ReapGeneration sent_at = taken->front().reap_generation;
+  for (int attempt = 1;; ++attempt) {
+    Result<peer::Response> response = co_await Send(queue, *patch, sent_at, taken);
+    if (!AsksForWhole(response) || attempt == kAttemptsMax) co_return response;
+    const ReapGeneration theirs = response->stale_generation().reap_generation();
+    if (theirs <= sent_at) co_return response;
+    if (!co_await generations.Raise(queue->key->partition, theirs)) co_return response;
+    sent_at = generations.Of(queue->key->partition);
+  }
+}
+
+SharedBytes PatchQueues::TakePatches(Queue* queue, Writes* taken) {
   taken->push_back(queue->Pop());
-  const SharedBytes first = taken->front().patch;
-  if (queue->writes.empty()) return *first;
+  SharedBytes first = taken->front().patch;
+  if (queue->writes.empty()) return first;
   Result<redis::Patch> all = redis::DecodePatch(*first);
-  if (!all) return *first;
+  if (!all) return first;
   for (size_t bytes = first->size(); !queue->writes.empty() && bytes < kPatchBytesMax;) {
     const Write& write = queue->writes.front();
     if (write.patch == nullptr || write.reap_generation != taken->front().reap_generation) break;
@@ -82,7 +97,7 @@ Bytes PatchQueues::TakePatches(Queue* queue, Writes* taken) {
     bytes += write.patch->size();
     taken->push_back(queue->Pop());
   }
-  return redis::EncodePatch(*all);
+  return std::make_shared<const Bytes>(redis::EncodePatch(*all));
 }
 
 Async<Result<peer::Response>> PatchQueues::SendWhole(Queue* queue, Writes* writes) {

@@ -1,8 +1,8 @@
 // Sends the changes of large hashes and sets to other replicas. See docs/dev/protocols.md.
 //
 // For each key and node one message is on its way. The writes that come meanwhile wait, and then travel as one patch.
-// If the node refuses a patch, it is sent this node's whole replica, once for all writes that wait. The writes after
-// these follow as a patch against exactly that object.
+// If the node cannot apply a patch, it is sent this node's whole replica, once for all writes that wait. The writes
+// after these follow as a patch against exactly that object.
 #pragma once
 
 #include <deque>
@@ -42,7 +42,8 @@ class PatchQueues {
   static constexpr size_t kWritesMax = 16384;          // In one queue.
   static constexpr size_t kQueueBytesMax = 16u << 20;  // And one more patch.
   static constexpr size_t kPatchBytesMax = 1u << 20;   // Likewise, in one message.
-  static constexpr int kWholeAttemptsMax = 3;          // Each is refused only by a new reap generation.
+  static constexpr int kAttemptsMax =
+      3;  // Of a patch or a whole object. Each is refused only by a new reap generation.
 
   using Writes = std::vector<Write>;
   struct Queue {
@@ -57,8 +58,10 @@ class PatchQueues {
   using Queues = std::map<std::tuple<Hash128, NodeId, NodeId>, Queue>;
 
   Async<> Run(Queues::iterator queue);
+  // Those of TakePatches.
+  Async<Result<peer::Response>> SendPatches(Queue* queue, Writes* taken);
   // Takes the first writes, as long as each changes the result of the one before. Returns their changes as one patch.
-  static Bytes TakePatches(Queue* queue, Writes* taken);
+  static SharedBytes TakePatches(Queue* queue, Writes* taken);
   // Also for those of the queue's writes that the object includes, which it adds to `writes`.
   Async<Result<peer::Response>> SendWhole(Queue* queue, Writes* writes);
   Async<Result<peer::Response>> Send(const Queue* queue, Bytes object, ReapGeneration reap_generation,

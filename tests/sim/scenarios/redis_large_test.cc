@@ -107,6 +107,11 @@ class BusyHash : public RedisCluster {
     return std::ranges::any_of(node(at(place)).disk().applied(ColumnFamily::kObjects), is_large);
   }
 
+  void RaiseReapGeneration(size_t place) {
+    ReapGenerations& generations = node(at(place)).service().shard(0).generations();
+    const PartitionId partition = Place(key_, *NewestTopology())->partition;
+    Must(Await(generations.Raise(partition, generations.Of(partition) + 1)));
+  }
   void Hold() { Must(Await(Send({{std::string(redis::kHoldCommand), "", "token"}}))); }
   bool CanRead() { return Await(Send({{"hget", "", "old0"}})).has_value(); }
   // nullopt: the hash can be read.
@@ -303,6 +308,29 @@ TEST(RedisLarge, TheMergeOfSiblingsDoesNotWaitForAHold) {
   EXPECT_LT(hash.now() - began, std::chrono::seconds(1));
   hash.DeleteAndCount();
   EXPECT_GT(hash.now() - began, std::chrono::seconds(1));
+}
+
+// Each reap generation reaches the second owner while patches wait for it.
+uint64_t WholesBesideReaping(std::string_view bug) {
+  BusyHash hash(3, 0, bug);
+  hash.Fill();
+  for (int round = 0; round < 4; ++round) {
+    hash.node(hash.at(1)).Pause();
+    hash.Write(2);
+    hash.node(hash.at(1)).Resume();
+    for (const size_t place : {1, 0, 2}) hash.RaiseReapGeneration(place);
+    hash.Write(3);
+    hash.AwaitAnswers();
+  }
+  const uint64_t wholes = hash.Wholes();
+  EXPECT_GT(hash.Sample("dynamo_reap_stale_refused_total"), 0u);
+  EXPECT_TRUE(hash.AllOwnersHaveAll());
+  return wholes;
+}
+
+TEST(RedisLarge, ReapingCostsNoWholeHash) {
+  EXPECT_EQ(WholesBesideReaping(kNoBug), 0u);
+  EXPECT_GT(WholesBesideReaping("redis-whole-after-reaping"), 2u);
 }
 
 TEST(RedisLarge, AnOwnerThatJoinsCostsFewWholeHashes) {
