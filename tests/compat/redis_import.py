@@ -9,6 +9,7 @@ Ends with 1 unless all values and expiries are the same, and the output says wha
 
 from __future__ import annotations
 
+import collections
 import http.server
 import json
 import pathlib
@@ -440,6 +441,26 @@ def pages_that_repeat_or_are_refused(trial: Trial) -> None:
     check("the later value counts", trial.ours.run([[b"HGET", b"hash", b"7"], [b"SCARD", b"set"]]), [b"v", 10_000])
 
 
+def keys_that_are_away_for_a_moment(trial: Trial) -> None:
+    """Each is missing at its second page or field: three of them once, and one in each scan."""
+    members = [b"%d" % number for number in range(10_000)]
+    trial.redis.run([hash_of(b"hash", 10_000), hash_of(b"long", 4, b"v" * 600_000), [b"SADD", b"set", *members], [b"SADD", b"flickers", *members]])
+    reads: collections.Counter[bytes] = collections.Counter()
+
+    def answer(command: Command) -> bytes | None:
+        if command[0] not in (b"HSCAN", b"SSCAN", b"HGET"):
+            return None
+        reads[command[1]] += 1
+        if reads[command[1]] != 2 and (command[1] != b"flickers" or command[2] == b"0"):
+            return None
+        return b"$-1" if command[0] == b"HGET" else b"*2\r\n$1\r\n0\r\n*0"
+
+    with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
+        trial.expect("keys that are away for a moment", 1, "Imported 3 objects; 1 failed", "each of 10 reads", url=FROM_STAND_IN)
+    counts = [[b"HLEN", b"hash"], [b"HLEN", b"long"], [b"SCARD", b"set"], [b"SCARD", b"flickers"]]
+    check("are whole or missing", trial.ours.run(counts), [10_000, 4, 10_000, 0])
+
+
 def keys_in_pieces(trial: Trial) -> None:
     members = [b"%d" % number for number in range(25_000)]
     trial.redis.run([hash_of(b"hash", 12_000), [b"SADD", b"set", *members], [b"EXPIREAT", b"set", b"99999999999"]])
@@ -623,7 +644,7 @@ CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, re
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, commands_that_are_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_whose_values_are_slow, keys_that_change_while_they_are_read, another_cluster_at_the_port_of_the_node]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
-CASES += [a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
+CASES += [keys_that_are_away_for_a_moment, a_put_into_no_database, keys_without_a_quorum, a_source_without_a_majority, a_source_with_stale_reads]
 
 
 def main() -> int:

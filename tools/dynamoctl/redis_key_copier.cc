@@ -21,8 +21,6 @@ constexpr int64_t kSameExpiryMs = 2000;
 constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
 // Of a transaction that finds its watched key changed.
 constexpr int kWatchedAttemptsMax = 50;
-// Of a key that clients of the source change while it is read.
-constexpr int kReadsMax = 10;
 
 // Also looks into the reply to EXEC. nullptr: there is none.
 const RedisReply* FirstError(std::span<const RedisReply> replies) {
@@ -244,14 +242,14 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
   const auto began = ImportNow();
   std::vector<ImportedKey*> left = keys;
-  for (int reads = 0; reads < kReadsMax && !left.empty(); ++reads) {
+  for (int reads = 0; reads < kReadsOfAKeyMax && !left.empty(); ++reads) {
     auto changed = ReadValuesOnce(left);
     if (!changed) return Fail(changed.error());
     left = *std::move(changed);
   }
   for (ImportedKey* key : left)
     key->End(ImportedKey::Fate::kFailed,
-             fmt::format("clients have changed its expiry during each of {} reads", kReadsMax));
+             fmt::format("clients have changed its expiry during each of {} reads", kReadsOfAKeyMax));
   return CorrectLateExpiries(keys, ImportNow() - began);
 }
 
@@ -337,8 +335,8 @@ Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
       if (!key->open() || std::ranges::count(*gone, true) == 0) break;
       // Such a field may have expired, and would stay in the store for good. Or a client has put another in its place.
       DropElements(*key->kind, *gone, &key->value);
-      if (!key->value.items.empty() && (reads == kReadsMax || key->page_elements != 0)) break;
-      if (reads == kReadsMax) {
+      if (!key->value.items.empty() && (reads == kReadsOfAKeyMax || key->page_elements != 0)) break;
+      if (reads == kReadsOfAKeyMax) {
         key->End(ImportedKey::Fate::kFailed,
                  fmt::format("clients have replaced all its fields during {} reads", reads));
       } else if (Status read = ReadValues({key}); !read) {

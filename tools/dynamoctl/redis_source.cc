@@ -4,8 +4,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <utility>
 
 namespace dynamo::ctl {
+namespace {
+
+RedisReply EmptyArray() { return {.kind = RedisReply::Kind::kArray, .text = {}, .items = {}}; }
+
+}  // namespace
 
 std::string FieldOfInfo(std::string_view info, std::string_view name) {
   const std::string start = fmt::format("\n{}:", name);
@@ -41,8 +48,27 @@ Result<std::vector<RedisReply>> SharedSource::Run(int database, const std::vecto
 
 Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const KindOfValue& kind,
                                                             const std::string& key, size_t elements) {
+  for (int scans = 0; scans < kReadsOfAKeyMax; ++scans) {
+    bool ends_empty = false;
+    auto value = Scan(database, kind, key, elements, &ends_empty);
+    if (!value || !*value || !ends_empty) return value;
+    // That is also the page of a key that has gone, and that may be back by now.
+    const auto count = Run(database, {{kind.count, key}});
+    if (!count) return Fail(count.error());
+    const RedisReply& now = count->front();
+    if (now.kind != RedisReply::Kind::kNumber) return value;
+    if (now.number == 0) return EmptyArray();
+    if (std::cmp_greater_equal((**value).items.size() / kind.words, now.number)) return value;
+  }
+  return RedisReply{.kind = RedisReply::Kind::kError,
+                    .text = fmt::format("clients have removed the key during each of {} reads", kReadsOfAKeyMax),
+                    .items = {}};
+}
+
+Result<std::optional<RedisReply>> SharedSource::Scan(int database, const KindOfValue& kind, const std::string& key,
+                                                     size_t elements, bool* ends_empty) {
   const std::lock_guard lock(mutex_);
-  RedisReply value{.kind = RedisReply::Kind::kArray, .text = {}, .items = {}};
+  RedisReply value = EmptyArray();
   std::string cursor = "0";
   do {
     const RedisCommand ask{kind.scan, key, cursor, "COUNT", std::to_string(elements)};
@@ -52,6 +78,7 @@ Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const 
     std::vector<RedisReply>& page = replies->front().items;
     if (page.size() != 2 || page[0].kind != RedisReply::Kind::kText || !IsValue(kind, page[1])) return std::nullopt;
     cursor = std::move(page[0].text);
+    *ends_empty = page[1].items.empty();
     std::ranges::move(page[1].items, std::back_inserter(value.items));
   } while (cursor != "0");
   DropRepeatedElements(kind, &value);
@@ -59,20 +86,34 @@ Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const 
 }
 
 Result<std::optional<RedisReply>> SharedSource::ReadByFields(int database, const std::string& key) {
-  auto names = Run(database, {{"HKEYS", key}});
-  if (!names) return Fail(names.error());
-  if (names->front().kind != RedisReply::Kind::kArray) return std::nullopt;
-  RedisReply value{.kind = RedisReply::Kind::kArray, .text = {}, .items = {}};
-  for (RedisReply& name : names->front().items) {
-    auto field = Run(database, {{"HGET", key, name.text}});
-    if (!field) return Fail(field.error());
-    if (field->front().kind == RedisReply::Kind::kNull) continue;
-    if (field->front().kind != RedisReply::Kind::kText) return std::nullopt;
-    value.items.push_back(std::move(name));
-    value.items.push_back(std::move(field->front()));
+  std::map<std::string, RedisReply> fields;
+  // A field is also missing for the moment in which a client replaces the whole hash.
+  bool missed = true;
+  for (int passes = 0; missed && passes < kReadsOfAKeyMax; ++passes) {
+    auto names = Run(database, {{"HKEYS", key}});
+    if (!names) return Fail(names.error());
+    if (names->front().kind != RedisReply::Kind::kArray) return std::nullopt;
+    missed = false;
+    std::map<std::string, RedisReply> earlier = std::exchange(fields, {});
+    for (RedisReply& name : names->front().items) {
+      if (fields.insert(earlier.extract(name.text)).inserted) continue;
+      auto field = Run(database, {{"HGET", key, name.text}});
+      if (!field) return Fail(field.error());
+      if (field->front().kind == RedisReply::Kind::kNull) {
+        missed = true;
+        continue;
+      }
+      if (field->front().kind != RedisReply::Kind::kText) return std::nullopt;
+      fields.emplace(std::move(name.text), std::move(field->front()));
+    }
   }
   // The hash lives on if clients have replaced all its fields.
-  if (value.items.empty()) return std::nullopt;
+  if (fields.empty()) return std::nullopt;
+  RedisReply value = EmptyArray();
+  for (auto& [name, field] : fields) {
+    value.items.push_back({.kind = RedisReply::Kind::kText, .text = name, .items = {}});
+    value.items.push_back(std::move(field));
+  }
   return value;
 }
 

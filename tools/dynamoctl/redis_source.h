@@ -19,6 +19,9 @@ namespace dynamo::ctl {
 // The value of a line of INFO; empty: there is none.
 std::string FieldOfInfo(std::string_view info, std::string_view name);
 
+// Of a key that clients of the source change while it is read.
+inline constexpr int kReadsOfAKeyMax = 10;
+
 // A replica that is cut off from its master answers with old keys, or with none.
 enum class SourceLink : uint8_t { kSound, kReplicaIsCutOff, kReplicaDoesNotTell };
 
@@ -35,7 +38,8 @@ class SharedSource {
   // As RedisClient::Run.
   Result<std::vector<RedisReply>> Run(int database, const std::vector<RedisCommand>& commands);
   // The reply to `kind.read`, from pages of about `elements`: a server counts a reply as its memory until it is sent,
-  // and serves nobody while it builds one. nullopt: the server refuses a page. The errors are those of Run.
+  // and serves nobody while it builds one. nullopt: the server refuses a page. An error reply: each scan was cut short.
+  // The errors are those of Run.
   Result<std::optional<RedisReply>> ReadInPages(int database, const KindOfValue& kind, const std::string& key,
                                                 size_t elements);
   // The same for a hash, field by field: a page has at least the fields of one slot of the server's table.
@@ -48,6 +52,9 @@ class SharedSource {
   Result<std::vector<int64_t>> SampleElementBytes(int database, const std::vector<NamedKey>& keys);
 
  private:
+  // One pass of ReadInPages. `ends_empty`: whether the last page is.
+  Result<std::optional<RedisReply>> Scan(int database, const KindOfValue& kind, const std::string& key, size_t elements,
+                                         bool* ends_empty);
   Result<std::vector<RedisReply>> RunLocked(int database, const std::vector<RedisCommand>& commands);
 
   std::mutex mutex_;
