@@ -50,7 +50,12 @@ Result<redis::Results> LongSteps::Run(const Clock& clock, const std::vector<redi
   const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
   if (!kind) return redis::Run(commands, terms, key);
   Result<redis::Results> results;
+  const size_t fields = key->fields().size();
   Measure(clock, terms.thread_time, *kind, [&] { results = redis::Run(commands, terms, key); });
+  // New fields are encoded and stored after the step. That takes its time out of the rest, and earns as much.
+  constexpr Duration kOfANewField{4};
+  const auto added = static_cast<int64_t>(std::max(key->fields().size(), fields) - fields);
+  if (added > 0 && results && Holds(HashOf(*kind), clock.Now())) rest_ends_ += 2 * added * kOfANewField;
   return results;
 }
 

@@ -1,5 +1,7 @@
 #include "node/service/replica/key_locks.h"
 
+#include <fmt/format.h>
+
 namespace dynamo {
 
 KeyLocks::Guard& KeyLocks::Guard::operator=(Guard&& other) noexcept {
@@ -18,7 +20,8 @@ Async<Result<KeyLocks::Guard>> KeyLocks::Acquire(Hash128 position) {
   auto [held, free] = held_.try_emplace(position);
   if (free) co_return Guard(this, position);
   if (held->second.size() >= waiters_max_) {
-    co_return Fail(Errc::kOverloaded, "too many writers wait for this key: try again later");
+    co_return Fail(Errc::kOverloaded,
+                   fmt::format("too many writers wait for this key: try again later; the limit is {}", waiters_max_));
   }
   std::list<Scope::Ticket>* waiters = &held->second;
   co_await scope_->Suspend([waiters](Scope::Ticket ticket) { waiters->push_back(ticket); });

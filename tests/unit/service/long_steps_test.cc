@@ -16,6 +16,11 @@ Duration ThreadTimeThatAdvances() {
   return time += std::chrono::milliseconds(kMs);
 }
 
+Duration jumping_time;
+
+// Only the first reading after a reset is earlier than the others.
+Duration ThreadTimeThatJumpsOnce() { return std::exchange(jumping_time, 10ms); }
+
 class LongStepsTest : public ::testing::Test {
  protected:
   using Commands = std::vector<redis::Command>;
@@ -24,6 +29,7 @@ class LongStepsTest : public ::testing::Test {
   void Run(const Commands& commands, Clock::ThreadTime thread_time = ThreadTimeThatAdvances<100>) {
     redis::Terms terms;
     terms.thread_time = thread_time;
+    terms.value_bytes_max = 1u << 20;
     redis::KeyState none({}, terms.now);
     ASSERT_TRUE(steps_.Run(cluster_.client_clock(), commands, terms, &none));
   }
@@ -50,6 +56,16 @@ TEST_F(LongStepsTest, OnlyStepsOfTheSameKindWaitAfterALongOne) {
   EXPECT_TRUE(Await(random, 1s));
   EXPECT_GE(cluster_.client_clock().Now() - began, 100ms);
   EXPECT_FALSE(MustWait(random));
+}
+
+TEST_F(LongStepsTest, TheRestIsAlsoForStoringNewFields) {
+  const Commands adds = ScriptOf(
+      "local t = {} for n = 0, 99 do for i = 1, 1000 do t[i] = 1000 * n + i end redis.call('sadd', KEYS[1], unpack(t)) "
+      "end");
+  jumping_time = {};
+  Run(adds, ThreadTimeThatJumpsOnce);
+  EXPECT_FALSE(Await(adds, 700ms));
+  EXPECT_TRUE(Await(adds, 2s));
 }
 
 TEST_F(LongStepsTest, AllScriptsWaitAfterLongOnesWithDifferentTexts) {
