@@ -39,7 +39,12 @@ std::optional<Reply> RefuseInScript(const Call& script, const CommandType& type,
                                   type.name, NameOfRight(missing)));
 }
 
-Reply RunInScript(Call& script, const Command& command, int protocol, bool read_only) {
+// New fields are encoded, sent and stored after the script, where nothing ends the work. They do not count as its work,
+// since each script must still run that the first release with Redis commands has allowed.
+constexpr size_t kNewFieldsMax = 170'000;
+
+// `new_fields`: those that the script's commands have named.
+Reply RunInScript(Call& script, const Command& command, int protocol, bool read_only, size_t* new_fields) {
   const CommandType* type = TypeOf(command[0]);
   if (type == nullptr) {
     std::vector<std::string>& unknown = script.step.unknown;
@@ -47,15 +52,18 @@ Reply RunInScript(Call& script, const Command& command, int protocol, bool read_
     return UnknownCommand(command[0]);
   }
   if (std::optional<Reply> refused = RefuseInScript(script, *type, command, read_only)) return *std::move(refused);
+  if (type->writes() && *new_fields > kNewFieldsMax + script.words.size()) {
+    script.step.at_limit = true;
+    return Reply::Error(
+        fmt::format("ERR the script has added too many fields or members: the limit is {}, and one for each argument",
+                    kNewFieldsMax));
+  }
   Terms terms = script.terms;
   terms.protocol = protocol;
   std::vector<Reply> replies;
   const size_t fields = script.key.fields().size();
   replies.push_back(RunOne(*type, command, terms, &script.step));
-  // New fields are encoded, sent and stored after the script, where nothing ends the work. They take longer than
-  // this, but a script must be able to add 165,000, as in the first release with Redis commands.
-  constexpr uint64_t kNewFieldUnits = 16;
-  script.step.work += kNewFieldUnits * (std::max(script.key.fields().size(), fields) - fields);
+  *new_fields += std::min(std::max(script.key.fields().size(), fields) - fields, command.size());
   return Combine(*type, std::move(replies));
 }
 
@@ -68,8 +76,9 @@ Reply Script(Call& call) {
   script.keys = words.subspan(1, words[0] == kKeylessScriptCommand ? 0 : 1);
   script.arguments = words.subspan(3);
   script.protocol = call.terms.protocol;
-  script.command = [&call](const Command& command, int protocol, bool read_only) {
-    return RunInScript(call, command, protocol, read_only);
+  size_t new_fields = 0;
+  script.command = [&call, &new_fields](const Command& command, int protocol, bool read_only) {
+    return RunInScript(call, command, protocol, read_only, &new_fields);
   };
   script.work = &call.step.work;
   script.at_limit = &call.step.at_limit;

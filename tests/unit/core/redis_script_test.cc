@@ -60,17 +60,33 @@ TEST(RedisScript, GetsTheRepliesOfCommandsOfSeveralKeysAsAClientDoes) {
             "*2\r\n:1\r\n*1\r\n$1\r\nv\r\n");
 }
 
-TEST(RedisScript, NewFieldsCountAsWork) {
+// Sends a thousand words at a time, each of which is `word` for another number i.
+std::string AddInScript(KeyCopy* copy, const std::string& add, const std::string& word, const std::string& words) {
+  const std::string text =
+      "local t = {} for n = 0, ARGV[1] - 1, 1000 do for i = n + 1, n + 1000 do t[i - n] = " + word +
+      " end redis.call('" + add + "', 'k', unpack(t)) end";
+  return copy->Do({{std::string(kScriptCommand), "k", text, words}});
+}
+
+TEST(RedisScript, AddsALimitedNumberOfFields) {
   for (const std::string add : {"sadd", "hset"}) {
     KeyCopy copy{.actor = {1}, .value_bytes_max = 50u << 20};
-    const std::string endless =
-        "local t = {} for n = 0, 1e9, 1000 do for i = 1, 1000 do t[i] = n + i end redis.call('" + add +
-        "', 'k', unpack(t)) end";
-    EXPECT_NE(copy.Do({{std::string(kScriptCommand), "k", endless}}).find("too long"), std::string::npos);
+    EXPECT_NE(AddInScript(&copy, add, "i", "1e9").find("the limit is 170000"), std::string::npos) << add;
     const int64_t fields = copy.Run({{add == "sadd" ? "scard" : "hlen", "k"}}).value().replies.at(0).number();
-    EXPECT_GE(fields, add == "sadd" ? 165'000 : 82'500);
-    EXPECT_LT(fields, 180'000) << add;
+    EXPECT_GT(fields, 170'000) << add;
+    EXPECT_LE(fields, 171'000) << add;
   }
+}
+
+TEST(RedisScript, AddsAsManyFieldsAsInTheFirstRelease) {
+  KeyCopy texts{.actor = {1}, .value_bytes_max = 50u << 20}, restored = texts;
+  EXPECT_EQ(AddInScript(&texts, "sadd", "'user:session:' .. i", "99000"), "$-1\r\n");
+  Command add{"sadd", "k"};
+  for (int i = 0; i < 200'000; ++i) add.push_back(std::to_string(i));
+  const Bytes dump = restored.Run({add, {"dump", "k"}}).value().replies.back().text();
+  const char* text =
+      "redis.call('del', 'k') redis.call('restore', 'k', 0, ARGV[1]) return redis.call('expire', 'k', 9)";
+  EXPECT_EQ(restored.Do({{std::string(kScriptCommand), "k", text, dump}}), ":1\r\n");
 }
 
 TEST(RedisScript, EnormousFloatsCountAsWork) {
