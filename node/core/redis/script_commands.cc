@@ -43,7 +43,7 @@ std::optional<Reply> RefuseInScript(const Call& script, const CommandType& type,
 // since each script must still run that the first release with Redis commands has allowed.
 constexpr size_t kNewFieldsMax = 170'000;
 
-// `new_fields`: those that the script's commands have named.
+// `new_fields`: those that the script's commands have named, less as many as they have removed since.
 Reply RunInScript(Call& script, const Command& command, int protocol, bool read_only, size_t* new_fields) {
   const CommandType* type = TypeOf(command[0]);
   if (type == nullptr) {
@@ -61,9 +61,11 @@ Reply RunInScript(Call& script, const Command& command, int protocol, bool read_
   Terms terms = script.terms;
   terms.protocol = protocol;
   std::vector<Reply> replies;
-  const size_t fields = script.key.fields().size();
+  const size_t before = script.key.fields().size();
   replies.push_back(RunOne(*type, command, terms, &script.step));
-  *new_fields += std::min(std::max(script.key.fields().size(), fields) - fields, command.size());
+  const size_t after = script.key.fields().size();
+  if (after > before) *new_fields += std::min(after - before, command.size());
+  if (after < before) *new_fields -= std::min(before - after, *new_fields);
   return Combine(*type, std::move(replies));
 }
 

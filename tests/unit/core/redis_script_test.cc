@@ -89,6 +89,17 @@ TEST(RedisScript, AddsAsManyFieldsAsInTheFirstRelease) {
   EXPECT_EQ(restored.Do({{std::string(kScriptCommand), "k", text, dump}}), ":1\r\n");
 }
 
+TEST(RedisScript, FieldsThatItRemovesAgainAreNotNew) {
+  for (const std::string remove : {"'srem', 'k', unpack(t)", "'del', 'k'"}) {
+    KeyCopy copy{.actor = {1}, .value_bytes_max = 50u << 20};
+    const std::string text =
+        "local t = {} for i = 1, 1000 do t[i] = i end for n = 1, 180 do redis.call('sadd', 'k', unpack(t)) "
+        "redis.call(" +
+        remove + ") end";
+    EXPECT_EQ(copy.Do({{std::string(kScriptCommand), "k", text}}), "$-1\r\n") << remove;
+  }
+}
+
 TEST(RedisScript, EnormousFloatsCountAsWork) {
   KeyCopy copy{{1}};
   copy.value_bytes_max = 10'000;
