@@ -1,27 +1,28 @@
-# Alerts on the metrics of the operator; see alerts-nodes.yaml.
+# Alerts on the metrics of the operator; see alerts-nodes.yaml. Many other programs have the metrics whose names
+# do not begin with dynamo_, so these need a selector.
 groups:
   - name: dynamo-operator
     rules:
       - alert: DynamoOperatorAbsent
-        expr: absent(leader_election_master_status == 1)
+        expr: absent(leader_election_master_status{name="dynamo-operator"} == 1)
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: 'No operator is the leader: DynamoClusters are not reconciled'
       - alert: DynamoOperatorFails
-        expr: sum by (namespace, controller) (rate(controller_runtime_reconcile_total{result="error"}[10m])) > 0
+        expr: sum by (namespace, controller) (rate(controller_runtime_reconcile_total{controller=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)",result="error"}[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: 'Reconciliations of the operator fail repeatedly'
       - alert: DynamoOperatorRefused
-        expr: sum by (namespace, method, code) (rate(rest_client_requests_total{code=~"401|403"}[10m])) > 0
+        expr: sum by (namespace, method, code) (rate(rest_client_requests_total{code=~"401|403"}[10m]) and on (job, instance) leader_election_master_status{name="dynamo-operator"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: 'The API server answers {{ $labels.code }} to {{ $labels.method }} requests of the operator'
       - alert: DynamoOperatorBehind
-        expr: max by (namespace, name) (workqueue_depth) > 10
+        expr: max by (namespace, name) (workqueue_depth{name=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)"}) > 10
         for: 15m
         labels: {severity: warning}
         annotations:

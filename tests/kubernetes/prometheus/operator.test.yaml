@@ -6,6 +6,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'leader_election_master_status{namespace="operators",name="dynamo-operator"}', values: '1x9 0x50'}
+      - {series: 'leader_election_master_status{name="kube-scheduler"}', values: '1x60'}
     alert_rule_test:
       - {eval_time: 15m, alertname: DynamoOperatorAbsent, exp_alerts: []}
       - eval_time: 30m
@@ -18,6 +19,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'controller_runtime_reconcile_total{namespace="operators",controller="dynamocluster",result="error"}', values: '0+1x60'}
+      - {series: 'controller_runtime_reconcile_total{namespace="other",controller="cluster",result="error"}', values: '0+1x60'}
     alert_rule_test:
       - {eval_time: 10m, alertname: DynamoOperatorFails, exp_alerts: []}
       - eval_time: 45m
@@ -29,7 +31,9 @@ tests:
   - name: a right is missing
     interval: 1m
     input_series:
-      - {series: 'rest_client_requests_total{namespace="operators",method="PATCH",code="403"}', values: '0+1x60'}
+      - {series: 'rest_client_requests_total{namespace="operators",instance="a",method="PATCH",code="403"}', values: '0+1x60'}
+      - {series: 'leader_election_master_status{namespace="operators",instance="a",name="dynamo-operator"}', values: '0x60'}
+      - {series: 'rest_client_requests_total{namespace="other",instance="b",method="PATCH",code="403"}', values: '0+1x60'}
     alert_rule_test:
       - {eval_time: 10m, alertname: DynamoOperatorRefused, exp_alerts: []}
       - eval_time: 45m
@@ -42,6 +46,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'workqueue_depth{namespace="operators",name="dynamocluster"}', values: '20x60'}
+      - {series: 'workqueue_depth{namespace="other",name="deployment"}', values: '20x60'}
     alert_rule_test:
       - {eval_time: 10m, alertname: DynamoOperatorBehind, exp_alerts: []}
       - eval_time: 30m
