@@ -71,6 +71,17 @@ Action WaitForClusterId(const ClusterSpec& spec, const NodeView& node) {
               true};
 }
 
+// A new ring would answer that the keys on that volume do not exist, and an adopted one would lack a member.
+Action WaitForStrayVolume(const ClusterSpec& spec, const std::string& volume) {
+  const size_t begin = ("data-" + spec.StatefulSetName("")).size();
+  return Wait{"VolumesOfAnotherCluster",
+              fmt::format("volume {} belongs to the rack {} of an earlier cluster, and spec.racks lacks that rack: to "
+                          "keep its data, delete this resource, and create it again with the earlier racks; to discard "
+                          "it, delete the volumes of that rack",
+                          volume, volume.substr(begin, volume.rfind('-') - begin)),
+              true};
+}
+
 // Certificates expire during any operation, so they are handled independently of it.
 std::optional<Action> MaintainCertificates(const ClusterSpec& spec, const ClusterStatus& status,
                                            const Observed& observed) {
@@ -320,6 +331,7 @@ namespace {
 std::optional<Action> CheckIdentity(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const NodeView* volume = ForeignVolume(status, observed);
   if (status.cluster_id.empty()) {
+    if (!observed.stray_volume.empty()) return WaitForStrayVolume(spec, observed.stray_volume);
     if (volume == nullptr) return ChooseClusterId{};
     if (volume->volume_cluster_id == spec.adopt_cluster_id) return ChooseClusterId{spec.adopt_cluster_id};
   }
@@ -406,6 +418,25 @@ Action DegradeIfEndless(const ClusterSpec& spec, const ClusterStatus& status, co
   return Wait{wait->reason, fmt::format("{} (no progress since {})", wait->message, status.progressed_at), true};
 }
 
+// No member is replaced while partitions move, and they may wait for the lost one. With a second lost volume, or during
+// a replacement, accepting the loss could give up the last copy of something.
+Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observed, Action action) {
+  const Wait* wait = std::get_if<Wait>(&action);
+  if (wait == nullptr || (wait->reason != "RingChanging" && wait->reason != "NodeLeaving")) return action;
+  if (status.operation && status.operation->type == Operation::Type::kReplace) return action;
+  const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
+  const std::vector<LostVolume> all = FindLostVolumes(status, observed);
+  if (ring == nullptr || ring->pending_owners.empty() || all.size() != 1) return action;
+  const LostVolume& lost = all.front();
+  if (lost.kind != LostVolume::Kind::kEmptied && lost.kind != LostVolume::Kind::kKubeNodeGone) return action;
+  return Wait{"VolumeLost",
+              fmt::format("the volume of {} is lost, and is replaced only after a change of the ring ({}). If that "
+                          "change makes no progress, run dynamoctl cluster progress in the pod of a ready node, and "
+                          "then the command accept-loss that it prints for node {}",
+                          lost.seen.node, wait->message, lost.seen.node_id),
+              true};
+}
+
 // Reports a refusal together with what is done meanwhile.
 Action WithRefusal(const Trouble& refusal, Action action) {
   if (std::holds_alternative<Settled>(action)) return Wait{refusal.reason, refusal.message, true};
@@ -423,6 +454,7 @@ Action Plan(const ClusterSpec& spec, const ClusterStatus& status, const Observed
   ClusterSpec rest = spec;
   rest.refused = refused;
   Action action = DegradeIfEndless(rest, status, observed, PlanNext(rest, status, observed));
+  action = WithWayPastLostVolume(status, observed, std::move(action));
   if (refused) action = WithRefusal(*refused, std::move(action));
   if (spec.service_refused) action = WithRefusal(*spec.service_refused, std::move(action));
   if (Wait* wait = std::get_if<Wait>(&action); wait != nullptr && observed.still_closed)

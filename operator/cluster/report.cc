@@ -5,11 +5,13 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "operator/cluster/objects.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/quantity.h"
 #include "operator/cluster/template_hash.h"
+#include "operator/cluster/user_spec.h"
 
 namespace dynamo::op {
 namespace {
@@ -124,6 +126,12 @@ std::string BringBack(const Observed& observed) {
   return names.empty() ? "" : fmt::format("; bring back {}", fmt::join(names, ", "));
 }
 
+// An adopted ring keeps its own number.
+int64_t PartitionsOf(const ClusterSpec& spec, const Observed& observed) {
+  const admin::Topology* ring = observed.NewestRing();
+  return ring == nullptr || ring->partitions == 0 ? spec.partitions : ring->partitions;
+}
+
 // Whether clients can be served. Unknown if too many nodes do not respond.
 void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
                   const admin::Topology* ring, const Setter& set) {
@@ -137,9 +145,9 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   if (serving > 0 && observed.safety) {
     const size_t without = PartitionsWithoutQuorum(*observed.safety).size();
     if (without == 0) return set("Available", "True", "QuorumServes", fmt::format("{} nodes are ready", serving));
-    return set(
-        "Available", "False", "QuorumAtRisk",
-        fmt::format("{} of {} partitions have too few ready owners{}", without, spec.partitions, BringBack(observed)));
+    return set("Available", "False", "QuorumAtRisk",
+               fmt::format("{} of {} partitions have too few ready owners{}", without, PartitionsOf(spec, observed),
+                           BringBack(observed)));
   }
   // Nodes that are still hibernated count as unavailable, and so do members whose pods were removed
   // by another client.
@@ -204,16 +212,34 @@ void SetClusterId(const Observed& observed, const ClusterStatus& status, const S
   set("ClusterIDMatched", "True", "Matched", "");
 }
 
-std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status) {
+std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   std::vector<std::string> ignored = spec.ignored;
   if (!spec.restore_url.empty() && status.restore.state.empty())
     ignored.emplace_back("spec.restoreFrom: only a cluster with new volumes is filled; create a DynamoRestore instead");
+  if (const int64_t partitions = PartitionsOf(spec, observed); partitions != spec.partitions)
+    ignored.push_back(
+        fmt::format("spec.ring.partitions: the adopted ring has {}, which cannot be changed", partitions));
   return ignored.empty() ? "" : fmt::format("ignored: {}", fmt::join(ignored, "; "));
+}
+
+// The factor counts only when a ring is formed. Empty: all built-in bucket types have it.
+std::string OtherReplicasOf(const ClusterSpec& spec, const Observed& observed) {
+  const admin::Topology* ring = observed.NewestRing();
+  if (ring == nullptr) return "";
+  std::vector<std::string> types;
+  for (const admin::Topology::Type& type : ring->types) {
+    if (IsBuiltInType(type.name) && std::cmp_not_equal(type.n_val, spec.factor))
+      types.push_back(fmt::format("the bucket type {} has replicas: {}", type.name, type.n_val));
+  }
+  if (types.empty()) return "";
+  return fmt::format("spec.replication.factor is {}, but {}; a DynamoBucketType changes that", spec.factor,
+                     fmt::join(types, ", "));
 }
 
 // What is wrong with a cluster that is Ready all the same.
 std::string RemarksOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
-  std::vector<std::string> remarks = {observed.backup_secret_fault, IgnoredFieldsOf(spec, status)};
+  std::vector<std::string> remarks = {observed.backup_secret_fault, OtherReplicasOf(spec, observed),
+                                      IgnoredFieldsOf(spec, status, observed)};
   std::erase(remarks, "");
   return fmt::format("{}", fmt::join(remarks, "; "));
 }
@@ -335,10 +361,14 @@ Object Tls(const Observed& observed) {
 }
 
 // Why the cluster is not hibernated, or not awake yet.
-void SetHibernated(const ClusterSpec& spec, const ClusterStatus& status, const Action& action, const Setter& set) {
+void SetHibernated(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, const Action& action,
+                   const Setter& set) {
   if (!spec.hibernated && !status.hibernation) return set("Hibernated", "False", "Awake", "");
   if (!spec.hibernated) return set("Hibernated", "False", "Waking", MessageOf(action));
-  if (std::holds_alternative<Settled>(action)) {
+  // The action may report something else, such as a refused field.
+  const bool stopped =
+      status.hibernation && !status.operation && std::ranges::none_of(observed.nodes, &NodeView::pod_exists);
+  if (stopped || std::holds_alternative<Settled>(action)) {
     const int nodes = status.hibernation ? NodesOf(*status.hibernation) : 0;
     return set("Hibernated", "True", "Hibernated", fmt::format("no pod runs; the volumes of {} nodes are kept", nodes));
   }
@@ -358,7 +388,9 @@ bool IsBackground(const ClusterStatus& status, const Action& action) {
 // The ring in numbers. Unknown values are omitted.
 Object Ring(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, const admin::Topology* ring,
             bool converged) {
-  Object out{{"epoch", status.ring_epoch}, {"partitions", spec.partitions}, {"converged", converged}};
+  Object out{{"epoch", status.ring_epoch}, {"converged", converged}};
+  // The last known number stays while no node answers.
+  if (status.ring_epoch == 0 || observed.NewestRing() != nullptr) out["partitions"] = PartitionsOf(spec, observed);
   // The epoch stays 0 until the ring is formed, so that a restarted operator knows.
   if (ring != nullptr && status.ring_epoch > 0) out["epoch"] = ring->epoch;
   // A null in a merge patch removes the field.
@@ -395,7 +427,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
   SetVolumes(status, observed, action, set);
   SetClusterId(observed, status, set);
   SetUpdatePending(spec, status, observed, set);
-  SetHibernated(spec, status, action, set);
+  SetHibernated(spec, status, observed, action, set);
   SetMonitored(spec, status, observed, set);
   SetCertificates(spec, status, observed, set);
   set("RingConverged",

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <ranges>
 #include <utility>
 
 namespace dynamo::op {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr WallMicros kScheduleMinute = 60'000'000, kLateAfter = 10 * kScheduleMinute;
 constexpr size_t kFailuresKept = 5;
+constexpr size_t kResourcesKept = 500;  // Each takes about 22 KiB of the operator's memory.
 
 // The name of a scheduled backup ends in the minute that it was due.
 WallMicros DueTimeOf(std::string_view name) {
@@ -171,13 +173,17 @@ std::set<std::string> BackupSchedule::Expired(const std::vector<admin::Backups::
   return expired;
 }
 
-std::vector<const Job*> BackupSchedule::OldFailures() const {
-  std::vector<const Job*> failures;
-  for (const Job& backup : backups_) {
-    if (backup.state == "Failed") failures.push_back(&backup);
+std::vector<const Job*> BackupSchedule::Surplus() const {
+  const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), "");
+  std::vector<const Job*> surplus;
+  size_t failures = 0, named = 0;
+  for (const Job& backup : std::views::reverse(backups_)) {
+    // Only its resource says that a backup of an earlier release is the schedule's.
+    const bool names_schedule = backup.HasEnded() && backup.backup.find(suffix) != std::string::npos;
+    if (backup.state == "Failed" ? ++failures > kFailuresKept : names_schedule && ++named > kResourcesKept)
+      surplus.push_back(&backup);
   }
-  failures.resize(failures.size() - std::min(failures.size(), kFailuresKept));
-  return failures;
+  return surplus;
 }
 
 }  // namespace dynamo::op

@@ -42,8 +42,9 @@ class BackupSchedule {
   // The ids of its own backups that `keep` no longer covers. `stored`: in the folder of `newest`, the oldest first.
   std::set<std::string> Expired(const std::vector<admin::Backups::Summary>& stored, const Job& newest,
                                 const std::string& cluster_id) const;
-  // Resources of failed backups, but for the latest few.
-  std::vector<const Job*> OldFailures() const;
+  // Resources that are to go without their files: of failed backups but for the latest few, and the oldest of very
+  // many.
+  std::vector<const Job*> Surplus() const;
 
  private:
   bool IsOwn(const Job& backup) const;

@@ -433,6 +433,14 @@ Status ReadConfig(const Object& object, ClusterSpec* spec) {
       all = Fail(setting.error());
     }
   }
+  // The NetworkPolicy of a refused spec must not open it.
+  if (const int port = spec->RedisPort(); std::set{kHttpPort, kPbPort, kPeerPort, kAdminPort}.contains(port)) {
+    spec->config.erase("redis-port");
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("spec.config.redis-port: the nodes use {} for something else; choose another port, such "
+                            "as 6379",
+                            port));
+  }
   return all;
 }
 

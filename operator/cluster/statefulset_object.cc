@@ -141,8 +141,10 @@ Object Probe(const char* path, int period_seconds, int failures) {
 // Endpoints are updated before the pod stops accepting connections. Takes at most half of the grace
 // period.
 Object BeforeItStops(const ClusterSpec& spec) {
-  const int64_t seconds = std::min<int64_t>(3, spec.termination_grace_seconds / 2);
-  if (seconds == 0) return {};
+  const int64_t grace =
+      kube::IntAt(spec.pod_template, "spec.terminationGracePeriodSeconds", spec.termination_grace_seconds);
+  const int64_t seconds = std::min<int64_t>(3, grace / 2);
+  if (seconds <= 0) return {};
   return {{"preStop", {{"sleep", {{"seconds", seconds}}}}}};
 }
 
@@ -265,9 +267,13 @@ Object PodSpec(const RenderInput& input, const RackSpec& rack) {
 // precedence, so each setting that the operator decides gets one. The node takes an empty one as not set.
 void KeepDecidedSettings(Object* pod) {
   Object& node = pod->at("containers").as_array().at(0).as_object();
-  if (kube::ArrayAt(node, "envFrom").empty() && !kube::BoolAt(*pod, "enableServiceLinks")) return;
+  const bool links = kube::BoolAt(*pod, "enableServiceLinks");
+  if (kube::ArrayAt(node, "envFrom").empty() && !links) return;
   json::array& variables = node.at("env").as_array();
-  for (const auto& [setting, value] : DecidedSettings()) {
+  auto settings = DecidedSettings();
+  // A Service named dynamo-redis would set it to a URL.
+  if (links) settings.emplace_back("redis-port", "");
+  for (const auto& [setting, value] : settings) {
     const std::string name = VariableName(setting);
     const auto is_it = [&name](const json::value& there) { return kube::StringAt(there.get_object(), "name") == name; };
     if (std::ranges::none_of(variables, is_it)) variables.push_back(Variable(name, value));

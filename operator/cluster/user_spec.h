@@ -14,6 +14,8 @@ namespace dynamo::op {
 const kube::Resource& DynamoUsers();
 const kube::Resource& DynamoBucketTypes();
 
+inline bool IsBuiltInType(std::string_view name) { return name == "default" || name == "siblings" || name == "lww"; }
+
 // Name of the Secret with users.yaml that the operator writes for a cluster.
 std::string UsersSecretName(const std::string& cluster);
 // Name of the Secret that a user's application mounts.

@@ -369,7 +369,13 @@ struct Actor::Pass {
     kube::json::array log_owners;
     if (action.owned) log_owners.push_back(OwnerReference(spec));
     const auto logged = SetOwnersOfRestoreLog(actor.client_, spec.namespace_, spec.name, std::move(log_owners));
-    if (!logged) return Fails(logged.error());
+    if (!logged) {
+      // The fate of the data does not depend on the log.
+      const Trouble trouble = TroubleOf(logged.error());
+      if (!IsRefusal(trouble)) return tl::unexpected(trouble);
+      RecordEvent(trouble.reason, "the log of restores does not follow spec.storage.retention: " + trouble.message,
+                  /*warning=*/true);
+    }
     for (const NodeView& node : observed.nodes) {
       if (node.volume_uid.empty() || node.volume_deleting || node.volume_owned == action.owned) continue;
       const auto claim = ReadClaim(node.name, node.volume_uid);

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <sstream>
 #include <utility>
 
@@ -49,9 +48,8 @@ int64_t ReplicationFactorOf(const Object& cluster) { return kube::IntAt(cluster,
 // A type may hold the data of others. So only the cluster's owner can allow a change of a built-in type, or fewer
 // replicas than the cluster promises.
 bool MayChangeReplicas(const Object& cluster, const admin::Topology::Type& there, uint32_t wanted) {
-  constexpr std::array<std::string_view, 3> kBuiltIn = {"default", "siblings", "lww"};
   const bool too_few = wanted < there.n_val && wanted < ReplicationFactorOf(cluster);
-  if (wanted == there.n_val || (!too_few && std::ranges::count(kBuiltIn, there.name) == 0)) return true;
+  if (wanted == there.n_val || (!too_few && !IsBuiltInType(there.name))) return true;
   return OwnerAllowsAnyReplicas(cluster, there.name);
 }
 
@@ -141,6 +139,9 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
                     fmt::format("the older DynamoBucketType {} sets another number of replicas", *rival));
   }
   if (!paused.empty()) return NotReady(subject, kClusterPaused, paused);
+  // The change would wait for a node that is away, and keep it from being replaced.
+  if (std::cmp_less(nodes->ready.size(), kube::IntAt(nodes->cluster, "status.replicas")))
+    return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
   admin::ChangeTypeOperation change;
   change.name = wanted.name;
   change.n_val = wanted.n_val;

@@ -22,6 +22,8 @@ constexpr Duration kPollSettled = std::chrono::seconds(30);
 constexpr int64_t kMayPassMs = 30'000;  // Then a failure that may pass by itself degrades the cluster.
 
 constexpr Duration kCalm = std::chrono::minutes(10);
+// Secrets are not watched, and no pod of an application starts without this one.
+constexpr Duration kPollBinding = std::chrono::minutes(1);
 
 // What a node says about itself that matters to the operator.
 bool SaysTheSame(const NodeView& before, const NodeView& now) {
@@ -79,12 +81,15 @@ void ClusterReconciler::Disturb(const std::string& key) {
 
 bool ClusterReconciler::IsCalm(const std::string& key, uint64_t* changes) {
   std::vector<NodeView> before;
+  std::string binding;  // Empty: it is not looked for now.
   {
     const std::lock_guard lock(mutex_);
-    const Calm& calm = calm_[key];
+    Calm& calm = calm_[key];
     *changes = calm.changes;
-    if (client_->clock()->Now() >= calm.until) return false;
+    const TimePoint time = client_->clock()->Now();
+    if (time >= calm.until) return false;
     before = calm.nodes;
+    if (time >= calm.binding_seen + kPollBinding) binding = calm.binding, calm.binding_seen = time;
   }
   std::vector<NodeView> now(before.size());
   for (size_t i = 0; i < before.size(); ++i) {
@@ -93,7 +98,8 @@ bool ClusterReconciler::IsCalm(const std::string& key, uint64_t* changes) {
     now[i].admin_token = before[i].admin_token;
   }
   AskNodesAbout(options_.nodes, &now);
-  if (std::ranges::equal(before, now, SaysTheSame)) return true;
+  const bool bound = binding.empty() || client_->Get(kube::Secrets(), kube::SplitKey(key).first, binding);
+  if (bound && std::ranges::equal(before, now, SaysTheSame)) return true;
   const std::lock_guard lock(mutex_);
   calm_[key].until = {};
   return false;
@@ -193,7 +199,9 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     const bool awaits_nodes = observed->certificates && AwaitsNodes(*observed->certificates);
     // What has changed since the beginning may not have been seen. Secrets are not watched.
     if (calm.changes == once->changes && !awaits_nodes && fault.empty()) {
-      calm.until = client_->clock()->Now() + kCalm;
+      calm.binding = status.ring_epoch > 0 ? spec.BindingName() : "";
+      calm.binding_seen = client_->clock()->Now();
+      calm.until = calm.binding_seen + kCalm;
       calm.nodes = std::move(observed->nodes);
       for (NodeView& node : calm.nodes) KeepOwnPart(&node);
     }

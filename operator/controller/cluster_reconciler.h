@@ -41,7 +41,7 @@ class ClusterReconciler final : public kube::Reconciler {
   std::optional<kube::ReconcileResult> Step(const std::string& namespace_, const std::string& name, Once* once);
   std::optional<kube::ReconcileResult> StepOf(const kube::Object& object, const ClusterSpec& spec,
                                               const ClusterStatus& status, Once* once);
-  // The cluster was settled a short while ago, and its nodes say the same as then.
+  // The cluster was settled a short while ago, its nodes say the same as then, and its binding is there.
   // `changes`: receives the number of changes so far.
   bool IsCalm(const std::string& key, uint64_t* changes);
   // Records a warning event when the cluster becomes Degraded for a new reason.
@@ -66,6 +66,8 @@ class ClusterReconciler final : public kube::Reconciler {
     uint64_t changes = 0;  // Number of calls of Disturb.
     TimePoint until;       // Not calm: in the past.
     std::vector<NodeView> nodes;
+    std::string binding;  // Name of the Secret for applications.
+    TimePoint binding_seen;
   };
   std::mutex mutex_;  // Guards calm_.
   std::map<std::string, Calm> calm_;

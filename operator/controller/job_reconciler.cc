@@ -247,7 +247,8 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes) {
   const auto backup = ChooseBackup(job, nodes);
   if (!backup) return Report(subject, backup.error());
   // The choice holds while the restore waits.
-  if (const auto chosen = subject->WriteStatus({{"backup", *backup}}); !chosen) return tl::unexpected(chosen.error());
+  const Object choice{{"backup", *backup}, {"clusterID", kube::StringAt(nodes.cluster, "status.clusterID")}};
+  if (const auto chosen = subject->WriteStatus(choice); !chosen) return tl::unexpected(chosen.error());
   if (std::string paused = WhyPaused(nodes.cluster); !paused.empty())
     return Report(subject, {"Pending", kClusterPaused, std::move(paused)});
   // The status of its cluster says whether the first restore has run.
@@ -353,7 +354,12 @@ NextPass JobReconciler::Close(Subject* subject) {
   const kube::Condition* ready = job.conditions.Get("Ready");
   const kube::Condition why = ready == nullptr ? kube::Condition() : *ready;
   JobRun ended{job.id, job.backup, job.ended_at, job.state, why.reason, why.message};
-  if (job.run) ended.cluster_id = job.run->cluster_id;
+  ended.cluster_id = job.run ? job.run->cluster_id : kube::StringAt(subject->object(), "status.clusterID");
+  // A tool has replaced the annotation. What a later check has found is not the result, and is checked again.
+  if (job.state == "Complete" && why.reason != "Complete" && (why.reason != kOtherData || !ended.cluster_id.empty())) {
+    ended.reason = "Complete";
+    ended.message = fmt::format("{} objects", job.objects);
+  }
   if (!noted && job.restores) {
     auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
     if (!cluster) return tl::unexpected(cluster.error());
@@ -379,6 +385,7 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   const JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
   Object fields = ReportJob(job, state, std::nullopt, run.at);
   fields["backup"] = run.backup;
+  if (job.restores) fields["clusterID"] = run.cluster_id;
   const auto written = subject->WriteStatus(fields);
   if (written || written.error().kind != kube::ApiError::Kind::kInvalid) return After(written, kPollJob);
   // Anyone who may create the resource can write the annotation. The job ends all the same.

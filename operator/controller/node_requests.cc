@@ -92,6 +92,9 @@ admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& 
         const size_t bytes_max = AnswerBytesMax(path);
         auto answer = http->SendWithin(request, timeout, bytes_max);
         if (!answer) return Fail(std::move(answer.error()));
+        // The kubelet takes a minute or two to bring a new token into a pod. The request has had no effect.
+        if (answer->status == 401)
+          return Fail(Errc::kUnavailable, fmt::format("{} does not accept the administrator's token yet", endpoint));
         if (answer->status / 100 != 2)
           return admin::Client::Reply{answer->status, ClippedTo(kErrorBytesMax, answer->body)};
         if (path != "/metrics" && HasTooManyValues(answer->body, bytes_max)) {

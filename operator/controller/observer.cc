@@ -73,6 +73,12 @@ WallMicros TrueSince(const Object& object, const char* type) {
   return 0;
 }
 
+// As the claims of a StatefulSet are; a copy of one usually is not.
+bool IsNumbered(const std::string& name) {
+  const size_t before = name.find_last_not_of("0123456789");
+  return before + 1 < name.size() && name[before] == '-';
+}
+
 // The nodes of all racks by pod name.
 class Places {
  public:
@@ -379,9 +385,12 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   }
   for (const Object& volume : volumes->items) {
     const std::string name = kube::NameOf(volume);
-    NodeView* node = name.starts_with("data-") ? places.At(name.substr(5)) : nullptr;
-    if (node == nullptr) continue;
-    ReadVolume(volume, spec.uid, node);
+    if (!name.starts_with("data-" + spec.name + "-")) continue;
+    if (NodeView* node = places.At(name.substr(5))) {
+      ReadVolume(volume, spec.uid, node);
+    } else if (!kube::IsBeingDeleted(volume) && IsNumbered(name)) {
+      observed.stray_volume = name;
+    }
   }
   observed.nodes = places.Take();
   if (const auto looked = ReadStorageClasses(reader, spec, &observed); !looked) return tl::unexpected(looked.error());

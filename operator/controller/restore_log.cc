@@ -62,8 +62,9 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   if (!log) return tl::unexpected(log.error());
   const std::string data_id = kube::StringAt(cluster_, "status.clusterID");
   const kube::Object known = EntryOf(*log, job);
-  const bool inherits =
-      kube::Find(cluster_, "spec.restoreFrom") != nullptr || kube::Find(cluster_, "status.restore") != nullptr;
+  // Only the log tells it to a cluster that has adopted the volumes.
+  const bool inherits = kube::Find(cluster_, "spec.restoreFrom") != nullptr ||
+                        kube::Find(cluster_, "status.restore") != nullptr || FirstSourceIn(*log, data_id);
   if (!known.empty() && (inherits || kube::StringAt(known, "clusterID") == data_id)) {
     if (kube::StringAt(known, "uid") == job.id) return std::nullopt;
     return kube::StringAt(known, "at");
@@ -71,7 +72,9 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   kube::Object data;
   const kube::json::value* all = kube::Find(*log, "data");
   if (all != nullptr && all->is_object() && all->get_object().size() >= kRestoresLoggedMax) {
-    const auto time_of = [](const auto& entry) { return kube::StringAt(EntryIn(&entry.value()), "at"); };
+    const auto time_of = [](const auto& entry) {
+      return std::pair(entry.key() == kFirstRestoreKey, kube::StringAt(EntryIn(&entry.value()), "at"));
+    };
     data[std::ranges::min_element(all->get_object(), {}, time_of)->key()] = nullptr;
   }
   const kube::Object entry{

@@ -190,8 +190,9 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     if (NeedsReconcile(before, after) || seen_by_jobs(before) != seen_by_jobs(after)) {
       restores.WakeAllOf(key);
       backups.WakeAllOf(key);
+    } else if (ready(before) == ready(after)) {
+      return;
     }
-    if (!NeedsReconcile(before, after) && ready(before) == ready(after)) return;
     users.Wake(key);
     types.WakeAllOf(key);
     schedules.WakeAllOf(key);

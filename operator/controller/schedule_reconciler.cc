@@ -166,6 +166,15 @@ NextPass ScheduleReconciler::Pass(Subject* subject) {
   NextPass next =
       cron ? Run(subject, *cron)
            : After(subject->Report(false, "ScheduleInvalid", cron.error().message, {{"next", nullptr}}), std::nullopt);
+  if (!cron) {
+    // Its times are unknown, so a backup counts as due since it has been not Ready.
+    const Object& object = subject->object();
+    const auto conditions = kube::Conditions::FromStatus(object);
+    const kube::Condition* ready = conditions.Get("Ready");
+    const bool due = ready != nullptr && ready->status == "False" && !kube::BoolAt(object, "spec.suspend");
+    SetTimeGauges(kube::KeyOf(object), kube::ParseTime(StringAt(object, "status.lastCompleteTime")),
+                  due ? kube::ParseTime(ready->since) : std::nullopt);
+  }
   const bool refused = !next && IsRefused(next.error());
   SetReadyGauge(kube::KeyOf(subject->object()),
                 !refused && kube::Conditions::FromStatus(subject->object()).IsTrue("Ready"));
@@ -190,8 +199,8 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
       return After(reset, std::nullopt);
     if (const auto deleted = DeleteResource(object, *obsolete); !deleted) return After(deleted, std::nullopt);
   }
-  for (const Job* failure : schedule.OldFailures()) {
-    if (const auto deleted = DeleteResource(object, *failure); !deleted) return After(deleted, std::nullopt);
+  for (const Job* surplus : schedule.Surplus()) {
+    if (const auto deleted = DeleteResource(object, *surplus); !deleted) return After(deleted, std::nullopt);
   }
 
   const std::optional<WallMicros> next = schedule.suspended() ? std::nullopt : cron.After(now);

@@ -61,6 +61,7 @@ spec:
                 node: {type: string, description: Pod of the node that runs it.}
                 attempts: {type: integer, format: int32, description: Number of nodes that were asked.}
                 backup: {type: string, description: ID of the backup.}
+                clusterID: {type: string, description: ID of the cluster whose data it changes.}
                 parts: {type: integer, format: int64, description: Number of parts.}
                 partsDone: {type: integer, format: int64, description: Number of parts that are done.}
                 objects: {type: integer, format: int64, description: Number of objects.}

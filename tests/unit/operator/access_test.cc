@@ -284,6 +284,14 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
 }
 
+TEST_F(AccessTest, BucketTypeChangesItsReplicasOnlyWhileAllNodesAreReady) {
+  ring.types.push_back({"carts", "siblings", "sync"});
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"replicas", 3}}}});
+  Add("buckettypes", "carts", {{"typeName", "carts"}, {"replicas", 5}});
+  EXPECT_THAT(SettledType("carts"), StartsWith("False NodeDown"));
+  EXPECT_THAT(Asked(), ::testing::IsEmpty());
+}
+
 TEST_F(AccessTest, BucketTypeThatSparesNoNodeNeedsTheConsentOfTheCluster) {
   ring.types.push_back({"there", "siblings", "sync"});
   ring.types.back().n_val = 1;

@@ -21,7 +21,7 @@ TEST(Calm, IdleClusterCostsTheApiServerAlmostNothing) {
   }
   const double per_second = static_cast<double>(world.api.requests().size() - before) / (kHours * 3600);
   std::printf("an idle cluster costs %.3f requests a second, a hundred cost %.1f\n", per_second, 100 * per_second);
-  EXPECT_LE(per_second, 0.05);
+  EXPECT_LE(per_second, 0.06);
   EXPECT_GT(per_second, 0) << "everything is read again from time to time";
 }
 
@@ -61,6 +61,17 @@ TEST(Calm, EndsWhenANodeIsBackAsBefore) {
   world.set_node_silent("demo-b-0", false);
   world.PassUndisturbed();
   EXPECT_EQ(world.GetCondition("Ready").status, "True");
+}
+
+TEST(Calm, EndsWithinAMinuteWhenTheBindingIsDeleted) {
+  constexpr char kBinding[] = "/api/v1/namespaces/shop/secrets/demo-binding";
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  world.Turn(3);
+  world.api.Do("DELETE", kBinding);
+  world.clock.Advance(std::chrono::minutes(1));
+  world.PassUndisturbed();
+  EXPECT_FALSE(world.api.Get(kBinding).empty());
 }
 
 TEST(Calm, EndsWhenAnObjectChanges) {

@@ -22,6 +22,8 @@ kube::Condition ConditionOf(World& world, const char* type) {
   return found == nullptr ? kube::Condition{} : *found;
 }
 
+constexpr char kClaimsPath[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
+
 TEST(Create, BecomesReadyWithOneRingAndBindingSecret) {
   World world;
   ASSERT_TRUE(world.RunUntilReady());
@@ -334,7 +336,6 @@ TEST(Delete, DeletesOwnedObjectsAndKeepsVolumes) {
 }
 
 TEST(Delete, DeletesVolumesOnlyWithTheClusterIfRequested) {
-  constexpr char kClaims[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
   constexpr char kRestoreLog[] = "/api/v1/namespaces/shop/configmaps/demo-restores";
   World world;
   world.api.Do(
@@ -344,7 +345,7 @@ TEST(Delete, DeletesVolumesOnlyWithTheClusterIfRequested) {
     world.Apply({{"storage", {{"retention", {{"whenDeleted", policy}}}}}});
     ASSERT_TRUE(world.RunUntilReady());
     const size_t owners = std::string(policy) == "Delete" ? 1 : 0;
-    for (const Object& claim : world.api.List(kClaims))
+    for (const Object& claim : world.api.List(kClaimsPath))
       EXPECT_EQ(kube::ArrayAt(claim, "metadata.ownerReferences").size(), owners) << policy;
     const Object log = world.api.Get(kRestoreLog);
     EXPECT_EQ(kube::ArrayAt(log, "metadata.ownerReferences").size(), owners) << policy;
@@ -352,10 +353,63 @@ TEST(Delete, DeletesVolumesOnlyWithTheClusterIfRequested) {
   // Deleted by a client that did not intend to delete the data.
   world.api.Do("DELETE", "/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
   ASSERT_TRUE(world.RunUntilReady());
-  EXPECT_EQ(world.api.List(kClaims).size(), 3u);
+  EXPECT_EQ(world.api.List(kClaimsPath).size(), 3u);
   EXPECT_THAT(world.violations(), IsEmpty());
   world.api.Do("DELETE", "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo");
-  EXPECT_TRUE(world.api.List(kClaims).empty());
+  EXPECT_TRUE(world.api.List(kClaimsPath).empty());
+}
+
+TEST(Delete, KeepsVolumesAlthoughTheLogOfRestoresCannotBeChanged) {
+  World world;
+  world.api.Do(
+      "POST", "/api/v1/namespaces/shop/configmaps",
+      {{"metadata", {{"name", "demo-restores"}, {"labels", {{"app.kubernetes.io/managed-by", "dynamo-operator"}}}}}});
+  world.Apply({{"storage", {{"retention", {{"whenDeleted", "Delete"}}}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  world.api.set_intercept([](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (request.method != "PATCH" || !request.path.ends_with("/demo-restores")) return std::nullopt;
+    return testing::FakeReply{403, R"({"kind":"Status","reason":"Forbidden","message":"no new owner"})", {}};
+  });
+  world.Apply({{"storage", {{"retention", {{"whenDeleted", "Retain"}}}}}});
+  EXPECT_TRUE(world.RunUntilReady(4));
+  EXPECT_EQ(world.EventsOf("PermissionMissing"), 1);
+  world.api.Do("DELETE", "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo");
+  EXPECT_EQ(world.api.List(kClaimsPath).size(), 3u);
+}
+
+TEST(Delete, NewClusterWaitsForVolumesOfARackThatItLacks) {
+  for (const bool adopts : {false, true}) {
+    World world;
+    ASSERT_TRUE(world.RunUntilReady());
+    const std::string cluster = "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo";
+    const std::string old_id = StringAt(world.Cluster(), "status.clusterID");
+    world.api.Do("DELETE", cluster);
+    world.Act();
+    world.Apply({{"racks", kube::json::array{Object{{"name", adopts ? "a" : "d"}}, Object{{"name", "e"}}}}});
+    if (adopts) world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, old_id}}}}}});
+    world.Turn(2);
+    EXPECT_EQ(ConditionOf(world, "Degraded").reason, "VolumesOfAnotherCluster");
+    EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("belongs to the rack c"));
+    EXPECT_EQ(world.api.List(kClaimsPath).size(), 3u);
+  }
+}
+
+TEST(Delete, SaysWhereAnAdoptedRingDiffersFromTheSpec) {
+  World world;
+  world.Apply({{"replication", {{"factor", 1}}}, {"ring", {{"partitions", 16}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_EQ(ConditionOf(world, "Ready").message, "");
+  const std::string cluster = "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo";
+  const std::string old_id = StringAt(world.Cluster(), "status.clusterID");
+  world.api.Do("DELETE", cluster);
+  world.Act();
+  world.Apply({{"version", "1.0.0"}});
+  world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, old_id}}}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_THAT(ConditionOf(world, "Ready").message, HasSubstr("spec.ring.partitions: the adopted ring has 16"));
+  EXPECT_THAT(ConditionOf(world, "Ready").message,
+              HasSubstr("factor is 3, but the bucket type default has replicas: 1"));
+  EXPECT_EQ(kube::IntAt(world.Cluster(), "status.ring.partitions"), 16);
 }
 
 TEST(Delete, AdoptsVolumesAtAnotherSize) {

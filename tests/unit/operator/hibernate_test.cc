@@ -254,6 +254,14 @@ TEST_F(Hibernate, HibernatesDuringBrokenRollout) {
   ExpectTheSameNodes();
 }
 
+TEST(HibernateRefused, IsReportedAlthoughTheSpecHasAnError) {
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  world.Apply({{"hibernated", true}, {"podTemplate", {{"spec", {{"nodeName", "n1"}}}}}});
+  EXPECT_TRUE(world.RunUntilTrue("Hibernated", 10));
+  EXPECT_EQ(world.GetCondition("Degraded").reason, "SpecInvalid");
+}
+
 TEST_F(Hibernate, CanBeCancelledWithoutLosingNodes) {
   world_.Apply({{"hibernated", true}});
   world_.StopAfterWrites(5);

@@ -13,6 +13,7 @@
 #include "common/admin/metrics_text.h"
 #include "operator/cluster/objects.h"
 #include "operator/cluster/spec.h"
+#include "operator/controller/resource_metrics.h"
 #include "tests/unit/operator/resource_world.h"
 #include "tests/unit/operator/world.h"
 
@@ -290,6 +291,44 @@ TEST_F(JobTest, ClusterThatBeginsWithABackupKnowsTheRestoresOfTheEarlierOne) {
   EXPECT_EQ(begun.size(), 1u);
 }
 
+TEST_F(JobTest, ClusterThatAdoptsRestoredVolumesKnowsTheRestoresOfTheEarlierOne) {
+  StoreBackup("good");
+  Add("restores", "back");
+  RunFor({});
+  Delete("restores", "back");
+  SetClusterStatus({{"clusterID", "other"}, {"restore", {{"state", "Pending"}}}});
+  AddFirstRestore("other");
+  RunFor({});
+  SetClusterStatus({{"restore", nullptr}});
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
+  EXPECT_EQ(begun.size(), 2u);
+}
+
+TEST_F(JobTest, PassingReasonDoesNotBecomeTheResultWhenTheAnnotationIsLost) {
+  Add("backups", "monday");
+  RunFor({});
+  Add("restores", "back");
+  RunFor({});
+  SetAvailable(false);
+  SetClusterStatus({{"clusterID", nullptr}});
+  RunFor(std::chrono::hours(1));
+  for (const auto& [plural, name] : {std::pair("backups", "monday"), {"restores", "back"}}) {
+    EXPECT_THAT(Said(plural, name), StartsWith("Unknown NotChecked"));
+    Patch(plural, name, {{"metadata", {{"annotations", nullptr}}}});
+  }
+  RunFor({});
+  EXPECT_THAT(Said("restores", "back"), StartsWith("Unknown NotChecked"));
+  SetAvailable(true);
+  RunFor(std::chrono::hours(1));
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+  EXPECT_EQ(Said("restores", "back"), "True Complete: 7 objects");
+  SetClusterStatus({{"clusterID", "other"}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False OtherData"));
+}
+
 TEST_F(JobTest, OnlyTheFirstRestoreOfThisDataRuns) {
   StoreBackup("good");
   SetClusterStatus({{"restore", {{"state", "Pending"}}}});
@@ -400,6 +439,35 @@ TEST_F(JobTest, ScheduleDeletesOnlyItsOwnOldBackups) {
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
   RunFor(std::chrono::hours(1));
   EXPECT_THAT(StoredIds(), ElementsAre("b1", HasSubstr("_rare_"), HasSubstr("_hourly_")));
+}
+
+TEST_F(JobTest, ScheduleKeepsALimitedNumberOfResourcesAndAllFiles) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 0}});
+  for (int minute = 1; minute <= 503; ++minute) {
+    const std::string name = "hourly-" + std::to_string(minute);
+    Add("backups", name, {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
+    // The first one is of a release whose ids do not name the schedule.
+    const std::string id = std::to_string(minute) + (minute == 1 ? "" : "_hourly_0123abcd");
+    api.Do("PATCH", PathOf("backups", name) + "/status", {{"status", {{"state", "Complete"}, {"backup", id}}}});
+    StoreBackup(id);
+  }
+  Pass("backupschedules", "hourly");
+  EXPECT_EQ(Names("backups").size(), 501u);
+  EXPECT_FALSE(Get("backups", "hourly-1").empty());
+  EXPECT_TRUE(Get("backups", "hourly-3").empty());
+  EXPECT_EQ(StoredIds().size(), 503u);
+}
+
+TEST_F(JobTest, InvalidScheduleHasItsTimesAlsoInANewOperator) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  RunFor(std::chrono::hours(1));
+  const auto now = static_cast<int64_t>(clock.Wall() / 1'000'000);
+  Patch("backupschedules", "hourly", {{"spec", {{"timeZone", "Europe/Berln"}}}});
+  RunFor({});
+  WithdrawGaugesOf("shop/hourly", "dynamo_operator_schedule_", &metrics);
+  RunFor(std::chrono::hours(1));
+  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), now);
+  EXPECT_EQ(ScheduleGauge("due_timestamp_seconds"), now);
 }
 
 TEST_F(JobTest, ScheduleThatMakesNoBackupsIsNotReady) {

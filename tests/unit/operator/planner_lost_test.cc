@@ -122,7 +122,7 @@ TEST(LostVolume, NeedsInterventionIfTooMuchIsLost) {
       {"others report it as alive", [&](LostScene& s) { lost(s), s.observed.members->members[1].liveness = "alive"; },
        "Wait(NodeAlive"},
       {"the ring is changing", [&](LostScene& s) { lost(s), s.ring.pending_owners = {"x"}, s.Share(); },
-       "Wait(RingChanging"},
+       "Wait(VolumeLost: the volume of demo-b-0 is lost, and is replaced only after a change of the ring"},
       {"two of three volumes: no majority", two,
        "Wait(DataAtRisk: the volumes of 2 nodes are lost (id-demo-b-0, id-demo-c-0), and the remaining members have "
        "no majority; nothing was changed. Run dynamoctl cluster force-topology --cluster "

@@ -120,6 +120,15 @@ TEST(Rbac, GrantsExactlyWhatIsUsed) {
   // references with blockOwnerDeletion, and the rights that the nodes' role grants.
   const std::set<Right> others = {
       {"dynamoclusters/finalizers", "update"}, {"endpointslices", "get"}, {"endpointslices", "list"}};
+  // The admission plugin OwnerReferencesPermissionEnforcement lets only those change an owner who may delete.
+  const auto changes_owner = [&asked](const Right& right) {
+    return right.second == "delete" && asked.contains({right.first, "patch"});
+  };
+  for (const Right& right : asked) {
+    if (right.second != "patch" || right.first == "events" || right.first.ends_with("/status")) continue;
+    const auto may_delete = [&right](const Rule& rule) { return rule.Grants({right.first, "delete"}); };
+    EXPECT_TRUE(std::ranges::any_of(rules, may_delete)) << "cannot change the owner of " << right.first;
+  }
   const std::set<std::string> watched = {"dynamoclusters",         "statefulsets", "pods",
                                          "persistentvolumeclaims", "services",     "networkpolicies",
                                          "poddisruptionbudgets"};
@@ -134,7 +143,7 @@ TEST(Rbac, GrantsExactlyWhatIsUsed) {
         const bool applied = verb == "create" && asked.contains({resource, "patch"});
         const bool informed = watched.contains(resource) && (verb == "list" || verb == "watch");
         EXPECT_TRUE(asked.contains({resource, verb}) || others.contains({resource, verb}) || applied || informed ||
-                    of_jobs(resource))
+                    of_jobs(resource) || changes_owner({resource, verb}))
             << "granted, but never used: " << verb << " " << resource;
       }
     }

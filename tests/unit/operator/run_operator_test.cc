@@ -218,6 +218,14 @@ TEST_F(StrangePodTest, AnswersThatAreTooLargeAreNone) {
   EXPECT_EQ(ErrorOf(client.GetHints()).size(), 16u << 10);
 }
 
+TEST_F(StrangePodTest, NodeThatLacksANewTokenIsOnlyUnavailable) {
+  Answer("/topology", R"({"error": "token required"})", 401);
+  const auto refused = Connect().GetTopology();
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::kUnavailable);
+  EXPECT_THAT(refused.error().message, HasSubstr("token"));
+}
+
 TEST_F(StrangePodTest, AnswerThatIsNeverSilentEndsAtTheTimeout) {
   AnswerWithoutEnd("/topology", 1, std::chrono::milliseconds(5));
   EXPECT_THAT(ErrorOf(Connect(std::chrono::milliseconds(300)).GetTopology()), HasSubstr("timeout"));

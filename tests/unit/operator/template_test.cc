@@ -280,6 +280,25 @@ TEST(PodTemplate, SetsNoDecidedSettingThroughOtherVariables) {
     EXPECT_THAT(variables, ::testing::IsSupersetOf({Pair("DYNAMO_HTTP_PORT", "8098"), Pair("DYNAMO_TLS_ADMIN", "off"),
                                                     Pair("DYNAMO_CONFIG", ""), Pair("DYNAMO_ADMIN_TOKEN_FILE", ""),
                                                     Pair("DYNAMO_ZONE", "default")}));
+    EXPECT_EQ(variables.contains("DYNAMO_REDIS_PORT"), fields.find("enableServiceLinks") != std::string::npos);
+  }
+}
+
+TEST(PodTemplate, WithAShortGracePeriodShortensTheSleepBeforeTheStop) {
+  const auto hooks = [](const std::string& seconds) {
+    const Object pods = PodsOfText(R"({"podTemplate": {"spec": {"terminationGracePeriodSeconds": )" + seconds + "}}}");
+    return json::serialize(pods.at("containers").at(0).at("lifecycle"));
+  };
+  EXPECT_EQ(hooks("0"), "{}");
+  EXPECT_EQ(hooks("2"), R"({"preStop":{"sleep":{"seconds":1}}})");
+}
+
+TEST(RedisPort, ThatIsAnotherPortOfTheNodeIsRefusedAndOpensNothing) {
+  const std::string policy = Rendered(SpecOf({}), "NetworkPolicy", "demo");
+  for (const int port : {8087, 8091, 8098, 8099}) {
+    const ClusterSpec spec = SpecOf({{"config", {{"redis-port", port}}}});
+    EXPECT_THAT(spec.refused.value_or(Trouble{}).message, ::testing::StartsWith("spec.config.redis-port: ")) << port;
+    EXPECT_EQ(Rendered(spec, "NetworkPolicy", "demo"), policy) << port;
   }
 }
 

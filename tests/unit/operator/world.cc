@@ -210,6 +210,7 @@ admin::Client::Reply World::Operate(const std::string& pod, const Object& reques
     ring_->cluster_id = StringAt(request, "clusterID");
     ring_->epoch = 1;
     ring_->partitions = static_cast<uint32_t>(kube::IntAt(request, "partitions"));
+    ring_->types = {{"default", "lww", "sync", static_cast<uint32_t>(kube::IntAt(request, "nVal"))}};
     ring_->hash = "hash-1";
     const size_t asked = kube::Find(request, "members")->get_array().size();
     if (asked != nodes_.size()) violations_.push_back("the ring was formed without all nodes");
