@@ -99,17 +99,16 @@ std::vector<admin::Operation::Wait> WaitsIn(const KnownNodes& known) {
 std::string DescribeWait(const admin::Operation::Wait& wait, const Topology& topology) {
   const std::string partitions = admin::FormatRanges(wait.partitions);
   std::string text;
-  if (!wait.receivers.empty()) {
-    text += fmt::format("\npartitions {} wait for their new owner {}, which is down", partitions,
-                        fmt::join(WithNames(wait.receivers, topology), ", "));
-  }
-  if (!wait.owners.empty()) {
+  const auto describe = [&](const char* what, const std::vector<std::string>& nodes) {
+    if (nodes.empty()) return;
     text += fmt::format(
-        "\npartitions {} wait for data of {}, which is down; restart it, or, if its disk is permanently lost:\n"
+        "\npartitions {} wait for {} {}, which is down; restart it, or, if its disk is permanently lost:\n"
         "  dynamoctl cluster accept-loss --cluster {} --lost {} --partitions {}",
-        partitions, fmt::join(WithNames(wait.owners, topology), ", "), ToString(topology.cluster),
-        fmt::join(wait.owners, ","), partitions);
-  }
+        partitions, what, fmt::join(WithNames(nodes, topology), ", "), ToString(topology.cluster),
+        fmt::join(nodes, ","), partitions);
+  };
+  describe("their new owner", wait.receivers);
+  describe("data of", wait.owners);
   return text;
 }
 

@@ -170,6 +170,7 @@ std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function
                                 NAfter(n_val) < NBefore(n_val)};
       for (const NodeId receiver : ReceiversOf(change)) {
         if (!TakesPart(topology, receiver)) continue;
+        if (!is_up(receiver) && GivenUp(topology, partition).contains(receiver)) continue;
         if (!is_up(receiver)) wait.receivers.insert(receiver);
         const std::vector<NodeId> owners = WaitsFor(change, receiver, is_up, NotWaitedFor(topology, partition));
         wait.owners.insert(owners.begin(), owners.end());

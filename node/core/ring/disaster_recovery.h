@@ -29,7 +29,8 @@ struct ForceTopology {
   DeclaredLoss loss;
 };
 
-// In the change in progress, these partitions do not wait for data that only these nodes had.
+// In the change in progress, these partitions wait neither for data that only these nodes had, nor for them as
+// receivers.
 struct AcceptLoss {
   DeclaredLoss loss;
   std::vector<PartitionId> partitions;

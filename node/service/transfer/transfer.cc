@@ -123,8 +123,10 @@ std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
   }
   receivers.erase(parts_.shard->self);
   // A node whose disk was declared lost receives nothing and is not waited for.
-  std::erase_if(receivers, [this](NodeId receiver) {
-    return parts_.shard->topology().StatusOf(receiver) == MembershipStatus::kRemoved;
+  const std::set<NodeId> given_up = GivenUp(parts_.shard->topology(), partition);
+  std::erase_if(receivers, [&](NodeId receiver) {
+    return parts_.shard->topology().StatusOf(receiver) == MembershipStatus::kRemoved ||
+           (given_up.contains(receiver) && !parts_.shard->IsUp(receiver));
   });
   return receivers;
 }

@@ -75,6 +75,48 @@ TEST(Disaster, RecoversFromTheLastOwnerAfterTheLossIsAccepted) {
   }
 }
 
+// The disk of a node is lost that has to receive partitions, whether the change goes on or is cancelled.
+TEST(Disaster, ChangeEndsWithoutALostReceiverAfterTheLossIsAccepted) {
+  enum Way { kNGrows, kNGrowsAndIsCancelled, kJoinIsCancelled, kOtherLeaves };
+  for (const Way way : {kNGrows, kNGrowsAndIsCancelled, kJoinIsCancelled, kOtherLeaves}) {
+    SCOPED_TRACE(way);
+    SimClusterConfig config = SlowlyMoving(7, 2);
+    config.service.transfer_bytes_per_second = 100;
+    TestCluster cluster(config, 1 + way);
+    std::vector<ObjectKey> keys;
+    for (int i = 0; i < 200; ++i) {
+      keys.push_back({"siblings", "bucket", "key" + std::to_string(i)});
+      Must(cluster.Put(2, keys.back(), "value"));
+    }
+    if (way == kJoinIsCancelled) cluster.Decide(ChangeMembers{{cluster.MemberOf(5)}, {}, {}});
+    if (way == kOtherLeaves) cluster.Decide(ChangeMembers{{}, {cluster.IdOf(4)}, {}});
+    if (way == kNGrows || way == kNGrowsAndIsCancelled) cluster.Decide(ChangeBucketType{"siblings", 4});
+    if (way == kNGrowsAndIsCancelled || way == kJoinIsCancelled) {
+      ASSERT_TRUE(cluster.RunUntil([&] { return ProgressOf(*cluster.NewestTopology()).moved > 1; }));
+      cluster.Decide(CancelChange{});
+    }
+    const auto receives = [&cluster](size_t node) {
+      return std::ranges::any_of(WaitsSeen(cluster, {cluster.IdOf(node)}),
+                                 [](const PartitionWait& wait) { return !wait.receivers.empty(); });
+    };
+    size_t victim = 0;
+    while (victim < 4 && !receives(victim)) ++victim;
+    const NodeId lost = cluster.IdOf(victim);
+    cluster.Crash({victim});
+    cluster.RunFor(std::chrono::minutes(2));
+    AcceptLoss accept{{cluster.NewestTopology()->cluster, {lost}, "ada", 0}, {}};
+    for (const PartitionWait& wait : WaitsSeen(cluster, {lost})) accept.partitions.push_back(wait.partition);
+    ASSERT_TRUE(receives(victim));
+    cluster.Decide(accept);
+    EXPECT_THAT(WaitsSeen(cluster, {lost}), IsEmpty());
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->pending.empty(); }));
+    for (const ObjectKey& key : keys) EXPECT_THAT(cluster.Read((victim + 1) % 4, key), ElementsAre("value")) << key.key;
+    cluster.Decide(ReplaceMember{lost, cluster.MemberOf(6)});
+    EXPECT_EQ(cluster.AwaitRest(), "");
+    for (const ObjectKey& key : keys) EXPECT_EQ(cluster.Copies(key), way == kNGrows ? 4u : 3u) << key.key;
+  }
+}
+
 // N = 2. Only the partitions that lose both owners lose data.
 TEST(Disaster, ServesLostPartitionsEmptyAfterTheLossIsAccepted) {
   SimClusterConfig config = SlowlyMoving(6, 2);

@@ -111,6 +111,7 @@ TEST_F(AdminLossTest, NamesANewOwnerThatIsDown) {
   EXPECT_THAT(waits[0].owners, IsEmpty());
   EXPECT_THAT(waits[0].receivers, ElementsAre("0000000000000008"));
   EXPECT_THAT(DescribeWait(waits[0], topology_), HasSubstr("new owner"));
+  EXPECT_THAT(DescribeWait(waits[0], topology_), HasSubstr("--lost 0000000000000008 --partitions 0-15"));
 }
 
 TEST_F(AdminLossTest, ProgressReportsWaitsAndTopologyReportsLosses) {

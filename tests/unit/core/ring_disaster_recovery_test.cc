@@ -197,6 +197,20 @@ TEST_F(AcceptLossTest, ReceiverWaitsUntilTheLossIsAccepted) {
       << "only the given node's loss is accepted";
 }
 
+RC_GTEST_PROP(AcceptLoss, LeavesNoPartitionWaitingForTheLostNodeAndAllThatWaitForAnother, (uint64_t seed)) {
+  Rng rng(seed);
+  const Topology before = ClusterOf(5);
+  const Topology changing = rng.Below(2) == 0
+                                ? After(before, ChangeBucketType{"siblings", rng.Below(2) == 0 ? 2u : 4u}, "n")
+                                : After(before, ChangeMembers{{}, {NodeId{1 + rng.Below(5)}}, {}}, "leave");
+  const NodeId lost{1 + rng.Below(5)}, other{1 + lost.value % 5};
+  AcceptLoss all{Of({lost.value}), {}};
+  for (PartitionId partition = 0; partition < before.partitions; ++partition) all.partitions.push_back(partition);
+  const Topology accepted = After(changing, all, "accept");
+  RC_ASSERT(WaitsOf(accepted, UpBut({lost})).empty());
+  RC_ASSERT(WaitsOf(accepted, UpBut({other})) == WaitsOf(changing, UpBut({other})));
+}
+
 TEST(OnlyOwners, AreAwaitedUnlessReplaced) {
   const Topology leaving = After(ClusterOf(3, 32, 1, /*n_val=*/1), ChangeMembers{{}, {NodeId{1}}, {}}, "leave");
   const std::vector<PartitionWait> waits = WaitsOf(leaving, UpBut({NodeId{1}}));
