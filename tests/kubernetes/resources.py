@@ -120,9 +120,12 @@ def deletion_cancels(kube: Kubernetes) -> str:
 def type_follows_its_cluster(kube: Kubernetes) -> str:
     kube.apply(resource("DynamoBucketType", "carts", typeName="carts", replicas=1))
     await_reason(kube, "dynt/carts", "Ready")
+    for hibernated, reason in ((True, "ClusterUnavailable"), (False, "Ready")):
+        kube.kubectl("patch", "dyn/demo", "--type=merge", "--patch", json.dumps({"spec": {"hibernated": hibernated}}))
+        await_reason(kube, "dynt/carts", reason)
     kube.kubectl("delete", "dyn/demo")
     await_reason(kube, "dynt/carts", "ClusterUnavailable")
-    return "not Ready once its cluster is gone"
+    return "not Ready while its cluster hibernates, or once it is gone"
 
 
 STEPS = [("resources: refusals", refusals), ("resources: schedule", schedule), ("resources: password", password),
