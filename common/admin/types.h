@@ -182,11 +182,11 @@ struct Location {
     std::string node_id, name;
     bool reachable = false, has_object = false, hint = false;
     std::string digest;
-    uint32_t siblings = 0;
+    uint32_t siblings = 0, tombstones = 0;  // The siblings include the tombstones.
 
     void Visit(auto& v) {
       v("nodeID", node_id), v("name", name), v("reachable", reachable), v("hasObject", has_object);
-      v("hint", hint), v("digest", digest), v("siblings", siblings);
+      v("hint", hint), v("digest", digest), v("siblings", siblings), v("tombstones", tombstones);
     }
   };
   std::vector<Holder> holders;

@@ -149,7 +149,8 @@ admin::Location ToAdmin(const KeyLocation& location, const Topology* topology) {
   }
   for (const KeyLocation::Holder& holder : location.holders) {
     out.holders.push_back({ToString(holder.node), NameOf(topology, holder.node), holder.reachable, holder.has_object,
-                           holder.hint, holder.has_object ? ToHex(holder.digest) : "", holder.siblings});
+                           holder.hint, holder.has_object ? ToHex(holder.digest) : "", holder.siblings,
+                           holder.tombstones});
   }
   return out;
 }

@@ -63,6 +63,7 @@ struct KeyLocation {
     Hash128 digest;
     uint32_t siblings = 0;
     bool hint = false;
+    uint32_t tombstones = 0;  // Among the siblings.
   };
   std::vector<Holder> holders;
 };

@@ -370,6 +370,15 @@ test('shows a long text as text, wherever it is cut', async () => {
   await see(page, 'x\u00e4\u00e4');
 });
 
+test('does not count the tombstone of a deleted key as a value', async () => {
+  await write(1, 'deleted', 'soon gone');
+  assert((await fetch(cluster.store(1, `${bucket}deleted?w=3`), { method: 'DELETE' })).ok);
+  await page.goto(`${kPrefixed}#keys/siblings/carts/deleted`);
+  await page.locator('.way li', { hasText: '1 tombstone' }).first().waitFor();
+  assert.equal(await page.locator('.way li', { hasText: 'value' }).count(), 0);
+  assert.match(await cluster.ctl('locate', 'siblings/carts/deleted'), /1 sibling \(1 tombstone\)/);
+});
+
 test('shows all digits of a counter', async () => {
   for (const [body, shown] of [
     ['9007199254740993', '9,007,199,254,740,993'],

@@ -116,6 +116,15 @@ Status ShowRing(const Settings& settings) {
   return {};
 }
 
+std::string CopyOf(const admin::Location::Holder& holder) {
+  if (!holder.reachable) return "unreachable";
+  if (!holder.has_object) return "nothing";
+  std::string text = fmt::format("{} sibling{}", holder.siblings, holder.siblings == 1 ? "" : "s");
+  if (holder.tombstones > 0)
+    text += fmt::format(" ({} tombstone{})", holder.tombstones, holder.tombstones == 1 ? "" : "s");
+  return holder.hint ? text + ", as a hint" : text;
+}
+
 Status Locate(const Settings& settings, const std::string& object) {
   const auto name = ParseObjectName(object);
   if (!name) return Fail(name.error());
@@ -133,14 +142,8 @@ Status Locate(const Settings& settings, const std::string& object) {
   PrintTable(out, {"TOKEN", "NAME", "ID", "ZONE", "ROLE"}, steps);
   out << "\nStored copies:\n";
   std::vector<Row> holders;
-  for (const auto& holder : location->holders) {
-    const std::string what = !holder.reachable ? "unreachable"
-                             : !holder.has_object
-                                 ? "nothing"
-                                 : fmt::format("{} sibling{}{}", holder.siblings, holder.siblings == 1 ? "" : "s",
-                                               holder.hint ? ", as a hint" : "");
-    holders.push_back({holder.name, holder.node_id, what, holder.digest});
-  }
+  for (const auto& holder : location->holders)
+    holders.push_back({holder.name, holder.node_id, CopyOf(holder), holder.digest});
   PrintTable(out, {"NAME", "ID", "HOLDS", "DIGEST"}, holders);
   return {};
 }

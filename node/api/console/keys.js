@@ -343,7 +343,11 @@ function copyOf(holder, common) {
   if (!holder.reachable) return ['bad', 'does not answer'];
   const hint = holder.hint ? ', with a hint for the owner that is down' : '';
   if (!holder.hasObject) return ['note', holder.hint ? 'keeps a hint' : 'no copy'];
-  const values = plural(holder.siblings, 'value');
+  const tombstones = holder.tombstones ?? 0;
+  const values = list([
+    ...(holder.siblings > tombstones ? [plural(holder.siblings - tombstones, 'value')] : []),
+    ...(tombstones > 0 ? [plural(tombstones, 'tombstone')] : []),
+  ]);
   return holder.digest === common ? ['good', `${values}${hint}`] : ['warn', `${values}, another version${hint}`];
 }
 

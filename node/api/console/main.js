@@ -41,7 +41,9 @@ function askForToken() {
       null,
       'This port needs the token in the file that the setting ',
       h('code', null, 'admin-token-file'),
-      ' names. It stays in this tab.',
+      ' names. The operator keeps it in the Secret ',
+ h('code', null, 'CLUSTER-admin'),
+ '. The token stays in this tab.',
     ),
     hasToken() && h('p', { class: 'problem', role: 'alert' }, 'The node does not accept this token.'),
     h('label', null, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
@@ -68,7 +70,7 @@ const noCluster = () =>
     h('pre', null, `dynamoctl cluster create --members ${known.self?.peerAddress ?? '127.0.0.1:8099'}`),
   );
 
-// Other members' consoles, for when this one's node is gone.
+// Other members' consoles, for when this one's node is gone. A browser does not reach the addresses of pods.
 function silence() {
   const { problem } = known;
   const others = known.members
@@ -82,7 +84,7 @@ function silence() {
       ? 'This node does not answer'
       : `${known.self?.name ?? 'This node'} has not answered for ${seconds((Date.now() - known.heardAt) / 1000)}`,
     problem.status ? `: ${problem.message}. ` : '. ',
-    others.length > 0 && [
+    !known.inPod && others.length > 0 && [
       'Ask another: ',
       others.map((m, i) => [
         i > 0 && ', ',

@@ -27,6 +27,8 @@ void Fill(const Bytes& object, bool owner, KeyLocation::Holder* holder) {
   const Result<Object> decoded = DecodeObject(object);
   // A counter or set has one value.
   FillByDigest(DigestOf(object), decoded ? static_cast<uint32_t>(decoded->siblings.size()) : 1, owner, holder);
+  if (decoded)
+    holder->tombstones = static_cast<uint32_t>(std::ranges::count_if(decoded->siblings, &Sibling::tombstone));
 }
 
 Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
