@@ -432,7 +432,7 @@ Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observ
   return Wait{"VolumeLost",
               fmt::format("the volume of {} is lost, and is replaced only after a change of the ring ({}). If that "
                           "change makes no progress, run dynamoctl cluster progress in the pod of a ready node, and "
-                          "then the command accept-loss that it prints for node {}",
+                          "then each command accept-loss that it prints for node {}",
                           lost.seen.node, wait->message, lost.seen.node_id),
               true};
 }
