@@ -137,7 +137,7 @@ class Plugin(unittest.TestCase):
         self.assert_refused("restart takes no 'now'", "restart", "demo", "now")
         self.assert_refused("--context needs a value", "status", "--context")
         self.assert_refused("status [CLUSTER")
-        self.assertIn("status [CLUSTER]", self.run_plugin("--help").stdout)
+        self.assertIn("status [CLUSTER | -A]", self.run_plugin("--help").stdout)
         self.assertFalse([call for call in self.calls("status") if "patch" in call])
 
     def test_completes_commands_and_clusters(self):

@@ -42,8 +42,8 @@ function askForToken() {
       'This port needs the token in the file that the setting ',
       h('code', null, 'admin-token-file'),
       ' names. The operator keeps it in the Secret ',
- h('code', null, 'CLUSTER-admin'),
- '. The token stays in this tab.',
+      h('code', null, 'CLUSTER-admin'),
+      '. The token stays in this tab.',
     ),
     hasToken() && h('p', { class: 'problem', role: 'alert' }, 'The node does not accept this token.'),
     h('label', null, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
@@ -84,13 +84,14 @@ function silence() {
       ? 'This node does not answer'
       : `${known.self?.name ?? 'This node'} has not answered for ${seconds((Date.now() - known.heardAt) / 1000)}`,
     problem.status ? `: ${problem.message}. ` : '. ',
-    !known.inPod && others.length > 0 && [
-      'Ask another: ',
-      others.map((m, i) => [
-        i > 0 && ', ',
-        h('a', { href: `${location.protocol}//${m.adminAddress}/console${location.hash}` }, m.name),
-      ]),
-    ],
+    !known.inPod &&
+      others.length > 0 && [
+        'Ask another: ',
+        others.map((m, i) => [
+          i > 0 && ', ',
+          h('a', { href: `${location.protocol}//${m.adminAddress}/console${location.hash}` }, m.name),
+        ]),
+      ],
   );
 }
 
