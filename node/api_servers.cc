@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/kube/kube_config.h"
 #include "node/api/http_server.h"
 #include "node/api/pb_api.h"
 #include "node/api/redis_api.h"
@@ -35,9 +36,10 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
             return ServeRedis(std::move(connection), env_, &redis_);
           })) {
   if (admin.handler == nullptr) return;
-  admin_ = std::make_unique<AdminApi>(AdminApi::Parts{admin.handler, admin.backups, env_.metrics, admin.disk,
-                                                      admin.history, admin.cores, &http_,
-                                                      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr});
+  const auto pod = kube::InClusterConfig();
+  admin_ = std::make_unique<AdminApi>(
+      AdminApi::Parts{admin.handler, admin.backups, env_.metrics, admin.disk, admin.history, admin.cores, &http_,
+                      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : ""});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   admin_connections_ =
       MakeConnections(&shares->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {

@@ -16,11 +16,12 @@ prometheus::ClientMetric ToPrometheus(const Metrics::Sample& sample) {
   if (sample.counter != nullptr) out.counter.value = static_cast<double>(sample.counter->value());
   if (sample.gauge != nullptr) out.gauge.value = static_cast<double>(sample.gauge->value());
   if (sample.histogram == nullptr) return out;
-  // Exports every eighth bucket only, to keep the page short.
+  // Exports every eighth bucket only, to keep the page short; but every second one from 0.5 ms to 2 s, where alerts and
+  // dashboards interpolate.
   uint64_t cumulative = 0;
   for (int i = 0; i < Histogram::kBuckets; ++i) {
     cumulative += sample.histogram->bucket(i);
-    if (i % 8 == 7 || i == Histogram::kBuckets - 1) {
+    if (i % 8 == 7 || (i % 2 == 1 && i > 31 && i < 79) || i == Histogram::kBuckets - 1) {
       const double edge_seconds = static_cast<double>(Histogram::UpperEdgeUs(i)) * 1e-6;
       out.histogram.bucket.push_back({cumulative, edge_seconds});
     }

@@ -80,6 +80,7 @@ struct Topology {
   std::string change;                      // Description of the running change, also while a member is leaving.
   std::string change_id;                   // Operation id of the change; empty if there is none or it is unknown.
   uint32_t moved = 0, to_move = 0;         // Numbers of partitions.
+  bool cancelling = false;                 // The change was cancelled, and partitions move back.
   struct Type {
     std::string name, policy, durability;
     uint32_t n_val = 3;
@@ -99,7 +100,7 @@ struct Topology {
     v("hash", hash), v("voters", voters), v("members", members), v("owners", owners), v("types", types);
     v("pendingOwners", pending_owners), v("movedPartitions", moved_partitions), v("change", change),
         v("changeID", change_id), v("moved", moved);
-    v("toMove", to_move), v("losses", losses);
+    v("toMove", to_move), v("losses", losses), v("cancelling", cancelling);
   }
 };
 
@@ -143,6 +144,7 @@ struct Figures {
   std::vector<uint64_t> at_ms;         // When it ended, since 1970, by the node's clock.
   std::vector<uint32_t> processor_ms;  // Processor time that the node used.
   std::vector<uint64_t> hints_stored;  // At its end.
+  std::vector<uint32_t> shed;          // Requests that were refused because of overload.
   // Requests of clients that this node coordinated.
   struct Operation {
     std::string name;                                   // "get", "put" or "delete".
@@ -159,7 +161,7 @@ struct Figures {
   void Visit(auto& v) {
     v("nodeID", node_id), v("state", state), v("cores", cores), v("memoryBytes", memory_bytes), v("disk", disk);
     v("hints", hints), v("intervalMs", interval_ms), v("atMs", at_ms), v("processorMs", processor_ms);
-    v("hintsStored", hints_stored), v("operations", operations);
+    v("hintsStored", hints_stored), v("shed", shed), v("operations", operations);
   }
 };
 
@@ -435,12 +437,13 @@ struct Backup {
   std::vector<std::string> gaps;   // What may be missing, or is damaged.
   // Ids of backups. Those in use were not deleted, because they are being restored or verified.
   std::vector<std::string> deleted, in_use;
+  bool dry_run = false;  // A restore that only counts.
 
   void Visit(auto& v) {
     v("id", id), v("type", type), v("state", state), v("error", error), v("url", url), v("backup", backup);
     v("parts", parts), v("partsDone", parts_done), v("objects", objects), v("bytes", bytes);
     v("bytesWritten", bytes_written), v("kept", kept), v("younger", younger), v("gaps", gaps);
-    v("deleted", deleted), v("inUse", in_use), v("expired", expired);
+    v("deleted", deleted), v("inUse", in_use), v("expired", expired), v("dryRun", dry_run);
   }
 };
 

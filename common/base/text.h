@@ -1,6 +1,7 @@
 // Encodings of text, and the cleaning of what users and their tools put into flags, environment variables and files.
 #pragma once
 
+#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,14 @@ Result<std::string> ReadWord(std::string_view text);
 
 // Like ReadWord, but also removes quotes around the text, which env files and word processors leave there.
 Result<std::string> ReadUnquoted(std::string_view text);
+
+// The decimal number that is all of `text`; nullopt: there is none, or the type cannot hold it.
+template <class Integer>
+std::optional<Integer> IntegerIn(std::string_view text) {
+  Integer number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+}
 
 // Compares without regard to the case of ASCII letters.
 bool SameWord(std::string_view a, std::string_view b);

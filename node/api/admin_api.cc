@@ -6,7 +6,6 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <charconv>
 #include <utility>
 
 #include "common/admin/cancel_backup.h"
@@ -85,15 +84,6 @@ Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) 
               fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
 }
 
-// nullopt: no number.
-template <class Number>
-std::optional<Number> NumberIn(std::string_view text) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool complete = !text.empty() && error == std::errc() && end == text.data() + text.size();
-  return complete ? std::optional(number) : std::nullopt;
-}
-
 bool ReadsOnly(http::verb method) { return method == http::verb::get || method == http::verb::head; }
 
 // A member's answer within a larger document.
@@ -167,6 +157,8 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   // An object may be a page with scripts, which must not run as part of the console.
   answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
   answer.response.set("X-Content-Type-Options", "nosniff");
+  // Caches do not know that Client-Authorization is a credential.
+  answer.response.set(http::field::cache_control, "no-store");
   co_return answer;
 }
 
@@ -289,7 +281,8 @@ HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
     return JsonError(
         {Errc::kUnavailable, "this node has not joined a cluster: create one with dynamoctl cluster create"});
   }
-  const std::string tag = fmt::format("\"{}.{}\"", topology->version.generation, topology->version.epoch);
+  const std::string tag =
+      fmt::format("\"{}.{}.{}\"", ToString(topology->cluster), topology->version.generation, topology->version.epoch);
   const bool known = known_tags.find(tag) != std::string_view::npos;
   HttpResponse response =
       known ? HttpResponse(HttpStatus::not_modified, kHttp11) : Json(HttpStatus::ok, ToJson(ToAdmin(*topology)));
@@ -298,7 +291,7 @@ HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
 }
 
 HttpResponse AdminApi::Figures(const HttpRoute& route) const {
-  const auto since = NumberIn<uint64_t>(route.Parameter("since").value_or("0"));
+  const auto since = IntegerIn<uint64_t>(route.Parameter("since").value_or("0"));
   if (!since) return JsonError({Errc::kInvalidArgument, "expected /figures?since=MILLISECONDS"});
   const NodeIdentity identity = handler_->Identity();
   admin::Figures figures;
@@ -309,7 +302,9 @@ HttpResponse AdminApi::Figures(const HttpRoute& route) const {
   figures.hints = ToAdmin(handler_->Hints());
   if (parts_.history != nullptr) parts_.history->Describe(*since, &figures);
   json::value answer = ToJson(std::move(figures));
-  answer.as_object()["kubernetes"] = parts_.in_pod;  // The console's advice depends on it.
+  // The console's advice depends on them.
+  answer.as_object()["kubernetes"] = parts_.in_pod;
+  if (!parts_.pod_namespace.empty()) answer.as_object()["namespace"] = parts_.pod_namespace;
   return Json(HttpStatus::ok, answer);
 }
 
@@ -335,7 +330,7 @@ Async<HttpResponse> AdminApi::Locate(HttpRoute route) {
 }
 
 Async<HttpResponse> AdminApi::Roots(HttpRoute route) {
-  const auto partition = NumberIn<PartitionId>(route.Parameter("partition").value_or(""));
+  const auto partition = IntegerIn<PartitionId>(route.Parameter("partition").value_or(""));
   if (!partition) co_return JsonError({Errc::kInvalidArgument, "expected /roots?partition=P"});
   const auto roots = co_await handler_->TreeRoots(*partition);
   if (!roots) co_return JsonError(roots.error());

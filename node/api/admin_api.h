@@ -33,9 +33,10 @@ class AdminApi {
     const Metrics* metrics = nullptr;
     AskDisk disk = {};
     const FigureHistory* history = nullptr;
-    uint32_t cores = 1;          // That the node may use.
-    HttpApi* clients = nullptr;  // Answers /client/.
-    bool in_pod = false;         // Whether the node runs on Kubernetes.
+    uint32_t cores = 1;              // That the node may use.
+    HttpApi* clients = nullptr;      // Answers /client/.
+    bool in_pod = false;             // Whether the node runs on Kubernetes.
+    std::string pod_namespace = {};  // Empty: unknown.
   };
   explicit AdminApi(Parts parts) : handler_(parts.handler), backups_(parts.backups), parts_(std::move(parts)) {}
 

@@ -76,6 +76,7 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.gaps = progress.gaps;
   out.deleted = progress.deleted;
   out.in_use = progress.in_use;
+  out.dry_run = progress.job.dry_run;
   return out;
 }
 

@@ -92,6 +92,7 @@ admin::Topology ToAdmin(const Topology& topology) {
   out.change_id = IdOfChange(topology);
   out.moved = progress.moved;
   out.to_move = progress.to_move;
+  out.cancelling = topology.cancelling;
   for (const auto& [name, type] : topology.types) {
     out.types.push_back({name, type.policy == ConflictPolicy::kSiblings ? "siblings" : "lww", NameOf(type.durability),
                          type.n_val, type.n_next});

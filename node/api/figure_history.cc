@@ -26,7 +26,8 @@ uint32_t Micros(Duration duration) { return Fit(static_cast<uint64_t>(duration.c
 
 FigureHistory::FigureHistory(Metrics* metrics)
     : hints_(metrics->gauge("dynamo_hints_pending", "Hints currently stored for other nodes")),
-      memory_(metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.")) {
+      memory_(metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.")),
+      shed_(metrics->counter("dynamo_requests_shed_total", "Requests refused because of overload")) {
   for (size_t i = 0; i < kOperations; ++i) {
     const std::string operation = kHistoryOperations[i];
     sources_[i].latency = &metrics->histogram("dynamo_coordinator_latency_seconds",
@@ -45,6 +46,8 @@ void FigureHistory::Record(WallMicros now, uint64_t processor_us) {
   interval.hints = static_cast<uint64_t>(std::max<int64_t>(hints_.value(), 0));
   interval.processor_ms = Fit((processor_us - processor_before_us_) / kMicrosInMilli);
   processor_before_us_ = processor_us;
+  const uint64_t shed = shed_.value();
+  interval.shed = Fit(shed - std::exchange(shed_before_, shed));
   for (size_t i = 0; i < kOperations; ++i) {
     Source& source = sources_[i];
     const Histogram::Values all = source.latency->values(), recent = all.Since(source.latencies_before);
@@ -56,6 +59,8 @@ void FigureHistory::Record(WallMicros now, uint64_t processor_us) {
     source.failed_before = failed;
   }
   if (!std::exchange(began_, true)) return;
+  // The clock was set back.
+  while (!intervals_.empty() && intervals_.back().at_ms >= interval.at_ms) intervals_.pop_back();
   if (intervals_.size() == kIntervals) intervals_.pop_front();
   intervals_.push_back(interval);
 }
@@ -69,6 +74,7 @@ void FigureHistory::Describe(uint64_t since_ms, admin::Figures* out) const {
     out->at_ms.push_back(interval.at_ms);
     out->processor_ms.push_back(interval.processor_ms);
     out->hints_stored.push_back(interval.hints);
+    out->shed.push_back(interval.shed);
     for (size_t i = 0; i < kOperations; ++i) {
       const Interval::PerOperation& from = interval.operations[i];
       admin::Figures::Operation& to = out->operations[i];

@@ -31,7 +31,7 @@ class FigureHistory {
   static constexpr size_t kOperations = 3;
   struct Interval {
     uint64_t at_ms = 0, hints = 0;
-    uint32_t processor_ms = 0;
+    uint32_t processor_ms = 0, shed = 0;
     struct PerOperation {
       uint32_t requests = 0, failed = 0, median_us = 0, percentile_99_us = 0;
     };
@@ -50,8 +50,9 @@ class FigureHistory {
   std::array<Source, kOperations> sources_;
   const Gauge& hints_;
   const Gauge& memory_;
+  const Counter& shed_;
   bool began_ = false;
-  uint64_t processor_before_us_ = 0;
+  uint64_t processor_before_us_ = 0, shed_before_ = 0;
   std::deque<Interval> intervals_;  // Oldest first.
 };
 

@@ -342,7 +342,7 @@ test('takes no answer of a proxy for one of the node', async () => {
   await see(tab, 'a proxy answers 200 in place of the node');
   await answerAs(/topology$/, 503, 'text/plain', 'no healthy upstream');
   await see(tab, 'no healthy upstream');
-  assert.equal(await tab.getByText('No cluster yet').count(), 0);
+  assert.equal(await tab.getByText('This node is in no cluster').count(), 0);
   await tab.context().close();
 });
 
@@ -391,6 +391,15 @@ test('shows all digits of a counter', async () => {
     await page.getByRole('heading', { name: body, exact: true }).waitFor();
     assert.equal(await page.locator('.counter').innerText(), shown);
   }
+});
+
+test('says that a value does not have its encoding', async () => {
+  const put = { method: 'PUT', body: 'no gzip at all', headers: { 'Content-Encoding': 'gzip' } };
+  assert.equal((await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=k&w=3'), put)).status, 204);
+  const read = await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=k'), { method: 'HEAD' });
+  assert.equal(read.headers.get('Cache-Control'), 'no-store');
+  await page.goto(cluster.admin(1, '/console#keys/lww/zip/k'));
+  await see(page, 'The value is stored as gzip, and cannot be decoded.');
 });
 
 test('reads keys and listings each time they are opened', async () => {
@@ -586,7 +595,10 @@ test('cancels only the job or the change that it has shown', async () => {
   await tab.reload();
   await ask(tab.locator('.change'));
   await confirmAndSend();
-  assert.deepEqual(sent, [{ type: 'cancel-backup', operationID: 'night' }, { type: 'cancel' }]);
+  assert.deepEqual(sent, [
+    { type: 'cancel-backup', operationID: 'night' },
+    { type: 'cancel', epoch: 12 },
+  ]);
   await tab.context().close();
 });
 
@@ -623,6 +635,116 @@ test('charts have clock times and a range', async () => {
   await large.context().close();
 });
 
+/** A simulated cluster of five members in which nothing moves. */
+function idleCluster() {
+  const answers = simulatedCluster(6, 64);
+  const { members } = answers['/members']();
+  members.pop();
+  const topology = { ...answers['/topology'](), change: '', changeID: '', pendingOwners: [], moved: 0, toMove: 0 };
+  return { answers: { ...answers, '/topology': () => topology }, members, topology };
+}
+
+/** A page for such a cluster. `change` gets each member's figures and its number. */
+async function openWithFigures(change, more = {}) {
+  const { answers } = idleCluster();
+  const all = answers['/nodes/*/figures'];
+  answers['/nodes/*/figures'] = () => {
+    const told = all(new Map()).members;
+    for (const [i, one] of told.entries()) change(one.answer, i);
+    return { members: told };
+  };
+  return open(await startServer({ ...answers, ...more }));
+}
+
+test('calls no cluster well whose members fail, start or shed', async () => {
+  const fail = ({ operations: [reads] }) => (reads.failed = reads.requests);
+  const ahead = (figures) => (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000));
+  for (const [change, text] of [
+    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of the reads fail'],
+    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of the reads fail'],
+    [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 take no writes'],
+    [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
+  ]) {
+    const tab = await openWithFigures(change);
+    await see(tab, text);
+    assert.equal(await tab.getByText('The cluster is well').count(), 0);
+    await tab.context().close();
+  }
+});
+
+test('shows the plan of the boxes and the ring as they are now', async () => {
+  const { answers, topology } = idleCluster();
+  const tab = await open(`${await startServer(answers)}#ring`);
+  const asked = [];
+  await tab.route('**/plan', (route) => asked.push(route));
+  const answerPlan = async (number, moves) => {
+    await until(`plan ${number} is asked for`, () => asked.length > number);
+    const json = { epoch: topology.epoch, partitions: 64, moves, replicasToCopy: 9, unsatisfied: [], members: [] };
+    await Promise.all([
+      tab.waitForEvent('requestfinished', (r) => r === asked[number].request()),
+      asked[number].fulfill({ json }),
+    ]);
+  };
+  await tab.getByLabel('node2').check();
+  await tab.getByLabel('node3').check();
+  await answerPlan(1, 26);
+  await answerPlan(0, 13);
+  await tab.getByRole('button', { name: 'Commit the plan' }).click();
+  assert.match(await tab.getByRole('dialog').innerText(), /26/);
+  topology.epoch += 1;
+  await answerPlan(2, 25);
+  await tab.context().close();
+});
+
+test('counts lost members as owners that are missing, and names a change of N', async () => {
+  const { answers, members, topology } = idleCluster();
+  for (const member of members.slice(1, 3)) Object.assign(member, { state: 'lost', liveness: 'dead' });
+  answers['/safety'] = () => ({ unanswered: [], partitions: [{ partition: 1, owners: 3, ready: 1 }] });
+  const tab = await open(await startServer(answers));
+  await see(tab, 'is lost, and its keys lack a copy');
+  await see(tab, '1 partition has no majority');
+  topology.change = 'a change';
+  topology.types[1].nNext = 2;
+  await tab.getByRole('link', { name: 'Ring', exact: true }).click();
+  await see(tab, 'N of the type siblings changes from 3 to 2');
+  assert.equal(await tab.locator('tr.down').count(), 2);
+  await tab.context().close();
+});
+
+test('says what a leave waits for after its partitions have moved', async () => {
+  const { answers, members, topology } = idleCluster();
+  Object.assign(topology, { change: 'a leave', changeID: 'leave' });
+  Object.assign(members[1], { state: 'leaving', liveness: 'dead' });
+  answers['/operations/leave'] = () => ({ waits: [], message: 'all partitions have moved\nnode2 is down; restart it' });
+  const tab = await open(`${await startServer(answers)}#ring`);
+  await see(tab, 'node2 is down; restart it');
+  assert.equal(await tab.getByRole('button', { name: 'Cancel the change' }).count(), 0);
+  await tab.context().close();
+});
+
+test('says that its own node was removed, and that a restore was a dry run', async () => {
+  const gone = await openWithFigures(() => {}, { '/figures': () => ({ state: 'removed' }) });
+  await see(gone, 'This node was removed from the cluster');
+  const operation = { id: 'r', type: 'restore', state: 'done', dryRun: true, objects: 3, bytes: 9, gaps: [] };
+  const members = [{ name: 'node1', status: 200, answer: { operations: [operation] } }];
+  const jobs = await openWithFigures(() => {}, { '/nodes/*/operations': () => ({ members }) });
+  await jobs.getByRole('link', { name: 'Jobs' }).click();
+  await see(jobs, 'Dry run of a restore');
+  await Promise.all([gone, jobs].map((done) => done.context().close()));
+});
+
+test('keeps what was typed while the node does not answer', async () => {
+  const tab = await open(cluster.admin(1, '/console#keys'));
+  const field = tab.locator('main input').first();
+  await field.fill('typed');
+  await tab.route('**/members', (route) => route.abort());
+  await tab.locator('.silence').waitFor();
+  await tab.unroute('**/members');
+  await tab.locator('.silence').waitFor({ state: 'detached' });
+  assert.equal(await field.inputValue(), 'typed');
+  await tab.context().close();
+});
+
 test('offers every page of the manual', async () => {
   const offered = await page.evaluate(async () => Object.keys((await import('./console/manual.js')).kPages));
   const files = readdirSync(new URL('../../docs', import.meta.url)).filter((name) => name.endsWith('.md'));
@@ -632,6 +754,8 @@ test('offers every page of the manual', async () => {
 test('plans a join, and shows partitions that move', async () => {
   await Promise.all(Array.from({ length: 100 }, (_, i) => write((i % 3) + 1, `large${i}`, 'x'.repeat(8000))));
   await cluster.start(6);
+  await page.goto(cluster.admin(6, '/console'));
+  await page.getByRole('link', { name: 'let this node join it' }).waitFor();
   await page.goto(`${kPrefixed}#ring`);
   const joining = page.getByRole('group', { name: 'Join' });
   await joining.getByLabel('node6').check();
@@ -674,6 +798,7 @@ test('shows within five seconds that a node was killed', async () => {
   await lost.getByRole('heading', { name: 'node3 does not answer' }).waitFor();
   await lost.getByRole('link', { name: 'node2' }).first().waitFor(); // Its console.
   await see(proxied, 'a proxy answers 502 Bad Gateway');
+  assert.doesNotMatch(await proxied.locator('.silence').innerText(), /Ask another/);
   await Promise.all([lost, proxied].map((done) => done.context().close()));
   await see(page, 'Start it again');
   assert.doesNotMatch(await page.locator('main').innerText(), /kubectl/);
@@ -783,7 +908,7 @@ test('100 members and 4,096 partitions stay readable and quick, also on a phone 
   ]) {
     const large = await open(url, { colorScheme, viewport });
     for (const [view, text] of [
-      ['overview', 'kubectl describe pod node42'],
+      ['overview', 'kubectl describe pod node42 --namespace shop'],
       ['member/0000000000abc007', '94 % full,'],
       ['ring', 'node100 joins'],
       ['jobs', 'node100 joins'],

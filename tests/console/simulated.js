@@ -75,6 +75,7 @@ export function simulatedCluster(count = 100, partitions = 4096) {
       nodeID: idOf(i),
       state: 'normal',
       kubernetes: true,
+      namespace: 'shop',
       cores: 8,
       memoryBytes: 3e9,
       intervalMs: kIntervalMs,

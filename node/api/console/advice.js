@@ -8,20 +8,30 @@ const kLog = '`journalctl -u dynamo` with the Debian package';
 const kOnServers = {
   DynamoMemberDown: () =>
     `Start it again, or check its network if it runs. Its log says what happened (${kLog}). If its disk is lost, ${kReplace}.`,
+  DynamoMemberLost: () => `Start an empty node, and ${kReplace}.`,
   DynamoStorageFailed: () => `Its log has the cause (${kLog}). Stop it, and ${kReplace}.`,
   DynamoDiskFull: () => 'Other members keep its writes as hints. Make room on the disk of its `data-dir`.',
   DynamoDiskFillsUp: () =>
     'Make room on the disk of its `data-dir`, or [add nodes](operations.md#grow), which takes a while.',
 };
 
+// People paste the commands into a shell.
+const isKubernetesName = (name) => /^[a-z\d][a-z\d.-]*$/.test(name);
+
+/** A command for the namespace of this node. */
+export const kubectl = (words) =>
+  `kubectl ${words}${isKubernetesName(known.namespace) ? ` --namespace ${known.namespace}` : ''}`;
+
 // A pod has the name of its member.
 const kInPods = {
   DynamoMemberDown: (pod) =>
-    `Kubernetes starts it again; \`kubectl describe pod ${pod}\` says what holds it up, and ` +
-    `\`kubectl logs --previous ${pod}\` why it stopped. The operator [replaces a lost volume](kubernetes.md#lost-volumes).`,
+    `Kubernetes starts it again; \`${kubectl(`describe pod ${pod}`)}\` says what holds it up, and ` +
+    `\`${kubectl(`logs --previous ${pod}`)}\` why it stopped. The operator [replaces a lost volume](kubernetes.md#lost-volumes).`,
+  DynamoMemberLost: () =>
+    `\`${kubectl('describe dyn')}\` says what its [replacement](kubernetes.md#lost-volumes) waits for.`,
   DynamoDiskFillsUp: () => '[Enlarge the volume](kubernetes.md#change-a-cluster), or add nodes, which takes a while.',
   DynamoStorageFailed: (pod) =>
-    `\`kubectl logs ${pod}\` has the cause. [Replace its disk](monitoring.md#replace-a-broken-disk).`,
+    `\`${kubectl(`logs ${pod}`)}\` has the cause. [Replace its disk](monitoring.md#replace-a-broken-disk).`,
 };
 
 /** `id`: the member that it is about, if any. One that has not told where it runs is taken to run where this node does. */
@@ -29,6 +39,5 @@ export function adviceOn(alert, id, changed) {
   const advice = ((known.figures.get(id)?.kubernetes ?? known.inPod) ? kInPods : kOnServers)[alert];
   if (!advice) return remedyOf(alert, changed);
   const name = known.members.find((m) => m.id === id)?.name ?? '';
-  // People paste the commands into a shell.
-  return inline(advice(/^[a-z\d][a-z\d.-]*$/.test(name) ? name : 'POD'), 'monitoring');
+  return inline(advice(isKubernetesName(name) ? name : 'POD'), 'monitoring');
 }

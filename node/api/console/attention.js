@@ -1,16 +1,27 @@
 // What needs attention, worst first, and whether the cluster is well. Each finding names the alert that it resembles.
-import { hourOf, recentFailures, latencyOf, kOperations } from './figures.js';
+import { hourOf, recentFailures, recentlyShed, latencyOf, kOperations } from './figures.js';
 import { bytes, list, micros, percent, plural } from './text.js';
 
 export const nameOf = (member) => `${member.name}${member.zone ? ` (${member.zone})` : ''}`;
 export const isMember = (member) => !['', 'left', 'replaced', 'lost'].includes(member.state);
 export const isDown = (member) => isMember(member) && member.liveness === 'dead';
+/** Its disk is lost, and it still owns partitions: they lack a copy. */
+export const isGone = (member) => ['lost', 'replaced'].includes(member.state) && member.tokens > 0;
+/** The nodes that can join. One with the name of a member can only replace that member. */
+export const newcomers = (all) =>
+  all.filter((m) => m.state === '' && m.liveness === 'alive' && !all.some((o) => isMember(o) && o.name === m.name));
+/** A member whose data is not loaded refuses every request. `figures`: its own, if it has told any. */
+export const isStarting = (member, figures) =>
+  member.state !== 'joining' && figures?.state === 'starting' && !figures.error;
 
 const kStates = {
   'storage failed': ['DynamoStorageFailed', 'cannot write to its disk'],
   'wrong clock': ['DynamoClocksApart', 'has a clock that differs from the others'],
   'rolled back': ['DynamoStorageFailed', 'has an old copy of its data, and never serves again'],
 };
+
+const rejectsWrites = (figures) =>
+  figures && !figures.error && (figures.disk?.readOnly || ['storage failed', 'rolled back'].includes(figures.state));
 
 // Hints for members that are up should be gone within minutes.
 const waitsForLong = (hour) =>
@@ -37,6 +48,8 @@ function aboutMember(member, { figures, hints }) {
     return found;
   }
   if (now.state in kStates) say('bad', ...kStates[now.state]);
+  if (isStarting(member, now))
+    say('warn', null, 'is starting, and serves nothing yet; if that lasts, its log says why');
   const { capacityBytes, freeBytes, reserveBytes, readOnly } = now.disk ?? {};
   if (readOnly) say('bad', 'DynamoDiskFull', `rejects writes: ${bytes(freeBytes)} are free`);
   else if (freeBytes < capacityBytes / 10 || freeBytes < 3 * reserveBytes) {
@@ -63,6 +76,11 @@ function aboutRequests(members) {
       });
     }
   }
+  const shed = recentlyShed(hour);
+  if (shed > 0) {
+    const text = `${plural(shed, 'request was', 'requests were')} refused in the last five minutes because of overload`;
+    found.push({ level: 'warn', alert: 'DynamoRequestsShed', text });
+  }
   if (waitsForLong(hour) && !members.some(isDown)) {
     found.push({ level: 'warn', alert: 'DynamoHintsWait', text: 'Writes wait for members that are up' });
   }
@@ -83,9 +101,16 @@ export function attention(known) {
   const members = known.members.filter(isMember);
   const context = { figures: known.figures, hints: hintsFor(known.figures) };
   const found = [...members.flatMap((member) => aboutMember(member, context)), ...aboutRequests(members)];
+  for (const member of known.members.filter(isGone)) {
+    const [level, alert, text] =
+      member.state === 'lost'
+        ? ['bad', 'DynamoMemberLost', 'is lost, and its keys lack a copy until it is replaced']
+        : ['warn', null, 'is being replaced, and its keys lack a copy until that ends'];
+    found.push({ level, alert, text: `${nameOf(member)} ${text}`, member: member.id });
+  }
   if (known.change?.waits?.length > 0) {
     const names = new Set(known.change.waits.flatMap((w) => [...w.owners, ...w.receivers]));
-    const waited = members.filter((m) => names.has(m.id) || names.has(m.name)).map(nameOf);
+    const waited = known.members.filter((m) => names.has(m.id) || names.has(m.name)).map(nameOf);
     found.push({
       level: 'bad',
       alert: 'DynamoTransferStuck',
@@ -98,7 +123,7 @@ export function attention(known) {
 
 /** How many partitions have no majority of owners that answer; null: unknown. */
 function withoutMajority(members, safety) {
-  const alive = members.filter((m) => m.liveness === 'alive');
+  const alive = members.filter((m) => isMember(m) && m.liveness === 'alive');
   if (alive.length === members.length) return 0;
   if (!safety) return null;
   // A partition is listed once for each N.
@@ -107,8 +132,11 @@ function withoutMajority(members, safety) {
   return lacking === 0 && alive.some((m) => safety.unanswered.includes(m.name)) ? null : lacking;
 }
 
-function majorityText(lacking) {
+/** `unfit`: members that answer, but take no writes. */
+function majorityText(lacking, unfit) {
   if (lacking === null) return 'It is not known yet whether every key has a majority of its owners.';
+  if (lacking === 0 && unfit.length > 0)
+    return `Every key has a majority of its owners, but ${sentence(unfit, 'takes', 'take')} no writes, so some may fail.`;
   if (lacking === 0) return 'Every key has a majority of its owners: reads and writes go on.';
   return `${plural(lacking, 'partition has', 'partitions have')} no majority of owners: some requests fail.`;
 }
@@ -129,8 +157,10 @@ export function verdict(known, found) {
   }
   const members = known.members.filter(isMember);
   const down = members.filter(isDown);
-  const lacking = withoutMajority(members, known.safety);
-  const keys = majorityText(lacking);
+  const lacking = withoutMajority([...members, ...known.members.filter(isGone)], known.safety);
+  const starting = members.filter((m) => isStarting(m, known.figures.get(m.id)));
+  const unfit = members.filter((m) => !isDown(m) && (starting.includes(m) || rejectsWrites(known.figures.get(m.id))));
+  const keys = majorityText(lacking, unfit);
   if (down.length > 0) return { level: 'bad', title: sentence(down, 'is down', 'are down'), text: keys };
   const worst = found[0]?.level;
   const silent = members.filter((m) => m.liveness !== 'alive');
@@ -138,6 +168,7 @@ export function verdict(known, found) {
     const level = lacking > 0 || worst === 'bad' ? 'bad' : 'warn';
     return { level, title: sentence(silent, 'does not answer', 'do not answer'), text: keys };
   }
+  if (lacking > 0) return { level: 'bad', title: 'The cluster needs help', text: keys };
   if (worst === 'bad') return { level: 'bad', title: 'The cluster needs help', text: 'See below what to do.' };
   if (worst === 'warn') return { level: 'warn', title: 'The cluster works, with a warning', text: keys };
   const change = known.topology?.change ? 'Partitions are moving; requests do not notice it.' : 'Nothing is moving.';

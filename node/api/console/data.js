@@ -9,12 +9,14 @@ export const known = {
   self: null, // The node that serves this page.
   topology: null,
   hasNoCluster: false,
+  isRemoved: false, // This node was a member. The others no longer talk to it.
   figures: new Map(), // By node id: the last answer to /figures, with `slots`: what happened in each interval.
   figuresRead: 0, // Counts the answers.
   safety: null, // As /safety; null: not read since a member came, went, or began or ceased to answer.
   change: null, // The running change of the members, as /operations/ID.
   jobs: null, // {operations: [{node, nodeID, operation}], untold: [{node, error}]} or {problem}; null: not read yet.
   inPod: null, // Whether this node runs on Kubernetes; null: not read yet.
+  namespace: '', // Of this node's pod; empty: unknown.
   metrics: new Map(), // By node id, of this node and the member that is shown: see parseMetrics.
   problem: null, // Why the last request failed; null: it did not.
   heardAt: 0, // When this node answered last.
@@ -61,7 +63,7 @@ const errorOf = ({ error, answer }) => error ?? answer?.error ?? 'no answer';
 
 function addSlots(into, figures) {
   figures.atMs.forEach((at, i) => {
-    const slot = { processorMs: figures.processorMs[i], hints: figures.hintsStored[i] };
+    const slot = { processorMs: figures.processorMs[i], hints: figures.hintsStored[i], shed: figures.shed?.[i] ?? 0 };
     for (const { name, requests, failed, medianUs, percentile99Us } of figures.operations) {
       slot[name] = {
         requests: requests[i],
@@ -72,22 +74,26 @@ function addSlots(into, figures) {
     }
     into.set(Math.round(at / kSlotMs), slot);
   });
-  const newest = Math.max(...into.keys());
-  for (const at of into.keys()) if (at < newest - kHourMs / kSlotMs) into.delete(at);
+  // Later ones are of a clock that has been set back since.
+  const newest = Math.round(figures.atMs.at(-1) / kSlotMs);
+  for (const at of into.keys()) if (at > newest || at < newest - kHourMs / kSlotMs) into.delete(at);
 }
 
 async function readFigures() {
   if (known.hasNoCluster) return;
   const ends = [...known.figures.values()].filter((f) => !f.error).map((f) => f.last);
   const missesSome = known.figures.size === 0 || ends.some((end) => end === 0);
-  const since = missesSome ? 0 : Math.min(...ends);
+  // With the last interval again: a member that has none has restarted, or its clock was set back.
+  const since = missesSome || ends.length === 0 ? 0 : Math.min(...ends) - 1;
   const answers = await askAll(`figures?since=${since}`);
   for (const { nodeID, status, answer, error } of answers) {
     const before = known.figures.get(nodeID);
     const slots = before?.slots ?? new Map();
     if (status === 200) {
       if (answer.atMs.length > 0) addSlots(slots, answer);
-      known.figures.set(nodeID, { ...answer, slots, last: answer.atMs.at(-1) ?? before?.last ?? 0 });
+      const had = before?.last ?? 0;
+      // After a member was away, its answer begins too late. The next one fills the gap.
+      known.figures.set(nodeID, { ...answer, slots, last: since > had ? had : (answer.atMs.at(-1) ?? 0) });
     } else {
       known.figures.set(nodeID, {
         ...before,
@@ -155,17 +161,19 @@ async function readMetrics() {
 }
 
 async function readPlatform() {
-  known.inPod ??= (await get(`figures?since=${Number.MAX_SAFE_INTEGER}`)).kubernetes ?? false;
+  const { kubernetes = false, namespace = '', state } = await get(`figures?since=${Number.MAX_SAFE_INTEGER}`);
+  Object.assign(known, { inPod: kubernetes, namespace, isRemoved: state === 'removed' });
 }
 
 async function readCluster() {
-  await Promise.all([readMembers(), readTopology(), readPlatform()]);
+  await Promise.all([readMembers(), readTopology(), known.inPod === null && readPlatform()]);
   await readChange();
 }
 
 // What is read, how often, and in which views; none: in all. If only one of the others fails, its figures grow old.
 const kReads = [
   { read: readCluster, everyMs: 1000 },
+  { read: readPlatform, everyMs: 5000 },
   { read: readFigures, everyMs: 5000, views: ['overview', 'ring', 'member'] },
   { read: readMetrics, everyMs: 3000, views: ['member'] },
   { read: readSafety, everyMs: 10_000, views: ['overview'] },

@@ -16,14 +16,31 @@ const kSlotsInMinute = 60 / kSecondsInSlot;
 let frame = { read: -1 };
 function frameNow() {
   if (frame.read === known.figuresRead) return frame;
-  const all = [...known.figures.values()].map(({ slots }) => [...slots.keys()]).filter((at) => at.length > 0);
-  const ends = all.map((at) => Math.max(...at));
-  const newest = ends.length > 0 ? Math.max(...ends) : Math.floor(Date.now() / kSlotMs);
-  const end = Math.min(newest, ...ends.filter((at) => at > newest - 3));
-  const first = Math.min(end, ...all.map((at) => Math.min(...at)));
+  const told = [...known.figures].filter(([, { slots }]) => slots.size > 0);
+  const answering = told.filter(([, { error, atMs }]) => !error && atMs.length > 0);
+  const ends = new Map(
+    (answering.length > 0 ? answering : told).map(([id, { slots }]) => [id, Math.max(...slots.keys())]),
+  );
+  // The median, since a clock may be wrong. The slots of such a member are moved to the time of the others.
+  const own = Math.floor(Date.now() / kSlotMs);
+  const sorted = [...ends.values()].sort((a, b) => a - b);
+  const [low = own, high = own] = [sorted[(ends.size - 1) >> 1], sorted[ends.size >> 1]];
+  // Between two that disagree, the browser's clock decides.
+  const now = high - low >= 3 && Math.abs(high - own) < Math.abs(low - own) ? high : low;
+  const end = Math.min(now, ...[...ends.values()].filter((at) => at > now - 3));
+  const leads = new Map(answering.map(([id]) => [id, Math.abs(ends.get(id) - now) < 3 ? 0 : ends.get(id) - end]));
+  const first = Math.min(end, ...told.map(([id, { slots }]) => Math.min(...slots.keys()) - (leads.get(id) ?? 0)));
   const minutes = kSpans.find((one) => one * kSlotsInMinute >= end - first + 1) ?? kSpans.at(-1);
   const length = kSpans.at(-1) * kSlotsInMinute;
-  frame = { read: known.figuresRead, minutes, length, first: end - length + 1, endMs: end * kSlotMs, lists: new Map() };
+  frame = {
+    read: known.figuresRead,
+    minutes,
+    length,
+    first: end - length + 1,
+    endMs: end * kSlotMs,
+    leads,
+    lists: new Map(),
+  };
   return frame;
 }
 
@@ -38,13 +55,13 @@ export const shownOf = (hour) => hour.slice(-span() * kSlotsInMinute);
 
 /** What `ids` recorded in each slot of the hour: lists of slots, empty where no member has any. */
 export function hourOf(ids) {
-  const { first, length, lists } = frameNow();
+  const { first, length, leads, lists } = frameNow();
   const name = ids.join();
   if (!lists.has(name)) {
-    const members = ids.map((id) => known.figures.get(id)?.slots).filter(Boolean);
+    const slotOf = (id, at) => known.figures.get(id)?.slots.get(at + (leads.get(id) ?? 0));
     lists.set(
       name,
-      Array.from({ length }, (_, i) => members.map((slots) => slots.get(first + i)).filter(Boolean)),
+      Array.from({ length }, (_, i) => ids.map((id) => slotOf(id, first + i)).filter(Boolean)),
     );
   }
   return lists.get(name);
@@ -72,5 +89,8 @@ export function recentFailures(hour, name, minutes = 5) {
   const requests = sum(recent, (slot) => slot[name].requests);
   return requests > 0 ? sum(recent, (slot) => slot[name].failed) / requests : 0;
 }
+
+/** How many requests were refused in the last minutes because of overload. */
+export const recentlyShed = (hour, minutes = 5) => sum(hour.slice(-minutes * 6).flat(), (slot) => slot.shed);
 
 export const last = (values) => values.findLast((value) => value !== null) ?? null;

@@ -16,6 +16,7 @@ const kTitles = {
   'delete-backups-except': 'Deletion of old backups',
 };
 let refused = null;
+addEventListener('hashchange', () => (refused = null));
 
 async function cancel(node, nodeID, operationID, changed) {
   const answer = await confirmed({
@@ -59,7 +60,9 @@ function detailsOf(operation) {
     part: parts > 0 ? partsDone / parts : 0,
     text: [
       parts > 0 && `${whole(partsDone)} of ${plural(parts, 'part')}`,
-      `${plural(objects, 'object')}, ${bytes(size)}`,
+      operation.type.startsWith('delete-')
+        ? `deleted: ${list(operation.deleted ?? []) || 'none'}`
+        : `${plural(objects, 'object')}, ${bytes(size)}`,
       kept > 0 && `${whole(kept)} there already`,
       younger > 0 && `${whole(younger)} written or deleted since it began`,
       expired > 0 && `${whole(expired)} expired`,
@@ -83,7 +86,7 @@ function jobRow({ node, nodeID, operation }, changed) {
       'p',
       null,
       mark(level),
-      h('strong', null, kTitles[operation.type] ?? operation.type),
+      h('strong', null, operation.dryRun ? 'Dry run of a restore' : (kTitles[operation.type] ?? operation.type)),
       ` on ${node}, `,
       operation.state,
       fallsShort && `, but ${but}`,

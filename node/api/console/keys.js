@@ -72,6 +72,17 @@ function parseData(text) {
   return data.type === 'counter' ? { ...data, value: BigInt(text.match(/"value":\s*(-?\d+)/)[1]) } : data;
 }
 
+/** A browser decodes a value by its Content-Encoding, and gives no bytes if that fails. */
+async function bodyOf(response) {
+  try {
+    return new Uint8Array(await response.arrayBuffer());
+  } catch (problem) {
+    const encoding = response.headers.get('Content-Encoding');
+    if (!encoding || problem.name === 'TimeoutError') throw problem;
+    throw new Error(`The value is stored as ${encoding}, and cannot be decoded. dynamoctl get gives its bytes.`);
+  }
+}
+
 async function readObject(type, bucket, key) {
   if (isDatabase(type, bucket)) return readRedisKey(bucket, key);
   const kind = typeCalled(type)?.datatype;
@@ -86,7 +97,7 @@ async function readObject(type, bucket, key) {
   const context = response.headers.get('X-Riak-Vclock');
   if (response.status === 404) return { missing: true, context };
   if (context === null) throw notOfNode(response);
-  const body = new Uint8Array(await response.arrayBuffer());
+  const body = await bodyOf(response);
   const siblings =
     response.status === 300
       ? parseMultipart(body, response.headers.get('Content-Type'))
@@ -341,7 +352,7 @@ const kRoles = { owner: 'owner', fallback: 'fallback' };
 function copyOf(holder, common) {
   if (!holder) return ['note', 'not asked'];
   if (!holder.reachable) return ['bad', 'does not answer'];
-  const hint = holder.hint ? ', with a hint for the owner that is down' : '';
+  const hint = holder.hint ? ', kept for an owner' : '';
   if (!holder.hasObject) return ['note', holder.hint ? 'keeps a hint' : 'no copy'];
   const tombstones = holder.tombstones ?? 0;
   const values = list([

@@ -1,5 +1,5 @@
 // The frame of the page: which view is shown, and what comes before any of them.
-import { h, morphChildren } from './dom.js';
+import { h, link, morphChildren } from './dom.js';
 import { known, needsToken, onChange, refresh, show } from './data.js';
 import { hasToken, setToken, signOut, userName } from './api.js';
 import { mark, overviewView } from './overview.js';
@@ -7,7 +7,8 @@ import { memberView } from './member.js';
 import { ringView } from './ring.js';
 import { forgetKeys, keysView } from './keys.js';
 import { jobsView } from './jobs.js';
-import { manualView } from './manual.js';
+import { forgetScroll, manualView } from './manual.js';
+import { kubectl } from './advice.js';
 import { attention, isMember, verdict } from './attention.js';
 import { seconds } from './text.js';
 
@@ -43,7 +44,7 @@ function askForToken() {
       h('code', null, 'admin-token-file'),
       ' names. The operator keeps it in the Secret ',
       h('code', null, 'CLUSTER-admin'),
-      '. The token stays in this tab.',
+      ". The token stays in this tab. A node without a token needs an administrator's certificate in this browser.",
     ),
     hasToken() && h('p', { class: 'problem', role: 'alert' }, 'The node does not accept this token.'),
     h('label', null, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
@@ -55,24 +56,42 @@ const noCluster = () =>
   h(
     'div',
     { 'data-key': 'none' },
-    h('h1', null, 'No cluster yet'),
+    h('h1', null, 'This node is in no cluster'),
     h(
       'p',
       null,
       `${known.self?.name ?? 'This node'} runs, and stores nothing. `,
       known.inPod && [
-        'The operator creates the cluster once all its pods run: ',
-        h('code', null, 'kubectl describe dyn'),
-        ' says what it waits for. ',
+        'The operator creates the cluster once all its pods run, adds new pods and replaces lost volumes: ',
+        h('code', null, kubectl('describe dyn')),
+        ' says what it waits for. What follows is for nodes without the operator. ',
       ],
-      `${known.inPod ? 'Without the operator, make' : 'Make'} it a cluster of one, or name more nodes:`,
+      'If a cluster exists, ',
+      link('manual/operations/grow', 'let this node join it'),
+      '. Only for a new cluster, make it a cluster of one, or name more nodes:',
     ),
-    h('pre', null, `dynamoctl cluster create --members ${known.self?.peerAddress ?? '127.0.0.1:8099'}`),
+    h(
+      'pre',
+      null,
+      `dynamoctl --admin ${known.self?.adminAddress || '127.0.0.1:8091'} ` +
+        `${hasToken() && !known.inPod ? '--admin-token-file FILE ' : ''}cluster create ` +
+        `--members ${known.self?.peerAddress ?? '127.0.0.1:8099'}`,
+    ),
   );
 
-// Other members' consoles, for when this one's node is gone. A browser does not reach the addresses of pods.
+const removed = () =>
+  h(
+    'div',
+    { 'data-key': 'removed' },
+    h('h1', null, 'This node was removed from the cluster'),
+    h('p', null, 'Open the console of a member. Stop this node, and empty its volume before it starts again.'),
+  );
+
+// Other members' consoles, for when this one's node is gone. A browser does not reach the addresses of pods, and one
+// that comes through a proxy or a tunnel may not reach those of the members.
 function silence() {
   const { problem } = known;
+  const isDirect = location.pathname === '/console' && known.self?.adminAddress?.endsWith(`:${location.port}`);
   const others = known.members
     .filter((m) => isMember(m) && m.id !== known.self?.id && m.liveness === 'alive' && m.adminAddress)
     .slice(0, 5);
@@ -85,6 +104,7 @@ function silence() {
       : `${known.self?.name ?? 'This node'} has not answered for ${seconds((Date.now() - known.heardAt) / 1000)}`,
     problem.status ? `: ${problem.message}. ` : '. ',
     !known.inPod &&
+      isDirect &&
       others.length > 0 && [
         'Ask another: ',
         others.map((m, i) => [
@@ -118,10 +138,13 @@ function header(view) {
 
 function contents(view, parts) {
   if (needsToken()) return [askForToken()];
-  if (view === 'manual') return [manualView(parts, changed)];
+  // The view keeps its place, and so what was typed into it.
+  const notice = known.problem ? silence() : document.createTextNode('');
+  if (view === 'manual') return [notice, manualView(parts, changed)];
+  if (known.isRemoved) return [notice, removed()];
   const reads = known.members.length > 0;
   return [
-    known.problem && silence(),
+    notice,
     known.hasNoCluster
       ? noCluster()
       : reads
@@ -132,7 +155,7 @@ function contents(view, parts) {
 
 let spoken = '';
 function speak() {
-  if (!known.self || known.hasNoCluster || needsToken()) return;
+  if (!known.self || known.hasNoCluster || known.isRemoved || needsToken()) return;
   const { title } = verdict(known, attention(known));
   if (title !== spoken && spoken !== '') document.getElementById('spoken').textContent = title;
   spoken = title;
@@ -161,6 +184,7 @@ addEventListener('hashchange', () => {
   if (place()[0] !== 'keys') forgetKeys();
   show(...place());
   scrollTo(0, 0);
+  forgetScroll();
   changed();
 });
 addEventListener('resize', changed);

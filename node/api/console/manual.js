@@ -144,6 +144,8 @@ export function remedyOf(alert, changed) {
 }
 
 let scrolledTo = null; // Once for each link, so that the reader can scroll on.
+export const forgetScroll = () => (scrolledTo = null);
+
 export function manualView([page = 'monitoring', anchor], changed) {
   const known = page in kPages ? page : 'monitoring';
   const text = textOfPage(known, changed);

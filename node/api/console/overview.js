@@ -2,7 +2,7 @@
 import { h, bar, link, morph } from './dom.js';
 import { known } from './data.js';
 import { chart, pointed, spark } from './chart.js';
-import { attention, hintsFor, isDown, isMember, verdict } from './attention.js';
+import { attention, hintsFor, isDown, isMember, isStarting, verdict, newcomers } from './attention.js';
 import { adviceOn } from './advice.js';
 import {
   allRequests,
@@ -101,6 +101,7 @@ const kLiveness = { alive: 'up', suspect: 'no answer', dead: 'down', unknown: 'u
 /** [level, words]. `figures`: those of the member, if it has told any. */
 export function stateOf(member, figures) {
   if (isDown(member)) return ['bad', 'down'];
+  if (isStarting(member, figures)) return ['warn', 'starting'];
   const state = figures?.state;
   if (state && !figures.error && !['normal', 'starting', 'leaving'].includes(state)) return ['bad', state];
   const words = member.state === 'normal' ? (kLiveness[member.liveness] ?? member.liveness) : member.state;
@@ -207,8 +208,8 @@ function membersTable(members) {
   );
 }
 
-function newcomers() {
-  const free = known.members.filter((m) => m.state === '' && m.liveness === 'alive');
+function newcomersView() {
+  const free = newcomers(known.members);
   if (free.length === 0) return null;
   return h(
     'p',
@@ -233,6 +234,6 @@ export function overviewView(_, changed) {
       changed,
     ),
     membersTable(members),
-    newcomers(),
+    newcomersView(),
   );
 }

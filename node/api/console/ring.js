@@ -3,14 +3,15 @@ import { h, s, bar, lazily, link } from './dom.js';
 import { known, refresh } from './data.js';
 import { get, put, start } from './api.js';
 import { confirmed } from './dialog.js';
-import { isDown, isMember, nameOf } from './attention.js';
+import { isDown, isGone, isMember, nameOf, newcomers } from './attention.js';
 import { mark, memberLink } from './overview.js';
 import { bytes, list, plural, seconds, whole } from './text.js';
 
 const kHeight = 10; // Of a member's lane.
 
 let chosen = null; // The partition under the pointer.
-const planned = { join: new Set(), leave: new Set(), plan: null, problem: null };
+const planned = { join: new Set(), leave: new Set(), asked: '', plan: null, refusal: null, problem: null };
+addEventListener('hashchange', () => (planned.problem = null));
 
 // What each member's lane shows, made once for each topology: the partitions that it owns, those of them that have moved
 // to it, and those that will.
@@ -76,7 +77,7 @@ function ownersTable() {
   };
   const onpointerleave = ({ currentTarget }) => point(currentTarget, null, 0);
   const by = (a, b, field) => a[field].localeCompare(b[field], 'en', { numeric: true });
-  const down = new Set(known.members.filter(isDown).map((m) => m.id));
+  const down = new Set(known.members.filter((m) => isDown(m) || isGone(m)).map((m) => m.id));
   const usual = ({ id, state }) => (members.length > 12 && (state !== 'normal' || down.has(id)) ? 0 : 1);
   const rows = members
     .filter((m) => lanes.get(m.id).now + lanes.get(m.id).then > 0)
@@ -102,12 +103,17 @@ function ownersTable() {
           head('Share', 'number share'),
         ),
       ),
-      lazily(`${topology.generation}.${topology.epoch} ${[...down]}`, h('tbody'), () =>
+      lazily(`${topology.clusterID}.${topology.generation}.${topology.epoch} ${[...down]}`, h('tbody'), () =>
         rows.map((m) =>
           h(
             'tr',
             { 'data-key': m.id, class: down.has(m.id) ? 'down' : null },
-            h('th', { scope: 'row' }, memberLink(m), down.has(m.id) && h('span', null, ' ', mark('bad'), 'down')),
+            h(
+              'th',
+              { scope: 'row' },
+              memberLink(m),
+              down.has(m.id) && h('span', null, ' ', mark('bad'), isMember(m) ? 'down' : m.state),
+            ),
             h('td', { class: 'zone' }, h('bdi', null, m.zone || '–')),
             h('td', { class: 'ring' }, laneView(lanes.get(m.id), partitions)),
             h('td', { class: 'number' }, lanes.get(m.id).now),
@@ -133,7 +139,10 @@ function ownersTable() {
 }
 
 /** Who joins and leaves in the running change. */
-export function nameOfChange({ members }) {
+export function nameOfChange({ members, types, cancelling }) {
+  if (cancelling) return 'a cancelled change is taken back';
+  const type = types.find(({ nNext }) => nNext > 0);
+  if (type) return `N of the type ${type.name} changes from ${type.nVal} to ${type.nNext}`;
   const named = (state) => members.filter((m) => m.state === state).map((m) => m.name);
   const [joining, leaving] = [named('joining'), named('leaving')];
   const verb = (names, one, many) => (names.length > 0 ? `${list(names)} ${names.length > 1 ? many : one}` : null);
@@ -143,11 +152,15 @@ export function nameOfChange({ members }) {
 
 /** It counts all partitions that get a new copy, which are more than those that get another first owner. */
 export const progressOf = ({ moved, toMove }) =>
-  `${whole(moved)} of the ${plural(toMove, 'partition')} that get new copies have them`;
+  toMove === 0
+    ? 'No partition has to be copied any more'
+    : `${whole(moved)} of the ${plural(toMove, 'partition')} that get new copies have them`;
 
 function changeView(changed) {
-  const { change, moved, toMove } = known.topology;
+  const { change, moved, toMove, owners, pendingOwners, members } = known.topology;
   if (!change) return null;
+  const replaces = members.some(({ id, state }) => state === 'replaced' && owners.includes(id));
+  const canCancel = pendingOwners.length > 0 && !replaces && !known.topology.cancelling;
   const { bytesDone = -1, bytesInAll = -1, bytesPerSecond = -1, secondsLeft = -1, message } = known.change ?? {};
   const copies = bytesInAll > 0 ? `${bytes(bytesDone)} of ${bytes(bytesInAll)} copied` : null;
   const details = [
@@ -160,10 +173,10 @@ function changeView(changed) {
     'section',
     { class: 'change', 'aria-label': 'The running change' },
     h('h2', null, mark('note'), `Moving: ${nameOfChange(known.topology)}`),
-    bar(bytesInAll > 0 ? bytesDone / bytesInAll : moved / toMove, 'wide'),
+    bar(bytesInAll > 0 ? bytesDone / bytesInAll : toMove > 0 ? moved / toMove : 1, 'wide'),
     h('p', null, details.filter(Boolean).join(' · ')),
-    known.change?.waits?.length > 0 && h('pre', null, message),
-    h('button', { onclick: () => cancel(changed) }, 'Cancel the change'),
+    (message?.includes('\n') || (message && toMove === 0)) && h('pre', null, message),
+    canCancel && h('button', { onclick: () => cancel(changed) }, 'Cancel the change'),
   );
 }
 
@@ -177,11 +190,10 @@ async function cancel(changed) {
   });
   if (!answer) return;
   await attempt(async () => {
-    // The epoch cannot name the change, since it grows with each partition that moves.
     const { change, changeID } = await get('topology');
     if (change !== shown.change || changeID !== shown.changeID)
       throw new Error('The change has ended meanwhile, so nothing was cancelled.');
-    await start({ type: 'cancel' });
+    await start({ type: 'cancel', epoch: shown.epoch });
   }, changed);
 }
 
@@ -198,16 +210,24 @@ async function attempt(work, changed) {
 
 const asOperation = () => ({ join: [...planned.join].map((nodeID) => ({ nodeID })), leave: [...planned.leave] });
 
+/** Asks for the plan, unless it has for these boxes and this topology. Answers may come in any order. */
 async function plan(changed) {
-  planned.plan = null;
-  if (planned.join.size + planned.leave.size > 0)
-    await attempt(async () => {
-      planned.plan = await put('plan', asOperation());
-    }, changed);
+  const { clusterID, generation, epoch, change } = known.topology;
+  const operation = asOperation();
+  const asked = JSON.stringify([operation, clusterID, generation, epoch]);
+  if (asked === planned.asked) return;
+  Object.assign(planned, { asked, plan: null, refusal: null });
+  if (change || planned.join.size + planned.leave.size === 0) return;
+  const answer = await put('plan', operation).then(
+    (made) => ({ plan: made }),
+    (problem) => ({ refusal: problem.message }),
+  );
+  if (asked === planned.asked) Object.assign(planned, answer);
   changed();
 }
 
 async function commit(changed) {
+  if (!planned.plan) return;
   const { moves, replicasToCopy, epoch } = planned.plan;
   const operation = asOperation();
   const answer = await confirmed({
@@ -227,14 +247,14 @@ async function commit(changed) {
 
 function toggle(set, id, changed) {
   if (!set.delete(id)) set.add(id);
+  planned.problem = null;
   plan(changed);
+  changed();
 }
 
-/** Takes the nodes out of a plan that have no box any more. Returns whether there were any. */
+/** Takes the nodes out of a plan that have no box any more. */
 function keepOnly(set, offered) {
-  const gone = [...set].filter((id) => !offered.some((m) => m.id === id));
-  for (const id of gone) set.delete(id);
-  return gone.length > 0;
+  for (const id of set) if (!offered.some((m) => m.id === id)) set.delete(id);
 }
 
 const kChanges = { stays: '', joins: 'joins', leaves: 'leaves', capacity: 'other capacity' };
@@ -281,9 +301,11 @@ function planTable({ members }) {
 }
 
 function planView(changed) {
-  const free = known.members.filter((m) => m.state === '' && m.liveness === 'alive');
+  const free = newcomers(known.members);
   const members = known.members.filter(isMember);
-  if ([keepOnly(planned.join, free), keepOnly(planned.leave, members)].includes(true)) plan(changed);
+  keepOnly(planned.join, free);
+  keepOnly(planned.leave, members);
+  plan(changed);
   const choice = (set, m) =>
     h(
       'label',
@@ -291,7 +313,8 @@ function planView(changed) {
       h('input', { type: 'checkbox', checked: set.has(m.id), onchange: () => toggle(set, m.id, changed) }),
       h('bdi', null, nameOf(m)),
     );
-  const { plan: wanted, problem } = planned;
+  const wanted = planned.plan;
+  const problem = planned.refusal ?? planned.problem;
   if (known.topology.change) return problem && h('p', { class: 'problem', role: 'alert' }, problem);
   return h(
     'section',

@@ -156,6 +156,7 @@ TEST_F(AdminApiTest, MetricsAreInPrometheusFormat) {
   EXPECT_NE(response.body().find("# TYPE dynamo_gets_total counter"), std::string::npos) << response.body();
   EXPECT_NE(response.body().find("dynamo_gets_total{outcome=\"ok\"} 2"), std::string::npos);
   EXPECT_NE(response.body().find("dynamo_get_seconds_count 1"), std::string::npos);
+  EXPECT_NE(response.body().find("dynamo_get_seconds_bucket{le=\"0.0015"), std::string::npos) << "an edge close by";
   EXPECT_EQ(response.body().find("# TYPE dynamo_gets_total counter"),
             response.body().rfind("# TYPE dynamo_gets_total counter"));
 }
@@ -498,6 +499,9 @@ TEST_F(AdminApiTest, TopologyIsSentAgainOnlyAfterAChange) {
   ++next->version.epoch;
   admin_.topology = next;
   EXPECT_EQ(RunNow(api_.Answer(again)).result_int(), 200u);
+  --next->version.epoch;
+  next->cluster = {};
+  EXPECT_EQ(RunNow(api_.Answer(again)).result_int(), 200u) << "another cluster at the same address";
 }
 
 }  // namespace

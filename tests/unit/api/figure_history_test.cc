@@ -37,12 +37,14 @@ TEST_F(FigureHistoryTest, CountsOnlyWhatHappenedInTheInterval) {
   count("timeout");
   count("conflict");  // The client's affair.
   metrics_.gauge("dynamo_hints_pending", "").Set(7);
+  metrics_.counter("dynamo_requests_shed_total", "").Add();
   Record();
   Record();
   const admin::Figures figures = Since(0);
   EXPECT_EQ(figures.at_ms, (std::vector<uint64_t>{20'000, 30'000}));
   EXPECT_EQ(figures.processor_ms, (std::vector<uint32_t>{50, 50}));
   EXPECT_EQ(figures.hints_stored, (std::vector<uint64_t>{7, 7}));
+  EXPECT_EQ(figures.shed, (std::vector<uint32_t>{1, 0}));
   ASSERT_EQ(figures.operations.size(), 3u);
   const admin::Figures::Operation& puts = figures.operations[1];
   EXPECT_EQ(puts.name, "put");
@@ -51,6 +53,13 @@ TEST_F(FigureHistoryTest, CountsOnlyWhatHappenedInTheInterval) {
   EXPECT_NEAR(puts.median_us[0], 1000, 200);
   EXPECT_NEAR(puts.percentile_99_us[0], 9000, 1800);
   EXPECT_EQ(puts.percentile_99_us[1], 0u);
+}
+
+TEST_F(FigureHistoryTest, ForgetsTheIntervalsOfAClockThatWasAhead) {
+  Record(), Record();
+  history_.Record(1000 * kIntervalMicros, 100'000);
+  Record();
+  EXPECT_EQ(Since(0).at_ms, (std::vector<uint64_t>{20'000, 30'000}));
 }
 
 TEST_F(FigureHistoryTest, KeepsAnHour) {
