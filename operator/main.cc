@@ -14,6 +14,7 @@
 
 #include "common/base/log.h"
 #include "common/base/stop_signals.h"
+#include "common/kube/conditions.h"
 #include "common/kube/kube_clock.h"
 #include "operator/cluster/render_list.h"
 #include "operator/controller/run_operator.h"
@@ -29,7 +30,7 @@ constexpr int kExitRefused = 2;
 void WriteLine(LogLevel level, std::string_view line) {
   const auto* named = std::ranges::find(kLogLevels, level, &std::pair<LogLevel, std::string_view>::first);
   std::string text = fmt::format("time={} level={} event=", kube::MicroTime(kube::SystemClock().Wall()), named->second);
-  for (const char c : line) text += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
+  for (const char c : kube::BoundedMessage(line)) text += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
   text += '\n';
   std::fwrite(text.data(), 1, text.size(), stderr);
 }

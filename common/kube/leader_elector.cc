@@ -59,14 +59,21 @@ bool LeaderElector::TryBefore(TimePoint end) {
   auto lease = client_->Get(Leases(), options_.namespace_, options_.name);
   const TimePoint asked_at = client_->clock()->Now();
   if (asked_at >= end) return false;
+  const auto leads_after = [&](const Answer<Object>& written) {
+    if (written) {
+      renewed_at_ = asked_at;
+    } else if (const auto kind = written.error().kind;
+               kind != ApiError::Kind::kAlreadyExists && kind != ApiError::Kind::kConflict) {
+      log_.Warn("lease_write_failed error={}", Quoted(ToString(written.error())));
+    }
+    return leads_ = written.has_value();
+  };
   if (!lease && lease.error().kind == ApiError::Kind::kNotFound) {
     const Object fresh{{"apiVersion", Leases().api_version()},
                        {"kind", Leases().kind},
                        {"metadata", {{"name", options_.name}, {"namespace", options_.namespace_}}},
                        {"spec", Spec(0)}};
-    leads_ = client_->Create(Leases(), fresh).has_value();
-    if (leads_) renewed_at_ = asked_at;
-    return leads_;
+    return leads_after(client_->Create(Leases(), fresh));
   }
   if (!lease) {
     log_.Warn("lease_read_failed error={}", Quoted(ToString(lease.error())));
@@ -79,9 +86,7 @@ bool LeaderElector::TryBefore(TimePoint end) {
   // Keeps the original acquireTime.
   if (mine) spec.erase("acquireTime");
   const Object patch{{"metadata", {{"resourceVersion", ResourceVersionOf(*lease)}}}, {"spec", std::move(spec)}};
-  leads_ = client_->MergePatch(Leases(), options_.namespace_, options_.name, patch).has_value();
-  if (leads_) renewed_at_ = asked_at;
-  return leads_;
+  return leads_after(client_->MergePatch(Leases(), options_.namespace_, options_.name, patch));
 }
 
 Object LeaderElector::Spec(int64_t transitions) const {

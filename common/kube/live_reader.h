@@ -17,6 +17,8 @@ class LiveReader {
   // unknown.
   Answer<std::optional<Object>> Get(const Resource& resource, const std::string& namespace_,
                                     const std::string& name) const {
+    // No object has such a name, and the API server would read the path as another one.
+    if (name.find_first_of("/%") != std::string::npos) return std::optional<Object>();
     auto object = client_->Get(resource, namespace_, name);
     if (object) return std::optional<Object>(std::move(*object));
     if (object.error().kind == ApiError::Kind::kNotFound) return std::optional<Object>();

@@ -62,6 +62,8 @@ std::optional<uint64_t> BitsOf(std::string_view part, const CronField& field) {
     from = NumberIn(range.substr(0, dash), field);
     if (dash != std::string_view::npos) to = NumberIn(range.substr(dash + 1), field);
     if (dash == std::string_view::npos && slash == std::string_view::npos) to = from;
+    // A range without an end stops at Saturday, although Sunday may be written as 7.
+    if (dash == std::string_view::npos && to == 7 && from < to && field.words.starts_with("sun")) to = 6;
   }
   if (!from || !to || *from > *to) return std::nullopt;
   uint64_t bits = 0;

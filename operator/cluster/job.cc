@@ -197,13 +197,26 @@ std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, 
   return fmt::format("{}-{}{}", time, attempt, ScheduledBackupSuffix(job.schedule, cluster_id));
 }
 
+std::string InWordsOfResources(std::string error) {
+  constexpr std::string_view kOption = "(--share)";
+  if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
+  if (error.find("there are no credentials for S3") != std::string::npos) {
+    return "there are no credentials for S3: name a Secret in spec.backup.credentialsSecret of the DynamoCluster, or "
+           "on "
+           "EKS give the nodes' service account a role";
+  }
+  if (error.find("this node has no folder") != std::string::npos)
+    error += ": spec.backup.volumeClaim of the DynamoCluster is file:///backups, and a folder below it must exist";
+  return error;
+}
+
 bool IsSameFolder(std::string_view url, std::string_view other) {
   return WithoutEndSlashes(url) == WithoutEndSlashes(other);
 }
 
-Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool restores) {
+Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool first_restore) {
   if (kube::Find(cluster, "spec.backup.allowedUrls") == nullptr) return {};
-  if (restores && url == StringAt(cluster, "spec.restoreFrom.url")) return {};
+  if (first_restore && url == StringAt(cluster, "spec.restoreFrom.url")) return {};
   for (const kube::json::value& prefix : kube::ArrayAt(cluster, "spec.backup.allowedUrls")) {
     if (prefix.is_string() && IsBelow(url, prefix.get_string())) return {};
   }
@@ -234,17 +247,16 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
   if (progress.state == "running")
     return {"Running", "Running", fmt::format("{} of {} parts", progress.parts_done, progress.parts)};
   if (progress.state != "done") {
-    // The node names the option of dynamoctl.
-    constexpr std::string_view kOption = "(--share)";
     // Nodes of earlier releases may name no error after a cancellation.
     if (progress.error.empty() || progress.error == "cancelled") {
       return {
           "Failed", "JobFailed",
           job.restores ? "it was cancelled on its node; what it has restored stays" : "it was cancelled on its node"};
     }
-    std::string error = progress.error;
-    if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
-    return {"Failed", "JobFailed", std::move(error)};
+    if (job.restores &&
+        progress.error == fmt::format("backup {} has no bucket type {}", progress.backup, job.asks.bucket_type))
+      return {"Failed", "NothingRestored", progress.error};
+    return {"Failed", "JobFailed", InWordsOfResources(progress.error)};
   }
   if (job.restores && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress)) {
     std::string names = job.asks.bucket_type;

@@ -102,10 +102,12 @@ std::string EncodeRun(const Job& job, const JobRun& run);
 std::string ScheduledBackupSuffix(const std::string& schedule, const std::string& cluster_id);
 std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, WallMicros now);
 
+// An error of a node, with the fields of the resources in place of its settings and options.
+std::string InWordsOfResources(std::string error);
 // Nodes ignore slashes at the end of a url.
 bool IsSameFolder(std::string_view url, std::string_view other);
 // kInvalidArgument: spec.backup.allowedUrls of the DynamoCluster does not cover the url.
-Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool restores);
+Status CheckUrlAllowed(const kube::Object& cluster, const std::string& url, bool first_restore);
 
 // Whether the operator has made the DynamoRestore to fill the data with this id. One that comes from an export, or that
 // an earlier cluster of the same name has left, says nothing about this data.

@@ -105,7 +105,8 @@ void MergeFields(const Object& over, bool removes, std::string_view to_terms, Ob
   for (const auto& [name, value] : over) {
     const bool removable = removes || name == "securityContext" || name == "resources";
     if (value.is_null()) {
-      if (removable) rendered->erase(name);
+      // A template may leave `resources:` without a value.
+      if (removes || name == "securityContext") rendered->erase(name);
       continue;
     }
     json::value& there = (*rendered)[name];
@@ -135,19 +136,6 @@ Status CheckShapes(const Object& object, const std::string& where, std::initiali
       return Fail(Errc::kInvalidArgument, fmt::format("{}.{}: must be a list of objects", where, path));
   }
   return {};
-}
-
-Status CheckAffinity(const Object& pod, const std::string& where) {
-  constexpr char kTerms[] = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
-  Status checked = CheckShapes(pod, where,
-                               {"affinity", "affinity.nodeAffinity", "affinity.podAntiAffinity",
-                                "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"},
-                               {kTerms});
-  for (const json::value& term : kube::ArrayAt(pod, kTerms)) {
-    if (checked)
-      checked = CheckShapes(term.get_object(), fmt::format("{}.{}", where, kTerms), {}, {"matchExpressions"});
-  }
-  return checked;
 }
 
 // Merging compares each item of a list with each other one.
@@ -334,6 +322,19 @@ std::vector<std::string> IgnoredConstraints(const Object& pods, const json::arra
                     StringAt(item.get_object(), "topologyKey")));
   }
   return ignored;
+}
+
+Status CheckAffinity(const Object& pod, const std::string& where) {
+  constexpr char kTerms[] = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms";
+  Status checked = CheckShapes(pod, where,
+                               {"affinity", "affinity.nodeAffinity", "affinity.podAntiAffinity",
+                                "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"},
+                               {kTerms});
+  for (const json::value& term : kube::ArrayAt(pod, kTerms)) {
+    if (checked)
+      checked = CheckShapes(term.get_object(), fmt::format("{}.{}", where, kTerms), {}, {"matchExpressions"});
+  }
+  return checked;
 }
 
 Status CheckPodTemplate(const Object& pods, const ClusterSpec& spec) {

@@ -13,7 +13,7 @@ namespace dynamo::op {
 // Objects are merged field by field, and so are lists whose items Kubernetes tells apart by a name or path.
 // Tolerations, spread constraints and the terms of affinities are added to the rendered ones, and a Kubernetes node
 // must match the required terms of both. Other lists and values are replaced. A null changes nothing, except that it
-// removes a field of a securityContext or of resources.
+// removes a securityContext, or a field of that or of resources.
 void MergeTemplate(const kube::Object& over, kube::Object* rendered);
 
 // An upper bound of what a pod's required terms grow by as JSON, when those of the template `pods` are combined with
@@ -24,6 +24,9 @@ size_t BytesAddedToTerms(const kube::Object& pods, const ClusterSpec& spec);
 // field.
 Status CheckPodTemplate(const kube::Object& pods, const ClusterSpec& spec);
 Status CheckServiceTemplate(const kube::Object& service, const ClusterSpec& spec);
+// kInvalidArgument: the affinity of `pod`, which is the field `where`, has a value of the wrong kind where terms are
+// added.
+Status CheckAffinity(const kube::Object& pod, const std::string& where);
 
 // Names each spread constraint of the template that has no effect, and what to use instead: a pod has only one for a
 // topologyKey and whenUnsatisfiable, and the rendered one stays.

@@ -107,6 +107,8 @@ bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered);
 
 // The pods' topologySpreadConstraints before the template is merged.
 kube::json::array TopologySpread(const ClusterSpec& spec);
+// Names each field of the spec that another one overrides in the pods.
+std::vector<std::string> OverriddenFields(const ClusterSpec& spec);
 
 // Names in the certificates: of all nodes, and of the client ports.
 std::string PeerUri(const std::string& cluster_id);

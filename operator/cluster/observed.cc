@@ -98,6 +98,15 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 
 bool HoldsPlace(const admin::Member& member) { return member.state != "left" && member.state != "replaced"; }
 
+std::string RingZoneOf(const std::string& rack, const Observed& observed, const admin::Topology& ring) {
+  for (const NodeView& node : observed.nodes) {
+    const admin::Member* member =
+        node.rack == rack && node.identity ? FindMember(ring, node.identity->node_id) : nullptr;
+    if (member != nullptr && HoldsPlace(*member)) return member->zone;
+  }
+  return "";
+}
+
 bool AllNormal(const admin::Topology& topology) {
   if (!topology.change.empty() || !topology.pending_owners.empty()) return false;
   return std::ranges::all_of(topology.members,

@@ -52,11 +52,14 @@ struct NodeView {
   bool pod_exists = false, pod_ready = false, pod_deleting = false;
   bool pod_pending = false;  // The pod has not started yet.
   std::string pod_uid, pod_address;
-  bool asks_for_token = false;     // The node refuses administrators without `admin_token`.
-  std::string admin_token = {};    // Empty: unknown, or there is none.
-  std::string pod_kube_node;       // Name of the Kubernetes node that the pod is scheduled to; empty: none yet.
-  std::string pod_template;        // Hash in the pod's annotation; see template_hash.h.
-  int64_t pod_capacity = 0;        // Capacity that the pod was created with; 0: unknown.
+  bool asks_for_token = false;   // The node refuses administrators without `admin_token`.
+  std::string admin_token = {};  // Empty: unknown, or there is none.
+  std::string pod_kube_node;     // Name of the Kubernetes node that the pod is scheduled to; empty: none yet.
+  std::string pod_template;      // Hash in the pod's annotation; see template_hash.h.
+  int64_t pod_capacity = 0;      // Capacity that the pod was created with; 0: unknown.
+  // Its limits for transfers: how many, and how many bytes in a second; nullopt: unknown.
+  std::optional<std::pair<std::optional<int64_t>, std::optional<int64_t>>> pod_transfer_limits;
+  std::string peer_mode;           // The setting tls-peer of the pod; empty: it has none.
   WallMicros pod_ready_since = 0;  // 0: not ready, or unknown.
   WallMicros pod_stops_until = 0;  // End of the grace period; 0: the pod is not being deleted.
   std::string trouble;             // Why the pod does not start or is not created, such as "ImagePullBackOff: ...".
@@ -128,6 +131,7 @@ struct Observed {
   std::string stale_restore_uid;     // Of that one, until its deletion has begun.
   std::string admin_token;           // Of the cluster; empty: none was made yet, or nobody needs it.
   bool backup_authority = false;     // See RenderInput.
+  bool pod_monitor_missing = false;  // The spec asks for one, and the cluster has none.
   bool pod_monitors = false;         // The API server supports PodMonitors.
   bool cert_manager = false;         // The API server supports cert-manager's Certificates.
   bool openshift = false;            // The API server is OpenShift's.
@@ -163,6 +167,8 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 // The member has a place in the ring. True also for one that was declared lost and not replaced
 // yet.
 bool HoldsPlace(const admin::Member& member);
+// The zone that the members of the rack have in the ring; empty: it has none that answer.
+std::string RingZoneOf(const std::string& rack, const Observed& observed, const admin::Topology& ring);
 // No member is joining or leaving, and no ownership change is pending.
 bool AllNormal(const admin::Topology& topology);
 

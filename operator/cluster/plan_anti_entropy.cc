@@ -41,10 +41,10 @@ const NodeView* After(const Observed& observed, const std::string& name) {
 
 // The comparison starts again when all nodes are ready, and does not block other operations until
 // then.
-Finish Interrupted(const Observed& observed, const Operation& operation) {
+Finish Interrupted(const Observed& observed, const Operation& operation, const std::string& down) {
   const admin::Topology* ring = observed.NewestRing();
   return {ring == nullptr ? operation.ring_epoch : static_cast<int64_t>(ring->epoch), "AntiEntropyInterrupted",
-          operation.node + " is down"};
+          down + " is down"};
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ Action ContinueAntiEntropy(const ClusterStatus& status, const Observed& observed
   const Operation& operation = *status.operation;
   const NodeView* node = observed.FindNode(operation.node);
   const bool there = node != nullptr && node->identity && node->identity->node_id == operation.node_id;
-  if (!there) return Interrupted(observed, operation);
+  if (!there) return Interrupted(observed, operation, operation.node);
   const auto& repair = observed.repair;
   if (!repair) return Wait{"NodeDown", operation.node + " does not report the progress of its repair"};
   if (repair->state.empty()) return AskNode{AskNode::What::kRepair, operation.node, operation.node_id};
@@ -77,18 +77,19 @@ Action ContinueAntiEntropy(const ClusterStatus& status, const Observed& observed
   }
   Operation next = operation;
   next.keys_repaired += static_cast<int64_t>(repair->keys_repaired);
-  if (repair->exchanges_failed + repair->keys_failed > 0 && operation.attempts < kAttemptsMax) {
-    ++next.attempts;
-    return To(next, Step::kRepair);
+  if (repair->exchanges_failed + repair->keys_failed > 0) {
+    if (const NodeView* down = observed.FirstUnreadyNode()) return Interrupted(observed, operation, down->name);
+    if (++next.attempts <= kAttemptsMax) return To(next, Step::kRepair);
+    next.message += fmt::format("; some comparisons of {} failed, see its log", operation.node);
   }
   if (const NodeView* following = After(observed, operation.node)) {
-    if (!following->identity) return Interrupted(observed, operation);
+    if (!following->identity) return Interrupted(observed, operation, following->name);
     return To(At(next, *following), Step::kRepair);
   }
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   Finish finish{static_cast<int64_t>(ring->epoch), "AntiEntropyCompleted",
-                fmt::format("compared all nodes; {} keys repaired", next.keys_repaired)};
+                fmt::format("compared all nodes; {} keys repaired{}", next.keys_repaired, next.message)};
   finish.keys_repaired = next.keys_repaired;
   return finish;
 }

@@ -7,6 +7,7 @@
 
 #include "operator/cluster/detect_lost_volume.h"
 #include "operator/cluster/planner.h"
+#include "operator/cluster/quantity.h"
 
 namespace dynamo::op {
 namespace {
@@ -101,8 +102,21 @@ Action FormStep(const ClusterStatus& status, const Observed& observed) {
 }  // namespace
 
 Action ContinueCreate(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
-  if (status.operation->step == Operation::Step::kObjects) return ObjectsStep(spec, status, observed);
-  return FormStep(status, observed);
+  Action next = status.operation->step == Operation::Step::kObjects ? ObjectsStep(spec, status, observed)
+                                                                    : FormStep(status, observed);
+  Wait* wait = std::get_if<Wait>(&next);
+  if (wait == nullptr || !wait->degraded) return next;
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    const auto requested = ParseStoredBytes(node->volume_requested);
+    if (!requested || requested == ParseBytes(spec.storage_size) || (node->volume_bound && WhyFull(*node).empty()))
+      continue;
+    wait->message += fmt::format(
+        "; data-{} stays at {} until the ring is formed: for another size, delete this resource and, if they hold no "
+        "data, its volumes, and create it again",
+        node->name, node->volume_requested);
+    break;
+  }
+  return next;
 }
 
 }  // namespace dynamo::op

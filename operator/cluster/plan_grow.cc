@@ -17,7 +17,7 @@ using Step = Operation::Step;
 constexpr int64_t kFileSystemTimeoutMs = 120'000;
 
 // 0: unknown.
-int64_t BytesOf(const std::string& size) { return ParseBytes(size).value_or(0); }
+int64_t BytesOf(const std::string& size) { return ParseStoredBytes(size).value_or(0); }
 int64_t Wanted(const ClusterSpec& spec) { return BytesOf(spec.storage_size); }
 
 bool AsksForLess(const NodeView& node, int64_t wanted) {
@@ -48,10 +48,19 @@ const NodeView* NextToGrow(const ClusterSpec& spec, const Observed& observed) {
   return nullptr;
 }
 
-// Null: the claim templates of all racks are large enough.
+// The StatefulSet was created while the spec had a size that none of its volumes got.
+bool OnlyTemplateIsLarger(const RackView& rack, const Observed& observed, int64_t wanted) {
+  return BytesOf(rack.volume_size) > wanted && std::ranges::all_of(observed.nodes, [&](const NodeView& node) {
+           const int64_t asks = BytesOf(node.volume_requested);
+           return node.rack != rack.name || node.volume_uid.empty() || (asks != 0 && asks <= wanted);
+         });
+}
+
+// Null: the claim templates of all racks have the right size.
 const RackView* NextToRecreate(const Observed& observed, int64_t wanted) {
   for (const RackView& rack : observed.racks) {
     if (rack.replicas && BytesOf(rack.volume_size) != 0 && BytesOf(rack.volume_size) < wanted) return &rack;
+    if (rack.replicas && OnlyTemplateIsLarger(rack, observed, wanted)) return &rack;
   }
   return nullptr;
 }
@@ -60,7 +69,7 @@ const RackView* NextToRecreate(const Observed& observed, int64_t wanted) {
 std::optional<Wait> WhyNotGrow(const ClusterSpec& spec, const Observed& observed) {
   const int64_t wanted = Wanted(spec);
   for (const RackView& rack : observed.racks) {
-    if (BytesOf(rack.volume_size) <= wanted) continue;
+    if (BytesOf(rack.volume_size) <= wanted || OnlyTemplateIsLarger(rack, observed, wanted)) continue;
     return Wait{"ResizeRejected",
                 fmt::format("spec.storage.size is {}, but the volumes of rack {} have {}; volumes cannot shrink",
                             spec.storage_size, rack.name, rack.volume_size),
@@ -105,7 +114,7 @@ std::optional<Record> NextGrowth(const ClusterSpec& spec, Operation operation, c
   operation.node = spec.StatefulSetName(rack->name);
   operation.replicas = *rack->replicas;
   operation.started_at.clear();
-  std::string message = operation.node + " is recreated with a larger claim template; its pods keep running";
+  std::string message = operation.node + " is recreated with another claim template; its pods keep running";
   return To(std::move(operation), Step::kRecreate, "StatefulSetRecreating", std::move(message));
 }
 
@@ -175,7 +184,8 @@ Action RecreateStep(const ClusterSpec& spec, const ClusterStatus& status, const 
   const RackView* rack = observed.FindRack(operation.rack);
   if (rack == nullptr || !rack->replicas)
     return Wait{"StatefulSetMissing", "the StatefulSet of rack " + operation.rack + " does not exist"};
-  if (BytesOf(rack->volume_size) >= Wanted(spec)) return NextOrFinish(spec, status, observed);
+  if (BytesOf(rack->volume_size) >= Wanted(spec) && !OnlyTemplateIsLarger(*rack, observed, Wanted(spec)))
+    return NextOrFinish(spec, status, observed);
   if (*rack->replicas != operation.replicas) return NextOrFinish(spec, status, observed);  // It was scaled since.
   return OrphanPods{rack->name, rack->uid};
 }

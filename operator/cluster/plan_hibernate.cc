@@ -43,6 +43,14 @@ Action BeginHibernate(const ClusterStatus& status, const Observed& observed) {
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   if (!AllNormal(*ring)) return Wait{"RingChanging", "a member is joining or leaving" + TransferProgress(*ring)};
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (!node->volume_deleting) continue;
+    return Wait{"VolumeDeleting",
+                fmt::format("volume data-{} was deleted, and would be lost when its pod stops: no pod is stopped until "
+                            "that node is rebuilt; see the condition VolumesReady",
+                            node->name),
+                true};
+  }
   Hibernation hibernation{kube::Time(observed.now), {}};
   for (const RackView& rack : observed.racks) {
     if (!rack.replicas) return Wait{"StatefulSetMissing", "the StatefulSet of rack " + rack.name + " does not exist"};
@@ -59,6 +67,7 @@ std::optional<Wait> WaitForNodes(const ClusterStatus& status, const Observed& ob
   for (const NodeView* node : observed.ExpectedNodes()) {
     // A pod that never was a member joins or is removed once the cluster is awake.
     if (node->identity && node->identity->empty_volume && node->identity->cluster_id.empty()) continue;
+    if (IsBlockedNewcomer(*node, status) && BelongsToNoMember(node->volume_uid, status, observed)) continue;
     if (!node->trouble.empty()) return Wait{"PodsBlocked", "pod " + node->name + ": " + node->trouble, true};
     if (!node->identity || !node->pod_ready || node->pod_deleting) {
       return Wait{"NodesWaking", "waiting for " + node->name + " to become ready"};

@@ -4,10 +4,27 @@
 
 #include <algorithm>
 
+#include "operator/cluster/plan_shared.h"
 #include "operator/cluster/planner.h"
 #include "operator/cluster/template_hash.h"
 
 namespace dynamo::op {
+
+std::optional<Action> TakeBackPeerTls(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
+  if (spec.tls_peers != ClusterSpec::PeerTls::kDisabled || status.tls_peer_mode == "off" || spec.refused || spec.paused)
+    return std::nullopt;
+  const auto any = [&observed](const auto& holds) { return std::ranges::any_of(observed.nodes, holds); };
+  const bool fails = any([](const NodeView& node) {
+    return (node.peer_mode == "optional" || node.peer_mode == "required") &&
+           (node.pod_pending || !node.trouble.empty());
+  });
+  // No node that needs TLS may lose its peers.
+  const bool needed = status.ring_epoch == 0
+                          ? any([](const NodeView& node) { return node.identity.has_value(); })
+                          : status.tls_peer_mode == "required" ||
+                                any([](const NodeView& node) { return node.peer_mode == "required"; });
+  return fails && !needed ? std::optional<Action>(SetPeerMode{"off"}) : std::nullopt;
+}
 
 std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const std::string wanted = spec.tls_peers == ClusterSpec::PeerTls::kDisabled ? "off" : "required";
@@ -18,7 +35,8 @@ std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus
   // All nodes must have finished the previous step.
   const auto nodes = observed.ExpectedNodes();
   const bool all = std::ranges::all_of(nodes, [&](const NodeView* node) {
-    return node->identity && node->pod_ready && !IsOutdated(spec, status, *node);
+    return ((node->identity && node->pod_ready) || IsBlockedNewcomer(*node, status)) &&
+           !IsOutdated(spec, status, *node);
   });
   if (!all) return std::nullopt;
   return SetPeerMode{now == "optional" ? wanted : "optional"};

@@ -27,17 +27,39 @@ std::string ReplaceCommands(const Suspicion& seen) {
 }
 
 // The remaining members are no majority. Only a human can decide which members are lost.
-Wait WaitWithoutMajority(const ClusterStatus& status, const Observed& observed, const std::vector<LostVolume>& lost) {
+Wait WaitWithoutMajority(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
+                         const std::vector<LostVolume>& lost) {
   const admin::Topology* newest = observed.NewestRing();
   const auto nodes = observed.ExpectedNodes();
   const auto silent = std::ranges::count_if(nodes, [](const NodeView* node) { return !node->identity; });
   const auto left = std::ranges::count_if(nodes, [](const NodeView* node) { return node->topology.has_value(); });
   const size_t members =
       newest == nullptr ? nodes.size() : static_cast<size_t>(std::ranges::count_if(newest->members, HoldsPlace));
+  for (const LostVolume& each : lost) {
+    const bool gone = each.kind == Kind::kKubeNodeGone;
+    if (static_cast<size_t>(left) * 2 > members || (!gone && each.kind != Kind::kKubeNodeNotReady)) continue;
+    return {
+        gone ? "VolumeLost" : "MachineAway",
+        fmt::format("Kubernetes node {} with volume data-{} {}, and the remaining members have no majority, so "
+                    "nothing is replaced. Bring it back. If it is lost for good: {}; {}",
+                    each.seen.kube_node, each.seen.node, gone ? "was removed" : "is not ready",
+                    gone ? DeleteVolumeCommands(spec, each.seen.node) : "kubectl delete node " + each.seen.kube_node,
+                    kRecoveryPage),
+        true};
+  }
   if (static_cast<size_t>(silent + left) * 2 > members && newest != nullptr) {
     return {"RingNotConverged", "the nodes do not agree on one ring"};
   }
   if (newest == nullptr && silent > 0) return {"RingNotConverged", "no node reports a ring"};
+  if (newest == nullptr) {
+    return {
+        "DataAtRisk",
+        fmt::format("the volumes of {} nodes are lost, and no node has data to rebuild them from. Unless the volumes "
+                    "can be brought back, delete this resource and its volumes, and create it again, with "
+                    "spec.restoreFrom if there is a backup",
+                    lost.size()),
+        true};
+  }
   std::vector<std::string> ids;
   ids.reserve(lost.size());
   for (const LostVolume& each : lost) ids.push_back(each.seen.node_id);
@@ -105,9 +127,10 @@ std::optional<Wait> WaitForConfirmation(const ClusterSpec& spec, const LostVolum
                                ? fmt::format("{} has a new, empty volume", seen.node)
                                : fmt::format("Kubernetes node {} with volume data-{} is {}", seen.kube_node, seen.node,
                                              lost.kind == Kind::kKubeNodeGone ? "missing" : "not ready");
-  return Wait{
-      seen.kube_node.empty() ? "VolumeSuspected" : "MachineAway",
-      fmt::format("{} (for {}; considered lost after {})", what, FormatDuration(seen_for), FormatDuration(delay))};
+  return Wait{seen.kube_node.empty() ? "VolumeSuspected" : "MachineAway",
+              fmt::format("{} (for {}; {} after {})", what, FormatDuration(seen_for),
+                          lost.kind == Kind::kKubeNodeNotReady ? "reported as Degraded" : "considered lost",
+                          FormatDuration(delay))};
 }
 
 Record StartReplace(const LostVolume& lost, const Observed& observed, const admin::Topology& ring) {
@@ -170,7 +193,7 @@ std::optional<Action> BeginReplacing(const ClusterSpec& spec, const ClusterStatu
     return Wait{"PermissionMissing", observed.kube_nodes_forbidden, true};
   }
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
-  if (ring == nullptr) return WaitWithoutMajority(status, observed, all);
+  if (ring == nullptr) return WaitWithoutMajority(spec, status, observed, all);
   return SuspectOrConfirm(spec, status, observed, all.front(), *ring);
 }
 
@@ -194,10 +217,9 @@ std::optional<Wait> WhyNotReplace(const ClusterSpec& spec, const Observed& obser
   if (known != observed.members->members.end() && known->liveness == "alive") {
     return Wait{"NodeAlive", fmt::format("other members report node {} as alive; it is not replaced", lost_node_id)};
   }
-  const auto quorum = static_cast<uint32_t>(spec.read_quorum);
   for (const admin::Safety::Partition& partition : observed.safety->partitions) {
     // With a read quorum of N no owner can be missing: then all others are needed.
-    const uint32_t needed = std::max(1u, std::min(quorum, partition.owners - 1));
+    const uint32_t needed = std::max(1u, std::min(QuorumOf(spec, partition.owners), partition.owners - 1));
     if (partition.owners == 0 || partition.ready >= needed) continue;
     Suspicion by_hand;
     by_hand.node_id = lost_node_id;

@@ -96,6 +96,9 @@ Action ReplaceStep(const ClusterSpec& spec, const ClusterStatus& status, const O
   if (node != nullptr && IsStranded(*node, status, observed)) return To(operation, Step::kAwaitPod);
   if (node == nullptr || !node->identity) return Wait{"PodsStarting", "waiting for " + operation.node};
   if (node->identity->node_id != operation.node_id) return To(operation, Step::kAwaitPod);
+  // A member that has handed over its partitions cannot be replaced, and need not be.
+  if (lost->state == "leaving" && ring->pending_owners.empty())
+    return AskNode{AskNode::What::kForget, operation.node, operation.lost.node_id};
   if (auto wait = WhyNotReplace(spec, observed, *ring, operation.lost.node_id, operation.node_id)) return *wait;
   const auto& heard = observed.members->members;
   if (std::ranges::find(heard, operation.node_id, &admin::Member::id) == heard.end()) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/cluster/detect_lost_volume.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/template_hash.h"
 
@@ -38,8 +39,7 @@ std::vector<const NodeView*> NextOutdated(const ClusterSpec& spec, const Cluster
 
 // Number of owners of a partition that must always be ready, given the partition's own N.
 uint32_t OwnersNeeded(const ClusterSpec& spec, uint32_t owners) {
-  const bool usual = owners == static_cast<uint32_t>(spec.factor);
-  const uint32_t quorum = usual ? static_cast<uint32_t>(std::max(spec.read_quorum, spec.write_quorum)) : owners / 2 + 1;
+  const uint32_t quorum = QuorumOf(spec, owners);
   return std::min(owners - 1, spec.gate_plus_one ? quorum + 1 : quorum);
 }
 
@@ -60,8 +60,7 @@ const NodeView* StoppingNode(const Observed& observed, const std::vector<Operati
 // Null: all members are ready.
 const NodeView* FirstMemberDown(const ClusterStatus& status, const Observed& observed) {
   for (const NodeView* node : observed.ExpectedNodes()) {
-    const bool newcomer = !node->identity && !node->trouble.empty() && status.FindNode(node->name) == nullptr;
-    if (!node->Serves() && !newcomer) return node;
+    if (!node->Serves() && !IsBlockedNewcomer(*node, status)) return node;
   }
   return nullptr;
 }
@@ -103,7 +102,7 @@ std::optional<Wait> WhyNotRestart(const ClusterSpec& spec, const Operation& oper
 Wait DegradeIfOverdue(const ClusterSpec& spec, const Operation& operation, const Observed& observed, Wait wait,
                       const char* reason) {
   const int64_t waited = MillisecondsSince(operation.started_at, observed.now);
-  if (wait.degraded || waited < spec.progress_deadline_ms) return wait;
+  if (wait.degraded || waited < DeadlineMsOf(spec, operation)) return wait;
   return {reason,
           fmt::format("{} has waited for {}, and nothing is forced: {}: {}", operation.node, FormatDuration(waited),
                       wait.reason, wait.message),
@@ -210,7 +209,10 @@ Action AwaitReadyStep(const ClusterSpec& spec, const ClusterStatus& status, cons
       one.started_at.clear();
       again.push_back(std::move(one));
     } else {
-      if (!wait) wait = WhyNotBack(spec, one, *node, observed);
+      // A pod that is no member becomes ready only by joining, which waits for the rollout.
+      const bool newcomer =
+          !KeepsPlace(*node, status, observed) && BelongsToNoMember(node->volume_uid, status, observed);
+      if (!wait && !newcomer) wait = WhyNotBack(spec, one, *node, observed);
       back.push_back(std::move(one));
     }
   }
@@ -257,9 +259,12 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
 std::optional<Action> RestartBroken(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   // The new pod would have the same template, or wait for the same Secret.
   if (!observed.objects_current || WaitForSecret(observed)) return std::nullopt;
+  // All pods start together, and no rollout begins before they are ready. A node answers although its sidecar fails.
+  const bool all_start = status.operation && (status.operation->type == Operation::Type::kCreate ||
+                                              status.operation->type == Operation::Type::kWake);
   for (const NodeView* node : observed.ExpectedNodes()) {
     const bool started = node->trouble.empty() && !node->pod_pending;
-    if (started || node->identity || node->pod_ready || node->pod_deleting) continue;
+    if (started || (node->identity && !all_start) || node->pod_ready || node->pod_deleting) continue;
     if (!IsOutdated(spec, status, *node)) continue;
     const RackView* rack = observed.FindRack(node->rack);
     if (rack != nullptr && rack->template_current) return RestartPod{node->name, node->pod_uid};

@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
+#include "common/base/text.h"
 #include "operator/cluster/detect_lost_volume.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/planner.h"
@@ -73,13 +73,15 @@ Action RemoveExcess(const ClusterSpec& spec, const Observed& observed, const adm
   return To(operation, Step::kLeave, "Decommissioning", PodsOf(operation));
 }
 
-// The capacity that the spec has asked for since the pod was created, and the ring does not know. 0: none. A capacity
-// that was set by dynamoctl stays.
-int64_t OtherCapacity(const ClusterSpec& spec, const NodeView& node, const admin::Topology& ring) {
+// The capacity that the spec has newly asked for, and the ring does not know. 0: none. A capacity that was set by
+// dynamoctl stays.
+int64_t OtherCapacity(const ClusterSpec& spec, const ClusterStatus& status, const NodeView& node,
+                      const admin::Topology& ring) {
   const auto rack = std::ranges::find(spec.racks, node.rack, &RackSpec::name);
   const admin::Member* member = node.identity ? FindMember(ring, node.identity->node_id) : nullptr;
   if (rack == spec.racks.end() || member == nullptr || member->state != "normal") return 0;
-  if (node.pod_capacity == 0 || node.pod_capacity == rack->capacity || member->capacity == rack->capacity) return 0;
+  const int64_t asked = AskedCapacity(node, status);
+  if (asked == 0 || asked == rack->capacity || member->capacity == rack->capacity) return 0;
   return rack->capacity;
 }
 
@@ -88,7 +90,7 @@ Action BeginCapacity(const ClusterSpec& spec, const ClusterStatus& status, const
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/true);
   if (ring == nullptr || WhyNotNow(observed)) return Settled{};
   for (const NodeView* node : observed.ExpectedNodes()) {
-    const int64_t capacity = OtherCapacity(spec, *node, *ring);
+    const int64_t capacity = OtherCapacity(spec, status, *node, *ring);
     if (capacity == 0) continue;
     Operation operation = NewOperation(Type::kScaleUp, status, observed);
     operation.rack = node->rack;
@@ -107,9 +109,7 @@ Action BeginCapacity(const ClusterSpec& spec, const ClusterStatus& status, const
 int OrdinalOf(const Operation& operation) {
   const std::string_view name = operation.node;
   const size_t dash = name.rfind('-');
-  int ordinal = -1;
-  if (dash != std::string_view::npos) std::from_chars(name.data() + dash + 1, name.data() + name.size(), ordinal);
-  return ordinal;
+  return dash == std::string_view::npos ? -1 : IntegerIn<int>(name.substr(dash + 1)).value_or(-1);
 }
 
 Record Reset(Operation operation) {
@@ -226,10 +226,9 @@ std::optional<Wait> WhyNotLeave(const ClusterSpec& spec, const std::vector<Opera
   }
   const auto& safety = observed.safety;
   if (!safety || safety->epoch != ring.epoch) return Wait{"SafetyUnknown", "no member reports which owners are ready"};
-  const auto quorum = static_cast<uint32_t>(std::max(spec.read_quorum, spec.write_quorum));
   for (const admin::Safety::Partition& partition : safety->partitions) {
     // With a quorum of N no owner can be missing: then all others are needed.
-    const uint32_t needed = std::min(quorum, partition.owners - 1) + 1;
+    const uint32_t needed = std::min(QuorumOf(spec, partition.owners), partition.owners - 1) + 1;
     if (partition.owners == 0 || partition.ready >= needed) continue;
     return Wait{"QuorumAtRisk", fmt::format("partition {} has {} ready owners, and needs {} while nodes leave",
                                             partition.partition, partition.ready, needed)};
@@ -271,6 +270,38 @@ std::vector<std::string> IdsOf(const std::vector<Operation>& pods) {
   return ids;
 }
 
+// The other nodes that join or leave in the same change hold it up as much as the recorded one.
+std::optional<Action> ContinueWithoutOthers(const ClusterSpec& spec, const ClusterStatus& status,
+                                            const admin::Topology& ring, const Observed& observed) {
+  for (const KnownNode& known : status.nodes) {
+    const admin::Member* member = FindMember(ring, known.node_id);
+    const NodeView* node = observed.FindNode(known.name);
+    if (member == nullptr || node == nullptr || known.node_id == status.operation->node_id) continue;
+    Operation one;
+    one.node = known.name;
+    one.node_id = known.node_id;
+    one.volume_uid = known.volume_uid;
+    if (auto without = ContinueWithout(spec, one, *member, ring, observed)) return without;
+    if (member->state == "joining" && !node->identity && !IsWanted(spec, observed, node->rack, node->ordinal))
+      return AskNode{AskNode::What::kCancelLeave, known.name, known.node_id};
+  }
+  return std::nullopt;
+}
+
+// The members know no such node, so none of them can have taken a request for its join.
+bool IsUnheard(const std::string& node_id, const Observed& observed) {
+  return observed.members && std::ranges::count(observed.members->members, node_id, &admin::Member::id) == 0;
+}
+
+// The capacity that the node is to get in the running operation. 0: none.
+int64_t CapacityToSet(const ClusterSpec& spec, const ClusterStatus& status, const NodeView& node,
+                      const admin::Member& member, const admin::Topology& ring) {
+  const auto rack = std::ranges::find(spec.racks, node.rack, &RackSpec::name);
+  if (status.operation->message.empty() || rack == spec.racks.end()) return OtherCapacity(spec, status, node, ring);
+  // The operation changes the capacity, so the member's may be one that the spec has taken back since.
+  return member.capacity == rack->capacity ? 0 : rack->capacity;
+}
+
 Action JoinStep(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const Operation& operation = *status.operation;
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
@@ -279,10 +310,15 @@ Action JoinStep(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   const NodeView* node = observed.FindNode(operation.node);
   const bool silent = node == nullptr || !node->identity;
   const bool wanted = IsWanted(spec, observed, operation.rack, OrdinalOf(operation));
+  if (auto without = ContinueWithoutOthers(spec, status, *ring, observed)) return *without;
   if (member == nullptr || !HoldsPlace(*member)) {
     if (node != nullptr && IsStranded(*node, status, observed)) return Reset(operation);
     // The pod was removed, and the spec no longer requests it.
     if (silent && member != nullptr && !wanted) return Reset(operation);
+    // Only the last pod of a rack can be removed.
+    const RackView* rack = observed.FindRack(operation.rack);
+    const bool last = rack != nullptr && rack->replicas.value_or(0) <= OrdinalOf(operation) + 1;
+    if (member == nullptr && !wanted && last && IsUnheard(operation.node_id, observed)) return Reset(operation);
     if (silent) return Wait{"PodsStarting", "waiting for " + operation.node};
     // The join was cancelled, or the pod has another volume.
     if (member != nullptr || node->identity->node_id != operation.node_id) return Reset(operation);
@@ -312,11 +348,14 @@ Action JoinStep(const ClusterSpec& spec, const ClusterStatus& status, const Obse
     return Wait{"NodeJoining", operation.node + " is receiving its partitions" + TransferProgress(*ring) + beside,
                 !lost.empty()};
   }
+  if (!ring->pending_owners.empty())
+    return Wait{"RingChanging",
+                (operation.message.empty() ? "partitions move" : operation.message) + TransferProgress(*ring)};
   if (!ReportedRingsAgree(observed, *ring) || !AllNormal(*ring)) {
     return Wait{"RingNotConverged", fmt::format("{} has joined; not all members have the new ring yet{}",
                                                 operation.node, TransferProgress(*ring))};
   }
-  const int64_t capacity = silent ? 0 : OtherCapacity(spec, *node, *ring);
+  const int64_t capacity = silent ? 0 : CapacityToSet(spec, status, *node, *member, *ring);
   if (capacity != 0) return AskNode{AskNode::What::kCapacity, operation.node, operation.node_id, capacity};
   const bool joined = operation.message.empty();
   if (const std::vector<Operation> leaving = LeavingIn(operation); !leaving.empty())

@@ -125,4 +125,14 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
   return Wait{blocked ? "PodsBlocked" : "PodsStarting", fmt::format("waiting for {} {}", name, node->trouble), blocked};
 }
 
+int64_t DeadlineMsOf(const ClusterSpec& spec, const Operation& operation) {
+  return spec.progress_deadline_ms +
+         (operation.step == Operation::Step::kAwaitReady ? spec.min_ready_seconds * 1000 : 0);
+}
+
+uint32_t QuorumOf(const ClusterSpec& spec, uint32_t owners) {
+  const bool usual = owners == static_cast<uint32_t>(spec.factor);
+  return usual ? static_cast<uint32_t>(std::max(spec.read_quorum, spec.write_quorum)) : owners / 2 + 1;
+}
+
 }  // namespace dynamo::op

@@ -33,6 +33,15 @@ std::string ProgressOf(const std::string& reason, const Observed& observed);
 
 // The status records a member for this pod, and the member still has its place in the ring.
 bool KeepsPlace(const NodeView& node, const ClusterStatus& status, const Observed& observed);
+// How long the operation may wait. The time that a restarted node must be ready comes on top.
+int64_t DeadlineMsOf(const ClusterSpec& spec, const Operation& operation);
+// Of a partition with so many owners: bucket types differ in N.
+uint32_t QuorumOf(const ClusterSpec& spec, uint32_t owners);
+// A pod that cannot start, and whose node has never been seen.
+bool IsBlockedNewcomer(const NodeView& node, const ClusterStatus& status);
+// The capacity of the spec that the node last had in the ring; at first that of its pod, which counts only for a join.
+// 0: unknown.
+int64_t AskedCapacity(const NodeView& node, const ClusterStatus& status);
 // The number of nodes that each observed rack should have.
 std::vector<int> WantedSizes(const ClusterSpec& spec, const Observed& observed);
 // The pod with this ordinal has a place in its rack as the spec wants it.

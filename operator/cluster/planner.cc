@@ -63,12 +63,21 @@ std::vector<int> ReplicasNow(const ClusterStatus& status, const Observed& observ
   return out;
 }
 
-Action WaitForClusterId(const ClusterSpec& spec, const NodeView& node) {
-  return Wait{"VolumesOfAnotherCluster",
-              fmt::format("volume data-{} belongs to cluster {}: to keep its data, annotate this resource with {}={}; "
-                          "to discard it, delete the volumes labelled app.kubernetes.io/instance={}",
-                          node.name, node.volume_cluster_id, kAdoptAnnotation, node.volume_cluster_id, spec.name),
-              true};
+Action WaitForClusterId(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
+                        const NodeView& node) {
+  // Pods of the earlier cluster hold its claims, and its StatefulSets make new ones with its ID.
+  const bool pods_are_left = status.ring_epoch == 0 && std::ranges::any_of(observed.nodes, &NodeView::pod_exists);
+  const std::string first = pods_are_left ? fmt::format(
+                                                "kubectl delete statefulsets,pods --namespace {} --selector "
+                                                "app.kubernetes.io/name=dynamo,app.kubernetes.io/instance={} && ",
+                                                spec.namespace_, spec.name)
+                                          : "";
+  return Wait{
+      "VolumesOfAnotherCluster",
+      fmt::format("volume data-{0} belongs to cluster {1}: to keep its data, annotate this resource with {2}={1}; "
+                  "to discard it: {3}kubectl delete pvc --namespace {4} --selector {5}={1}",
+                  node.name, node.volume_cluster_id, kAdoptAnnotation, first, spec.namespace_, kClusterIdLabel),
+      true};
 }
 
 // A new ring would answer that the keys on that volume do not exist, and an adopted one would lack a member.
@@ -212,13 +221,14 @@ struct Choice {
   Action action;
   Wish wish = Wish::kCompare;
   bool acts = false;  // False: nothing can be done but to wait, if only for the operation that `action` records.
+  std::optional<Wait> wait = {};  // What the changes before it, and the nodes, wait for.
 };
 
 // The next step of an idle cluster. What waits holds up nothing but itself. A hibernated cluster can only wake up.
 Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   if (status.hibernation) return {*BeginHibernateOrWake(spec, status, observed), Wish::kSleep, true};
   const Running running = RunningIn(status, observed);
-  std::optional<Choice> may_never_end;
+  std::optional<Choice> chosen;
   std::optional<Wait> wait;
   const auto keep = [&wait](const Wait& another) {
     if (!wait || (another.degraded && !wait->degraded)) wait = another;
@@ -233,15 +243,32 @@ Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Obs
       if (running == Running::kMoving) keep({"RingChanging", "a member is joining or leaving"});
     } else if (const Record* record = std::get_if<Record>(&*action);
                record == nullptr || !MayNeverEnd(spec, status, observed, record->operation)) {
-      return {*action, rule.wish, true};
-    } else if (!may_never_end) {
-      may_never_end = Choice{*action, rule.wish, false};
+      chosen = Choice{*action, rule.wish, true};
+      break;
+    } else if (!chosen) {
+      chosen = Choice{*action, rule.wish, false};
     }
   }
-  if (may_never_end) return *may_never_end;
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (std::string full = WhyFull(*node); !full.empty()) keep({"VolumeFull", std::move(full), true});
+  }
   if (const auto down = WaitForNode(observed)) keep(*down);
   if (const auto restore = WaitForRestore(spec, status, observed)) keep(*restore);
-  return {wait ? Action(*wait) : Action(Settled{})};
+  Choice choice = chosen.value_or(Choice{wait ? Action(*wait) : Action(Settled{})});
+  choice.wait = wait;
+  return choice;
+}
+
+// A comparison or an expansion may take hours, and must not hide what needs a person meanwhile.
+Action WithWhatElseIsBlocked(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
+                             Action action) {
+  const Wait* wait = std::get_if<Wait>(&action);
+  if (wait == nullptr || !IsInBackground(*status.operation)) return action;
+  ClusterStatus idle = status;
+  idle.operation.reset();
+  const std::optional<Wait> other = BeginNext(spec, idle, observed).wait;
+  if (!other || !other->degraded || other->reason == wait->reason) return action;
+  return Wait{other->reason, fmt::format("{}; meanwhile: {}: {}", other->message, wait->reason, wait->message), true};
 }
 
 const char* EventOfEnd(Operation::Type type) {
@@ -252,6 +279,15 @@ const char* EventOfEnd(Operation::Type type) {
     case Operation::Type::kAntiEntropy: return "AntiEntropyInterrupted";
     default: return "RolloutInterrupted";
   }
+}
+
+// The pod that restarts cannot start, and one that is to go may have taken its machine.
+bool MayWaitForUnwantedPod(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
+  const NodeView* restarted = observed.FindNode(status.operation->node);
+  if (restarted == nullptr || restarted->trouble.empty()) return false;
+  const auto extra = HandleExtraPod(spec, status, observed);
+  const NodeView* pod = extra ? observed.FindNode(std::get<Record>(*extra).operation.node) : nullptr;
+  return pod != nullptr && !IsWanted(spec, observed, pod->rack, pod->ordinal);
 }
 
 // Ends the running operation if another one goes first. It begins again afterwards.
@@ -269,6 +305,8 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
       TurnOf(WishOf(operation.type), Running::kRebuilding) == Turn::kWait) {
     return end("a volume appears to be lost");
   }
+  if (running == Running::kRestarting && MayWaitForUnwantedPod(spec, status, observed))
+    return end("a pod that never joined is removed first");
   ClusterStatus idle = status;
   idle.operation.reset();
   const Choice next = BeginNext(spec, idle, observed);
@@ -288,7 +326,7 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
 Action DegradeIfStuck(const ClusterSpec& spec, const Operation& operation, const Observed& observed, Action action) {
   const Wait* wait = std::get_if<Wait>(&action);
   if (wait == nullptr || wait->degraded || operation.progress != ProgressOf(operation, observed)) return action;
-  if (MillisecondsSince(operation.progressed_at, observed.now) < spec.progress_deadline_ms) return action;
+  if (MillisecondsSince(operation.progressed_at, observed.now) < DeadlineMsOf(spec, operation)) return action;
   return Wait{"OperationBlocked",
               fmt::format("{}{} has made no progress since {}, and nothing is forced: {}: {}", NameOf(operation.type),
                           operation.node.empty() ? "" : " of " + operation.node, operation.progressed_at, wait->reason,
@@ -335,13 +373,41 @@ std::optional<Action> CheckIdentity(const ClusterSpec& spec, const ClusterStatus
     if (volume == nullptr) return ChooseClusterId{};
     if (volume->volume_cluster_id == spec.adopt_cluster_id) return ChooseClusterId{spec.adopt_cluster_id};
   }
-  if (volume != nullptr) return WaitForClusterId(spec, *volume);
+  if (volume != nullptr) return WaitForClusterId(spec, status, observed, *volume);
   const NodeView* node = ForeignNode(status, observed);
   if (node == nullptr) return std::nullopt;
   return Wait{"ClusterIDMismatch",
               fmt::format("node {} belongs to cluster {}, not to {}; the operator makes no changes until it is removed",
                           node->name, node->identity->cluster_id, status.cluster_id),
               true};
+}
+
+// No member is replaced while partitions move, and they may wait for the lost one. With a second lost volume, or during
+// a replacement, accepting the loss could give up the last copy of something.
+Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observed, Action action) {
+  const Wait* wait = std::get_if<Wait>(&action);
+  if (wait == nullptr || (wait->reason != "RingChanging" && wait->reason != "NodeLeaving")) return action;
+  if (status.operation && status.operation->type == Operation::Type::kReplace) return action;
+  const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
+  const std::vector<LostVolume> all = FindLostVolumes(status, observed);
+  if (ring == nullptr || ring->pending_owners.empty() || all.size() != 1) return action;
+  const LostVolume& lost = all.front();
+  if (lost.kind != LostVolume::Kind::kEmptied && lost.kind != LostVolume::Kind::kKubeNodeGone) return action;
+  return Wait{"VolumeLost",
+              fmt::format("the volume of {} is lost, and is replaced only after a change of the ring ({}). If that "
+                          "change makes no progress, run dynamoctl cluster progress in the pod of a ready node, and "
+                          "then each command accept-loss that it prints for node {}",
+                          lost.seen.node, wait->message, lost.seen.node_id),
+              true};
+}
+
+Wait WaitWhilePaused(const ClusterSpec& spec, const ClusterStatus& status) {
+  std::string message = "spec.paused is true: the operator only observes the cluster and renews certificates";
+  if (status.operation && !AllowsDisruption(*status.operation) && spec.disruption_budget) {
+    message += fmt::format("; {} is unfinished, so kubectl drain evicts no ready pod until the pause ends",
+                           NameOf(status.operation->type));
+  }
+  return {"Paused", message};
 }
 
 Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
@@ -351,7 +417,7 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   if (spec.paused) {
     if (auto renewal = RenewCertificates(spec, status, observed)) return *renewal;
     if (NeedsMarks(status, observed)) return MarkVolumes{};
-    return Wait{"Paused", "spec.paused is true: the operator only observes the cluster and renews certificates"};
+    return WaitWhilePaused(spec, status);
   }
   if (auto first = CheckIdentity(spec, status, observed)) return *first;
   if (spec.delete_volumes_with_cluster && AnyVolumeOwned(observed, false)) return OwnVolumes{true};
@@ -375,7 +441,8 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
     const bool stops = status.operation->type == Operation::Type::kHibernate;
     if (auto restart = stops ? std::nullopt : RestartBroken(spec, status, observed)) return *restart;
     if (auto way = GiveWay(spec, status, observed)) return *way;
-    return DegradeIfStuck(spec, *status.operation, observed, Continue(spec, status, observed));
+    const Action next = WithWayPastLostVolume(status, observed, Continue(spec, status, observed));
+    return WithWhatElseIsBlocked(spec, status, observed, DegradeIfStuck(spec, *status.operation, observed, next));
   }
   if (status.ring_epoch == 0) {
     if (spec.hibernated) return Settled{};
@@ -384,7 +451,11 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
     create.step = Operation::Step::kObjects;
     return Record{create, "", ""};
   }
-  return BeginNext(spec, status, observed).action;
+  // No rollout begins beside a lost volume, and its replacement may need this node.
+  if (!status.hibernation && !FindLostVolumes(status, observed).empty()) {
+    if (auto restart = RestartBroken(spec, status, observed)) return *restart;
+  }
+  return WithWayPastLostVolume(status, observed, BeginNext(spec, status, observed).action);
 }
 
 // How long after the grace period the API server may still list a stopped pod.
@@ -418,25 +489,6 @@ Action DegradeIfEndless(const ClusterSpec& spec, const ClusterStatus& status, co
   return Wait{wait->reason, fmt::format("{} (no progress since {})", wait->message, status.progressed_at), true};
 }
 
-// No member is replaced while partitions move, and they may wait for the lost one. With a second lost volume, or during
-// a replacement, accepting the loss could give up the last copy of something.
-Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observed, Action action) {
-  const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || (wait->reason != "RingChanging" && wait->reason != "NodeLeaving")) return action;
-  if (status.operation && status.operation->type == Operation::Type::kReplace) return action;
-  const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
-  const std::vector<LostVolume> all = FindLostVolumes(status, observed);
-  if (ring == nullptr || ring->pending_owners.empty() || all.size() != 1) return action;
-  const LostVolume& lost = all.front();
-  if (lost.kind != LostVolume::Kind::kEmptied && lost.kind != LostVolume::Kind::kKubeNodeGone) return action;
-  return Wait{"VolumeLost",
-              fmt::format("the volume of {} is lost, and is replaced only after a change of the ring ({}). If that "
-                          "change makes no progress, run dynamoctl cluster progress in the pod of a ready node, and "
-                          "then each command accept-loss that it prints for node {}",
-                          lost.seen.node, wait->message, lost.seen.node_id),
-              true};
-}
-
 // Reports a refusal together with what is done meanwhile.
 Action WithRefusal(const Trouble& refusal, Action action) {
   if (std::holds_alternative<Settled>(action)) return Wait{refusal.reason, refusal.message, true};
@@ -449,12 +501,12 @@ Action WithRefusal(const Trouble& refusal, Action action) {
 }  // namespace
 
 Action Plan(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
+  if (auto back = TakeBackPeerTls(spec, status, observed)) return *back;
   std::optional<Trouble> refused = spec.refused;
   if (const auto wait = WhyNotOtherCertificates(spec, status, observed)) refused = Trouble{wait->reason, wait->message};
   ClusterSpec rest = spec;
   rest.refused = refused;
   Action action = DegradeIfEndless(rest, status, observed, PlanNext(rest, status, observed));
-  action = WithWayPastLostVolume(status, observed, std::move(action));
   if (refused) action = WithRefusal(*refused, std::move(action));
   if (spec.service_refused) action = WithRefusal(*spec.service_refused, std::move(action));
   if (Wait* wait = std::get_if<Wait>(&action); wait != nullptr && observed.still_closed)

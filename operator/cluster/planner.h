@@ -161,6 +161,8 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
 Action ContinueGrowing(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
 // nullopt: every volume has its size. A Wait explains why a volume cannot grow.
 std::optional<Action> BeginGrowing(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
+// Gives up TLS between the nodes at once if it has not come to work: the pods that have it may never become ready.
+std::optional<Action> TakeBackPeerTls(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
 // nullopt: the nodes use the requested mode, or are changing to it.
 std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
 // A Wait if the running nodes would not trust the certificates that the spec requests.

@@ -70,7 +70,17 @@ std::optional<int64_t> ParseBytes(std::string_view text) {
   return Sum(*number, *fraction, unit);
 }
 
+std::optional<int64_t> ParseStoredBytes(std::string_view text) {
+  if (!text.ends_with('m')) return ParseBytes(text);
+  text.remove_suffix(1);
+  const auto number = TakeNumber(&text);
+  if (!number || !text.empty()) return std::nullopt;
+  return *number / 1000 + (*number % 1000 != 0 ? 1 : 0);
+}
+
 std::optional<double> ParseAmount(std::string_view text) {
+  const std::string with_zero = "0" + std::string(text);
+  if (text.starts_with('.')) text = with_zero;
   static constexpr std::array<std::pair<std::string_view, double>, 3> kSmall = {{{"n", 1}, {"u", 1e3}, {"m", 1e6}}};
   for (const auto& [suffix, parts] : kSmall) {
     if (!text.ends_with(suffix)) continue;

@@ -78,7 +78,8 @@ std::string StateOf(const NodeView& node, const KnownNode* known, const admin::T
   return state;
 }
 
-json::array Nodes(const ClusterStatus& status, const Observed& observed, const admin::Topology* ring) {
+json::array Nodes(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
+                  const admin::Topology* ring) {
   json::array out;
   for (const NodeView& node : observed.nodes) {
     const bool sleeps = status.hibernation && status.FindNode(node.name) != nullptr;
@@ -87,6 +88,8 @@ json::array Nodes(const ClusterStatus& status, const Observed& observed, const a
     const std::string id = known != nullptr ? known->node_id : node.identity ? node.identity->node_id : "";
     const admin::Member* member = ring == nullptr ? nullptr : FindMember(*ring, id);
     const bool as_before = known != nullptr && !known->volume_uid.empty();
+    const auto rack = std::ranges::find(spec.racks, node.rack, &RackSpec::name);
+    const bool as_asked = member != nullptr && rack != spec.racks.end() && member->capacity == rack->capacity;
     out.push_back(Object{{"name", node.name},
                          {"nodeID", id},
                          {"rack", node.rack},
@@ -97,6 +100,7 @@ json::array Nodes(const ClusterStatus& status, const Observed& observed, const a
                          {"machineID", as_before ? known->kube_node_id : node.kube_node.id},
                          {"volumeSize", node.volume_size},
                          {"vnodes", member == nullptr ? 0 : member->tokens},
+                         {"capacity", as_asked ? rack->capacity : AskedCapacity(node, status)},
                          {"ready", node.pod_ready}});
   }
   return out;
@@ -142,6 +146,10 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
     silent += !node->identity;
   }
   if (status.hibernation && serving == 0) return set("Available", "False", "Hibernated", "no node is running");
+  const auto full = std::ranges::count_if(observed.nodes, [](const NodeView& node) { return !WhyFull(node).empty(); });
+  // Any node with space takes a write as a hint.
+  if (full > 0 && observed.Replicas() - full < std::min(spec.write_quorum, observed.Replicas()))
+    return set("Available", "False", "VolumeFull", fmt::format("{} nodes reject writes: their volumes are full", full));
   if (serving > 0 && observed.safety) {
     const size_t without = PartitionsWithoutQuorum(*observed.safety).size();
     if (without == 0) return set("Available", "True", "QuorumServes", fmt::format("{} nodes are ready", serving));
@@ -166,7 +174,8 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
       fmt::format("{} nodes are not ready, but only {} may be{}", unavailable, spare, BringBack(observed)));
 }
 
-void SetVolumes(const ClusterStatus& status, const Observed& observed, const Action& action, const Setter& set) {
+void SetVolumes(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, const Action& action,
+                const Setter& set) {
   for (const KnownNode& known : status.hibernation ? status.nodes : std::vector<KnownNode>()) {
     const NodeView* node = observed.FindNode(known.name);
     if (known.volume_uid.empty() || (node != nullptr && node->volume_uid == known.volume_uid)) continue;
@@ -182,10 +191,15 @@ void SetVolumes(const ClusterStatus& status, const Observed& observed, const Act
   for (const NodeView* node : observed.ExpectedNodes()) {
     const bool ours = status.operation && status.operation->node == node->name;
     if (!node->volume_deleting || ours) continue;
+    const std::string advice = spec.factor == 1
+                                   ? "It has the only copy of its data: make a backup before that"
+                                   : fmt::format(
+                                         "When all other nodes are ready: kubectl delete pod {} --namespace {}; the "
+                                         "operator then rebuilds the node",
+                                         node->name, spec.namespace_);
     return set("VolumesReady", "False", "VolumeBeingDeleted",
-               fmt::format("volume data-{0} was deleted by another client, and is removed when its pod stops. When all "
-                           "other nodes are ready: kubectl delete pod {0}; the operator then rebuilds the node",
-                           node->name));
+               fmt::format("volume data-{} was deleted by another client, and is removed when its pod stops. {}",
+                           node->name, advice));
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
     if (const std::string full = WhyFull(*node); !full.empty()) return set("VolumesReady", "False", "VolumeFull", full);
@@ -195,7 +209,8 @@ void SetVolumes(const ClusterStatus& status, const Observed& observed, const Act
     return set("VolumesReady", "False", wait->reason, wait->message);
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
-    if (ParseBytes(node->volume_requested).value_or(0) <= ParseBytes(node->volume_size).value_or(0)) continue;
+    if (ParseStoredBytes(node->volume_requested).value_or(0) <= ParseStoredBytes(node->volume_size).value_or(0))
+      continue;
     return set("VolumesReady", "False", "VolumeResizing",
                fmt::format("volume data-{} has {} of {}{}{}", node->name, node->volume_size, node->volume_requested,
                            node->volume_trouble.empty() ? "" : ": ", node->volume_trouble));
@@ -213,12 +228,25 @@ void SetClusterId(const Observed& observed, const ClusterStatus& status, const S
 }
 
 std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
-  std::vector<std::string> ignored = spec.ignored;
+  std::vector<std::string> ignored = OverriddenFields(spec);
+  ignored.insert(ignored.begin(), spec.ignored.begin(), spec.ignored.end());
   if (!spec.restore_url.empty() && status.restore.state.empty())
     ignored.emplace_back("spec.restoreFrom: only a cluster with new volumes is filled; create a DynamoRestore instead");
   if (const int64_t partitions = PartitionsOf(spec, observed); partitions != spec.partitions)
     ignored.push_back(
         fmt::format("spec.ring.partitions: the adopted ring has {}, which cannot be changed", partitions));
+  const bool plaintext = spec.tls_peers == ClusterSpec::PeerTls::kDisabled;
+  if (spec.update_partition > 0 && status.tls_peer_mode != (plaintext ? "off" : "required"))
+    ignored.emplace_back("spec.tls.peers: the change must restart all nodes, and spec.update.partition keeps some");
+  const admin::Topology* ring = observed.NewestRing();
+  for (const RackSpec& rack : spec.racks) {
+    const std::string zone = ring == nullptr ? "" : RingZoneOf(rack.name, observed, *ring);
+    if (zone.empty() || zone == (rack.zone.empty() ? rack.name : rack.zone)) continue;
+    ignored.push_back(fmt::format(
+        "spec.racks[{}].zone: it places pods, but the ring keeps the zone {} that they joined with", rack.name, zone));
+  }
+  if (observed.backup_authority && spec.config.contains("backup-s3-ca-file"))
+    ignored.emplace_back("spec.config.backup-s3-ca-file: ca.crt of spec.backup.credentialsSecret replaces it");
   return ignored.empty() ? "" : fmt::format("ignored: {}", fmt::join(ignored, "; "));
 }
 
@@ -244,17 +272,20 @@ std::string RemarksOf(const ClusterSpec& spec, const ClusterStatus& status, cons
   return fmt::format("{}", fmt::join(remarks, "; "));
 }
 
+// Of a cluster that is degraded. Flux and Helm wait for such a cluster, but not forever, and not for an invalid spec.
+bool IsStalled(const kube::Conditions& conditions, int64_t progress_deadline_ms, const std::string& now) {
+  const kube::Condition& degraded = *conditions.Get("Degraded");
+  return degraded.reason == "SpecInvalid" ||
+         MillisecondsSince(degraded.since, kube::ParseTime(now).value_or(0)) >= progress_deadline_ms;
+}
+
 void SetProgress(const ClusterSpec& spec, const ClusterStatus& status, const Action& action, const Setter& set) {
   const Wait* wait = std::get_if<Wait>(&action);
   const bool paused = spec.paused;
   const bool degraded = wait != nullptr && wait->degraded;
   set("Paused", paused ? "True" : "False", paused ? "Paused" : "Running", "");
   set("Degraded", degraded ? "True" : "False", degraded ? wait->reason : "AsExpected", degraded ? wait->message : "");
-  // Flux and Helm evaluate this condition: they wait for a degraded cluster, but not forever.
-  const int64_t since =
-      degraded ? MillisecondsSince(set.conditions.Get("Degraded")->since, kube::ParseTime(set.now).value_or(0)) : 0;
-  // Waiting does not help: the spec must be changed.
-  const bool stalled = since >= spec.progress_deadline_ms || (degraded && wait->reason == "SpecInvalid");
+  const bool stalled = degraded && IsStalled(set.conditions, spec.progress_deadline_ms, set.now);
   set("Stalled", stalled ? "True" : "False", stalled ? wait->reason : "AsExpected", stalled ? wait->message : "");
   if (wait == nullptr) return set("Progressing", "False", "Settled", "");
   if (paused) return set("Progressing", "False", wait->reason, wait->message);
@@ -298,6 +329,9 @@ void SetMonitored(const ClusterSpec& spec, const ClusterStatus& status, const Ob
     if (status.conditions.Get("Monitored") != nullptr) set("Monitored", "False", "NotAskedFor", "");
     return;
   }
+  if (observed.pod_monitor_missing)
+    return set("Monitored", "False", "PodMonitorMissing",
+               "the PodMonitor does not exist; the condition Ready says why");
   if (observed.pod_monitors) {
     return set("Monitored", "True", "PodMonitorApplied",
                spec.network_policy && !(spec.admin_token && observed.AllAskForToken())
@@ -378,11 +412,9 @@ void SetHibernated(const ClusterSpec& spec, const ClusterStatus& status, const O
   set("Hibernated", "False", spec.paused ? "Paused" : "Hibernating", first + MessageOf(action));
 }
 
-// Replicas are compared or a volume grows: that changes nothing for clients, and may take hours.
 bool IsBackground(const ClusterStatus& status, const Action& action) {
   const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || wait->degraded || !status.operation) return false;
-  return status.operation->type == Operation::Type::kAntiEntropy || status.operation->step == Operation::Step::kResize;
+  return wait != nullptr && !wait->degraded && status.operation && IsInBackground(*status.operation);
 }
 
 // The ring in numbers. Unknown values are omitted.
@@ -424,7 +456,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
 
   SetProgress(spec, status, action, set);
   SetAvailable(spec, status, observed, ring, set);
-  SetVolumes(status, observed, action, set);
+  SetVolumes(spec, status, observed, action, set);
   SetClusterId(observed, status, set);
   SetUpdatePending(spec, status, observed, set);
   SetHibernated(spec, status, observed, action, set);
@@ -438,8 +470,8 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
 
   int ready = 0, updated = 0;
   for (const RackView& rack : observed.racks) ready += rack.ready, updated += rack.updated;
-  const bool settled =
-      std::holds_alternative<Settled>(action) || (IsBackground(status, action) && !status.restore.IsPending());
+  const bool settled = std::holds_alternative<Settled>(action) ||
+                       (IsBackground(status, action) && !status.restore.IsPending() && !WaitForSecret(observed));
   const bool all_ready = settled && converged && ready >= spec.replicas && !spec.hibernated;
   set("Ready", all_ready ? "True" : "False",
       all_ready                    ? "Ready"
@@ -463,7 +495,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
                    spec.name)},
       {"ring", Ring(spec, status, observed, ring, converged)},
       {"racks", Racks(spec, status, observed)},
-      {"nodes", Nodes(status, observed, ring)},
+      {"nodes", Nodes(spec, status, observed, ring)},
       {"tls", Tls(observed)},
       {"endpoint", {{"host", spec.Endpoint()}, {"port", kHttpPort}}},
       {"binding", {{"name", spec.BindingName()}}},
@@ -476,6 +508,12 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
   } else if (status.restore.IsPending() && !observed.restore_url.empty()) {
     // spec.restoreFrom may have been corrected. The marks of the volumes follow the status.
     out["restore"] = Object{{"url", observed.restore_url}, {"backup", observed.restore_backup}};
+  }
+  if (const auto last = kube::ParseTime(status.anti_entropy_completed); last && !spec.refused) {
+    Object& compared = out["antiEntropy"].emplace_object();
+    compared["nextScheduled"] = nullptr;
+    if (spec.repair_every_ms > 0)
+      compared["nextScheduled"] = kube::Time(*last + static_cast<WallMicros>(spec.repair_every_ms) * 1000);
   }
   out["progress"] = nullptr;
   if (const Wait* wait = std::get_if<Wait>(&action); wait != nullptr && !status.operation && !spec.paused) {
@@ -498,13 +536,13 @@ Object ReportNewGeneration(const ClusterStatus& status, int64_t generation, cons
   return {{"observedGeneration", generation}, {"conditions", conditions.ToJson()}};
 }
 
-Object ReportTrouble(const ClusterStatus& status, int64_t generation, const std::string& reason,
-                     const std::string& message, const std::string& now) {
+Object ReportTrouble(const ClusterStatus& status, int64_t generation, int64_t progress_deadline_ms,
+                     const std::string& reason, const std::string& message, const std::string& now) {
   kube::Conditions conditions = status.conditions;
   conditions.Set("Degraded", "True", reason, message, generation, now);
   conditions.Set("Ready", "Unknown", reason, message, generation, now);
-  // Waiting does not help: the spec must be changed.
-  if (reason == "SpecInvalid") conditions.Set("Stalled", "True", reason, message, generation, now);
+  if (IsStalled(conditions, progress_deadline_ms, now))
+    conditions.Set("Stalled", "True", reason, message, generation, now);
   if (conditions.IsTrue("Available")) conditions.Set("Available", "Unknown", reason, message, generation, now);
   return {{"observedGeneration", generation}, {"conditions", conditions.ToJson()}};
 }

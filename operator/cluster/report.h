@@ -21,7 +21,7 @@ kube::Object ReportNewGeneration(const ClusterStatus& status, int64_t generation
 
 // The status after an error that prevented the operator from observing or acting. `reason` is the
 // reason of a condition.
-kube::Object ReportTrouble(const ClusterStatus& status, int64_t generation, const std::string& reason,
-                           const std::string& message, const std::string& now);
+kube::Object ReportTrouble(const ClusterStatus& status, int64_t generation, int64_t progress_deadline_ms,
+                           const std::string& reason, const std::string& message, const std::string& now);
 
 }  // namespace dynamo::op

@@ -76,6 +76,12 @@ const Job* BackupSchedule::NewestComplete() const {
   return NewestThat(backups_, [](const Job& job) { return job.IsComplete(); });
 }
 
+bool BackupSchedule::HasUsedItsFolder() const {
+  const Job* newest = NewestComplete();
+  return newest != nullptr && newest->cluster == kube::StringAt(object_, "spec.cluster") &&
+         IsSameFolder(newest->asks.url, kube::StringAt(object_, "spec.url"));
+}
+
 WallMicros BackupSchedule::Created() const {
   return kube::ParseTime(kube::StringAt(object_, "metadata.creationTimestamp")).value_or(now_);
 }
@@ -92,7 +98,9 @@ std::string BackupSchedule::BackupNameAt(WallMicros due) const {
 const Job* BackupSchedule::Obsolete() const {
   for (const Job& backup : backups_) {
     if (backup.state != "Pending" || backup.being_deleted) continue;
-    if (!FollowsSpec(backup) || suspended() || Due() > DueTimeOf(backup)) return &backup;
+    const bool same_flags = backup.asks.share == kube::BoolAt(object_, "spec.share") &&
+                            backup.asks.full == kube::BoolAt(object_, "spec.full");
+    if (!FollowsSpec(backup) || !same_flags || suspended() || Due() > DueTimeOf(backup)) return &backup;
   }
   return nullptr;
 }
@@ -100,6 +108,7 @@ const Job* BackupSchedule::Obsolete() const {
 std::string BackupSchedule::LastComplete() const {
   const Job* newest = NewestComplete();
   std::string noted = kube::StringAt(object_, "status.lastComplete");
+  if (const Job* named = Named(noted); named != nullptr && named->Reason() == kBackupDeleted) noted.clear();
   if (newest == nullptr || (Named(noted) == nullptr && DueTimeOf(noted) > DueTimeOf(*newest))) return noted;
   return newest->name;
 }
@@ -139,6 +148,7 @@ std::optional<JobState> BackupSchedule::Trouble() const {
 }
 
 std::optional<WallMicros> BackupSchedule::LastCompleteTime() const {
+  if (LastComplete().empty()) return std::nullopt;
   const Job* newest = NewestComplete();
   const bool is_last = newest != nullptr && newest->name == LastComplete();
   return kube::ParseTime(is_last ? newest->ended_at : kube::StringAt(object_, "status.lastCompleteTime"));
@@ -149,16 +159,19 @@ std::optional<WallMicros> BackupSchedule::DueSinceComplete() const {
 }
 
 std::set<std::string> BackupSchedule::Expired(const std::vector<admin::Backups::Summary>& stored, const Job& newest,
-                                              const std::string& cluster_id) const {
+                                              const kube::Object& cluster) const {
   // The ids of backups that earlier releases have made do not name the schedule. Only a node's word counts, since
   // anyone who may create a DynamoBackup can write its annotations.
   const std::string of_any_cluster = ScheduledBackupSuffix(kube::NameOf(object_), "");
+  // Nor do they name the cluster's id, so those from before this DynamoCluster may be of other data.
+  const auto since = kube::ParseTime(kube::StringAt(cluster, "metadata.creationTimestamp"));
   std::set<std::string> made;
   for (const Job& backup : backups_) {
+    if (backup.created && backup.created < since) continue;
     const bool names_schedule = backup.backup.find(of_any_cluster) != std::string::npos;
     if (!names_schedule && !backup.node.empty() && backup.cluster == newest.cluster) made.insert(backup.backup);
   }
-  const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), cluster_id);
+  const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), kube::StringAt(cluster, "status.clusterID"));
   const int64_t keep = kube::IntAt(object_, "spec.keep");
   std::set<std::string> expired;
   int64_t complete = 0;

@@ -27,6 +27,8 @@ class BackupSchedule {
   const Job* Obsolete() const;
   // Null: there is none.
   const Job* NewestComplete() const;
+  // Whether that one has the cluster and the url that the spec has now.
+  bool HasUsedItsFolder() const;
 
   // Why it is not Ready, judged by its backups; nullopt: it is.
   std::optional<JobState> Trouble() const;
@@ -41,7 +43,7 @@ class BackupSchedule {
 
   // The ids of its own backups that `keep` no longer covers. `stored`: in the folder of `newest`, the oldest first.
   std::set<std::string> Expired(const std::vector<admin::Backups::Summary>& stored, const Job& newest,
-                                const std::string& cluster_id) const;
+                                const kube::Object& cluster) const;
   // Resources that are to go without their files: of failed backups but for the latest few, and the oldest of very
   // many.
   std::vector<const Job*> Surplus() const;

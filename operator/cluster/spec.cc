@@ -126,6 +126,11 @@ Status CheckNodes(const ClusterSpec& spec) {
   return {};
 }
 
+Status NoDuration(const char* field, const std::string& value) {
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("{}: invalid value \"{}\"; expected a duration such as 10m, of at most 8760h", field, value));
+}
+
 Status ReadBackground(const Object& object, ClusterSpec* spec) {
   const auto wrong = [](const char* field, const std::string& value) {
     return Fail(Errc::kInvalidArgument, fmt::format("spec.{}: invalid value \"{}\"", field, value));
@@ -149,7 +154,7 @@ Status ReadBackground(const Object& object, ClusterSpec* spec) {
   const std::string interval = StringAt(object, "spec.antiEntropy.interval");
   if (!interval.empty()) {
     const auto milliseconds = ParseMilliseconds(interval);
-    if (!milliseconds || *milliseconds == 0) return wrong("antiEntropy.interval", interval);
+    if (!milliseconds || *milliseconds == 0) return NoDuration("spec.antiEntropy.interval", interval);
     spec->anti_entropy_interval_ms = *milliseconds;
   }
   std::string mode = StringAt(object, "spec.antiEntropy.mode");
@@ -172,11 +177,9 @@ Status ReadReplacement(const Object& object, ClusterSpec* spec) {
   spec->replace_lost_volumes = policy != "Manual";
   if (const std::string delay = StringAt(object, "spec.replacement.failureDetectionDelay"); !delay.empty()) {
     const auto milliseconds = ParseMilliseconds(delay);
-    if (!milliseconds) {
-      return Fail(Errc::kInvalidArgument,
-                  fmt::format("spec.replacement.failureDetectionDelay: invalid value \"{}\"", delay));
-    }
-    spec->failure_detection_delay_ms = *milliseconds;
+    // The default would give up a volume sooner than was asked.
+    spec->failure_detection_delay_ms = milliseconds.value_or(365 * kDayMs);
+    if (!milliseconds) return NoDuration("spec.replacement.failureDetectionDelay", delay);
   }
   spec->repair_after_replacement = BoolAt(object, "spec.antiEntropy.afterReplacement", true);
   return {};
@@ -262,7 +265,7 @@ Status ReadUpdate(const Object& object, ClusterSpec* spec) {
   if (spec->min_ready_seconds < 0) return wrong("minReadySeconds");
   if (const std::string deadline = StringAt(object, "spec.update.progressDeadline"); !deadline.empty()) {
     const auto milliseconds = ParseMilliseconds(deadline);
-    if (!milliseconds || *milliseconds == 0) return wrong("progressDeadline");
+    if (!milliseconds || *milliseconds == 0) return NoDuration("spec.update.progressDeadline", deadline);
     spec->progress_deadline_ms = *milliseconds;
   }
   const std::string gate = StringAt(object, "spec.update.gate");
@@ -274,7 +277,12 @@ Status ReadUpdate(const Object& object, ClusterSpec* spec) {
 // Logs are all that a node writes outside its volume. Without a limit one pod could fill the disk
 // of its Kubernetes node.
 void BoundLogs(Object* resources) {
-  for (const auto& [part, size] : {std::pair("requests", "64Mi"), {"limits", "1Gi"}}) {
+  // Kubernetes refuses a request above the limit.
+  const std::string request = StringAt(*resources, "requests.ephemeral-storage"),
+                    limit = StringAt(*resources, "limits.ephemeral-storage");
+  const std::string least = !limit.empty() && ParseAmount(limit) < ParseAmount("64Mi") ? limit : "64Mi";
+  const std::string most = ParseAmount(request) > ParseAmount("1Gi") ? request : "1Gi";
+  for (const auto& [part, size] : {std::pair("requests", least), std::pair("limits", most)}) {
     json::value& amounts = (*resources)[part];
     if (amounts.is_null()) amounts = Object{};
     if (amounts.is_object()) amounts.get_object().emplace("ephemeral-storage", size);
@@ -306,6 +314,18 @@ Status CheckResources(const Object& resources, const std::string& where) {
   return {};
 }
 
+// Some tools name a Secret as NAMESPACE/NAME.
+Status CheckObjectNames(const Object& object, ClusterSpec* /*spec*/) {
+  for (const char* field : {"spec.tls.peersSecret", "spec.tls.clientsSecret", "spec.auth.usersSecret",
+                            "spec.backup.credentialsSecret", "spec.backup.volumeClaim"}) {
+    const std::string name = StringAt(object, field);
+    if (name.find_first_of("/%") == std::string::npos) continue;
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("{}: \"{}\" is no name; name an object of the cluster's own namespace", field, name));
+  }
+  return {};
+}
+
 Status ReadPod(const Object& object, ClusterSpec* spec) {
   spec->resources = ObjectAt(object, "spec.pod.resources");
   if (spec->resources.empty()) spec->resources = DefaultResources();
@@ -316,6 +336,8 @@ Status ReadPod(const Object& object, ClusterSpec* spec) {
   spec->topology_spread = ArrayAt(object, "spec.pod.topologySpreadConstraints");
   spec->anti_affinity_required = StringAt(object, "spec.pod.antiAffinity") == "Required";
   spec->termination_grace_seconds = IntAt(object, "spec.pod.terminationGracePeriodSeconds", 120);
+  // The rack's zone would take the place of a value of the wrong kind.
+  if (auto shapes = CheckAffinity(ObjectAt(object, "spec.pod"), "spec.pod"); !shapes) return shapes;
   return CheckResources(ObjectAt(object, "spec.pod.resources"), "spec.pod.resources");
 }
 
@@ -498,7 +520,7 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.ignored = IgnoredFields(object, spec.read_quorum);
   for (const auto read : {CheckAllWasRead, ReadStorage, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, ReadMonitoring,
-                          ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth}) {
+                          ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth, CheckObjectNames}) {
     const Status status = read(object, &spec);
     if (!status && !spec.refused) spec.refused = Trouble{"SpecInvalid", status.error().message};
   }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <set>
 #include <string>
 
@@ -335,6 +336,30 @@ Object RenderStatefulSet(const RenderInput& input, size_t rack_index) {
             {"selector", {{"matchLabels", selector}}},
             {"template", std::move(pods)},
             {"volumeClaimTemplates", json::array{VolumeClaim(input, rack_index)}}}}};
+}
+
+std::vector<std::string> OverriddenFields(const ClusterSpec& spec) {
+  std::vector<std::string> out;
+  if (spec.anti_affinity_required && !spec.affinity.empty()) {
+    out.emplace_back(
+        "spec.pod.antiAffinity: spec.pod.affinity replaces it; move that to spec.podTemplate.spec.affinity to have "
+        "both");
+  }
+  if (!spec.tls_extra_names.empty() && !spec.ServesWithoutSecret())
+    out.emplace_back("spec.tls.extraNames: it needs spec.tls.clients, and no spec.tls.clientsSecret");
+  for (const std::string& name : spec.tls_extra_names) {
+    if (name.find_first_not_of("0123456789.") == std::string::npos)
+      out.push_back(fmt::format("spec.tls.extraNames: {} is an address; use a DNS name", name));
+  }
+  std::map<std::string, std::string> decided;
+  for (const MountedSecret& each : MountedSecrets(spec)) decided.insert(each.variables.begin(), each.variables.end());
+  for (const auto& [setting, value] : spec.config) {
+    const auto found = decided.find(VariableName(setting));
+    if (IsDecidedSetting(setting) || found == decided.end() || found->second == value) continue;
+    out.push_back(
+        fmt::format("spec.config.{}: spec.tls, spec.auth or spec.backup sets it to {}", setting, found->second));
+  }
+  return out;
 }
 
 }  // namespace dynamo::op

@@ -129,6 +129,10 @@ const KnownNode* ClusterStatus::FindNode(const std::string& name) const {
 std::string NameOf(Type type) { return NameIn(kTypes, type); }
 std::string NameOf(Step step) { return NameIn(kSteps, step); }
 
+bool IsInBackground(const Operation& operation) {
+  return operation.type == Operation::Type::kAntiEntropy || operation.step == Step::kResize;
+}
+
 bool AllowsDisruption(const Operation& operation) {
   switch (operation.step) {
     case Step::kObjects:

@@ -91,6 +91,8 @@ std::string NameOf(Operation::Step step);
 // The step makes no node unavailable, however long it lasts. Kubernetes nodes may be drained as
 // usual.
 bool AllowsDisruption(const Operation& operation);
+// Replicas are compared or a volume grows: that changes nothing for clients, and may take hours.
+bool IsInBackground(const Operation& operation);
 // The operation as it is for each of its pods alone.
 std::vector<Operation> EachOf(const Operation& operation);
 // The opposite. There is at least one.
@@ -105,9 +107,11 @@ std::string RepairIdOf(const Operation& operation);
 struct KnownNode {
   std::string name, node_id, volume_uid;
   std::string kube_node_id = {};  // Machine ID of its Kubernetes node; see KubeNodeView.
+  int64_t capacity = 0;           // See AskedCapacity.
 
   void Visit(auto& v) {
     v("name", name), v("nodeID", node_id), v("volumeUID", volume_uid), v("machineID", kube_node_id);
+    v("capacity", capacity);
   }
 };
 

@@ -49,6 +49,11 @@ bool IsOutdated(const ClusterSpec& spec, const ClusterStatus& status, const Node
   if (spec.refused || !node.pod_exists || !node.expected) return false;
   const auto rack = std::ranges::find(spec.racks, node.rack, &RackSpec::name);
   if (rack == spec.racks.end()) return false;
+  // The hash does not tell two of the limits from none. A pod may have these although the spec has none.
+  if (const auto& limits = node.pod_transfer_limits) {
+    if ((spec.transfer_max_concurrent && !limits->first) || (spec.transfer_bytes_per_second && !limits->second))
+      return true;
+  }
   // Counts when a node joins, so that a restart would change nothing.
   RackSpec as_created = *rack;
   if (node.pod_capacity > 0) as_created.capacity = node.pod_capacity;

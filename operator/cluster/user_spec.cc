@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/users/users.h"
 
 namespace dynamo::op {
@@ -34,16 +36,31 @@ json::value LineOf(const UserEntry& user) {
   return Object{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
 }
 
+// Nodes count brackets in strings towards the depth of the file, too.
+std::string TextOf(const json::value& value) {
+  std::string out;
+  bool quoted = false, escaped = false;
+  for (const char c : json::serialize(value)) {
+    if (quoted && (c == '[' || c == '{')) {
+      out += c == '[' ? "\\u005b" : "\\u007b";
+    } else {
+      out += c;
+    }
+    if (c == '"' && !escaped) quoted = !quoted;
+    escaped = c == '\\' && !escaped;
+  }
+  return out;
+}
+
 Object NoteOf(const UserEntry& user) { return {{"version", user.login_version}, {"uid", user.uid}}; }
 
 size_t BytesOf(const UserEntry& user) {
   constexpr size_t kPunctuationBytes = 5;
-  return json::serialize(LineOf(user)).size() + json::serialize(NoteOf(user)).size() + user.name.size() +
-         kPunctuationBytes;
+  return TextOf(LineOf(user)).size() + json::serialize(NoteOf(user)).size() + user.name.size() + kPunctuationBytes;
 }
 
 // JSON is YAML.
-std::string FileOf(const json::array& lines) { return json::serialize(Object{{"users", lines}}) + "\n"; }
+std::string FileOf(const json::array& lines) { return TextOf(Object{{"users", lines}}) + "\n"; }
 
 }  // namespace
 
@@ -66,6 +83,32 @@ json::array GrantsForNodes(const json::array& of_resource) {
     if (grant.is_object()) grants.push_back(GrantIn(grant.get_object()));
   }
   return grants;
+}
+
+std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topology* ring) {
+  constexpr int kRedisDatabases = 16;
+  std::set<std::string> doubts;
+  for (const json::value& each : grants) {
+    if (!each.is_object()) continue;
+    const Object& grant = each.get_object();
+    const std::string type(Trimmed(StringAt(grant, "type"))), bucket = StringAt(grant, "bucket");
+    if (ring != nullptr && !type.empty() && std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
+      doubts.insert(fmt::format("the cluster has no bucket type {}", type));
+    if (bucket.empty()) continue;
+    const int database = IntegerIn<int>(bucket).value_or(-1);
+    if (bucket == "*" || SameWord(bucket, "any")) {
+      doubts.insert(fmt::format("\"{}\" is the name of one bucket: leave bucket out for all", bucket));
+    } else if (Trimmed(bucket) != bucket) {
+      doubts.insert(fmt::format("the blanks in \"{}\" are part of the bucket's name", bucket));
+    } else if (type == "redis" && (database < 0 || database >= kRedisDatabases || std::to_string(database) != bucket)) {
+      doubts.insert(fmt::format("\"{}\" is no database of Redis, which are \"0\" to \"15\"", bucket));
+    }
+    for (const char* name : {"riak_kv.list_buckets", "riak_core.get_bucket_type", "riak_core.set_bucket_type"}) {
+      if (std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
+        doubts.insert(fmt::format("{} needs a grant without bucket", name));
+    }
+  }
+  return doubts;
 }
 
 UserTable::UserTable(std::string_view file, std::string_view notes, const std::vector<Object>& users) {

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "common/admin/types.h"
 #include "common/base/result.h"
 #include "common/kube/conditions.h"
 #include "common/kube/kube_object.h"
@@ -35,6 +37,8 @@ struct UserEntry {
 };
 
 kube::json::array GrantsForNodes(const kube::json::array& of_resource);
+// Why grants of a resource may open nothing, although nodes accept them. `ring`: null if it is unknown.
+std::set<std::string> DoubtsAbout(const kube::json::array& grants, const admin::Topology* ring);
 
 // The users of a cluster as its Secret holds them. Nodes can always read the file, and it always fits the Secret.
 class UserTable {

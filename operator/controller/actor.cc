@@ -146,14 +146,9 @@ struct Actor::Pass {
   }
 
   Object Compared(int64_t keys_repaired) const {
-    const WallMicros now = actor.client_->clock()->Wall();
-    Object out{{"lastCompleted", kube::Time(now)},
-               {"keysRepaired", keys_repaired},
-               {"token", status.operation->token},
-               {"nextScheduled", nullptr}};
-    const auto every = static_cast<WallMicros>(spec.repair_every_ms) * 1000;
-    if (every > 0) out["nextScheduled"] = kube::Time(now + every);
-    return out;
+    return {{"lastCompleted", kube::Time(actor.client_->clock()->Wall())},
+            {"keysRepaired", keys_repaired},
+            {"token", status.operation->token}};
   }
 
   Done operator()(const MarkVolumes&) const {
@@ -239,6 +234,14 @@ struct Actor::Pass {
     return {};
   }
 
+  // A member keeps the zone that it joined with. With two zones in one rack the ring could put two replicas there.
+  // Empty: the rack has no members.
+  std::string ZoneOfRackOf(const std::string& node_id, const admin::Topology* ring) const {
+    const auto joins = std::ranges::find_if(
+        observed.nodes, [&](const NodeView& node) { return node.identity && node.identity->node_id == node_id; });
+    return ring == nullptr || joins == observed.nodes.end() ? "" : RingZoneOf(joins->rack, observed, *ring);
+  }
+
   Done operator()(const AskNode& action) const {
     using What = AskNode::What;
     if (action.what == What::kRepair) return StartRepair(action);
@@ -256,7 +259,7 @@ struct Actor::Pass {
     if (action.join.empty() && action.leave.empty()) change.node_id = action.node_id;
     if (action.what == What::kReplace) change.old_id = status.operation->lost.node_id;
     change.capacity = static_cast<uint32_t>(action.capacity);
-    for (const std::string& joins : action.join) change.join.push_back({joins, "", 0});
+    for (const std::string& joins : action.join) change.join.push_back({joins, ZoneOfRackOf(joins, ring), 0});
     change.leave = action.leave;
     const auto asked = AskToChange(actor.options_.nodes, *node, id, change.node_id.empty() ? "change" : type, change);
     if (!asked) return Refuses(*node, asked.error());
@@ -356,7 +359,8 @@ struct Actor::Pass {
     Object asked{{"annotations", {{kAskedSizeAnnotation, action.size}}}};
     auto done = PatchClaim(
         *claim, {{"metadata", asked}, {"spec", {{"resources", {{"requests", {{"storage", action.size}}}}}}}});
-    const bool less = ParseBytes(action.size) < ParseBytes(kube::StringAt(*claim, "spec.resources.requests.storage"));
+    const bool less =
+        ParseBytes(action.size) < ParseStoredBytes(kube::StringAt(*claim, "spec.resources.requests.storage"));
     if (done || !less || done.error().reason != "ObjectRefused") return done;
     // Before version 1.32 Kubernetes accepts no smaller request. Without the annotation the
     // operator stops trying.

@@ -59,12 +59,24 @@ bool MayCreate(const Object& cluster, const admin::CreateTypeOperation& wanted) 
          OwnerAllowsAnyReplicas(cluster, wanted.name);
 }
 
+// Empty if there are enough members.
+std::string RemarkOnReplicas(const admin::Topology& ring, uint32_t replicas) {
+  const auto members = std::ranges::count_if(ring.members, HoldsPlace);
+  if (members == 0 || std::cmp_greater_equal(members, replicas)) return "";
+  return fmt::format("the cluster has {0} nodes, so objects have {0} copies, not {1}, until it grows", members,
+                     replicas);
+}
+
 NextPass NotReady(Subject* subject, const std::string& reason, const std::string& message) {
   return After(subject->Report(false, reason, message), kPollType);
 }
 
 NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, const std::string& reason) {
-  if (!change) return NotReady(subject, "NodeRefused", change.error().message);
+  if (!change) {
+    const Errc code = change.error().code;
+    const bool passes = code == Errc::kConflict || code == Errc::kUnavailable || code == Errc::kTimeout;
+    return NotReady(subject, passes ? "NodesBusy" : "NodeRefused", change.error().message);
+  }
   return change->state == "failed" ? NotReady(subject, "NodeRefused", change->message) : NotReady(subject, reason, "");
 }
 
@@ -118,13 +130,14 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     return ReportChange(subject, node.Start(kube::UidOf(object) + "-create", "create-bucket-type", wanted), "Creating");
   }
   if (DiffersForGood(*there, wanted)) {
-    return NotReady(
-        subject, "TypeDiffers",
-        fmt::format("the bucket type {} exists with policy {}, durability {}{}, which cannot be changed", wanted.name,
-                    there->policy, there->durability, there->datatype ? " and datatype " + *there->datatype : ""));
+    return NotReady(subject, "TypeDiffers",
+                    fmt::format("the bucket type {} exists with policy {}, durability {}{}, which cannot be changed",
+                                wanted.name, there->policy, there->durability,
+                                there->datatype ? " and datatype " + *there->datatype : " and no datatype"));
   }
   if (there->n_next != 0) return NotReady(subject, "ReplicasChanging", fmt::format("to {}", there->n_next));
-  if (there->n_val == wanted.n_val) return After(subject->Report(true, "Ready", ""), kPollReadyType);
+  if (there->n_val == wanted.n_val)
+    return After(subject->Report(true, "Ready", RemarkOnReplicas(*ring, wanted.n_val)), kPollReadyType);
   if (!MayChangeReplicas(nodes->cluster, *there, wanted.n_val)) {
     return NotReady(subject, "ChangeNotAllowed",
                     fmt::format("the bucket type {0} has {1} replicas. A built-in type, or fewer replicas than the "

@@ -5,6 +5,7 @@
 
 #include "common/base/text.h"
 #include "operator/cluster/plan_shared.h"
+#include "operator/cluster/quantity.h"
 #include "operator/cluster/report.h"
 #include "operator/controller/resource_metrics.h"
 
@@ -201,7 +202,9 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     if (calm.changes == once->changes && !awaits_nodes && fault.empty()) {
       calm.binding = status.ring_epoch > 0 ? spec.BindingName() : "";
       calm.binding_seen = client_->clock()->Now();
-      calm.until = calm.binding_seen + kCalm;
+      const Duration until_due = std::chrono::milliseconds(
+          spec.repair_every_ms - MillisecondsSince(status.anti_entropy_completed, observed->now));
+      calm.until = calm.binding_seen + (spec.repair_every_ms > 0 ? std::min(kCalm, until_due) : kCalm);
       calm.nodes = std::move(observed->nodes);
       for (NodeView& node : calm.nodes) KeepOwnPart(&node);
     }
@@ -232,8 +235,10 @@ ReconcileResult ClusterReconciler::Stuck(const Object& object, const ClusterStat
   }
   Warn(object, status, trouble.reason, trouble.message);
   SetHealth(kube::KeyOf(object), /*settled=*/false, /*degraded=*/true);
-  WriteStatus(object,
-              ReportTrouble(status, kube::IntAt(object, "metadata.generation"), trouble.reason, trouble.message, now));
+  const int64_t deadline_ms = ParseMilliseconds(kube::StringAt(object, "spec.update.progressDeadline"))
+                                  .value_or(ClusterSpec().progress_deadline_ms);
+  WriteStatus(object, ReportTrouble(status, kube::IntAt(object, "metadata.generation"), deadline_ms, trouble.reason,
+                                    trouble.message, now));
   return {true, std::nullopt};
 }
 
@@ -258,7 +263,8 @@ void ClusterReconciler::UpdateMetrics(const std::string& key, const Action& acti
 void ClusterReconciler::SetSize(const std::string& key, int ready, int wanted) {
   const Labels labels = MetricLabelsOf(key);
   metrics_->gauge("dynamo_operator_cluster_nodes_ready", "Number of ready nodes.", labels).Set(ready);
-  metrics_->gauge("dynamo_operator_cluster_nodes_wanted", "Desired number of nodes.", labels).Set(wanted);
+  metrics_->gauge("dynamo_operator_cluster_nodes_wanted", "Number of nodes that the StatefulSets have now.", labels)
+      .Set(wanted);
 }
 
 void ClusterReconciler::SetHealth(const std::string& key, bool settled, bool degraded) {

@@ -54,7 +54,10 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
   }
   const auto conditions = kube::Conditions::FromStatus(out.cluster);
   const kube::Condition* available = conditions.Get("Available");
-  if (available == nullptr || available->status != "True") {
+  // With any other reason for Unknown the operator is stuck, which says nothing against the nodes.
+  // Full volumes can still be backed up.
+  if (available == nullptr || (available->status == "False" && available->reason != "VolumeFull") ||
+      available->reason == "NodesUnreachable") {
     out.unavailable =
         fmt::format("the cluster {} does not serve{}", cluster, available == nullptr ? "" : ": " + available->message);
   }
@@ -83,6 +86,21 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
   std::ranges::sort(out.ready, {}, &NodeView::name);
   if (out.ready.empty() && out.unavailable.empty()) out.unavailable = fmt::format("no node of {} is ready", cluster);
   return out;
+}
+
+// A node tries its storage for longer than the operator waits.
+Result<admin::Backups> ListBackups(const NodeAdminOptions& options, const NodeView& node, const std::string& url) {
+  auto stored = options.connect(node, options.operation_timeout).GetBackups(url);
+  if (!stored) stored.error().message = InWordsOfResources(stored.error().message);
+  if (stored || (stored.error().code != Errc::kTimeout && stored.error().code != Errc::kUnavailable)) return stored;
+  if (!options.connect(node, options.timeout).GetTopology()) return Fail(Errc::kTimeout, stored.error().message);
+  if (stored.error().code == Errc::kUnavailable) return stored;
+  return Fail(
+      Errc::kUnavailable,
+      fmt::format(
+          "{} answers, but has not listed {} in time: check that the nodes can "
+          "reach it (backup-s3-endpoint, network policies, the mount), and that it does not have hundreds of backups",
+          node.name, url));
 }
 
 }  // namespace dynamo::op

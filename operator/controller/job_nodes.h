@@ -34,4 +34,7 @@ kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, c
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster);
 
+// kTimeout: the node does not answer. kUnavailable: it does, and the storage does not.
+Result<admin::Backups> ListBackups(const NodeAdminOptions& options, const NodeView& node, const std::string& url);
+
 }  // namespace dynamo::op

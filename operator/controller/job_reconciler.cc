@@ -7,7 +7,6 @@
 
 #include "common/admin/cancel_backup.h"
 #include "common/base/text.h"
-#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 namespace {
@@ -58,8 +57,9 @@ JobState RanBefore(const std::string& when) {
                   when)};
 }
 
-// The state that the job gets instead of a further attempt. `object`: its resource.
-std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const JobNodes& nodes) {
+// The state that the job gets instead of a further attempt. `object`: its resource. `has_begun`: an earlier first
+// restore has read from its url.
+std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const JobNodes& nodes, bool has_begun) {
   const Object& cluster = nodes.cluster;
   const bool awaits_restore = kube::StringAt(cluster, "status.restore.state") == "Pending";
   if (job.restores && !job.empty_name.empty()) {
@@ -67,7 +67,8 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
                     fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
   }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
-  if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores); !allowed)
+  if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores && job.of_operator);
+      !allowed && !has_begun)
     return JobState{"Failed", "UrlNotAllowed", allowed.error().message};
   const bool first = job.restores && job.of_operator;
   if (first && !awaits_restore) {
@@ -167,14 +168,23 @@ NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
                                         : nodes_.connect(*node, nodes_.timeout).GetOperation<admin::Backup>(job.id);
   if (progress) {
     // An earlier release has begun the job, or a tool has replaced the metadata.
+    if (job.restores && !job.of_operator && !job.run) {
+      const auto logged = RestoreLog(client(), nodes.cluster).Claim(job);
+      if (!logged && !IsRefused(logged.error())) return tl::unexpected(logged.error());
+    }
     JobRun run = job.run.value_or(JobRun{job.id, progress->backup, kube::Time(Now())});
     run.cluster_id = kube::StringAt(nodes.cluster, "status.clusterID");
     if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
     return Report(subject, StateOf(job, *progress), *progress);
   }
   const WallMicros now = Now(), since = kube::ParseTime(job.silent_since).value_or(now);
-  if (progress.error().code != Errc::kNotFound && now - since < kSilenceMax)
-    return After(subject->WriteStatus({{"silentSince", kube::Time(since)}}), kPollPending);
+  if (progress.error().code != Errc::kNotFound && now - since < kSilenceMax) {
+    const std::string why = fmt::format("{} does not answer about this job, which is given up there at {}", job.node,
+                                        kube::Time(since + kSilenceMax));
+    Object fields = ReportJob(job, {"Running", "NodeDown", why}, std::nullopt, kube::Time(now));
+    fields["silentSince"] = kube::Time(since);
+    return After(subject->WriteStatus(fields), kPollPending);
+  }
   log().Warn("job_lost kind={} name={} node={} error={}", resource().kind, kube::KeyOf(subject->object()), job.node,
              Quoted(progress.error().message));
   if (job.attempts < kJobAttemptsMax) return Begin(subject, nodes);
@@ -200,7 +210,7 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
   if (std::string chosen = job.ChosenBackup(); !chosen.empty()) return chosen;
   Error error;
   for (size_t i = 0; i < std::min<size_t>(nodes.ready.size(), kJobAttemptsMax); ++i) {
-    const auto stored = nodes_.connect(nodes.ready[i], nodes_.operation_timeout).GetBackups(job.asks.url);
+    const auto stored = ListBackups(nodes_, nodes.ready[i], job.asks.url);
     if (!stored) {
       error = stored.error();
       continue;
@@ -215,8 +225,13 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
 
 NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
-  if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes)) return Report(subject, *obstacle);
-  return job.restores ? BeginRestore(subject, nodes) : BeginBackup(subject, nodes);
+  const bool is_first = job.restores && job.of_operator && nodes.unavailable.empty();
+  const auto first = is_first ? RestoreLog(client(), nodes.cluster).FirstSource() : std::nullopt;
+  if (!first) return tl::unexpected(first.error());
+  const std::optional<RestoreLog::Source>& source = *first;
+  const bool has_begun = source && IsSameFolder(source->url, job.asks.url);
+  if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes, has_begun)) return Report(subject, *obstacle);
+  return job.restores ? BeginRestore(subject, nodes, source) : BeginBackup(subject, nodes);
 }
 
 NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
@@ -233,12 +248,10 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
   return Launch(subject, nodes, "");
 }
 
-NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes) {
+NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
+                                     const std::optional<RestoreLog::Source>& source) {
   Job job = JobOf(*subject);
   RestoreLog restores(client(), nodes.cluster);
-  const auto first = job.of_operator ? restores.FirstSource() : std::nullopt;
-  if (!first) return tl::unexpected(first.error());
-  const std::optional<RestoreLog::Source>& source = *first;
   if (source) {
     if (job.asks.backup.empty()) job.asks.backup = source->backup;
     if (!IsSameFolder(job.asks.url, source->url) || job.asks.backup != source->backup)
@@ -295,7 +308,7 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
       return kPollJob;
     }
     if (started.error().code == Errc::kInvalidArgument)
-      return Report(subject, {"Failed", "JobFailed", started.error().message});
+      return Report(subject, {"Failed", "JobFailed", InWordsOfResources(started.error().message)});
     // After any other error the job may have begun.
     if (started.error().code != Errc::kUnavailable) return kPollJob;
     busy = fmt::format("{}: {}", node.name, started.error().message);
@@ -414,9 +427,11 @@ tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const
     listings_.erase(key);
   }
   if (!nodes.unavailable.empty()) return tl::unexpected(nodes.unavailable);
-  const auto stored = nodes_.connect(nodes.ready.front(), nodes_.operation_timeout).GetBackups(job.asks.url);
-  if (!stored && MayPass(stored.error())) return tl::unexpected(stored.error().message);
+  const auto stored = ListBackups(nodes_, nodes.ready.front(), job.asks.url);
+  if (!stored && stored.error().code == Errc::kTimeout) return tl::unexpected(stored.error().message);
   Listing listing{now, {}, stored ? "" : stored.error().message};
+  // Each backup would otherwise take a worker for the whole timeout.
+  listing.storage_is_away = !stored && stored.error().code == Errc::kUnavailable;
   if (stored) {
     for (const admin::Backups::Summary& backup : stored->backups) listing.ids.emplace(backup.id, backup.unreadable);
   }
@@ -436,9 +451,10 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + kBackupSeenAfter;
   const bool unchecked = job.Reason() == kNotChecked;
   if (Now() < seen && nodes->unavailable.empty()) return unchecked ? Duration(seen - Now()) : kPollFiles;
-  const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, job.restores);
+  const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, /*first_restore=*/false);
   tl::expected<Listing, std::string> listing = tl::unexpected(allowed ? "" : allowed.error().message);
   if (allowed) listing = ListingOf(job, *nodes, seen);
+  if (listing && listing->storage_is_away) listing = tl::unexpected(std::string(listing->error));
   // What is known against the backup stays.
   if (!listing && !job.IsComplete()) return kPollFilesAgain;
   JobState state{"Complete", "Complete", job.run ? job.run->message : ""};

@@ -14,6 +14,7 @@
 #include "operator/cluster/job.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/resource_reconciler.h"
+#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 
@@ -30,6 +31,7 @@ class JobReconciler final : public ResourceReconciler {
     std::map<std::string, std::string> ids;  // With the reason why the manifest cannot be read; empty: it can.
     std::string error;                       // Why the node could not list the folder.
     size_t bytes = 0;                        // Roughly, in memory.
+    bool storage_is_away = false;            // The error says nothing about the backups.
   };
 
   NextPass Pass(Subject* subject) override;
@@ -41,7 +43,8 @@ class JobReconciler final : public ResourceReconciler {
   NextPass Search(Subject* subject, const JobNodes& nodes);
   NextPass Begin(Subject* subject, const JobNodes& nodes);
   NextPass BeginBackup(Subject* subject, const JobNodes& nodes);
-  NextPass BeginRestore(Subject* subject, const JobNodes& nodes);
+  // `source`: what an earlier attempt of a first restore has read.
+  NextPass BeginRestore(Subject* subject, const JobNodes& nodes, const std::optional<RestoreLog::Source>& source);
   // Notes the run, and asks the nodes. `backup`: of a restore.
   NextPass Launch(Subject* subject, const JobNodes& nodes, const std::string& backup);
   // The backup that a restore is to use, or the state that the restore gets instead.

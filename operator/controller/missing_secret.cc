@@ -16,11 +16,22 @@ using kube::Answer;
 using kube::Object;
 using Missing = std::optional<MissingSecret>;
 
+constexpr std::string_view kUsersFile = "users.yaml";
+
+// `files`: those that it must have.
 Answer<Missing> CheckProvidedSecret(const kube::LiveReader& reader, const ClusterSpec& spec, const std::string& name,
-                                    bool of_users = false) {
+                                    std::initializer_list<const char*> files) {
+  const bool of_users = *files.begin() == kUsersFile;
   const auto found = reader.Get(kube::Secrets(), spec.namespace_, name);
   if (!found) return tl::unexpected(found.error());
-  if (*found) return Missing();
+  if (const std::optional<Object>& secret = *found) {
+    for (const char* file : files) {
+      if (!Held(*secret, file).empty()) continue;
+      return Missing({"SecretMissing", fmt::format("the Secret {} has no {}; nodes cannot start with it", name, file),
+                      /*degraded=*/true, of_users});
+    }
+    return Missing();
+  }
   const std::string message =
       fmt::format("the Secret {} with the {} does not exist", name, of_users ? "users" : "certificates");
   return Missing({"SecretMissing", message, /*degraded=*/!(of_users && spec.auth_by_resources), of_users});
@@ -79,7 +90,7 @@ bool HasNames(const std::string& certificate, const std::vector<std::string>& na
 Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterSpec& spec,
                                   const std::string& cluster_id, bool cert_manager, bool moves_to_cert_manager) {
   if (!spec.auth_users_secret.empty()) {
-    auto missing = CheckProvidedSecret(reader, spec, spec.auth_users_secret, /*of_users=*/true);
+    auto missing = CheckProvidedSecret(reader, spec, spec.auth_users_secret, {"users.yaml"});
     if (!missing || *missing) return missing;
   }
   if (moves_to_cert_manager) return NotIssued(reader, spec, spec.PeerSecretName(), cert_manager);
@@ -87,13 +98,13 @@ Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterS
     auto missing = CheckIssuedSecret(reader, spec, spec.PeerSecretName(), {PeerUri(cluster_id)}, true, cert_manager);
     if (!missing || *missing) return missing;
   } else if (!spec.OwnsPeerSecret() && !spec.tls_peers_secret.empty() && spec.UsesPeerTls()) {
-    auto missing = CheckProvidedSecret(reader, spec, spec.PeerSecretName());
+    auto missing = CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"});
     if (!missing || *missing) return missing;
   }
   if (spec.AsksForClientCertificate())
     return CheckIssuedSecret(reader, spec, spec.ClientSecretName(), ApiNames(spec), false, cert_manager);
   if (spec.tls_clients == ClusterSpec::ClientTls::kDisabled || spec.OwnsClientSecret()) return Missing();
-  return CheckProvidedSecret(reader, spec, spec.ClientSecretName());
+  return CheckProvidedSecret(reader, spec, spec.ClientSecretName(), {"tls.crt", "tls.key"});
 }
 
 }  // namespace dynamo::op

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "common/base/text.h"
 #include "operator/cluster/drift.h"
 #include "operator/cluster/job.h"
 #include "operator/cluster/plan_shared.h"
@@ -73,10 +73,10 @@ WallMicros TrueSince(const Object& object, const char* type) {
   return 0;
 }
 
-// As the claims of a StatefulSet are; a copy of one usually is not.
-bool IsNumbered(const std::string& name) {
-  const size_t before = name.find_last_not_of("0123456789");
-  return before + 1 < name.size() && name[before] == '-';
+// The number that ends the name of a StatefulSet's pod or claim; a copy of a claim usually has none.
+std::optional<int> OrdinalOf(std::string_view name) {
+  const size_t dash = name.rfind('-');
+  return dash == std::string_view::npos ? std::nullopt : IntegerIn<int>(name.substr(dash + 1));
 }
 
 // The nodes of all racks by pod name.
@@ -86,17 +86,14 @@ class Places {
 
   // Null: not a pod name of this cluster.
   NodeView* At(const std::string& name) {
-    const size_t dash = name.rfind('-');
-    if (dash == std::string::npos) return nullptr;
-    int ordinal = -1;
-    const auto [end, error] = std::from_chars(name.data() + dash + 1, name.data() + name.size(), ordinal);
-    if (error != std::errc() || end != name.data() + name.size() || ordinal < 0) return nullptr;
+    const std::optional<int> ordinal = OrdinalOf(name);
+    if (!ordinal) return nullptr;
     for (const RackSpec& rack : spec_.racks) {
-      if (spec_.StatefulSetName(rack.name) != std::string_view(name).substr(0, dash)) continue;
-      NodeView& node = nodes_[{rack.name, ordinal}];
+      if (spec_.StatefulSetName(rack.name) != std::string_view(name).substr(0, name.rfind('-'))) continue;
+      NodeView& node = nodes_[{rack.name, *ordinal}];
       node.name = name;
       node.rack = rack.name;
-      node.ordinal = ordinal;
+      node.ordinal = *ordinal;
       return &node;
     }
     return nullptr;
@@ -132,6 +129,9 @@ void ReadPod(const Object& pod, NodeView* node) {
     if (hash != nullptr && hash->is_string()) node->pod_template = std::string(hash->get_string());
   }
   node->pod_capacity = ParseBytes(VariableOf(pod, "DYNAMO_CAPACITY")).value_or(0);  // 0: unknown.
+  node->pod_transfer_limits.emplace(ParseBytes(VariableOf(pod, "DYNAMO_TRANSFER_MAX_CONCURRENT")),
+                                    ParseBytes(VariableOf(pod, "DYNAMO_TRANSFER_BYTES_PER_SECOND")));
+  node->peer_mode = VariableOf(pod, "DYNAMO_TLS_PEER");
   node->asks_for_token = !VariableOf(pod, kAdminTokenVariable).empty();
   node->clients = ClientAccessOf(pod);
   node->trouble = TroubleOf(pod);
@@ -169,7 +169,9 @@ Answer<std::vector<RackView>> ReadRacks(const kube::LiveReader& reader, const Cl
     if (!set) return tl::unexpected(set.error());
     RackView missing;
     missing.name = rack.name;
-    racks.push_back(*set ? ReadRack(rack.name, **set) : missing);
+    // That of something else is reported when the objects are applied.
+    const std::optional<Object>& found = *set;
+    racks.push_back(found && BelongsTo(*found, spec) ? ReadRack(rack.name, *found) : missing);
   }
   return racks;
 }
@@ -368,6 +370,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   if (!racks) return tl::unexpected(racks.error());
   observed.racks = std::move(*racks);
   if (const auto looked = DetectApiResources(reader, &observed); !looked) return tl::unexpected(looked.error());
+  if (spec.pod_monitor && observed.pod_monitors) {
+    const auto monitor = reader.Get(PodMonitors(), spec.namespace_, spec.name);
+    if (!monitor) return tl::unexpected(monitor.error());
+    observed.pod_monitor_missing = !BelongsTo(monitor->value_or(Object{}), spec);
+  }
 
   // Pods are listed before claims, because a pod is scheduled after its claim is bound; see
   // IsStuck.
@@ -388,7 +395,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     if (!name.starts_with("data-" + spec.name + "-")) continue;
     if (NodeView* node = places.At(name.substr(5))) {
       ReadVolume(volume, spec.uid, node);
-    } else if (!kube::IsBeingDeleted(volume) && IsNumbered(name)) {
+    } else if (!kube::IsBeingDeleted(volume) && OrdinalOf(name)) {
       observed.stray_volume = name;
     }
   }

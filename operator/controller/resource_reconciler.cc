@@ -56,6 +56,8 @@ kube::ReconcileResult ResourceReconciler::Reconcile(const std::string& key) {
   if (!object) {
     const bool gone = object.error().kind == kube::ApiError::Kind::kNotFound;
     if (gone) OnGone(key);
+    if (!gone)
+      log_.Warn("reconcile_failed kind={} name={} error={}", resource_->kind, key, Quoted(ToString(object.error())));
     return {!gone, std::nullopt};
   }
   Subject subject(client_, resource_, std::move(*object));

@@ -15,6 +15,7 @@ using kube::Object;
 using kube::StringAt;
 
 constexpr Duration kPollBackup = std::chrono::seconds(15), kPollNextMax = std::chrono::minutes(10);
+constexpr Duration kPollFolder = std::chrono::minutes(1);
 
 kube::json::value TimeOrNull(std::optional<WallMicros> time) {
   return time ? kube::json::value(kube::Time(*time)) : kube::json::value(nullptr);
@@ -38,10 +39,18 @@ std::string DeletionIdOf(const Job& newest, const std::string& backup) {
   return fmt::format("{}-{}", newest.id, ToHex(HashOf(backup)).substr(0, 12));
 }
 
+// The condition Ready of the last pass, if it has this reason.
+std::optional<JobState> EarlierTrouble(const Object& schedule, const char* reason) {
+  const auto conditions = kube::Conditions::FromStatus(schedule);
+  const kube::Condition* ready = conditions.Get("Ready");
+  if (ready == nullptr || ready->reason != reason) return std::nullopt;
+  return JobState{"", ready->reason, ready->message};
+}
+
 // What keeps every backup of the schedule from being made.
 std::optional<JobState> ObstacleOf(const Object& schedule, const Object& cluster) {
   if (cluster.empty()) return JobState{"", "ClusterMissing", NoSuchCluster(StringAt(schedule, "spec.cluster"))};
-  const Status allowed = CheckUrlAllowed(cluster, StringAt(schedule, "spec.url"), /*restores=*/false);
+  const Status allowed = CheckUrlAllowed(cluster, StringAt(schedule, "spec.url"), /*first_restore=*/false);
   return allowed ? std::nullopt : std::optional(JobState{"", "UrlNotAllowed", allowed.error().message});
 }
 
@@ -115,16 +124,15 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   const auto nodes = FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(object), newest.cluster);
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty()) return Deletion{.error = nodes->unavailable};
-  if (const Status allowed = CheckUrlAllowed(nodes->cluster, newest.asks.url, /*restores=*/false); !allowed)
+  if (const Status allowed = CheckUrlAllowed(nodes->cluster, newest.asks.url, /*first_restore=*/false); !allowed)
     return Deletion{.error = allowed.error().message};
   admin::Client node = nodes_.connect(nodes->ready.front(), nodes_.operation_timeout);
-  const auto stored = node.GetBackups(newest.asks.url);
+  const auto stored = ListBackups(nodes_, nodes->ready.front(), newest.asks.url);
   if (!stored) return Deletion{.error = stored.error().message};
   const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(object));
   if (!restores) return tl::unexpected(restores.error());
   // Each is deleted by its id, since others may add backups to the folder at any time.
-  for (const std::string& id :
-       schedule.Expired(stored->backups, newest, StringAt(nodes->cluster, "status.clusterID"))) {
+  for (const std::string& id : schedule.Expired(stored->backups, newest, nodes->cluster)) {
     // Nodes protect only the backup of a restore that runs. This one stays until the next backup.
     if (std::ranges::count(*restores, id, &Job::ChosenBackup) > 0) continue;
     admin::BackupOperation asks;
@@ -156,6 +164,17 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
     if (const auto deleted = DeleteResource(object, backup); !deleted) return tl::unexpected(deleted.error());
   }
   return all;
+}
+
+kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object& schedule) {
+  const auto nodes =
+      FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
+  if (!nodes) return tl::unexpected(nodes.error());
+  if (!nodes->unavailable.empty()) return EarlierTrouble(schedule, kBackupsUnreadable);
+  const auto stored = ListBackups(nodes_, nodes->ready.front(), StringAt(schedule, "spec.url"));
+  if (stored) return std::nullopt;
+  if (stored.error().code == Errc::kTimeout) return EarlierTrouble(schedule, kBackupsUnreadable);
+  return JobState{"", kBackupsUnreadable, "spec.url: " + stored.error().message};
 }
 
 // ---- A pass
@@ -209,12 +228,13 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
                 {"lastCompleteTime", TimeOrNull(schedule.LastCompleteTime())},
                 {"lastFailed", NameOrNull(schedule.LastFailed())}};
   std::optional<JobState> trouble = ObstacleOf(object, *cluster);
-  bool active = schedule.busy() || trouble;
+  bool active = schedule.busy() || trouble, just_made = false;
   if (const std::optional<WallMicros> due = schedule.Due(); due && !trouble && schedule.Obsolete() == nullptr) {
     const std::string name = schedule.BackupNameAt(*due);
     const auto made = std::ranges::find(schedule.backups(), name, &Job::name);
     if (!schedule.busy() && made == schedule.backups().end()) {
       if (const auto created = Make(object, name); !created) return After(created, std::nullopt);
+      just_made = true;
     }
     if (made == schedule.backups().end() ? !schedule.busy() : !made->being_deleted) {
       status["lastScheduled"] = kube::Time(*due);
@@ -223,6 +243,8 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
     active = true;
   }
   if (!trouble) trouble = schedule.Trouble();
+  // The backup that takes the place of a late one has not begun either.
+  if (!trouble && just_made) trouble = EarlierTrouble(object, "BackupLate");
   if (schedule.suspended() && trouble && trouble->reason == "BackupLate") trouble.reset();
 
   if (const Job* newest = schedule.NewestComplete()) {
@@ -232,17 +254,21 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
       if (deletion->done) status["lastCleaned"] = newest->name;
       if (!trouble && !deletion->error.empty()) trouble = JobState{"", "DeletionFailed", deletion->error};
       // A failure counts until another try has succeeded.
-      const auto conditions = kube::Conditions::FromStatus(object);
-      const kube::Condition* before = conditions.Get("Ready");
-      if (!trouble && !deletion->done && before != nullptr && before->reason == "DeletionFailed")
-        trouble = JobState{"", before->reason, before->message};
+      if (!trouble && !deletion->done) trouble = EarlierTrouble(object, "DeletionFailed");
       active |= !deletion->done;
     }
   }
+  Duration poll = active ? kPollBackup : kPollNextMax;
+  // A wrong url or missing credentials would otherwise show only with the first backup, which may be days away.
+  if (!trouble && !schedule.suspended() && !schedule.HasUsedItsFolder()) {
+    const auto tried = schedule.busy() ? EarlierTrouble(object, kBackupsUnreadable) : TryFolder(object);
+    if (!tried) return tl::unexpected(tried.error());
+    trouble = *tried;
+    poll = std::min(poll, kPollFolder);
+  }
+  if (next) poll = std::min(poll, Duration(*next - now));
   const JobState said = trouble.value_or(JobState{"", schedule.suspended() ? "Suspended" : "Scheduled", ""});
-  const Duration until_next = next ? std::min<Duration>(Duration(*next - now), kPollNextMax) : kPollNextMax;
-  return After(subject->Report(!trouble, said.reason, said.message, std::move(status)),
-               active ? std::min(kPollBackup, until_next) : until_next);
+  return After(subject->Report(!trouble, said.reason, said.message, std::move(status)), poll);
 }
 
 }  // namespace dynamo::op

@@ -33,6 +33,8 @@ class ScheduleReconciler final : public ResourceReconciler {
   kube::Answer<void> DeleteResource(const kube::Object& schedule, const Job& backup);
   // Asks a node to delete the expired backups, then deletes their resources.
   kube::Answer<Deletion> DeleteOld(const kube::Object& object, const BackupSchedule& schedule, const Job& newest);
+  // Why the nodes cannot list the schedule's folder; nullopt: they can, or none has been able to try.
+  kube::Answer<std::optional<JobState>> TryFolder(const kube::Object& schedule);
 
   void SetReadyGauge(const std::string& key, bool ready);
   void SetTimeGauges(const std::string& key, std::optional<WallMicros> complete, std::optional<WallMicros> due);

@@ -14,7 +14,6 @@
 #include "operator/cluster/job.h"
 #include "operator/cluster/spec.h"
 #include "operator/controller/certificate_secrets.h"
-#include "operator/controller/job_nodes.h"
 #include "operator/controller/node_access.h"
 
 namespace dynamo::op {
@@ -28,6 +27,8 @@ using kube::StringAt;
 constexpr Duration kPollUsers = std::chrono::minutes(1), kPollMissing = std::chrono::seconds(15);
 constexpr Duration kPollNodesForUsers = std::chrono::seconds(3);
 constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
+// A node takes 64 KiB before a login, and HTTP sends the password in base64.
+constexpr size_t kPasswordBytesMax = size_t{32} << 10;
 
 Object SecretOf(const Object& owner, const kube::Resource& resource, const std::string& name, const char* type,
                 Object data) {
@@ -111,6 +112,11 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
     if (!current.empty() && wanted == current) return Password{current, {"Ready", "before its next change " + advice}};
     return Password{current, {"SecretNotAllowed", advice + stays}};
   }
+  if (wanted.size() > kPasswordBytesMax && wanted != current) {
+    return Password{current,
+                    {"PasswordTooLong", fmt::format("{} of the Secret {} has {} bytes, and a password may have {}{}",
+                                                    key, name, wanted.size(), kPasswordBytesMax, stays)}};
+  }
   if (!wanted.empty()) return Password{std::move(wanted)};
   return Password{current, {"SecretMissing", fmt::format("the Secret {} has no password in {}{}", name, key, stays)}};
 }
@@ -118,8 +124,10 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
 Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& before, const Object& binding,
                                           const std::string& password) {
   Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password)}};
+  // A cluster has no binding until its ring is formed. The earlier address stays for so long.
+  const Object& address = binding.empty() ? before : binding;
   for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt"}) {
-    if (const std::string value = Held(binding, field); !value.empty()) data[field] = Base64Encode(value);
+    if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
   }
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
@@ -129,11 +137,21 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
 
 Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table) {
   const std::string name = kube::NameOf(user);
+  // Grants can be withdrawn also while the password or the Secret cannot be had.
+  if (const UserEntry* had = table->Find(name)) {
+    UserEntry regranted = *had;
+    regranted.grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+    if (const Status taken = table->Set(std::move(regranted)); !taken)
+      log_.Debug("grants_refused user={} error={}", kube::KeyOf(user), Quoted(taken.error().message));
+  }
   const auto before = OwnSecret(user, LoginSecretName(name), "username");
   if (!before) return tl::unexpected(before.error());
   const auto password = PasswordOf(user, Held(*before, "password"));
   if (!password) return tl::unexpected(password.error());
-  if (password->text.empty()) return password->verdict;
+  if (password->text.empty()) {
+    const char* stays = table->Find(name) == nullptr ? "" : "; the earlier password stays";
+    return Verdict{password->verdict.reason, password->verdict.message + stays};
+  }
   const auto login = WriteLogin(user, *before, binding, password->text);
   if (!login) return tl::unexpected(login.error());
 
@@ -155,7 +173,13 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     if (!table->Check(entry)) return verdict;
     verdict.message += "; the earlier grants stay";
   }
-  if (!same_login) entry.password_hash = ToText(hash_(password->text, stand_in.salt, hash_iterations_));
+  if (!same_login) {
+    // The Secret also changes with the address, the authority or a label. Another hash would end the logins of open
+    // connections, so the salt stays.
+    const auto earlier = ParsePasswordHash(known == nullptr ? "" : known->password_hash);
+    entry.password_hash = ToText(hash_(password->text, earlier ? earlier->salt : stand_in.salt, hash_iterations_));
+    verdict.login_changed = known == nullptr || entry.password_hash != known->password_hash;
+  }
   const Status taken = table->Set(std::move(entry));
   return taken ? verdict : refusal(taken.error());
 }
@@ -207,9 +231,9 @@ Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const O
 
 // The kubelet takes up to a minute or two to bring a changed Secret into a pod. A node that has the file and lacks the
 // gauge is of an earlier release.
-UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const std::string& file, bool ask) {
+UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const Answer<JobNodes>& nodes,
+                                               const std::string& file, bool ask) {
   const std::string name = kube::NameOf(cluster);
-  const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), name);
   // The condition alone remembers that a password has changed, so it is written after an error, too.
   if (!nodes) return {"the nodes are unknown: " + nodes.error().message, kPollNodesForUsers};
   if (kube::BoolAt(cluster, "spec.hibernated") && (nodes->ready.empty() || WhyPaused(cluster).empty()))
@@ -283,11 +307,14 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   };
   const bool any_new = std::ranges::any_of(std::views::iota(size_t{0}, users.size()), is_new);
   Lag lag{"", kPollMissing};
+  Result<admin::Topology> ring = Fail(Errc::kUnavailable, "no node was asked");
   if (!elsewhere.empty()) {
     lag = {elsewhere + ", but pods that have not restarted since still admit this user", kPollMissing, true,
            "UsersElsewhere"};
   } else if (!users.empty()) {
-    lag = LagOfNodes(*cluster, table.File(), any_new);
+    const auto nodes = FindJobNodes(reader, namespace_, name);
+    lag = LagOfNodes(*cluster, nodes, table.File(), any_new);
+    if (nodes && !nodes->ready.empty()) ring = nodes_.connect(nodes->ready.front(), nodes_.timeout).GetTopology();
   }
 
   Answer<void> result;
@@ -300,6 +327,10 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
     if (!lag.message.empty() && (is_new(i) || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
+    if (verdict.reason == "Ready") {
+      for (const std::string& doubt : DoubtsAbout(kube::ArrayAt(users[i], "spec.grants"), ring ? &*ring : nullptr))
+        verdict.message += (verdict.message.empty() ? "" : "; ") + doubt;
+    }
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }

@@ -12,6 +12,7 @@
 
 #include "common/users/password.h"
 #include "operator/cluster/user_spec.h"
+#include "operator/controller/job_nodes.h"
 #include "operator/controller/node_requests.h"
 #include "operator/controller/resource_reconciler.h"
 
@@ -62,7 +63,7 @@ class UserReconciler final : public kube::Reconciler {
   // Keeps the address up to date in the Secrets that users have already. Returns whether there are any.
   kube::Answer<bool> Readdress(const std::vector<kube::Object>& users, const kube::Object& cluster);
   // `ask`: also asks the nodes which file they have read.
-  Lag LagOfNodes(const kube::Object& cluster, const std::string& file, bool ask);
+  Lag LagOfNodes(const kube::Object& cluster, const kube::Answer<JobNodes>& nodes, const std::string& file, bool ask);
   kube::Answer<void> Report(const kube::Object& user, const Verdict& verdict);
 
   kube::RestClient* const client_;

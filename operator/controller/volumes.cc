@@ -52,7 +52,7 @@ kube::Answer<void> ReadStorageClasses(const kube::LiveReader& reader, const Clus
   const int64_t wanted = ParseBytes(spec.storage_size).value_or(0);
   std::map<std::string, bool> known;
   for (NodeView& node : observed->nodes) {
-    const auto requested = ParseBytes(node.volume_requested);
+    const auto requested = ParseStoredBytes(node.volume_requested);
     if (!node.expected || !requested || *requested >= wanted) continue;
     if (node.volume_class.empty()) {
       node.volume_can_grow = false;

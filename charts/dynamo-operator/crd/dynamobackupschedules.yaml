@@ -21,7 +21,7 @@ spec:
       additionalPrinterColumns:
         - {name: Cluster, type: string, jsonPath: .spec.cluster, description: Name of the cluster.}
         - {name: Schedule, type: string, jsonPath: .spec.schedule, description: When backups are made.}
-        - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status', description: The last backup is complete.}
+        - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status', description: No backup is late or has failed.}
         - {name: LastComplete, type: string, jsonPath: .status.lastComplete, description: The last complete backup.}
         - {name: Next, type: string, jsonPath: .status.next, priority: 1, description: Time of the next backup.}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation.}

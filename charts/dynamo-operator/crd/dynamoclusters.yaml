@@ -54,7 +54,7 @@ spec:
                 - {rule: "self.racks.map(r, has(r.replicas) ? r.replicas : 1).sum() <= self.replicas", message: "there must not be more racks than replicas, or more replicas in them"}
                 - {rule: "!self.auth.enabled || self.tls.clients != 'Disabled'", message: "auth.enabled needs tls.clients Optional or Required: otherwise passwords are sent in plaintext"}
               properties:
-                replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. New nodes join together; others leave one at a time."}
+                replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. Nodes join and leave together, in one change of the ring."}
                 version: {type: string, minLength: 1, maxLength: 255, default: "0.1.0", description: Version of the nodes. It is the tag of the operator's default image.}
                 image: {type: string, maxLength: 500, description: "Container image of the nodes, with its tag. Overrides version."}
                 paused: {type: boolean, default: false, description: "If true, the operator only observes the cluster, reports its status and renews its certificates. Restores and changes of bucket types wait; backups and users go on."}
@@ -141,7 +141,7 @@ spec:
                     gate: {type: string, enum: [Quorum, QuorumPlusOne], default: QuorumPlusOne, description: "Number of owners of every partition that must be ready without the restarted node. Quorum requires a quorum, QuorumPlusOne one more where there are enough owners."}
                 transfer:
                   type: object
-                  description: Limits for moving partitions between nodes.
+                  description: "Limits for moving partitions between nodes. A change restarts the nodes, after a running move has ended."
                   properties:
                     maxConcurrent: {type: integer, format: int32, minimum: 1, maximum: 64, description: "Maximum number of partitions that each shard of a node receives at the same time. Default: that of the nodes."}
                     bandwidth: {type: string, x-kubernetes-validations: [{rule: "isQuantity(self) && quantity(self).compareTo(quantity('1Ki')) >= 0", message: "too slow; add a unit, as in 32Mi"}], maxLength: 20, pattern: "^[1-9][0-9]*([kMGTPE]|[KMGTPE]i)?$", description: "Maximum number of bytes per second that each shard of a node receives, and sends. Default: no limit but the latency of clients."}
@@ -151,11 +151,11 @@ spec:
                   default: {policy: Automatic, failureDetectionDelay: 10m, maxConcurrent: 1}
                   properties:
                     policy: {type: string, enum: [Automatic, Manual], default: Automatic, description: Automatic replaces a node whose volume is lost without manual intervention. Manual reports a condition with the commands to run.}
-                    failureDetectionDelay: {type: string, maxLength: 20, pattern: "^([0-9]+(ms|s|m|h))+$", default: 10m, description: Time that a Kubernetes node must be unavailable before the volumes on it are considered lost.}
+                    failureDetectionDelay: {type: string, maxLength: 20, pattern: "^([0-9]+(ms|s|m|h))+$", default: 10m, description: "Time after which a local volume counts as lost if its Kubernetes node was deleted or reinstalled, 8760h at most. A Kubernetes node that is only down is reported as MachineAway, and nothing is replaced."}
                     maxConcurrent: {type: integer, format: int32, minimum: 1, maximum: 100, default: 1, description: Maximum number of nodes that are rebuilt at the same time. This version never rebuilds more than one.}
                 antiEntropy:
                   type: object
-                  description: Background comparison and repair of replicas.
+                  description: "Background comparison and repair of replicas. A change of the mode Continuous or of its interval restarts the nodes."
                   default: {mode: Continuous, afterReplacement: true}
                   properties:
                     mode:
@@ -476,6 +476,7 @@ spec:
                       machineID: {type: string, description: The /etc/machine-id of the Kubernetes node that the pod was last observed on.}
                       volumeSize: {type: string, description: Capacity of the volume.}
                       vnodes: {type: integer, format: int32, description: Number of partitions that the node owns.}
+                      capacity: {type: integer, format: int64, description: The last capacity of the spec that the node has had in the ring.}
                       ready: {type: boolean, description: The node is ready.}
                 tls:
                   type: object

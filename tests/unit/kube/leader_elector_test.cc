@@ -64,6 +64,16 @@ TEST_F(LeaderElectorTest, ElectsOneOfTwo) {
   EXPECT_EQ(StringAt(server_.Get(kLease), "spec.holderIdentity"), "first");
 }
 
+TEST_F(LeaderElectorTest, LogsWhyItCannotWriteTheLease) {
+  std::string logged;
+  const Logger log(LogLevel::kWarn, [&logged](LogLevel, std::string_view line) { logged += line; });
+  server_.set_intercept([](const FakeRequest& request) {
+    return request.is_write() ? std::optional(FakeReply{403, "", {}}) : std::nullopt;
+  });
+  EXPECT_FALSE(LeaderElector(client_.get(), log, &metrics_, {"ns", "operator", "first"}).TryOnce());
+  EXPECT_TRUE(logged.starts_with("lease_write_failed")) << logged;
+}
+
 TEST_F(LeaderElectorTest, NextLeadsAfterLeaseExpires) {
   LeaderElector first = Elector("first"), second = Elector("second");
   EXPECT_TRUE(first.TryOnce());

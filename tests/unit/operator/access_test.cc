@@ -20,6 +20,8 @@ using ::testing::StartsWith;
 
 class AccessTest : public ::testing::Test, protected ResourceWorld {
  protected:
+  AccessTest() { ring.types.push_back({"sets", "siblings", "sync"}); }
+
   static json::array Grants(const char* permission, size_t count = 1, size_t bucket_bytes = 1) {
     const Object grant{
         {"permissions", json::array{permission}}, {"type", "sets"}, {"bucket", std::string(bucket_bytes, 'b')}};
@@ -171,6 +173,66 @@ TEST_F(AccessTest, LineEndIsNoPartOfANewPassword) {
   EXPECT_TRUE(LogsIn("shop", "copied\n")) << "an earlier release has given it to the application";
 }
 
+TEST_F(AccessTest, HashStaysUnlessThePasswordChanges) {
+  AddUser("shop"), PassUsers();
+  const std::string file = SecretField("demo-users", "users.yaml");
+  Patch("secrets", "shop-dynamo", {{"metadata", {{"labels", {{"team", "a"}}}}}});
+  Patch("secrets", "demo-binding", {{"data", {{"ca.crt", Base64Encode("another")}}}});
+  PassUsers();
+  EXPECT_EQ(SecretField("demo-users", "users.yaml"), file);
+  EXPECT_EQ(SecretField("shop-dynamo", "ca.crt"), "another");
+}
+
+TEST_F(AccessTest, GrantsAreWithdrawnWithoutAnySecret) {
+  AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
+  AddPasswordSecret("mine", "short"), PassUsers();
+  Delete("secrets", "mine"), Delete("secrets", "shop-dynamo");
+  Patch("users", "shop", {{"spec", {{"grants", json::array{}}}}});
+  PassUsers();
+  EXPECT_FALSE(May("shop", Permission::kGet));
+  EXPECT_THAT(Said("users", "shop"), HasSubstr("the earlier password stays"));
+}
+
+TEST_F(AccessTest, AddressStaysWhileTheClusterHasNoBinding) {
+  AddUser("shop"), PassUsers();
+  Delete("secrets", "demo-binding"), PassUsers();
+  EXPECT_EQ(SecretField("shop-dynamo", "uri"), "https://demo.shop.svc:8098");
+}
+
+TEST_F(AccessTest, BracketsInBucketNamesDoNotMakeTheFileTooDeep) {
+  const std::string bucket = "a:" + std::string(20, '[');
+  const Object grant{{"permissions", json::array{"riak_kv.get"}}, {"type", "sets"}, {"bucket", bucket}};
+  for (const char* name : {"ann", "bob"}) AddUser(name, {{"grants", json::array(1, json::value(grant))}});
+  PassUsers();
+  const Users users = WrittenUsers();
+  ASSERT_NE(users.Find("bob"), nullptr);
+  EXPECT_TRUE(users.Find("bob")->May(Permission::kGet, {"sets", bucket}));
+}
+
+TEST_F(AccessTest, PasswordThatNoLoginCanCarryIsRefused) {
+  AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
+  AddPasswordSecret("mine", "short");
+  PassUsers();
+  AddPasswordSecret("mine", std::string(100'000, 'x'));
+  PassUsers();
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False PasswordTooLong"));
+  EXPECT_TRUE(LogsIn("shop", "short"));
+}
+
+TEST_F(AccessTest, UserNamesGrantsThatOpenNothing) {
+  ring.types.pop_back();
+  AddUser("shop");
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "True Ready: the cluster has no bucket type sets");
+  const auto doubts = [](const char* type, const char* bucket, const char* permission = "riak_kv.get") {
+    const Object grant{{"permissions", json::array{permission}}, {"type", type}, {"bucket", bucket}};
+    return DoubtsAbout(json::array(1, json::value(grant)), nullptr).size();
+  };
+  for (const char* bucket : {"*", "0 ", "db0", "16", "00"}) EXPECT_EQ(doubts("redis", bucket), 1u) << bucket;
+  EXPECT_EQ(doubts("redis", "15"), 0u);
+  EXPECT_EQ(doubts("sets", "carts", "riak_kv.list_buckets"), 1u);
+}
+
 TEST_F(AccessTest, PasswordComesOnlyFromASecretThatAllowsIt) {
   AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
   PassUsers();
@@ -282,6 +344,21 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type", "demo-a-1 change-bucket-type"));
   ring.types.back().policy = "lww";
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
+}
+
+TEST_F(AccessTest, BucketTypeWaitsForAnotherChange) {
+  busy = {"demo-a-0"};
+  Add("buckettypes", "carts", {{"typeName", "carts"}});
+  EXPECT_THAT(SettledType("carts"), StartsWith("False NodesBusy"));
+  Add("buckettypes", "sets", {{"typeName", "sets"}, {"datatype", "set"}});
+  EXPECT_THAT(SettledType("sets"), HasSubstr("and no datatype"));
+}
+
+TEST_F(AccessTest, BucketTypeSaysThatItHasMoreReplicasThanThereAreNodes) {
+  ring.members.resize(3);
+  for (admin::Member& member : ring.members) member.state = "normal";
+  Add("buckettypes", "carts", {{"typeName", "carts"}, {"replicas", 5}});
+  EXPECT_THAT(SettledType("carts"), StartsWith("True Ready: the cluster has 3 nodes, so objects have 3 copies, not 5"));
 }
 
 TEST_F(AccessTest, BucketTypeChangesItsReplicasOnlyWhileAllNodesAreReady) {

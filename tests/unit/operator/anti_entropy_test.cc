@@ -57,6 +57,11 @@ TEST(AntiEntropyPlan, ComparesOneNodeAfterTheOther) {
       {"failed repeatedly: left to the next run",
        [](LostScene& s) { Comparing(s, "demo-a-0", "done", 1), s.status.operation->attempts = 3; },
        "Record(AntiEntropy/Repair demo-b-0"},
+      {"failed because another node is down",
+       [](LostScene& s) {
+         Comparing(s, "demo-c-0", "done", 1), s.Unresponsive("demo-a-0", KubeNodeView::State::kReady);
+       },
+       "Finish(AntiEntropyInterrupted"},
       {"the last one", [](LostScene& s) { Comparing(s, "demo-c-0", "done"); }, "Finish(AntiEntropyCompleted"},
       {"the node does not respond: interrupted",
        [](LostScene& s) {
@@ -77,6 +82,9 @@ TEST(AntiEntropyPlan, YieldsToOtherOperations) {
       {"no other operation", running, "Wait(NodeRepairing"},
       {"another version", [=](LostScene& s) { running(s), s.Node("demo-b-0").pod_template = "older"; },
        "Finish(AntiEntropyInterrupted"},
+      {"what needs a person is said",
+       [=](LostScene& s) { running(s), s.spec.storage_size = "1Gi", s.observed.racks[1].volume_size = "10Gi"; },
+       "Wait(ResizeRejected"},
       {"scale up", [=](LostScene& s) { running(s), s.spec.replicas = 4; }, "Finish(AntiEntropyInterrupted"},
       {"scale up that cannot begin: a node is down",
        [=](LostScene& s) { running(s), s.spec.replicas = 4, s.Unresponsive("demo-b-0", KubeNodeView::State::kReady); },
@@ -95,6 +103,13 @@ TEST(AntiEntropyPlan, SumsRepairedKeysOfAllNodes) {
   Comparing(scene, "demo-c-0", "running"), scene.Unresponsive("demo-c-0", KubeNodeView::State::kReady);
   const Action interrupted = Plan(scene.spec, scene.status, scene.observed);
   EXPECT_FALSE(std::get<Finish>(interrupted).keys_repaired) << "still due";
+}
+
+TEST(AntiEntropyPlan, NamesTheNodesWhoseComparisonsHaveFailed) {
+  LostScene scene;
+  Comparing(scene, "demo-c-0", "done", 1), scene.status.operation->attempts = 3;
+  EXPECT_THAT(std::get<Finish>(Plan(scene.spec, scene.status, scene.observed)).message,
+              ::testing::HasSubstr("some comparisons of demo-c-0 failed"));
 }
 
 TEST(AntiEntropy, RunsOncePerRequestToken) {
@@ -123,6 +138,19 @@ TEST(AntiEntropy, RunsBySchedule) {
   for (int i = 0; i < 45; ++i) world.Pass(), world.Act();
   EXPECT_EQ(world.EventsOf("AntiEntropyStarted"), 1) << "one event with a count";
   EXPECT_GT(*kube::ParseTime(kube::StringAt(world.Cluster(), "status.antiEntropy.lastCompleted")), *done);
+  world.Apply({{"antiEntropy", {{"mode", "Disabled"}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_EQ(kube::StringAt(world.Cluster(), "status.antiEntropy.nextScheduled"), "");
+}
+
+TEST(AntiEntropy, IsDueAlsoInACalmCluster) {
+  World world;
+  world.Apply({{"antiEntropy", {{"mode", "Scheduled"}, {"interval", "2m"}}}});
+  ASSERT_TRUE(world.RunUntilReady());
+  world.Pass();
+  world.clock.Advance(std::chrono::minutes(2));
+  world.PassUndisturbed();
+  EXPECT_EQ(world.OperationStep(), "AntiEntropy/Repair");
 }
 
 }  // namespace

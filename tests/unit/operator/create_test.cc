@@ -49,8 +49,17 @@ TEST(Create, ReportsVolumeThatIsTooSmall) {
   EXPECT_EQ(ConditionOf(world, "Degraded").reason, "VolumeFull");
   EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("increase spec.storage.size"));
   EXPECT_EQ(ConditionOf(world, "VolumesReady").reason, "VolumeFull");
+  world.Apply({{"storage", {{"size", "77Gi"}}}});
+  world.Turn(2);
+  EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("delete this resource"));
+  world.Apply({{"storage", nullptr}});
   world.set_disk({1000 << 20, 990 << 20, 96 << 20, 0, false});
   EXPECT_TRUE(world.RunUntilReady());
+  world.set_disk({1000 << 20, 60 << 20, 96 << 20, 0, true});
+  world.Turn(2);
+  EXPECT_EQ(ConditionOf(world, "Degraded").reason, "VolumeFull");
+  EXPECT_EQ(ConditionOf(world, "Ready").status, "False");
+  EXPECT_EQ(ConditionOf(world, "Available").status, "False");
 }
 
 TEST(Create, ReportsProgressingFirstForNewGeneration) {
@@ -102,6 +111,9 @@ TEST(Create, ReportsMissingUsersSecret) {
   EXPECT_EQ(ConditionOf(world, "Degraded").reason, "SecretMissing");
   EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("shop-users with the users"));
   world.api.Do("POST", "/api/v1/namespaces/shop/secrets", {{"metadata", {{"name", "shop-users"}}}});
+  EXPECT_FALSE(world.RunUntilReady(6));
+  EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("shop-users has no users.yaml"));
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/shop-users", {{"data", {{"users.yaml", "eA=="}}}});
   EXPECT_TRUE(world.RunUntilReady());
 }
 
@@ -134,8 +146,9 @@ void RefuseTemplates(World& world, bool refuse) {
 
 TEST(Binding, FollowsThePodsAndNotARefusedSpec) {
   World world;
-  world.api.Do("POST", "/api/v1/namespaces/shop/secrets",
-               {{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode("ann")}}}});
+  world.api.Do(
+      "POST", "/api/v1/namespaces/shop/secrets",
+      {{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode("ann")}, {"users.yaml", "eA=="}}}});
   ASSERT_TRUE(world.RunUntilReady());
   const auto expect = [&world](bool secured) {
     EXPECT_EQ(world.SecretText("demo-binding", "uri"),
@@ -163,7 +176,8 @@ TEST(Binding, FollowsThePodsAndNotARefusedSpec) {
 TEST(Binding, GetsANewLoginWhileAChangeIsRefused) {
   World world;
   const auto login = [](const char* name) {
-    return Object{{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode(name)}}}};
+    return Object{{"metadata", {{"name", "theirs"}}},
+                  {"data", {{"username", Base64Encode(name)}, {"users.yaml", "eA=="}}}};
   };
   world.api.Do("POST", "/api/v1/namespaces/shop/secrets", login("ann"));
   Object spec{{"tls", {{"clients", "Required"}}}, {"auth", {{"enabled", true}, {"usersSecret", "theirs"}}}};

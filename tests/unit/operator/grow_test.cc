@@ -236,6 +236,17 @@ class Grow : public ::testing::Test {
   std::map<std::string, std::string> pods_, volumes_;
 };
 
+TEST_F(Grow, TakesBackASizeThatOnlyAClaimTemplateGot) {
+  world_.AllowExpansion(false);
+  AskFor("20Gi");
+  world_.api.Do("DELETE", "/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
+  world_.Pass(), world_.Turn(4);
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "ResizeRejected");
+  AskFor("10Gi");
+  EXPECT_TRUE(world_.RunUntilReady());
+  ExpectTheSameVolumes();
+}
+
 TEST_F(Grow, ExpandsAllVolumesWithoutRestarts) {
   AskFor("20Gi");
   ASSERT_TRUE(world_.RunUntilReady());

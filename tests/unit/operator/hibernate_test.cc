@@ -34,10 +34,30 @@ void InWake(LostScene& s) {
   s.status.operation = Operation{"op", Type::kWake, Step::kStartPods, "", "", "", "", "", 5, SecondsAgo(9), ""};
 }
 
+TEST(HibernatePlan, WakesWithoutANewPodThatCannotStart) {
+  LostScene s;
+  InWake(s);
+  s.observed.racks[0].replicas = s.status.hibernation.value().replicas["a"] = 2;
+  NodeView& added = s.AddNode("a", 1, "");
+  added.identity.reset(), added.pod_ready = false, added.trouble = "Unschedulable: memory";
+  s.status.nodes.push_back({"demo-a-1", "", ""});
+  EXPECT_EQ(s.Next(), "Finish(Woken)");
+}
+
+TEST(HibernatePlan, RestartsAPodWhoseSidecarWasCorrected) {
+  LostScene s;
+  InWake(s);
+  NodeView& node = s.Node("demo-b-0");
+  node.pod_ready = false, node.trouble = "CrashLoopBackOff: logs", node.pod_template = "older";
+  EXPECT_EQ(s.Next(), "RestartPod(demo-b-0)");
+}
+
 TEST(HibernatePlan, BeginsWhenNoOperationIsRunning) {
   CheckPlans<LostScene>({
       {"not requested", [](LostScene&) {}, "Settled"},
       {"nothing to do", RequestHibernation, "Record(Hibernate/StopPods"},
+      {"a volume would go with its pod",
+       [](LostScene& s) { RequestHibernation(s), s.Node("demo-b-0").volume_deleting = true; }, "Wait(VolumeDeleting"},
       {"before the size", [](LostScene& s) { RequestHibernation(s), s.spec.replicas = 4; },
        "Record(Hibernate/StopPods"},
       {"before a rollout", [](LostScene& s) { RequestHibernation(s), s.Node("demo-b-0").pod_template = "older"; },

@@ -1,4 +1,4 @@
-// Backups, their schedules and restores as resources.
+// Backups and restores as resources.
 #include "operator/cluster/job.h"
 
 #include <gmock/gmock.h>
@@ -10,10 +10,8 @@
 #include <tuple>
 #include <vector>
 
-#include "common/admin/metrics_text.h"
 #include "operator/cluster/objects.h"
 #include "operator/cluster/spec.h"
-#include "operator/controller/resource_metrics.h"
 #include "tests/unit/operator/resource_world.h"
 #include "tests/unit/operator/world.h"
 
@@ -37,20 +35,12 @@ class JobTest : public ::testing::Test, protected ResourceWorld {
     const Object job = Get(plural, name);
     return StringAt(job, "status.state") + " " + StringAt(job, "status.node");
   }
-  // Until all that is due has been done.
-  void RunFor(Duration time) {
-    clock.Advance(time);
-    for (int round = 0; round < 6; ++round) PassAll(), EndJobs();
-  }
   void SetClusterStatus(const Object& fields) {
     api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", fields}});
   }
   void AddFirstRestore(const char* cluster_id) {
     Add("restores", "demo-initial", {},
         {{"labels", {{kManagedByLabel, kOperatorName}, {kClusterIdLabel, cluster_id}}}});
-  }
-  int64_t ScheduleGauge(const std::string& name) {
-    return metrics.gauge("dynamo_operator_schedule_" + name, "", {{"name", "hourly"}, {"namespace", "shop"}}).value();
   }
 };
 
@@ -123,6 +113,71 @@ TEST_F(JobTest, RestoreOfNamesThatTheBackupLacksFails) {
   EXPECT_EQ(Said("restores", "back"), "False NothingRestored: backup b1 has no objects under default/none");
 }
 
+TEST_F(JobTest, RestoreOfATypeThatTheBackupLacksHasRestoredNothing) {
+  Job job;
+  job.restores = true, job.asks.bucket_type = "sibling";
+  admin::Backup progress;
+  progress.state = "failed", progress.backup = "b1", progress.error = "backup b1 has no bucket type sibling";
+  EXPECT_EQ(StateOf(job, progress).reason, "NothingRestored");
+}
+
+TEST_F(JobTest, NamesTheFieldThatIsMissing) {
+  admin::Backup progress;
+  progress.state = "failed", progress.error = "there are no credentials for S3: set backup-credentials-folder";
+  EXPECT_THAT(StateOf({}, progress).message, HasSubstr("spec.backup.credentialsSecret"));
+  progress.error = "this node has no folder /backups";
+  EXPECT_THAT(StateOf({}, progress).message, HasSubstr("spec.backup.volumeClaim"));
+}
+
+TEST_F(JobTest, StorageThatHangsIsNamedAndAskedOnceForAllBackups) {
+  for (const char* name : {"monday", "tuesday"}) Add("backups", name), RunFor({});
+  clock.Advance(std::chrono::hours(1));
+  storage_hangs = true, listings = 0;
+  Pass("backups", "monday", [] {}, "tuesday");
+  EXPECT_EQ(listings, 1);
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("Unknown NotChecked"));
+  Add("restores", "back"), Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  PassAll();
+  EXPECT_THAT(Said("restores", "back"), HasSubstr("has not listed s3://b/demo"));
+  EXPECT_THAT(Said("backupschedules", "hourly"), HasSubstr("has not listed s3://b/demo"));
+}
+
+TEST_F(JobTest, FirstRestoreThatHasBegunNeedsNoAllowedUrl) {
+  Patch("clusters", "demo",
+        {{"spec", {{"restoreFrom", {{"url", kUrl}}}, {"backup", {{"allowedUrls", json::array{"s3://b/other"}}}}}}});
+  SetClusterStatus({{"restore", {{"state", "Pending"}}}});
+  StoreBackup("good");
+  AddFirstRestore("0123abcd-4567");
+  PassAll();
+  Patch("clusters", "demo", {{"spec", {{"restoreFrom", nullptr}}}});
+  RestartNodes(), PassAll();
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-0 restore", "demo-a-1 restore"));
+  Patch("clusters", "demo", {{"spec", {{"restoreFrom", {{"url", kUrl}}}}}});
+  Add("restores", "back"), Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False UrlNotAllowed")) << "other restores need one";
+}
+
+TEST_F(JobTest, RestoreThatAnEarlierReleaseHasBegunDoesNotRunAgain) {
+  StoreBackup("good");
+  Add("restores", "back"), Restore();
+  Delete("configmaps", "demo-restores");
+  Patch("restores", "back", {{"metadata", {{"annotations", nullptr}}}});
+  Restore();
+  Delete("restores", "back"), Restore(), Restore();
+  Add("restores", "back"), Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
+}
+
+TEST_F(JobTest, RunsWhileOnlyTheOperatorIsStuck) {
+  Add("backups", "monday");
+  for (const auto& [reason, state] : {std::pair("NodesUnreachable", "Pending"), {"PermissionMissing", "Running"}}) {
+    const Object available{{"type", "Available"}, {"status", "Unknown"}, {"reason", reason}};
+    SetClusterStatus({{"conditions", json::array{available}}});
+    Backup();
+    EXPECT_THAT(State(), StartsWith(state));
+  }
+}
+
 TEST_F(JobTest, AsksAnotherNodeIfOneIsBusyRestartsOrFallsSilent) {
   busy = {"demo-a-0"};
   Add("backups", "monday");
@@ -134,6 +189,7 @@ TEST_F(JobTest, AsksAnotherNodeIfOneIsBusyRestartsOrFallsSilent) {
   silent = {"demo-a-1"};
   Backup();
   EXPECT_EQ(Asked().size(), 2u) << "it may answer again";
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("False NodeDown: demo-a-1 does not answer"));
   clock.Advance(std::chrono::minutes(5));
   Backup();
   EXPECT_EQ(State(), "Running demo-a-0");
@@ -205,14 +261,6 @@ TEST_F(JobTest, BackupWaitsForTheFirstRestoreOfItsCluster) {
   set_state("Complete");
   Backup();
   EXPECT_EQ(State(), "Running demo-a-0");
-}
-
-TEST_F(JobTest, ScheduleKeepsTheBackupsOfAnEarlierClusterWithTheSameName) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
-  RunFor(std::chrono::hours(1));
-  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"clusterID", "99999999-0000"}}}});
-  for (int hour = 0; hour < 2; ++hour) RunFor(std::chrono::hours(1)), RunFor({});
-  EXPECT_THAT(StoredIds(), ElementsAre(EndsWith("_hourly_0123abcd"), EndsWith("_hourly_99999999")));
 }
 
 TEST_F(JobTest, ARestoreThatIsCreatedAgainDoesNotRunAgain) {
@@ -402,162 +450,6 @@ TEST_F(JobTest, DeletingAJobCancelsIt) {
   EXPECT_TRUE(Get("backups", "monday").empty());
 }
 
-TEST_F(JobTest, ScheduleMakesOneBackupAtATime) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  PassAll();
-  EXPECT_THAT(Names("backups"), IsEmpty()) << "not due yet";
-  clock.Advance(std::chrono::hours(3));
-  PassAll(), PassAll();
-  ASSERT_EQ(Names("backups").size(), 1u) << "three were missed";
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  clock.Advance(std::chrono::hours(1));
-  PassAll();
-  EXPECT_EQ(Names("backups").size(), 1u) << "the first one has not ended";
-  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupLate: "));
-  RunFor({});
-  ASSERT_EQ(Names("backups").size(), 2u);
-  EXPECT_EQ(StringAt(Get("backupschedules", "hourly"), "status.lastComplete"), Names("backups")[1]);
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-}
-
-TEST_F(JobTest, ScheduleDeletesOnlyItsOwnOldBackups) {
-  Add("backups", "by-hand");
-  RunFor({});
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 2}});
-  Add("backupschedules", "rare", {{"schedule", "0 2 * * *"}, {"keep", 1}});
-  // As an earlier release has left it.
-  Add("backups", "hourly-1", {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
-  api.Do("PATCH", PathOf("backups", "hourly-1") + "/status",
-         {{"status", {{"state", "Complete"}, {"node", "demo-a-0"}, {"backup", "earlier"}}}});
-  StoreBackup("earlier");
-  RunFor(std::chrono::hours(1));
-  EXPECT_THAT(StoredIds(), ElementsAre("b1", "earlier", EndsWith("_hourly_0123abcd")));
-  for (int hour = 0; hour < 4; ++hour) RunFor(std::chrono::hours(1)), RunFor({});
-  EXPECT_THAT(StoredIds(), ElementsAre("b1", HasSubstr("_rare_"), HasSubstr("_hourly_"), HasSubstr("_hourly_")));
-  EXPECT_EQ(Names("backups").size(), 4u) << "the resources of deleted backups are gone";
-  Delete("backupschedules", "hourly");
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
-  RunFor(std::chrono::hours(1));
-  EXPECT_THAT(StoredIds(), ElementsAre("b1", HasSubstr("_rare_"), HasSubstr("_hourly_")));
-}
-
-TEST_F(JobTest, ScheduleKeepsALimitedNumberOfResourcesAndAllFiles) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 0}});
-  for (int minute = 1; minute <= 503; ++minute) {
-    const std::string name = "hourly-" + std::to_string(minute);
-    Add("backups", name, {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
-    // The first one is of a release whose ids do not name the schedule.
-    const std::string id = std::to_string(minute) + (minute == 1 ? "" : "_hourly_0123abcd");
-    api.Do("PATCH", PathOf("backups", name) + "/status", {{"status", {{"state", "Complete"}, {"backup", id}}}});
-    StoreBackup(id);
-  }
-  Pass("backupschedules", "hourly");
-  EXPECT_EQ(Names("backups").size(), 501u);
-  EXPECT_FALSE(Get("backups", "hourly-1").empty());
-  EXPECT_TRUE(Get("backups", "hourly-3").empty());
-  EXPECT_EQ(StoredIds().size(), 503u);
-}
-
-TEST_F(JobTest, InvalidScheduleHasItsTimesAlsoInANewOperator) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  RunFor(std::chrono::hours(1));
-  const auto now = static_cast<int64_t>(clock.Wall() / 1'000'000);
-  Patch("backupschedules", "hourly", {{"spec", {{"timeZone", "Europe/Berln"}}}});
-  RunFor({});
-  WithdrawGaugesOf("shop/hourly", "dynamo_operator_schedule_", &metrics);
-  RunFor(std::chrono::hours(1));
-  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), now);
-  EXPECT_EQ(ScheduleGauge("due_timestamp_seconds"), now);
-}
-
-TEST_F(JobTest, ScheduleThatMakesNoBackupsIsNotReady) {
-  const auto said_with = [this](const Object& spec) {
-    Patch("backupschedules", "hourly", {{"spec", spec}});
-    RunFor(std::chrono::hours(1));
-    EXPECT_EQ(ScheduleGauge("ready") == 1, Said("backupschedules", "hourly").starts_with("True"));
-    return Said("backupschedules", "hourly");
-  };
-  Add("backupschedules", "hourly");
-  EXPECT_THAT(said_with({{"schedule", "0 25 * * *"}}),
-              StartsWith("False ScheduleInvalid: spec.schedule: \"25\" is no hour"));
-  EXPECT_THAT(said_with({{"schedule", "0 0 30 2 *"}}), StartsWith("False ScheduleInvalid"));
-  EXPECT_THAT(said_with({{"schedule", "@hourly"}, {"timeZone", "Bonn"}}), HasSubstr("spec.timeZone"));
-  EXPECT_THAT(said_with({{"timeZone", "UTC"}, {"cluster", "dmeo"}}), StartsWith("False ClusterMissing"));
-  SetAvailable(false);
-  for (int hour = 0; hour < 2; ++hour) EXPECT_THAT(said_with({{"cluster", "demo"}}), StartsWith("False BackupLate"));
-  EXPECT_EQ(Names("backups").size(), 1u);
-  const auto now = static_cast<int64_t>(clock.Wall() / 1'000'000);
-  EXPECT_LT(ScheduleGauge("due_timestamp_seconds"), now - 18'000);
-  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), 0);
-  SetAvailable(true);
-  RunFor({});
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), now);
-  EXPECT_GT(ScheduleGauge("due_timestamp_seconds"), now);
-  Delete("backupschedules", "hourly");
-  Pass("backupschedules", "hourly");
-  EXPECT_EQ(admin::MetricsText(metrics), "");
-}
-
-TEST_F(JobTest, BackupsThatOnlyCarryTheLabelOfAScheduleDoNotHideItsFailures) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  for (const char* name : {"before-upgrade-202612262036", "hourly-202612262036"}) {
-    Add("backups", name, {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
-  }
-  RunFor({});
-  clock.Advance(std::chrono::hours(1));
-  PassAll(), EndJobs("failed"), PassAll(), PassAll();
-  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
-}
-
-TEST_F(JobTest, BackupsOfOthersDoNotTakeThePlaceOfThoseOfASchedule) {
-  constexpr WallMicros kMinute = 60'000'000;
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  const Object labelled{{"labels", {{kScheduleLabel, "hourly"}}}};
-  Object owned = labelled;
-  owned["ownerReferences"] = OwnedBy(Get("backupschedules", "hourly"), DynamoBackupSchedules());
-  // Without the owner, into another folder, and too early.
-  for (const auto& [metadata, url, minutes_early] : std::vector<std::tuple<Object, const char*, WallMicros>>{
-           {labelled, kUrl, 1}, {owned, "s3://b/mine", 1}, {owned, kUrl, 30}}) {
-    const WallMicros due = (clock.Wall() / (60 * kMinute) + 1) * 60 * kMinute;
-    const std::string name = "hourly-" + std::to_string(due / kMinute);
-    clock.Advance(Duration(due - minutes_early * kMinute - clock.Wall()));
-    Add("backups", name, {{"url", url}}, metadata);
-    RunFor({});
-    EXPECT_EQ(StringAt(Get("backups", name), "status.backup").find("_hourly_") == std::string::npos,
-              metadata == labelled);
-    RunFor(Duration(due - clock.Wall()));
-    EXPECT_EQ(Said("backupschedules", "hourly"),
-              "False ObjectRefused: the DynamoBackup " + name + " already exists and belongs to something else");
-    EXPECT_NE(StringAt(Get("backupschedules", "hourly"), "status.lastComplete"), name);
-    RunFor(std::chrono::hours(1));
-    EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  }
-}
-
-TEST_F(JobTest, ScheduleRemembersAFailureUntilABackupIsComplete) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  RunFor(std::chrono::hours(1));
-  for (const bool seen : {true, false}) {
-    clock.Advance(std::chrono::hours(1));
-    PassAll(), EndJobs("failed"), PassAll();
-    if (seen) PassAll();
-    Delete("backups", Names("backups").back());
-    RunFor({});
-    EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed")) << seen;
-    clock.Advance(std::chrono::hours(1));
-    PassAll(), PassAll();
-    EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed")) << "the next one still runs";
-    RunFor({});
-    EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  }
-  const int64_t complete = ScheduleGauge("last_complete_timestamp_seconds");
-  Delete("backups", Names("backups").back());
-  RunFor({});
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ") << "the files of a complete one stay";
-  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), complete);
-}
-
 TEST_F(JobTest, TheOperatorsLabelDoesNotLetARestoreRunAgain) {
   StoreBackup("good");
   for (const char* name : {"back", "back", "demo-initial"}) {
@@ -566,17 +458,6 @@ TEST_F(JobTest, TheOperatorsLabelDoesNotLetARestoreRunAgain) {
     RunFor({});
   }
   EXPECT_THAT(Asked(), ElementsAre("demo-a-0 restore"));
-}
-
-TEST_F(JobTest, ScheduleReplacesABackupThatWaitsForAMistypedCluster) {
-  Add("backupschedules", "daily", {{"schedule", "@daily"}});
-  clock.Advance(std::chrono::hours(2));
-  SetAvailable(false);
-  PassAll();
-  Patch("backups", Names("backups").at(0), {{"spec", {{"cluster", "dmeo"}}}});
-  SetAvailable(true);
-  RunFor({});
-  EXPECT_EQ(StoredIds().size(), 1u);
 }
 
 TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
@@ -688,17 +569,6 @@ TEST_F(JobTest, RestoreThatWasCancelledOnItsNodeSaysSoAndDoesNotRunAgain) {
   EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
 }
 
-TEST_F(JobTest, SuspendedScheduleStillReportsTrouble) {
-  Add("backupschedules", "lost", {{"schedule", "@hourly"}, {"cluster", "dmeo"}, {"suspend", true}});
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  clock.Advance(std::chrono::hours(1));
-  PassAll(), EndJobs("failed"), PassAll();
-  Patch("backupschedules", "hourly", {{"spec", {{"suspend", true}}}});
-  PassAll();
-  EXPECT_THAT(Said("backupschedules", "lost"), StartsWith("False ClusterMissing"));
-  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupFailed"));
-}
-
 TEST_F(JobTest, RestoreThatWaitsKeepsTheBackupThatWasTheLatest) {
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
   RunFor(std::chrono::hours(1));
@@ -736,28 +606,6 @@ TEST_F(JobTest, FirstRestoresOfAClusterWriteOneBackup) {
   EXPECT_THAT(again(kUrl), StartsWith("False Running"));
   EXPECT_EQ(begun.back().asks.backup, "good");
   EXPECT_THAT(again("s3://b/demo/"), StartsWith("False Running"));
-}
-
-TEST_F(JobTest, ScheduleReportsADeletionThatFailsAfterTheManifestIsGone) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
-  RunFor(std::chrono::hours(1));
-  const auto begin_deletion = [this] {
-    clock.Advance(std::chrono::hours(1));
-    PassAll(), EndJobs(), PassAll(), PassAll();
-    EXPECT_EQ(jobs.back().type, "delete-backup");
-    DeleteStored(jobs.back().asks.backup);
-    PassAll();
-  };
-  begin_deletion();
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  EndJobs("failed"), RunFor({});
-  EXPECT_EQ(Said("backupschedules", "hourly"), "False DeletionFailed: disk full");
-  begin_deletion();
-  EXPECT_EQ(Said("backupschedules", "hourly"), "False DeletionFailed: disk full") << "the next one still runs";
-  EXPECT_EQ(Names("backups").size(), 2u) << "resources do not pile up";
-  RunFor({});
-  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
-  EXPECT_EQ(Names("backups").size(), 1u);
 }
 
 TEST_F(JobTest, NewBackupIsNotJudgedByAListingThatMayLackIt) {
@@ -803,23 +651,6 @@ TEST_F(JobTest, JobFailsIfTheApiServerRefusesTheResultInItsAnnotation) {
   Backup();
   EXPECT_EQ(Said("backups", "monday", "Stalled"),
             "True JobFailed: the annotation dynamo.internal/run has no valid result");
-}
-
-TEST_F(JobTest, ScheduleWaitsNeitherForABackupOfAnEarlierOneNorForOneThatOthersHold) {
-  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
-  Add("backups", "hourly-1", {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
-  const auto count_after_an_hour = [this] {
-    clock.Advance(std::chrono::hours(1));
-    Pass("backupschedules", "hourly");
-    return Names("backups").size();
-  };
-  ASSERT_EQ(count_after_an_hour(), 2u);
-  const std::string held = StringAt(Get("backupschedules", "hourly"), "status.lastBackup");
-  Patch("backups", held, {{"metadata", {{"finalizers", json::array{kCancelFinalizer, "example.com/hold"}}}}});
-  Delete("backups", held);
-  EXPECT_EQ(count_after_an_hour(), 2u) << "its job may still run";
-  Pass("backups", held);
-  EXPECT_EQ(count_after_an_hour(), 3u);
 }
 
 }  // namespace

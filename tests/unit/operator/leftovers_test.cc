@@ -39,6 +39,18 @@ TEST_F(Leftovers, AreDeletedWhenNoLongerRequestedAndRecreatedLater) {
   }
 }
 
+TEST_F(Leftovers, StatefulSetWithTheNameOfANewRackIsNotScaled) {
+  ApplyAndSettle({});
+  const std::string sets = "/apis/apps/v1/namespaces/shop/statefulsets";
+  world_.api.Do("POST", sets, {{"metadata", {{"name", "demo-ssd"}}}, {"spec", {{"replicas", 3}}}});
+  kube::json::array racks;
+  for (const char* name : {"a", "b", "c", "ssd"}) racks.push_back(kube::Object{{"name", name}});
+  world_.Apply({{"replicas", 4}, {"racks", racks}});
+  for (int i = 0; i < 4; ++i) world_.Pass();
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "NameTaken");
+  EXPECT_EQ(kube::IntAt(world_.api.Get(sets + "/demo-ssd"), "spec.replicas"), 3);
+}
+
 TEST_F(Leftovers, OfAnotherOwnerAreKept) {
   ApplyAndSettle(Asking(false));
   world_.api.Do("POST", "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies",

@@ -173,6 +173,8 @@ TEST(Objects, PodsHaveEphemeralStorageLimit) {
             R"({"requests":{"cpu":"1","ephemeral-storage":"64Mi"},"limits":{"ephemeral-storage":"1Gi"}})");
   EXPECT_EQ(resources({{"resources", {{"limits", {{"ephemeral-storage", "9Gi"}}}, {"requests", Object{}}}}}),
             R"({"limits":{"ephemeral-storage":"9Gi"},"requests":{"ephemeral-storage":"64Mi"}})");
+  EXPECT_EQ(resources({{"resources", {{"requests", {{"ephemeral-storage", "2Gi"}}}}}}),
+            R"({"requests":{"ephemeral-storage":"2Gi"},"limits":{"ephemeral-storage":"2Gi"}})");
 }
 
 TEST(Objects, PodsHaveImagePullSecrets) {

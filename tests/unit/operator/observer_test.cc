@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/cluster/job.h"
 #include "operator/cluster/template_hash.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/kube/manual_clock.h"
@@ -41,7 +42,9 @@ class ObserverTest : public ::testing::Test {
   }
   Object Labels() const { return SelectorLabels(spec_); }
   void AddSet(const std::string& name, int replicas) {
-    api_.Do("POST", kSets, {{"metadata", {{"name", name}, {"labels", Labels()}}}, {"spec", {{"replicas", replicas}}}});
+    Object labels = Labels();
+    labels[kManagedByLabel] = kOperatorName;
+    api_.Do("POST", kSets, {{"metadata", {{"name", name}, {"labels", labels}}}, {"spec", {{"replicas", replicas}}}});
   }
   void AddPod(const std::string& name, const Object& status) {
     api_.Do("POST", kPods, {{"metadata", {{"name", name}, {"labels", Labels()}}}, {"status", status}});

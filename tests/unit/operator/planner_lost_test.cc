@@ -116,6 +116,8 @@ TEST(LostVolume, NeedsInterventionIfTooMuchIsLost) {
        [&](LostScene& s) { lost(s), s.observed.safety->partitions = {{9, 1, 1, 0, 0}}; }, "Wait(DataAtRisk"},
       {"of two owners one is left, and both had every write",
        [&](LostScene& s) { lost(s), s.observed.safety->partitions = {{9, 2, 2, 1, 1}}; }, "Record(Replace/AwaitPod"},
+      {"too few of five owners", [&](LostScene& s) { lost(s), s.observed.safety->partitions = {{9, 5, 5, 2, 2}}; },
+       "Wait(DataAtRisk"},
       {"ready owners unknown", [&](LostScene& s) { lost(s), s.observed.safety.reset(); }, "Wait(SafetyUnknown"},
       {"reported for another ring", [&](LostScene& s) { lost(s), s.observed.safety->epoch = 6; }, "Wait(SafetyUnknown"},
       {"members unknown", [&](LostScene& s) { lost(s), s.observed.members.reset(); }, "Wait(SafetyUnknown"},
@@ -129,7 +131,19 @@ TEST(LostVolume, NeedsInterventionIfTooMuchIsLost) {
        "11111111-1111-1111-1111-111111111111 --lost id-demo-b-0,id-demo-c-0 --by YOU"},
       {"one lost, one does not respond", [&](LostScene& s) { lost(s), s.Unresponsive("demo-c-0", KubeNode::kUnknown); },
        "Wait(RingNotConverged"},
-      {"all volumes", [&](LostScene& s) { two(s), s.Empty("demo-a-0"); }, "Wait(DataAtRisk: the volumes of 3 nodes"},
+      {"all volumes", [&](LostScene& s) { two(s), s.Empty("demo-a-0"); },
+       "Wait(DataAtRisk: the volumes of 3 nodes are lost, and no node has data"},
+      {"two machines are off",
+       [](LostScene& s) {
+         s.Unresponsive("demo-a-0", KubeNode::kNotReady), s.Unresponsive("demo-b-0", KubeNode::kNotReady);
+       },
+       "Wait(MachineAway"},
+      {"a pod of a corrected template is broken beside a machine that is off",
+       [](LostScene& s) {
+         s.Unresponsive("demo-b-0", KubeNode::kNotReady), s.Unresponsive("demo-a-0", KubeNode::kReady);
+         s.Node("demo-a-0").trouble = "ErrImagePull: x", s.Node("demo-a-0").pod_template = "older";
+       },
+       "RestartPod(demo-a-0)"},
       {"two empty, one does not respond", [&](LostScene& s) { two(s), s.Unresponsive("demo-a-0", KubeNode::kUnknown); },
        "Wait(RingNotConverged"},
   });

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "operator/cluster/plan_shared.h"
 #include "operator/cluster/planner.h"
 #include "operator/cluster/template_hash.h"
 #include "tests/lib/test_form.h"
@@ -55,7 +56,11 @@ struct Judge {
         return next.step == Step::kRestart ? "" : "rollout does not begin with its first step";
       const bool first = next.step == Step::kAddPod || next.step == Step::kLeave;
       if (!first) return "operation does not begin with its first step";
-      if (scene.observed.AgreedRing(/*all_members=*/true) == nullptr) return "begun without an agreed ring";
+      // A pod that never joined, and is only removed.
+      const NodeView* node = scene.observed.FindNode(next.node);
+      const bool goes = next.step == Step::kAddPod && node != nullptr &&
+                        !IsWanted(scene.spec, scene.observed, node->rack, node->ordinal);
+      if (scene.observed.AgreedRing(/*all_members=*/!goes) == nullptr) return "begun without an agreed ring";
       if (!AllNormal(*Ring())) return "begun while a member joins or leaves";
       return "";
     }
@@ -118,6 +123,15 @@ struct Judge {
     if (operation() == nullptr) return "requested without a recorded operation";
     if (Ring() == nullptr && ask.what != AskNode::What::kRepair) return "requested without an agreed ring";
     if (operation()->type == Type::kReplace) return Replaced(ask);
+    if (In(Step::kJoin) && ask.node_id != operation()->node_id) {
+      const admin::Member* other = FindMember(*Ring(), ask.node_id);
+      const NodeView* node = scene.observed.FindNode(ask.node);
+      if (other == nullptr || (node->identity && node->identity->node_id == ask.node_id))
+        return "requested for another node that runs";
+      if (ask.what == AskNode::What::kCancelLeave) return other->state == "joining" ? "" : "cancel out of turn";
+      const bool done = other->state == "leaving" && Ring()->pending_owners.empty();
+      return ask.what == AskNode::What::kForget && done ? "" : "member forgotten";
+    }
     const std::vector<Operation> pods = EachOf(*operation());
     if (std::ranges::find(pods, ask.node_id, &Operation::node_id) == pods.end())
       return "requested for a node that is not recorded";
@@ -202,7 +216,7 @@ struct Judge {
   std::string operator()(const OrphanPods& orphan) const {
     if (!In(Step::kRecreate) || operation()->rack != orphan.rack) return "StatefulSet deleted out of turn";
     const RackView* rack = scene.observed.FindRack(orphan.rack);
-    if (rack->deleting || rack->volume_size == "20Gi") return "current StatefulSet deleted";
+    if (rack->deleting || rack->volume_size == scene.spec.storage_size) return "current StatefulSet deleted";
     return rack->replicas == operation()->replicas ? "" : "StatefulSet deleted before its size was recorded";
   }
   std::string operator()(const MarkVolumes&) const {
@@ -235,12 +249,14 @@ struct Judge {
   }
   // The pod cannot start, or it is the recorded one and may be unavailable.
   std::string operator()(const RestartPod& restart) const {
-    if (operation() == nullptr) return "restarted without a recorded operation";
     const NodeView* node = scene.observed.FindNode(restart.node);
+    if (operation() == nullptr)
+      return node->identity || node->pod_ready ? "restarted without a recorded operation" : "";
     if (node->pod_uid != restart.pod_uid) return "other pod restarted";
     const bool grows = operation()->type == Type::kGrowVolumes && node->volume_size != "20Gi";
     if (!grows && !IsOutdated(scene.spec, scene.status, *node)) return "current pod restarted";
-    if (!node->identity && !node->pod_ready) return "";
+    const bool all_start = operation()->type == Type::kCreate || operation()->type == Type::kWake;
+    if ((!node->identity || all_start) && !node->pod_ready) return "";
     if (!In(Step::kRestart) || !PodOf(restart.node)) return "restarted out of turn";
     if (Ring() == nullptr || !AllNormal(*Ring())) return "restarted while the ring changes";
     if (std::ranges::count_if(Ring()->members, HoldsPlace) == 1) return "";  // There is no other member.
@@ -255,6 +271,8 @@ struct Judge {
     if (ask.what == AskNode::What::kRepair) return In(Step::kRepair) ? "" : "repair out of turn";
     const admin::Member* lost = FindMember(*Ring(), operation()->lost.node_id);
     if (ask.what == AskNode::What::kForget) {
+      const bool has_handed_over = lost != nullptr && lost->state == "leaving" && Ring()->pending_owners.empty();
+      if (In(Step::kReplace) && has_handed_over && ask.node_id == lost->id) return "";
       if (!In(Step::kForget)) return "forgotten out of turn";
       return FindMember(*Ring(), ask.node_id)->state == "replaced" ? "" : "member with a place forgotten";
     }

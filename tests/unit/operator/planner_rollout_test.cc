@@ -309,6 +309,7 @@ TEST(RolloutPlan, GoesBeforeANewPodThatCannotStart) {
     s.InOperation(Operation::Type::kScaleUp, Operation::Step::kAddPod, "");
     NodeView& added = s.Node("demo-a-1");
     added.identity.reset(), added.pod_ready = false, added.trouble = "Unschedulable: memory";
+    s.status.nodes.push_back({"demo-a-1", "", ""});
     for (const char* name : {"demo-a-0", "demo-b-0", "demo-c-0"}) {
       s.status.nodes.push_back({name, std::string("id-") + name, std::string("volume-") + name});
       s.Node(name).pod_template = "older";
@@ -324,9 +325,58 @@ TEST(RolloutPlan, GoesBeforeANewPodThatCannotStart) {
          for (NodeView& node : s.observed.nodes) node.pod_template = "";
        },
        "Wait(PodsBlocked: waiting for demo-a-1 Unschedulable"},
+      {"it has taken the machine of a member, and is taken back",
+       [&](Scene& s) {
+         no_room(s), s.spec.replicas = 3;
+         s.status.operation = Operation{
+             "op", Operation::Type::kRollout, Step::kAwaitReady, "c", "demo-c-0", "id-demo-c-0", "old", "", 5, "t", ""};
+         s.Silence("demo-c-0"), s.Node("demo-c-0").trouble = "Unschedulable: memory";
+         s.Node("demo-c-0").pod_template = "";
+       },
+       "Finish(RolloutInterrupted"},
+      {"TLS goes on",
+       [&](Scene& s) {
+         no_room(s), s.status.operation.reset(), s.spec.tls_peers = ClusterSpec::PeerTls::kOperatorManaged;
+         for (NodeView& node : s.observed.nodes) node.pod_template = "";
+       },
+       "SetPeerMode(optional)"},
       {"a member that is down restarts first", [&](Scene& s) { no_room(s), s.Node("demo-b-0").pod_ready = false; },
        "Finish(JoinPostponed"},
   });
+}
+
+TEST(RolloutPlan, TakesBackTlsThatNoPodCanStartWith) {
+  const auto crashes = [](Scene& s) {
+    s.status.tls_peer_mode = s.spec.tls_peer_mode = s.Node("demo-c-0").peer_mode = "optional";
+    s.Silence("demo-c-0"), s.Node("demo-c-0").trouble = "CrashLoopBackOff: no name";
+  };
+  const auto is_new = [&](Scene& s) { crashes(s), s.status.ring_epoch = 0, s.status.tls_peer_mode = "required"; };
+  const auto takes_back = [](const std::function<void(Scene&)>& arrange) {
+    Scene scene;
+    arrange(scene);
+    return TakeBackPeerTls(scene.spec, scene.status, scene.observed).has_value();
+  };
+  CheckPlans<Scene>({{"the spec is set back", crashes, "SetPeerMode(off)"}});
+  EXPECT_FALSE(takes_back([&](Scene& s) { crashes(s), s.Node("demo-a-0").peer_mode = "required"; }));
+  EXPECT_FALSE(takes_back(is_new)) << "other nodes run";
+  EXPECT_TRUE(takes_back([&](Scene& s) { is_new(s), s.Silence("demo-a-0"), s.Silence("demo-b-0"); }));
+}
+
+TEST(RolloutPlan, RestartsForALimitThatHasTheHashOfNone) {
+  Scene scene;
+  scene.spec.transfer_bytes_per_second = 32 << 20;
+  NodeView& node = scene.Node("demo-a-0");
+  node.pod_transfer_limits.emplace();
+  EXPECT_TRUE(IsOutdated(scene.spec, scene.status, node));
+  node.pod_transfer_limits.emplace(2, 32 << 20);
+  EXPECT_FALSE(IsOutdated(scene.spec, scene.status, node));
+}
+
+TEST(RolloutPlan, PauseSaysThatItBlocksADrain) {
+  Scene scene;
+  scene.InOperation(Operation::Type::kRollout, Step::kRestart, "normal");
+  scene.spec.paused = true;
+  EXPECT_THAT(scene.Next(), ::testing::HasSubstr("Rollout is unfinished, so kubectl drain evicts no ready pod"));
 }
 
 TEST(RolloutPlan, ChangesCapacityOfMembers) {
@@ -341,13 +391,26 @@ TEST(RolloutPlan, ChangesCapacityOfMembers) {
     s.status.operation->message = "demo-b-0 gets the capacity 3";
   };
   const auto changed = [](Scene& s) { s.ring.members[1].capacity = 3, s.Share(); };
+  const auto recorded = [](Scene& s, int64_t capacity) {
+    s.status.nodes.push_back({"demo-b-0", "id-demo-b-0", "volume-demo-b-0", "", capacity});
+  };
   CheckPlans<Scene>({
       {"recorded first", heavier, "Record(ScaleUp/Join demo-b-0"},
       {"not while a node is down", [&](Scene& s) { heavier(s), s.Node("demo-a-0").pod_ready = false; },
        "Wait(NodeDown"},
+      {"the pod has restarted first",
+       [&](Scene& s) { heavier(s), recorded(s, 1), s.Node("demo-b-0").pod_capacity = 3; },
+       "Record(ScaleUp/Join demo-b-0"},
+      {"back to the capacity of the pod",
+       [&](Scene& s) { changed(s), recorded(s, 3), s.Node("demo-b-0").pod_capacity = 1; },
+       "Record(ScaleUp/Join demo-b-0"},
+      {"set by dynamoctl", [&](Scene& s) { changed(s), recorded(s, 1); }, "Settled"},
       {"asked", begun, "AskNode(capacity demo-b-0)"},
       {"data moves", [&](Scene& s) { begun(s), s.ring.pending_owners = {"id-demo-b-0"}, changed(s); },
-       "Wait(RingNotConverged"},
+       "Wait(RingChanging: demo-b-0 gets the capacity 3"},
+      {"taken back before the next report",
+       [&](Scene& s) { begun(s), changed(s), recorded(s, 1), s.spec.racks[1].capacity = 1; },
+       "AskNode(capacity demo-b-0)"},
       {"done", [&](Scene& s) { begun(s), changed(s); }, "Finish(CapacityChanged"},
       {"nothing is left", [&](Scene& s) { heavier(s), changed(s); }, "Settled"},
   });

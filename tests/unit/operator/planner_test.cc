@@ -111,6 +111,10 @@ TEST(Planner, Create) {
     }
     s.status.operation = Operation{"op", Type::kCreate, Step::kForm, "", "demo-a-0", "id-demo-a-0", "", "", 0, "t", ""};
   };
+  Scene left;
+  left.status = {};
+  EXPECT_THAT(left.Next(),
+              ::testing::ContainsRegex("delete statefulsets,pods .* --selector dynamo.internal/cluster-id=1111"));
   CheckPlans<Scene>({
       {"begins with the cluster ID", [](Scene& s) { s.status = {}, s.observed.nodes.clear(); }, "ChooseClusterId()"},
       {"volumes of another cluster", [](Scene& s) { s.status = {}; }, "Wait(VolumesOfAnotherCluster"},
@@ -194,6 +198,9 @@ TEST(Planner, ScaleUp) {
        "Record(ScaleUp/RemovePod"},
       {"asked", in(Step::kJoin, ""), "AskNode(join demo-a-1)"},
       {"another volume", [&](Scene& s) { in(Step::kJoin, "")(s), s.Node("demo-a-1").identity->node_id = "new"; },
+       "Record(ScaleUp/AddPod"},
+      {"taken back, and no member has heard of the node",
+       [&](Scene& s) { in(Step::kJoin, "")(s), s.spec.replicas = 3, s.observed.members.emplace(); },
        "Record(ScaleUp/AddPod"},
       {"in progress", in(Step::kJoin, "joining"), "Wait(NodeJoining"},
       {"cancelled during the join: completed first",

@@ -70,9 +70,15 @@ TEST(Quantity, RejectsInvalidDurations) {
   }
 }
 
+TEST(Quantity, StoredSizesMayBeInThousandths) {
+  EXPECT_EQ(ParseStoredBytes("1181116006400m"), ParseBytes("1.1Gi"));
+  EXPECT_EQ(ParseStoredBytes("2Gi"), int64_t{2} << 30);
+}
+
 TEST(Quantity, EqualAmountsInDifferentNotationsAreEqual) {
   for (const auto& [one, other] : std::vector<std::pair<std::string, std::string>>{{"1000m", "1"},
                                                                                    {"0.5", "500m"},
+                                                                                   {".5Gi", "512Mi"},
                                                                                    {"1024Mi", "1Gi"},
                                                                                    {"1.5Gi", "1536Mi"},
                                                                                    {"1e3", "1k"},

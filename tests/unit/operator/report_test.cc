@@ -321,14 +321,14 @@ TEST(Report, TroubleMakesConditionsUnknown) {
   ReportScene told;
   told.status.conditions.Set("Available", "True", "QuorumServes", "", 3, "then");
   const auto said = kube::Conditions::FromStatus(
-      {{"status", ReportTrouble(told.status, 4, "ApiServerUnreachable", "refused", kNow)}});
+      {{"status", ReportTrouble(told.status, 4, 1000, "ApiServerUnreachable", "refused", kNow)}});
   EXPECT_EQ(said.Get("Available")->status, "Unknown");
   EXPECT_EQ(said.Get("Ready")->status, "Unknown");
   EXPECT_EQ(said.Get("Degraded")->reason, "ApiServerUnreachable");
   // Conditions that were not true before stay as they are.
   told.status.conditions.Set("Available", "False", "QuorumAtRisk", "", 3, "then");
   const auto again = kube::Conditions::FromStatus(
-      {{"status", ReportTrouble(told.status, 4, "ApiServerUnreachable", "refused", kNow)}});
+      {{"status", ReportTrouble(told.status, 4, 1000, "ApiServerUnreachable", "refused", kNow)}});
   EXPECT_EQ(again.Get("Available")->status, "False");
 }
 
@@ -348,11 +348,46 @@ TEST(Report, StalledAfterProgressDeadline) {
   });
   const auto said = [](const Object& status) { return kube::Conditions::FromStatus({{"status", status}}); };
   const ReportScene told;
-  EXPECT_TRUE(said(ReportTrouble(told.status, 4, "SpecInvalid", "x", kNow)).IsTrue("Stalled"));
-  EXPECT_FALSE(said(ReportTrouble(told.status, 4, "ApiServerUnreachable", "x", kNow)).IsTrue("Stalled"));
+  EXPECT_TRUE(said(ReportTrouble(told.status, 4, 1000, "SpecInvalid", "x", kNow)).IsTrue("Stalled"));
+  EXPECT_FALSE(said(ReportTrouble(told.status, 4, 1000, "ApiServerUnreachable", "x", kNow)).IsTrue("Stalled"));
   ClusterStatus stalled;
+  stalled.conditions.Set("Degraded", "True", "NodeRefused", "", 4, "2026-01-02T03:04:04Z");
+  EXPECT_TRUE(said(ReportTrouble(stalled, 4, 1000, "NodeRefused", "x", kNow)).IsTrue("Stalled"));
   stalled.conditions.Set("Stalled", "True", "SpecInvalid", "", 3, "then");
   EXPECT_FALSE(said(ReportNewGeneration(stalled, 4, kNow)).IsTrue("Stalled"));
+}
+
+TEST(Report, NamesFieldsThatOthersOverride) {
+  const auto affinity = [](ReportScene& t) {
+    t.spec.anti_affinity_required = true, t.spec.affinity = {{"nodeAffinity", Object{}}};
+  };
+  const auto tls = [](ReportScene& t) {
+    t.spec.tls_clients = ClusterSpec::ClientTls::kOptional, t.spec.config["tls-client"] = "required";
+  };
+  const auto canary = [](ReportScene& t) { t.spec.update_partition = 2, t.status.tls_peer_mode = "optional"; };
+  const auto zone = [](ReportScene& t) { t.spec.racks[0].zone = "z1", t.ring.members[0].zone = "a", t.Share(); };
+  const auto names = [](ReportScene& t) { t.spec.tls_extra_names = {"10.0.0.5"}; };
+  const auto monitor = [](ReportScene& t) {
+    t.spec.pod_monitor = t.observed.pod_monitors = t.observed.pod_monitor_missing = true;
+  };
+  Expect({{"zone", zone, "Ready", "True", "Ready", "the ring keeps the zone a"},
+          {"names", names, "Ready", "True", "Ready", "10.0.0.5 is an address"},
+          {"a refused PodMonitor", monitor, "Monitored", "False", "PodMonitorMissing"},
+          {"canary", canary, "Ready", "True", "Ready", "spec.tls.peers: the change must restart all"},
+          {"affinity", affinity, "Ready", "True", "Ready", "ignored: spec.pod.antiAffinity: "},
+          {"TLS", tls, "Ready", "True", "Ready", "ignored: spec.config.tls-client: "}});
+}
+
+TEST(Report, RecordsTheCapacityOfTheSpecOnceTheMemberHasIt) {
+  ReportScene told;
+  const auto recorded = [&told] { return ParseStatus({{"status", told.Status()}}).value().nodes.at(0).capacity; };
+  told.Node("demo-a-0").pod_capacity = 1, told.spec.racks[0].capacity = 2;
+  EXPECT_EQ(recorded(), 1);
+  told.ring.members[0].capacity = 2, told.Share();
+  EXPECT_EQ(recorded(), 2);
+  told.status.nodes.push_back({"demo-a-0", "id-demo-a-0", "volume-demo-a-0", "", 2});
+  told.Node("demo-a-0").pod_capacity = told.spec.racks[0].capacity = 3;
+  EXPECT_EQ(recorded(), 2) << "a restart changes no capacity";
 }
 
 TEST(Report, RecordsSinceWhenAnIdleClusterWaits) {

@@ -56,7 +56,9 @@ class WatchedResources : public ResourceWorld {
 
   void Check() {
     EXPECT_THAT(StoredIds(), ::testing::IsSupersetOf(manual_)) << "only the schedule's own backups are deleted";
-    EXPECT_GE(ScheduledBackups(), std::min(kKeep, most_scheduled_));
+    EXPECT_GE(ScheduledBackups(), std::min(kKeep, most_scheduled_))
+        << ::testing::PrintToString(StoredIds()) << " after " << ::testing::PrintToString(stored_before_);
+    stored_before_ = StoredIds();
     most_scheduled_ = std::max(most_scheduled_, ScheduledBackups());
     CheckJobs();
     const std::string user = kube::UidOf(Get("users", "good"));
@@ -110,7 +112,7 @@ class WatchedResources : public ResourceWorld {
     EXPECT_THAT(restore_runs, ::testing::SizeIs(::testing::Le(1u))) << "one resource restores one backup";
   }
 
-  std::vector<std::string> manual_;
+  std::vector<std::string> manual_, stored_before_;
   std::map<std::string, size_t> closed_at_;
   size_t most_scheduled_ = 0;
   std::string admitted_;

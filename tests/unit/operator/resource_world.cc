@@ -182,11 +182,18 @@ void ResourceWorld::PassAll() {
   Pass("users", "demo");
 }
 
+void ResourceWorld::RunFor(Duration time) {
+  clock.Advance(time);
+  for (int round = 0; round < 6; ++round) PassAll(), EndJobs();
+}
+
 // ---- The nodes
 
 Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod, const std::string& method,
                                                          const std::string& path, const std::string& body) {
   if (dead_ || silent.contains(pod)) return Fail(Errc::kTimeout, "no answer");
+  listings += path.starts_with("/backups");
+  if (path.starts_with("/backups") && storage_hangs) return Fail(Errc::kTimeout, "no answer");
   if (path.starts_with("/backups") && folder_is_gone) return admin::Client::Reply{500, R"({"error": "no folder"})"};
   if (path.starts_with("/backups")) return ReplyWith(folder_);
   if (path == "/metrics") {
@@ -218,6 +225,7 @@ Result<admin::Client::Reply> ResourceWorld::Start(NodeJob job, const kube::Objec
     return ReplyWith(running->progress);
   }
   if (job.type.ends_with("-bucket-type")) {
+    if (busy.contains(job.pod)) return admin::Client::Reply{409, R"({"error": "a change is in progress"})"};
     const std::string name = kube::StringAt(body, "name");
     if (job.type.starts_with("create")) ring.types.push_back({name, "siblings", "sync"});
     std::ranges::find(ring.types, name, &admin::Topology::Type::name)->n_val =
@@ -256,6 +264,7 @@ void ResourceWorld::EndJobs(const std::string& state, const std::vector<std::str
 }
 
 void ResourceWorld::StoreBackup(const std::string& id, bool complete) {
+  DeleteStored(id);  // A folder has one manifest for an id.
   for (admin::Backups::Summary& backup : folder_.backups) backup.latest = false;
   admin::Backups::Summary& added = folder_.backups.emplace_back();
   added.id = id;

@@ -61,6 +61,8 @@ class ResourceWorld {
   bool Pass(const std::string& plural, const std::string& name, const std::function<void()>& between = nullptr,
             const std::string& first = "");
   void PassAll();
+  // Lets the time pass, then runs operator and nodes until all that is due has been done.
+  void RunFor(Duration time);
 
   // ---- The nodes
 
@@ -83,7 +85,8 @@ class ResourceWorld {
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
   int passwords_hashed = 0;
-  bool folder_is_gone = false;
+  bool folder_is_gone = false, storage_hangs = false;
+  int listings = 0;                          // Requests for the list of backups.
   std::optional<std::string> users_in_pods;  // nullopt: the file of the Secret.
 
  private:

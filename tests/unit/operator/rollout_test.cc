@@ -71,6 +71,14 @@ TEST_F(Rollout, RestartsNodesForSettingsAndRestartTokenOnly) {
   EXPECT_EQ(Restarted(), "");
 }
 
+TEST_F(Rollout, CorrectsTheImageOfAPodThatHasNotJoined) {
+  world_.Apply({{"image", "broken:1"}, {"replicas", 4}});
+  world_.Turn(6);
+  world_.Apply({{"image", "dynamo:1.0.0"}, {"replicas", 4}});
+  ASSERT_TRUE(world_.RunUntilReady(120));
+  EXPECT_EQ(world_.StateOf("demo-a-1"), "normal");
+}
+
 TEST_F(Rollout, RestartsNothingAfterOperatorUpgrade) {
   world_.StartOperator(Plan, "registry.example/dynamo");
   world_.Turn(10);

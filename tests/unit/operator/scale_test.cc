@@ -221,6 +221,22 @@ TEST_F(Scale, CancelsJoinThatCannotComplete) {
   EXPECT_EQ(Claims(), 3u);
 }
 
+TEST_F(Scale, CancelsJoinWhoseSecondNodeIsDownOrLost) {
+  world_.set_nodes_slow(true);
+  world_.ScaleTo(5);
+  for (int i = 0; i < 10 && world_.StateOf("demo-b-1") != "joining"; ++i) world_.Turn(1);
+  world_.Turn(1);
+  world_.set_node_silent("demo-b-1", true);
+  world_.ScaleTo(3);
+  world_.Turn(2);
+  EXPECT_EQ(world_.StateOf("demo-b-1"), "leaving");
+  world_.set_node_silent("demo-b-1", false);
+  world_.LoseVolume("demo-b-1");
+  world_.set_nodes_slow(false);
+  ASSERT_TRUE(world_.RunUntilReady());
+  EXPECT_EQ(Claims(), 3u);
+}
+
 TEST_F(Scale, RestoresSizeOfStatefulSetScaledByOthers) {
   const auto scale = [&](const char* set, int replicas) {
     world_.api.Do("PATCH", std::string(kShopSets) + set, {{"spec", {{"replicas", replicas}}}});

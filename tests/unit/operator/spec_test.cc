@@ -165,6 +165,23 @@ TEST(ClusterSpec, IgnoresWhatTheOperatorDecidesOrNodesLack) {
   EXPECT_TRUE(SpecOf({{"replicas", 5}, {"replication", five}}).ignored.empty());
 }
 
+TEST(ClusterSpec, RefusesAnAffinityThatTheZoneWouldOverwrite) {
+  const Object required{{"requiredDuringSchedulingIgnoredDuringExecution", {{"nodeSelectorTerms", Object{}}}}};
+  const ClusterSpec spec = SpecOf({{"pod", {{"affinity", {{"nodeAffinity", required}}}}}});
+  EXPECT_THAT(spec.refused.value_or(Trouble{}).message, HasSubstr("spec.pod.affinity.nodeAffinity.required"));
+}
+
+TEST(ClusterSpec, RefusesASecretOfAnotherNamespace) {
+  const ClusterSpec spec = SpecOf({{"backup", {{"credentialsSecret", "vault/s3"}}}});
+  EXPECT_THAT(spec.refused.value_or(Trouble{}).message, HasSubstr("spec.backup.credentialsSecret"));
+}
+
+TEST(ClusterSpec, DelayThatIsTooLongDoesNotBecomeAShortOne) {
+  const ClusterSpec spec = SpecOf({{"replacement", {{"failureDetectionDelay", "9999h"}}}});
+  EXPECT_THAT(spec.refused.value_or(Trouble{}).message, HasSubstr("at most 8760h"));
+  EXPECT_EQ(spec.failure_detection_delay_ms, int64_t{8760} * 3'600'000);
+}
+
 TEST(ClusterSpec, KeepsWhatIsValidBesideARefusedField) {
   const ClusterSpec spec = SpecOf({{"config", {{"hint-retry-ms", "soon"}, {"siblings-max", 50}}},
                                    {"tls", {{"peers", "SecretRef"}, {"clients", "Required"}}},

@@ -260,8 +260,11 @@ TEST(PodTemplate, AddsToTolerationsAndSpreading) {
 TEST(PodTemplate, RemovesOnlySecuritySettingsAndResourcesWithNull) {
   const Object plain = PodsOfText("{}");
   EXPECT_EQ(PodsOfText(R"({"podTemplate": {"spec": {"containers": null, "volumes": null, "affinity": null}}})"), plain);
-  EXPECT_EQ(PodsOfText("{" + WithNodeContainer(R"("env": null, "readinessProbe": null, "lifecycle": null)") + "}"),
-            plain);
+  EXPECT_EQ(
+      PodsOfText("{" +
+                 WithNodeContainer(R"("env": null, "readinessProbe": null, "lifecycle": null, "resources": null)") +
+                 "}"),
+      plain);
   const Object pods = PodsOfText(R"({"podTemplate": {"spec": {"securityContext": {"runAsUser": null}}}})");
   EXPECT_EQ(Find(pods, "securityContext.runAsUser"), nullptr);
   EXPECT_TRUE(kube::BoolAt(pods, "securityContext.runAsNonRoot"));

@@ -368,7 +368,11 @@ TEST_F(Tls, MountsProvidedSecretAndReportsIfItIsMissing) {
   EXPECT_FALSE(world_.RunUntilReady(5));
   EXPECT_EQ(world_.GetCondition("Degraded").reason, "SecretMissing");
   EXPECT_THAT(world_.GetCondition("Degraded").message, HasSubstr("theirs"));
-  world_.api.Do("POST", "/api/v1/namespaces/shop/secrets", {{"metadata", {{"name", "theirs"}}}});
+  world_.api.Do("POST", "/api/v1/namespaces/shop/secrets",
+                {{"metadata", {{"name", "theirs"}}}, {"data", {{"tls.crt", "eA=="}, {"tls.key", "eA=="}}}});
+  EXPECT_FALSE(world_.RunUntilReady(5));
+  EXPECT_THAT(world_.GetCondition("CertificatesReady").message, HasSubstr("theirs has no ca.crt"));
+  world_.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/theirs", {{"data", {{"ca.crt", "eA=="}}}});
   world_.RunUntilReady(5);
   const Object set = world_.api.Get("/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
   EXPECT_THAT(kube::json::serialize(set), HasSubstr("\"secretName\":\"theirs\""));
@@ -380,7 +384,8 @@ TEST_F(Tls, ReportsExpiredProvidedCertificateAndStartsNoPod) {
   const KeyPair authority = *MakeAuthority("theirs", before, *GenerateP256Key());
   const KeyPair leaf = *Issue(authority, {"api", {}, {"demo.shop.svc"}}, before, *GenerateP256Key());
   world_.api.Do("POST", "/api/v1/namespaces/shop/secrets",
-                {{"metadata", {{"name", "theirs"}}}, {"data", {{"tls.crt", Base64Encode(leaf.certificate)}}}});
+                {{"metadata", {{"name", "theirs"}}},
+                 {"data", {{"tls.crt", Base64Encode(leaf.certificate)}, {"tls.key", "eA=="}}}});
   Ask({{"clients", "Required"}, {"clientsSecret", "theirs"}});
   EXPECT_FALSE(world_.RunUntilReady(10));
   EXPECT_EQ(world_.GetCondition("Degraded").reason, "CertificateExpired");
