@@ -9,7 +9,8 @@ data:
     local ready, holds = {}, {}
     for _, condition in ipairs(status.conditions or {}) do
       if condition.type == "Ready" then ready = condition end
-      if condition.status == "True" then holds[condition.type] = condition end
+      local current = (condition.observedGeneration or obj.metadata.generation) == obj.metadata.generation
+      if condition.status == "True" and current then holds[condition.type] = condition end
     end
     local function health(word, condition)
       return {status = word, message = condition.message or ""}
@@ -23,7 +24,7 @@ data:
     -- Clusters and jobs report above that they need a person. The other kinds tell it by their reason.
     local reports = {DynamoCluster = true, DynamoBackup = true, DynamoRestore = true}
     local passes = {ClusterMissing = true, ClusterUnavailable = true, Creating = true, NodeDown = true, ReplicasChanging = true,
-                    NodesPending = true, ClusterRestoring = true}
+                    NodesPending = true, NodesBusy = true, ClusterRestoring = true}
     if ready.status == "False" and not reports[obj.kind] and not passes[ready.reason] then
       return health("Degraded", ready)
     end

@@ -18,7 +18,7 @@ rbac:
 
 replicas: 1
 # If true, the operator manages DynamoClusters in all namespaces and gets a ClusterRole. If false,
-# it manages only the namespace of the release and gets a Role.
+# it manages only the namespace of the release and gets a Role. Only one release may manage a namespace.
 clusterWide: false
 workers: 4
 logLevel: info

@@ -119,10 +119,10 @@ def charts(kube: Kubernetes) -> str:
     kube.kubectl("apply", "--server-side", "--filename", "-", stdin=run(HERE / "definition_of", "podmonitors", "prometheusrules"))
     for chart, values in (("dynamo-operator", []), ("dynamo-operator", ["--set", "clusterWide=true,replicas=2"]),
                           ("dynamo-operator", ["--set", "clusterWide=true", *monitoring.ON]),
-                          ("dynamo-cluster", []), ("dynamo-cluster", ["--set", "spec.replicas=5,name=other"])):
+                          ("dynamo-cluster", []), ("dynamo-cluster", ["--set", "spec.replicas=5,name=other,enabled=true"])):
         directory = str(ROOT / "charts" / chart)
         kube.shell("helm", "lint", "--strict", directory, *values)
-        rendered = kube.shell("helm", "template", "trial", directory, "--kube-version", "1.34.0", "--namespace", kube.namespace, *values)
+        rendered = kube.shell("helm", "template", "1st.trial" if values else "trial", directory, "--kube-version", "1.34.0", "--namespace", kube.namespace, *values)
         kube.kubectl("apply", "--server-side", "--force-conflicts", "--dry-run=server", "--validate=strict", "--filename", "-", stdin=rendered)
         objects += rendered.count("\nkind: ")
     for chart, wrong in (("dynamo-operator", "replicas=0"), ("dynamo-operator", "image.tga=x"), ("dynamo-cluster", "name=UPPER")):

@@ -41,7 +41,10 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.namespace }}/{{ $labels.pod }} is full: the node rejects writes'
       - alert: DynamoDiskFillsUp
-        expr: min by (namespace, cluster, pod) (predict_linear(dynamo_storage_free_bytes[6h], 86400)) < 0
+        # It must still be filling: a node that has joined or was restored has grown once.
+        expr: |
+          min by (namespace, cluster, pod) (
+            predict_linear(dynamo_storage_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_free_bytes[30m], 86400) < 0)
         for: 1h
         labels: {severity: warning}
         annotations:

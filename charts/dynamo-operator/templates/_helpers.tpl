@@ -1,5 +1,7 @@
 {{- define "dynamo-operator.name" -}}
-{{- if contains .Chart.Name .Release.Name }}{{ .Release.Name | trunc 50 | trimSuffix "-" }}{{ else }}{{ printf "%s-%s" .Release.Name .Chart.Name | trunc 50 | trimSuffix "-" }}{{ end }}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) (contains .Chart.Name .Release.Name) }}
+{{- /* The name of a Service has no dot, and begins with a letter. */}}
+{{- regexReplaceAll "^([0-9])" (replace "." "-" $name) "r${1}" | trunc 50 | trimSuffix "-" }}
 {{- end }}
 {{- define "dynamo-operator.serviceAccount" -}}
 {{- .Values.serviceAccount.name | default (include "dynamo-operator.name" .) }}

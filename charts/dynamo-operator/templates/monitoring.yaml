@@ -45,7 +45,9 @@ metadata:
   name: {{ $name }}-{{ $part }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "dynamo-operator.labels" $ | nindent 4 }}{{ with $.Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
-spec: {{- $.Files.Get (printf "monitoring/alerts-%s.yaml" $part) | nindent 2 }}
+{{- /* The leader of another release must not hide that this one has none. */}}
+{{- $leader := "absent(leader_election_master_status{" }}
+spec: {{- $.Files.Get (printf "monitoring/alerts-%s.yaml" $part) | replace $leader (printf "%snamespace=%q," $leader $.Release.Namespace) | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- if .dashboards }}

@@ -90,6 +90,13 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: warning}
             exp_annotations: {summary: "The disk of shop/demo-a-0 will be full within a day"}
 
+  - name: a disk that was filled once
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_storage_free_bytes{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '10000-300x10 7000x200'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: DynamoDiskFillsUp, exp_alerts: []}
+
   - name: a slow disk
     interval: 1m
     input_series:

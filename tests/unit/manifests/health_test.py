@@ -67,6 +67,10 @@ class HealthTest(unittest.TestCase):
         for kind, reason in (("DynamoBackupSchedule", "BackupFailed"), ("DynamoUser", "GrantInvalid"), ("DynamoBucketType", "TypeDiffers")):
             self.assertEqual(health(kind, f"Ready False {reason}"), "Degraded: Ready")
 
+    def test_a_fault_of_an_earlier_spec_does_not_count(self) -> None:
+        status = {"observedGeneration": 3, "conditions": [{"type": "Degraded", "status": "True", "observedGeneration": 2}]}
+        self.assertEqual(evaluate({"kind": "DynamoCluster", "metadata": {"generation": 3}, "status": status}), "Progressing: ")
+
     def test_what_runs_or_waits_for_its_cluster_is_progressing(self) -> None:
         self.assertEqual(health("DynamoCluster", "Ready False Progressing", "Degraded False AsExpected"), "Progressing: Ready")
         self.assertEqual(health("DynamoBackup", "Ready False Running", "Stalled False Running"), "Progressing: Ready")

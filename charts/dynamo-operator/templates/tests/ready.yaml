@@ -15,8 +15,10 @@ spec:
   restartPolicy: Never
   automountServiceAccountToken: false
   securityContext: {{- include "dynamo-operator.podSecurity" . | nindent 4 }}
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets: {{- toYaml . | nindent 4 }}
+  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+  {{- with get $.Values $field }}
+  {{ $field }}: {{- toYaml . | nindent 4 }}
+  {{- end }}
   {{- end }}
   containers:
     - name: test
