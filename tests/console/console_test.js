@@ -358,6 +358,9 @@ test('says how much of a binary value it leaves out, and shows an empty element'
   await write(1, 'binary', Buffer.alloc(600, 0xff));
   await page.goto(`${kPrefixed}#keys/siblings/carts/binary`);
   await see(page, '88 B more');
+  await write(1, 'number', Buffer.from([0, 0, 0, 1]));
+  await page.goto(`${kPrefixed}#keys/siblings/carts/number`);
+  await see(page, '00 00 00 01');
   const options = { method: 'POST', body: '{"add": ""}', headers: { 'Content-Type': 'application/json' } };
   assert((await fetch(cluster.store(1, '/types/sets/buckets/empty/datatypes/one?w=3'), options)).ok);
   await page.goto(`${kPrefixed}#keys/sets/empty/one`);
@@ -663,6 +666,7 @@ test('calls no cluster well whose members fail, start or shed', async () => {
     [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of the reads fail'],
     [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of the reads fail'],
     [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 take no writes'],
+    [(figures) => (figures.state = 'starting'), 'No member serves yet'],
     [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
   ]) {
     const tab = await openWithFigures(change);
@@ -708,6 +712,16 @@ test('counts lost members as owners that are missing, and names a change of N', 
   await tab.getByRole('link', { name: 'Ring', exact: true }).click();
   await see(tab, 'N of the type siblings changes from 3 to 2');
   assert.equal(await tab.locator('tr.down').count(), 2);
+  await tab.context().close();
+});
+
+test('keeps the focus when a finding appears', async () => {
+  const { answers, members } = idleCluster();
+  const tab = await open(await startServer(answers));
+  await tab.getByRole('link', { name: 'node2', exact: true }).focus();
+  members[4].liveness = 'dead';
+  await see(tab, 'node5 is down');
+  assert.equal(await tab.evaluate(() => document.activeElement.textContent), 'node2');
   await tab.context().close();
 });
 

@@ -168,6 +168,15 @@ export function verdict(known, found) {
     const level = lacking > 0 || worst === 'bad' ? 'bad' : 'warn';
     return { level, title: sentence(silent, 'does not answer', 'do not answer'), text: keys };
   }
+  if (starting.length > 0) {
+    const isAll = starting.length === members.length;
+    const title = sentence(starting, 'is starting', 'are starting');
+    return {
+      level: isAll || worst === 'bad' ? 'bad' : 'warn',
+      title,
+      text: isAll ? 'No member serves yet: all requests fail.' : keys,
+    };
+  }
   if (lacking > 0) return { level: 'bad', title: 'The cluster needs help', text: keys };
   if (worst === 'bad') return { level: 'bad', title: 'The cluster needs help', text: 'See below what to do.' };
   if (worst === 'warn') return { level: 'warn', title: 'The cluster works, with a warning', text: keys };

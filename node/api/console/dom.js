@@ -10,8 +10,9 @@ function fill(element, properties, children) {
     else element.setAttribute(name, value === true ? '' : value);
   }
   for (const child of children.flat(Infinity)) {
-    if (child === undefined || child === null || child === false) continue;
-    element.append(child instanceof Node ? child : String(child));
+    // What is absent keeps its place, so that the elements after it keep the focus and what was typed.
+    if (child === undefined || child === null || child === false) element.append(document.createComment(''));
+    else element.append(child instanceof Node ? child : String(child));
   }
   return element;
 }

@@ -28,7 +28,9 @@ function frameNow() {
   // Between two that disagree, the browser's clock decides.
   const now = high - low >= 3 && Math.abs(high - own) < Math.abs(low - own) ? high : low;
   const end = Math.min(now, ...[...ends.values()].filter((at) => at > now - 3));
-  const leads = new Map(answering.map(([id]) => [id, Math.abs(ends.get(id) - now) < 3 ? 0 : ends.get(id) - end]));
+  const leadOf = (id) => (Math.abs(ends.get(id) - now) < 3 ? 0 : ends.get(id) - end);
+  // One that has ceased to answer keeps its lead.
+  const leads = new Map([...(frame.leads ?? []), ...answering.map(([id]) => [id, leadOf(id)])]);
   const first = Math.min(end, ...told.map(([id, { slots }]) => Math.min(...slots.keys()) - (leads.get(id) ?? 0)));
   const minutes = kSpans.find((one) => one * kSlotsInMinute >= end - first + 1) ?? kSpans.at(-1);
   const length = kSpans.at(-1) * kSlotsInMinute;

@@ -15,6 +15,7 @@ import {
   encodeBytes,
   list,
   plural,
+  readableTextOf,
   textOf,
   valueText,
   visible,
@@ -451,7 +452,7 @@ function merge(names, all, changed) {
       `The values have ${bytes(size)}, and the console merges up to ${bytes(kMergeBytesMost)}. Keep one, or merge them with a client.`,
     );
   }
-  const texts = siblings.map(({ body }) => textOf(body));
+  const texts = siblings.map(({ body }) => readableTextOf(body));
   const isOtherCharset = ({ headers }) => /charset=(?!"?(utf-?8|us-ascii))/i.test(headers.get('Content-Type') ?? '');
   if (siblings.length === 0 || texts.includes(null) || siblings.some(isOtherCharset)) return null;
   const onsubmit = (event) => {

@@ -127,9 +127,15 @@ function dump(data) {
 const kTextMost = 64 << 10; // Of a value, on the screen.
 const kDumpMost = 512;
 
+/** Like textOf, but null for control characters that no text has: small numbers and bitmaps are UTF-8, too. */
+export function readableTextOf(data, stream = false) {
+  const isBinary = (byte) => byte === 0x7f || (byte < 0x20 && ![0x09, 0x0a, 0x0c, 0x0d, 0x1b].includes(byte));
+  return data.some(isBinary) ? null : textOf(data, stream);
+}
+
 /** A value as text, or as a dump if it is none. */
 export function valueText(body, length = body.length) {
-  const text = textOf(body.slice(0, kTextMost), body.length > kTextMost);
+  const text = readableTextOf(body.slice(0, kTextMost), body.length > kTextMost);
   const rest = length - (text === null ? kDumpMost : kTextMost);
   return (text ?? dump(body.slice(0, kDumpMost))) + (rest > 0 ? `\n… ${bytes(rest)} more` : '');
 }
