@@ -244,8 +244,10 @@ bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster) {
 }
 
 JobState StateOf(const Job& job, const admin::Backup& progress) {
-  if (progress.state == "running")
-    return {"Running", "Running", fmt::format("{} of {} parts", progress.parts_done, progress.parts)};
+  if (progress.state == "running") {
+    const std::string waits = progress.error.empty() ? "" : ", waiting: " + InWordsOfResources(progress.error);
+    return {"Running", "Running", fmt::format("{} of {} parts{}", progress.parts_done, progress.parts, waits)};
+  }
   if (progress.state != "done") {
     // Nodes of earlier releases may name no error after a cancellation.
     if (progress.error.empty() || progress.error == "cancelled") {

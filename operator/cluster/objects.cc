@@ -92,8 +92,10 @@ Object RenderHeadlessService(const ClusterSpec& spec) {
                   {"ports", json::array{Port("peer", kPeerPort), Port("admin", kAdminPort)}}});
 }
 
-Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members) {
-  const int spare = std::max(1, spec.factor - std::max(spec.read_quorum, spec.write_quorum));
+Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members,
+                              std::optional<int> fewest_replicas) {
+  const int spare = std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
+                                         (fewest_replicas.value_or(spec.factor) - 1) / 2));
   // Kubernetes would count the new pod as an unavailable one.
   const bool one_more = allows_disruption && members;
   const int number = one_more ? std::max(0, *members - spare) : allows_disruption ? spare : 0;
@@ -205,13 +207,15 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
       {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), std::move(client_service)}};
   if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(ports, input.admin_namespaces)});
   if (WantsDisruptionBudget(spec)) {
-    all.push_back({kube::PodDisruptionBudgets(), RenderDisruptionBudget(spec, input.allows_disruption, input.members)});
+    all.push_back({kube::PodDisruptionBudgets(),
+                   RenderDisruptionBudget(spec, input.allows_disruption, input.members, input.fewest_replicas)});
   }
   if (spec.AsksForPeerCertificate() && input.cert_manager)
     all.push_back({Certificates(), RenderPeerCertificate(spec, input.cluster_id)});
   if (spec.AsksForClientCertificate() && input.cert_manager)
     all.push_back({Certificates(), RenderClientCertificate(spec)});
-  if (spec.admin_token) all.push_back({kube::Secrets(), RenderAdminToken(spec, input.admin_token)});
+  if (spec.admin_token || input.token_in_use)
+    all.push_back({kube::Secrets(), RenderAdminToken(spec, input.admin_token)});
   // A spec may be refused for the memory that these would take.
   for (size_t rack = 0; rack < spec.racks.size() && !spec.refused; ++rack) {
     all.push_back({kube::StatefulSets(), RenderStatefulSet(input, rack)});

@@ -32,10 +32,12 @@ struct RenderInput {
   bool allows_disruption = true;           // No pod is unavailable because of an operation; see AllowsDisruption.
   // Number of pods besides new ones that are no members yet and may never start. nullopt: there is no such pod.
   std::optional<int> members;
-  bool ring_formed = false;   // The binding Secret is rendered.
-  std::vector<int> replicas;  // Of each rack's StatefulSet.
-  FirstRestore restore;       // Rendered as a DynamoRestore while it is pending.
-  bool closed = false;        // The client Service selects no pod.
+  std::optional<int> fewest_replicas;  // Of any bucket type; nullopt: unknown.
+  bool token_in_use = false;           // A pod still asks for the admin token.
+  bool ring_formed = false;            // The binding Secret is rendered.
+  std::vector<int> replicas;           // Of each rack's StatefulSet.
+  FirstRestore restore;                // Rendered as a DynamoRestore while it is pending.
+  bool closed = false;                 // The client Service selects no pod.
   // Size in each StatefulSet's claim template, which cannot be changed. Empty: as in the spec.
   std::vector<std::string> volume_sizes;
   std::string client_authorities;  // CA certificates (PEM) that clients need; empty: unknown.
@@ -82,7 +84,8 @@ kube::Object RenderStatefulSet(const RenderInput& input, size_t rack);
 kube::Object RenderClientService(const ClusterSpec& spec);
 bool IsClientService(const ClusterSpec& spec, const kube::Object& object);
 kube::Object RenderHeadlessService(const ClusterSpec& spec);
-kube::Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members);
+kube::Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members,
+                                    std::optional<int> fewest_replicas = std::nullopt);
 kube::Object RenderNetworkPolicy(const ClusterSpec& spec, const std::set<std::string>& admin_namespaces);
 kube::Object RenderServiceAccount(const ClusterSpec& spec);
 kube::Object RenderRole(const ClusterSpec& spec);

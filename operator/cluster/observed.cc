@@ -98,6 +98,15 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 
 bool HoldsPlace(const admin::Member& member) { return member.state != "left" && member.state != "replaced"; }
 
+std::optional<int> FewestReplicas(const Observed& observed) {
+  const admin::Topology* ring = observed.NewestRing();
+  if (ring == nullptr || ring->types.empty()) return std::nullopt;
+  uint32_t fewest = ring->types.front().n_val;
+  for (const admin::Topology::Type& type : ring->types)
+    fewest = std::min({fewest, type.n_val, type.n_next == 0 ? type.n_val : type.n_next});
+  return static_cast<int>(fewest);
+}
+
 std::string RingZoneOf(const std::string& rack, const Observed& observed, const admin::Topology& ring) {
   for (const NodeView& node : observed.nodes) {
     const admin::Member* member =

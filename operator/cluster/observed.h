@@ -131,6 +131,7 @@ struct Observed {
   std::string stale_restore_uid;     // Of that one, until its deletion has begun.
   std::string admin_token;           // Of the cluster; empty: none was made yet, or nobody needs it.
   bool backup_authority = false;     // See RenderInput.
+  std::string growth_refused;        // Why the API server has refused a larger claim; empty: it has not.
   bool pod_monitor_missing = false;  // The spec asks for one, and the cluster has none.
   bool pod_monitors = false;         // The API server supports PodMonitors.
   bool cert_manager = false;         // The API server supports cert-manager's Certificates.
@@ -167,6 +168,8 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 // The member has a place in the ring. True also for one that was declared lost and not replaced
 // yet.
 bool HoldsPlace(const admin::Member& member);
+// Of all bucket types, also during a change; nullopt: no node reports any.
+std::optional<int> FewestReplicas(const Observed& observed);
 // The zone that the members of the rack have in the ring; empty: it has none that answer.
 std::string RingZoneOf(const std::string& rack, const Observed& observed, const admin::Topology& ring);
 // No member is joining or leaving, and no ownership change is pending.

@@ -51,6 +51,11 @@ std::optional<Action> Formed(const Observed& observed, bool all_members) {
                             std::ranges::count_if(ring->members, HoldsPlace), ring->partitions)};
 }
 
+// A pod that cannot start does not keep the others from being adopted.
+Action UnlessFormed(const Wait& wait, const Observed& observed) {
+  return wait.degraded ? Formed(observed, /*all_members=*/false).value_or(wait) : Action(wait);
+}
+
 Action ObjectsStep(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const std::vector<int> sizes = FirstSizes(spec, status, observed);
   const bool all_there =
@@ -61,7 +66,7 @@ Action ObjectsStep(const ClusterSpec& spec, const ClusterStatus& status, const O
     if (*observed.racks[rack].replicas != sizes[rack]) return ScaleRack{observed.racks[rack].name, sizes[rack]};
   }
   if (auto formed = Formed(observed, /*all_members=*/true)) return *formed;
-  if (const auto wait = WaitForPods(observed)) return *wait;
+  if (const auto wait = WaitForPods(observed)) return UnlessFormed(*wait, observed);
   const auto nodes = observed.ExpectedNodes();
   if (nodes.empty()) return Wait{"PodsStarting", "waiting for the StatefulSets' pods"};
 
@@ -73,9 +78,9 @@ Action ObjectsStep(const ClusterSpec& spec, const ClusterStatus& status, const O
   return Record{next, "", ""};
 }
 
-Action FormStep(const ClusterStatus& status, const Observed& observed) {
+Action FormStep(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   if (auto formed = Formed(observed, /*all_members=*/true)) return *formed;
-  if (const auto wait = WaitForPods(observed)) return *wait;
+  if (const auto wait = WaitForPods(observed)) return UnlessFormed(*wait, observed);
   const auto nodes = observed.ExpectedNodes();
   const bool any_formed =
       std::ranges::any_of(nodes, [](const NodeView* node) { return !node->identity->cluster_id.empty(); });
@@ -86,6 +91,16 @@ Action FormStep(const ClusterStatus& status, const Observed& observed) {
           "VolumeNotEmpty",
           fmt::format("volume data-{} belongs to no cluster, but is not empty; delete it if its data is not needed",
                       node->name),
+          true};
+    }
+    // A new ring with the earlier ID would pass for the earlier data, and a schedule would delete the backups of that.
+    if (spec.adopt_cluster_id == status.cluster_id) {
+      return Wait{
+          "VolumeEmpty",
+          fmt::format("the adopted volumes of cluster {} are all empty. If they are not filled yet, fill them "
+                      "while no pod runs. To begin empty or from spec.restoreFrom, delete this resource and its "
+                      "volumes, and create it again",
+                      status.cluster_id),
           true};
     }
     FormRing form{status.operation->node, {}};
@@ -103,7 +118,7 @@ Action FormStep(const ClusterStatus& status, const Observed& observed) {
 
 Action ContinueCreate(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   Action next = status.operation->step == Operation::Step::kObjects ? ObjectsStep(spec, status, observed)
-                                                                    : FormStep(status, observed);
+                                                                    : FormStep(spec, status, observed);
   Wait* wait = std::get_if<Wait>(&next);
   if (wait == nullptr || !wait->degraded) return next;
   for (const NodeView* node : observed.ExpectedNodes()) {

@@ -131,6 +131,8 @@ Action ResizeStep(const ClusterSpec& spec, const ClusterStatus& status, const No
                   const Observed& observed) {
   const Operation& operation = *status.operation;
   const int64_t wanted = Wanted(spec);
+  if (!observed.growth_refused.empty())
+    return Wait{"ResizeBlocked", observed.growth_refused + "; allow that, or set spec.storage.size back", true};
   if (std::string less = ReducedRequest(spec, node); !less.empty()) return GrowVolume{node.name, node.volume_uid, less};
   if (HasGrown(node, wanted)) return NextOrFinish(spec, status, observed);
   if (AsksForLess(node, wanted)) {
@@ -206,6 +208,15 @@ Action ContinueGrowing(const ClusterSpec& spec, const ClusterStatus& status, con
     case Step::kAwaitReady: return AwaitGrownNode(spec, status, *node, observed);
     default: return ResizeStep(spec, status, *node, observed);
   }
+}
+
+std::optional<Action> GrowFullVolume(const ClusterSpec& spec, const Observed& observed) {
+  if (spec.refused || !observed.growth_refused.empty()) return std::nullopt;
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (!WhyFull(*node).empty() && AsksForLess(*node, Wanted(spec)) && node->volume_can_grow.value_or(false))
+      return GrowVolume{node->name, node->volume_uid, spec.storage_size};
+  }
+  return std::nullopt;
 }
 
 std::optional<Action> BeginGrowing(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {

@@ -44,12 +44,7 @@ Action BeginHibernate(const ClusterStatus& status, const Observed& observed) {
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   if (!AllNormal(*ring)) return Wait{"RingChanging", "a member is joining or leaving" + TransferProgress(*ring)};
   for (const NodeView* node : observed.ExpectedNodes()) {
-    if (!node->volume_deleting) continue;
-    return Wait{"VolumeDeleting",
-                fmt::format("volume data-{} was deleted, and would be lost when its pod stops: no pod is stopped until "
-                            "that node is rebuilt; see the condition VolumesReady",
-                            node->name),
-                true};
+    if (auto wait = WaitForDeletedClaim(*node)) return *wait;
   }
   Hibernation hibernation{kube::Time(observed.now), {}};
   for (const RackView& rack : observed.racks) {

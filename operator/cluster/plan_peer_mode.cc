@@ -9,6 +9,20 @@
 #include "operator/cluster/template_hash.h"
 
 namespace dynamo::op {
+namespace {
+
+// Adopted nodes that still run change their mode step by step, too. nullopt: no member runs.
+std::optional<std::string> ModeOfMembers(const Observed& observed) {
+  std::optional<std::string> common;
+  for (const NodeView& node : observed.nodes) {
+    if (!node.identity || node.identity->cluster_id.empty()) continue;
+    const std::string mode = node.peer_mode.empty() ? "off" : node.peer_mode;
+    common = common.value_or(mode) == mode ? mode : "optional";
+  }
+  return common;
+}
+
+}  // namespace
 
 std::optional<Action> TakeBackPeerTls(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   if (spec.tls_peers != ClusterSpec::PeerTls::kDisabled || status.tls_peer_mode == "off" || spec.refused || spec.paused)
@@ -29,8 +43,12 @@ std::optional<Action> TakeBackPeerTls(const ClusterSpec& spec, const ClusterStat
 std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const std::string wanted = spec.tls_peers == ClusterSpec::PeerTls::kDisabled ? "off" : "required";
   const std::string& now = status.tls_peer_mode;
-  if (now == wanted || spec.refused) return std::nullopt;
-  if (status.ring_epoch == 0) return SetPeerMode{wanted};
+  if (spec.refused) return std::nullopt;
+  if (status.ring_epoch == 0) {
+    const std::string first = ModeOfMembers(observed).value_or(wanted);
+    return now == first ? std::nullopt : std::optional<Action>(SetPeerMode{first});
+  }
+  if (now == wanted) return std::nullopt;
   if (auto wait = WaitForSecret(observed)) return *wait;
   // All nodes must have finished the previous step.
   const auto nodes = observed.ExpectedNodes();
@@ -61,7 +79,9 @@ std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const Clust
     return Wait{"AuthorityUntrusted",
                 fmt::format("the nodes trust the certificate authority of the Secret {}, not that of {}: set tls.peers "
                             "to Disabled{}, and to the new value once status.tls.peers is off",
-                            now, wanted, now == spec.PeerCertificateName() ? "" : " and tls.peersSecret to " + now),
+                            now, wanted,
+                            now == spec.PeerCertificateName() ? " and remove tls.peersSecret"
+                                                              : " and tls.peersSecret to " + now),
                 true};
   }
   return std::nullopt;

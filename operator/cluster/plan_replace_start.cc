@@ -26,6 +26,15 @@ std::string ReplaceCommands(const Suspicion& seen) {
                      seen.node_id, newcomer, seen.node_id);
 }
 
+Wait WaitForForcedTopology(const ClusterStatus& status, const std::vector<std::string>& lost_ids) {
+  return {"DataAtRisk",
+          fmt::format(
+              "the volumes of {} nodes are lost ({}), and the remaining members have no majority; nothing was changed. "
+              "Run dynamoctl cluster force-topology --cluster {} --lost {} --by YOU, then replace each of them; {}",
+              lost_ids.size(), fmt::join(lost_ids, ", "), status.cluster_id, fmt::join(lost_ids, ","), kRecoveryPage),
+          true};
+}
+
 // The remaining members are no majority. Only a human can decide which members are lost.
 Wait WaitWithoutMajority(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
                          const std::vector<LostVolume>& lost) {
@@ -36,6 +45,8 @@ Wait WaitWithoutMajority(const ClusterSpec& spec, const ClusterStatus& status, c
   const size_t members =
       newest == nullptr ? nodes.size() : static_cast<size_t>(std::ranges::count_if(newest->members, HoldsPlace));
   for (const LostVolume& each : lost) {
+    // Its disk may only be unmounted, and a forced topology would fence it.
+    if (each.kind == Kind::kSameVolume) return WaitForEmptyVolume(spec, each.seen.node, each.seen.node_id);
     const bool gone = each.kind == Kind::kKubeNodeGone;
     if (static_cast<size_t>(left) * 2 > members || (!gone && each.kind != Kind::kKubeNodeNotReady)) continue;
     return {
@@ -60,15 +71,20 @@ Wait WaitWithoutMajority(const ClusterSpec& spec, const ClusterStatus& status, c
                     lost.size()),
         true};
   }
+  const auto is_emptied = [](const LostVolume& each) { return each.kind == Kind::kEmptied; };
+  // Not all members vote.
+  if (!newest->voters.empty() && std::ranges::all_of(lost, is_emptied) && !WaitForLostVoters(status, observed)) {
+    return {
+        "DataAtRisk",
+        fmt::format("the volumes of {} nodes are lost; nothing was changed. Bring back the nodes that are down, then "
+                    "run {}; dynamoctl cluster progress shows what accept-loss would give up; {}",
+                    lost.size(), ReplaceCommands(lost.front().seen), kRecoveryPage),
+        true};
+  }
   std::vector<std::string> ids;
   ids.reserve(lost.size());
   for (const LostVolume& each : lost) ids.push_back(each.seen.node_id);
-  return {"DataAtRisk",
-          fmt::format(
-              "the volumes of {} nodes are lost ({}), and the remaining members have no majority; nothing was changed. "
-              "Run dynamoctl cluster force-topology --cluster {} --lost {} --by YOU, then replace each of them; {}",
-              lost.size(), fmt::join(ids, ", "), status.cluster_id, fmt::join(ids, ","), kRecoveryPage),
-          true};
+  return WaitForForcedTopology(status, ids);
 }
 
 bool SameLoss(const Suspicion& a, Suspicion b) {
@@ -98,8 +114,8 @@ Wait WaitForIntervention(const ClusterSpec& spec, const LostVolume& lost) {
     case Kind::kKubeNodeNotReady:
       return {"MachineAway",
               fmt::format("Kubernetes node {} with volume data-{} has not been ready since {}. If it is lost for good: "
-                          "kubectl delete node {}; the operator then replaces the Dynamo node",
-                          seen.kube_node, seen.node, seen.since, seen.kube_node),
+                          "kubectl delete node {}; {}",
+                          seen.kube_node, seen.node, seen.since, seen.kube_node, WhoThenReplaces(spec)),
               true};
     case Kind::kKubeNodeGone:
       return {"VolumeLost",
@@ -194,6 +210,7 @@ std::optional<Action> BeginReplacing(const ClusterSpec& spec, const ClusterStatu
   }
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
   if (ring == nullptr) return WaitWithoutMajority(spec, status, observed, all);
+  if (auto wait = WaitForLostVoters(status, observed)) return *wait;
   return SuspectOrConfirm(spec, status, observed, all.front(), *ring);
 }
 
@@ -203,6 +220,21 @@ std::optional<Action> ReplaceAgain(const ClusterSpec& spec, const ClusterStatus&
     if (lost.seen.node_id == status.operation->node_id) return SuspectOrConfirm(spec, status, observed, lost, ring);
   }
   return std::nullopt;
+}
+
+std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observed& observed) {
+  const admin::Topology* ring = observed.NewestRing();
+  if (ring == nullptr || ring->voters.empty()) return std::nullopt;
+  std::vector<std::string> ids;
+  size_t left = ring->voters.size();
+  for (const LostVolume& each : FindLostVolumes(status, observed)) {
+    const admin::Member* member = FindMember(*ring, each.seen.node_id);
+    if (each.kind != Kind::kEmptied || member == nullptr || member->state == "lost") continue;
+    ids.push_back(each.seen.node_id);
+    left -= static_cast<size_t>(std::ranges::count(ring->voters, each.seen.node_id));
+  }
+  if (left * 2 > ring->voters.size()) return std::nullopt;
+  return WaitForForcedTopology(status, ids);
 }
 
 std::optional<Wait> WhyNotReplace(const ClusterSpec& spec, const Observed& observed, const admin::Topology& ring,

@@ -107,6 +107,11 @@ Action ReplaceStep(const ClusterSpec& spec, const ClusterStatus& status, const O
   return AskNode{AskNode::What::kReplace, operation.node, operation.node_id};
 }
 
+// A member whose volume is lost never answers, and is replaced only after this operation.
+bool IsAnyLost(const ClusterStatus& status, const Observed& observed) {
+  return !OtherLostNode("", status, observed).empty();
+}
+
 Action RebuildStep(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const Operation& operation = *status.operation;
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
@@ -120,7 +125,7 @@ Action RebuildStep(const ClusterSpec& spec, const ClusterStatus& status, const O
     return Wait{"NodeRebuilding",
                 operation.node + " receives its data from the other owners" + TransferProgress(*ring)};
   }
-  if (observed.AgreedRing(/*all_members=*/true) == nullptr) {
+  if (observed.AgreedRing(/*all_members=*/true) == nullptr && !IsAnyLost(status, observed)) {
     return Wait{"RingNotConverged", operation.node + " is rebuilt; not all members have the new ring yet"};
   }
   // The status must record the new node with its volume, so that a loss of that volume is detected
@@ -152,7 +157,7 @@ Action RepairStep(const ClusterStatus& status, const Observed& observed) {
                                              repair->exchanges_done, repair->exchanges, repair->keys_repaired)};
   }
   const uint64_t failed = repair->exchanges_failed + repair->keys_failed;
-  if (failed > 0 && operation.attempts < kRepairsMax) {
+  if (failed > 0 && operation.attempts < kRepairsMax && !IsAnyLost(status, observed)) {
     if (observed.AgreedRing(/*all_members=*/true) == nullptr) {
       return Wait{"NodeDown", "the repair is repeated when all members respond"};
     }
@@ -167,6 +172,29 @@ Action RepairStep(const ClusterStatus& status, const Observed& observed) {
   Record record = To(next, Step::kForget, "AntiEntropyCompleted", fmt::format("{}: {}", operation.node, next.message));
   record.rebuild_repair = {static_cast<int64_t>(repair->keys_repaired), static_cast<int64_t>(failed)};
   return record;
+}
+
+// The new node was lost too, and an administrator has given its place to the node that the pod runs now.
+std::optional<Action> FollowManualReplacement(const Operation& operation, const Observed& observed) {
+  const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
+  const NodeView* node = observed.FindNode(operation.node);
+  if (ring == nullptr || node == nullptr || !node->identity || !StillHoldsPlace(ring, node->identity->node_id) ||
+      StillHoldsPlace(ring, operation.lost.node_id) || StillHoldsPlace(ring, operation.node_id))
+    return std::nullopt;
+  Operation next = operation;
+  next.node_id = node->identity->node_id;
+  next.pod_uid = node->pod_uid;
+  next.volume_uid = node->volume_uid;
+  return To(next, Step::kRebuild);
+}
+
+// So many volumes are lost that the members can decide nothing.
+std::optional<Wait> WaitForFurtherLosses(const ClusterSpec& spec, const ClusterStatus& status,
+                                         const Observed& observed) {
+  if (observed.AgreedRing(/*all_members=*/false) != nullptr) return WaitForLostVoters(status, observed);
+  const auto next = BeginReplacing(spec, status, observed);
+  const Wait* wait = next ? std::get_if<Wait>(&*next) : nullptr;
+  return wait != nullptr && wait->degraded ? std::optional(*wait) : std::nullopt;
 }
 
 Action ForgetStep(const Operation& operation, const Observed& observed) {
@@ -193,6 +221,12 @@ Action ForgetStep(const Operation& operation, const Observed& observed) {
 
 Action ContinueReplace(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   const Operation& operation = *status.operation;
+  if (operation.step != Step::kDropVolume && operation.step != Step::kAwaitPod) {
+    const auto followed =
+        operation.step == Step::kReplace ? std::nullopt : FollowManualReplacement(operation, observed);
+    if (followed) return *followed;
+    if (auto wait = WaitForFurtherLosses(spec, status, observed)) return *wait;
+  }
   switch (operation.step) {
     case Step::kDropVolume: return DropVolumeStep(operation, observed);
     case Step::kAwaitPod: return AwaitPodStep(status, observed);

@@ -69,6 +69,10 @@ const NodeView* FirstMemberDown(const ClusterStatus& status, const Observed& obs
 
 std::optional<Wait> WhyNotRestart(const ClusterSpec& spec, const Operation& operation, const Observed& observed) {
   const std::vector<Operation> pods = EachOf(operation);
+  for (const Operation& one : pods) {
+    const NodeView* node = observed.FindNode(one.node);
+    if (auto wait = node == nullptr ? std::nullopt : WaitForDeletedClaim(*node)) return wait;
+  }
   // A node that is not ready reduces no quorum when it restarts.
   if (std::ranges::none_of(pods, [&observed](const Operation& one) {
         const NodeView* node = observed.FindNode(one.node);
@@ -183,7 +187,9 @@ std::optional<Wait> WhyNotBack(const ClusterSpec& spec, const Operation& operati
     const auto kept = other.hints_for.find(node.identity->node_id);
     if (kept != other.hints_for.end()) hints += kept->second;
   }
-  if (hints > 0) return Wait{"HintsPending", fmt::format("{} hints are still being delivered to {}", hints, node.name)};
+  // A full node takes no hints, however long that is waited for.
+  if (hints > 0 && WhyFull(node).empty())
+    return Wait{"HintsPending", fmt::format("{} hints are still being delivered to {}", hints, node.name)};
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
   if (ring == nullptr || !node.topology || node.topology->hash != ring->hash) {
     return Wait{"RingNotConverged", node.name + " does not report the same ring as the other nodes"};
@@ -233,6 +239,9 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
                                    bool broken) {
   const std::vector<const NodeView*> next = NextOutdated(spec, status, observed, broken);
   if (next.empty()) return std::nullopt;
+  for (const NodeView* node : next) {
+    if (const auto wait = WaitForDeletedClaim(*node)) return *wait;
+  }
   if (!broken) {
     // A pod with the new template that is not ready stops the rollout. One that never was a member does not.
     if (const NodeView* down = FirstMemberDown(status, observed)) {
@@ -263,9 +272,11 @@ std::optional<Action> RestartBroken(const ClusterSpec& spec, const ClusterStatus
   const bool all_start = status.operation && (status.operation->type == Operation::Type::kCreate ||
                                               status.operation->type == Operation::Type::kWake);
   for (const NodeView* node : observed.ExpectedNodes()) {
-    const bool started = node->trouble.empty() && !node->pod_pending;
-    if (started || (node->identity && !all_start) || node->pod_ready || node->pod_deleting) continue;
-    if (!IsOutdated(spec, status, *node)) continue;
+    const bool awaited = all_start || (status.operation && status.operation->step == Step::kAwaitPod &&
+                                       status.operation->node == node->name && !node->identity);
+    const bool started = node->identity || (node->trouble.empty() && !node->pod_pending);
+    if ((started && !awaited) || node->pod_ready || node->pod_deleting) continue;
+    if (!IsOutdated(spec, status, *node) || WaitForDeletedClaim(*node)) continue;
     const RackView* rack = observed.FindRack(node->rack);
     if (rack != nullptr && rack->template_current) return RestartPod{node->name, node->pod_uid};
   }

@@ -104,11 +104,16 @@ std::string DeleteVolumeCommands(const ClusterSpec& spec, const std::string& nam
       spec.namespace_);
 }
 
+const char* WhoThenReplaces(const ClusterSpec& spec) {
+  return spec.replace_lost_volumes ? "the operator then replaces the node"
+                                   : "the condition Degraded then has the commands that replace the node";
+}
+
 Wait WaitForEmptyVolume(const ClusterSpec& spec, const std::string& name, const std::string& node_id) {
   return {"VolumeEmpty",
           fmt::format("volume data-{} is the one that node {} had, but it is empty and may not be mounted. If the data "
-                      "is lost: {}; the operator then replaces the node",
-                      name, node_id, DeleteVolumeCommands(spec, name)),
+                      "is lost: {}; {}",
+                      name, node_id, DeleteVolumeCommands(spec, name), WhoThenReplaces(spec)),
           true};
 }
 
@@ -123,6 +128,15 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
   if (node->identity && node->volume_bound && !node->pod_uid.empty() && !node->volume_uid.empty()) return std::nullopt;
   const bool blocked = !node->trouble.empty();
   return Wait{blocked ? "PodsBlocked" : "PodsStarting", fmt::format("waiting for {} {}", name, node->trouble), blocked};
+}
+
+std::optional<Wait> WaitForDeletedClaim(const NodeView& node) {
+  if (!node.volume_deleting || !node.pod_exists || node.pod_deleting || node.pod_pending) return std::nullopt;
+  return Wait{"VolumeDeleting",
+              fmt::format("volume data-{} was deleted, and is lost when its pod stops, so the operator does not stop "
+                          "that pod; see the condition VolumesReady",
+                          node.name),
+              true};
 }
 
 int64_t DeadlineMsOf(const ClusterSpec& spec, const Operation& operation) {

@@ -33,6 +33,12 @@ std::string ProgressOf(const std::string& reason, const Observed& observed);
 
 // The status records a member for this pod, and the member still has its place in the ring.
 bool KeepsPlace(const NodeView& node, const ClusterStatus& status, const Observed& observed);
+// The end of an advice to give up a volume, by spec.replacement.policy.
+const char* WhoThenReplaces(const ClusterSpec& spec);
+// Without a majority of the voters the nodes decide nothing, not even accept-loss. nullopt: a majority is left.
+std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observed& observed);
+// The claim of a running node was deleted, and goes when its pod stops. nullopt: it was not.
+std::optional<Wait> WaitForDeletedClaim(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.
 int64_t DeadlineMsOf(const ClusterSpec& spec, const Operation& operation);
 // Of a partition with so many owners: bucket types differ in N.

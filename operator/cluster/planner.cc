@@ -66,18 +66,27 @@ std::vector<int> ReplicasNow(const ClusterStatus& status, const Observed& observ
 Action WaitForClusterId(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
                         const NodeView& node) {
   // Pods of the earlier cluster hold its claims, and its StatefulSets make new ones with its ID.
-  const bool pods_are_left = status.ring_epoch == 0 && std::ranges::any_of(observed.nodes, &NodeView::pod_exists);
-  const std::string first = pods_are_left ? fmt::format(
-                                                "kubectl delete statefulsets,pods --namespace {} --selector "
-                                                "app.kubernetes.io/name=dynamo,app.kubernetes.io/instance={} && ",
-                                                spec.namespace_, spec.name)
-                                          : "";
-  return Wait{
-      "VolumesOfAnotherCluster",
-      fmt::format("volume data-{0} belongs to cluster {1}: to keep its data, annotate this resource with {2}={1}; "
-                  "to discard it: {3}kubectl delete pvc --namespace {4} --selector {5}={1}",
-                  node.name, node.volume_cluster_id, kAdoptAnnotation, first, spec.namespace_, kClusterIdLabel),
-      true};
+  const bool are_left =
+      status.ring_epoch == 0 && status.cluster_id.empty() &&
+      (std::ranges::any_of(observed.nodes, &NodeView::pod_exists) ||
+       std::ranges::any_of(observed.racks, [](const RackView& rack) { return rack.replicas.has_value(); }));
+  const std::string selector =
+      fmt::format("--namespace {} --selector app.kubernetes.io/name=dynamo,app.kubernetes.io/instance={}",
+                  spec.namespace_, spec.name);
+  const std::string annotation = fmt::format("{}={}", kAdoptAnnotation, node.volume_cluster_id);
+  // The annotation counts only until the resource has an ID.
+  const std::string keep = status.cluster_id.empty() ? "annotate this resource with " + annotation
+                                                     : fmt::format(
+                                                           "delete this resource, move away the volumes labelled "
+                                                           "{}={}, and create it again with the annotation {}",
+                                                           kClusterIdLabel, status.cluster_id, annotation);
+  return Wait{"VolumesOfAnotherCluster",
+              fmt::format("volume data-{0} belongs to cluster {1}: to keep its data, {2}; to discard it: {3}kubectl "
+                          "delete pvc {4},{5}={1}",
+                          node.name, node.volume_cluster_id, keep,
+                          are_left ? fmt::format("kubectl delete statefulsets,pods {} && ", selector) : "", selector,
+                          kClusterIdLabel),
+              true};
 }
 
 // A new ring would answer that the keys on that volume do not exist, and an adopted one would lack a member.
@@ -251,7 +260,9 @@ Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Obs
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
     if (std::string full = WhyFull(*node); !full.empty()) keep({"VolumeFull", std::move(full), true});
+    if (const auto deleted = WaitForDeletedClaim(*node)) keep(*deleted);
   }
+  if (const auto secret = spec.refused ? std::nullopt : WaitForSecret(observed)) keep(*secret);
   if (const auto down = WaitForNode(observed)) keep(*down);
   if (const auto restore = WaitForRestore(spec, status, observed)) keep(*restore);
   Choice choice = chosen.value_or(Choice{wait ? Action(*wait) : Action(Settled{})});
@@ -312,6 +323,12 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
   const Choice next = BeginNext(spec, idle, observed);
   if (!next.acts || TurnOf(next.wish, running) != Turn::kBegin) return std::nullopt;
   const Record* record = std::get_if<Record>(&next.action);
+  // The API server may refuse the larger claim, so no comparison begins anew for it.
+  if (operation.type == Operation::Type::kAntiEntropy && record != nullptr &&
+      record->operation.step == Operation::Step::kResize) {
+    idle.operation = record->operation;
+    if (Action first = Continue(spec, idle, observed); std::holds_alternative<GrowVolume>(first)) return first;
+  }
   // Another new pod may have room.
   const bool adds = operation.step == Operation::Step::kAddPod;
   if (record != nullptr && (adds ? record->operation.node == operation.node : record->operation.type == operation.type))
@@ -320,6 +337,38 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
   if (suspect != nullptr && !suspect->suspicion) return std::nullopt;  // The node is back: nothing is wished.
   return end(record == nullptr ? "another change takes precedence"
                                : NameOf(record->operation.type) + " takes precedence");
+}
+
+// Partitions are copied from all their owners, and rings agree only if all members answer. So what the operation
+// waits for may be another node than its own.
+Action WithNodesInTheWay(const ClusterStatus& status, const Observed& observed, Action action) {
+  Wait* wait = std::get_if<Wait>(&action);
+  const Operation& operation = *status.operation;
+  const bool moves = operation.type == Operation::Type::kReplace || operation.step == Operation::Step::kJoin ||
+                     operation.step == Operation::Step::kLeave;
+  if (wait == nullptr || wait->degraded || !moves) return action;
+  for (const LostVolume& each : FindLostVolumes(status, observed)) {
+    if (each.kind != LostVolume::Kind::kSameVolume || each.seen.node == operation.node) continue;
+    return Wait{
+        "VolumeEmpty",
+        fmt::format("volume data-{} is empty, and may not be mounted; meanwhile: {}", each.seen.node, wait->message),
+        true};
+  }
+  if (!observed.growth_refused.empty()) wait->message += "; " + observed.growth_refused;
+  const std::string lost = OtherLostNode(operation.node_id, status, observed);
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (const std::string full = WhyFull(*node); !full.empty()) wait->message += "; " + full;
+    if (node->name == operation.node || node->Serves() || !KeepsPlace(*node, status, observed)) continue;
+    if (node->name == lost && operation.step == Operation::Step::kRebuild) {
+      wait->message += fmt::format(
+          "; the volume of {} is lost too: if there is no progress, dynamoctl cluster progress in the pod of a ready "
+          "node shows what accept-loss would give up",
+          lost);
+    } else if (!node->identity) {
+      wait->message += fmt::format("; {} {}", node->name, node->trouble.empty() ? "does not respond" : node->trouble);
+    }
+  }
+  return action;
 }
 
 // An operation without progress for `progressDeadline` needs manual intervention.
@@ -370,6 +419,10 @@ std::optional<Action> CheckIdentity(const ClusterSpec& spec, const ClusterStatus
   const NodeView* volume = ForeignVolume(status, observed);
   if (status.cluster_id.empty()) {
     if (!observed.stray_volume.empty()) return WaitForStrayVolume(spec, observed.stray_volume);
+    for (const NodeView& node : observed.nodes) {
+      if (node.volume_deleting)
+        return Wait{"VolumeDeleting", fmt::format("volume data-{} of an earlier cluster is being deleted", node.name)};
+    }
     if (volume == nullptr) return ChooseClusterId{};
     if (volume->volume_cluster_id == spec.adopt_cluster_id) return ChooseClusterId{spec.adopt_cluster_id};
   }
@@ -441,11 +494,13 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
     const bool stops = status.operation->type == Operation::Type::kHibernate;
     if (auto restart = stops ? std::nullopt : RestartBroken(spec, status, observed)) return *restart;
     if (auto way = GiveWay(spec, status, observed)) return *way;
-    const Action next = WithWayPastLostVolume(status, observed, Continue(spec, status, observed));
+    if (auto grow = GrowFullVolume(spec, observed)) return *grow;
+    Action next = WithWayPastLostVolume(status, observed, Continue(spec, status, observed));
+    next = WithNodesInTheWay(status, observed, std::move(next));
     return WithWhatElseIsBlocked(spec, status, observed, DegradeIfStuck(spec, *status.operation, observed, next));
   }
   if (status.ring_epoch == 0) {
-    if (spec.hibernated) return Settled{};
+    if (spec.hibernated && std::ranges::none_of(observed.nodes, &NodeView::pod_exists)) return Settled{};
     Operation create;
     create.type = Operation::Type::kCreate;
     create.step = Operation::Step::kObjects;
@@ -484,6 +539,9 @@ Action DegradeIfEndless(const ClusterSpec& spec, const ClusterStatus& status, co
   const Wait* wait = std::get_if<Wait>(&action);
   if (wait == nullptr || wait->degraded || spec.paused) return action;
   if (const auto machine = WaitForMachine(observed)) return *machine;
+  // A pod without its Secret only seems to be starting.
+  const auto secret = WaitForSecret(observed);
+  if (secret && secret->degraded && std::ranges::any_of(observed.nodes, &NodeView::pod_pending)) return *secret;
   if (status.operation || status.progress != ProgressOf(wait->reason, observed)) return action;
   if (MillisecondsSince(status.progressed_at, observed.now) < spec.progress_deadline_ms) return action;
   return Wait{wait->reason, fmt::format("{} (no progress since {})", wait->message, status.progressed_at), true};

@@ -148,8 +148,12 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   if (status.hibernation && serving == 0) return set("Available", "False", "Hibernated", "no node is running");
   const auto full = std::ranges::count_if(observed.nodes, [](const NodeView& node) { return !WhyFull(node).empty(); });
   // Any node with space takes a write as a hint.
-  if (full > 0 && observed.Replicas() - full < std::min(spec.write_quorum, observed.Replicas()))
-    return set("Available", "False", "VolumeFull", fmt::format("{} nodes reject writes: their volumes are full", full));
+  const auto with_space = std::ranges::count_if(
+      observed.nodes, [](const NodeView& node) { return node.pod_ready && WhyFull(node).empty(); });
+  if (full > 0 && with_space < std::min(spec.write_quorum, observed.Replicas())) {
+    return set("Available", "False", "VolumeFull",
+               fmt::format("{} nodes reject writes: their volumes are full{}", full, BringBack(observed)));
+  }
   if (serving > 0 && observed.safety) {
     const size_t without = PartitionsWithoutQuorum(*observed.safety).size();
     if (without == 0) return set("Available", "True", "QuorumServes", fmt::format("{} nodes are ready", serving));
@@ -189,17 +193,17 @@ void SetVolumes(const ClusterSpec& spec, const ClusterStatus& status, const Obse
         fmt::format("volume data-{} is not bound{}{}", node->name, node->trouble.empty() ? "" : ": ", node->trouble));
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
-    const bool ours = status.operation && status.operation->node == node->name;
+    const bool ours = status.operation && status.operation->node == node->name && !node->identity;
     if (!node->volume_deleting || ours) continue;
-    const std::string advice = spec.factor == 1
-                                   ? "It has the only copy of its data: make a backup before that"
-                                   : fmt::format(
-                                         "When all other nodes are ready: kubectl delete pod {} --namespace {}; the "
-                                         "operator then rebuilds the node",
-                                         node->name, spec.namespace_);
-    return set("VolumesReady", "False", "VolumeBeingDeleted",
-               fmt::format("volume data-{} was deleted by another client, and is removed when its pod stops. {}",
-                           node->name, advice));
+    const char* first =
+        FewestReplicas(observed).value_or(spec.factor) == 1
+            ? "It has the only copy of some data: save that first, with dynamoctl export if spec.backup is not set. "
+            : "";
+    return set(
+        "VolumesReady", "False", "VolumeBeingDeleted",
+        fmt::format("volume data-{0} was deleted by another client, and is removed when its pod stops. {1}When all "
+                    "other nodes are ready: kubectl delete pod {0} --namespace {2}; {3}",
+                    node->name, first, spec.namespace_, WhoThenReplaces(spec)));
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
     if (const std::string full = WhyFull(*node); !full.empty()) return set("VolumesReady", "False", "VolumeFull", full);
@@ -240,6 +244,15 @@ std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status
     ignored.emplace_back("spec.tls.peers: the change must restart all nodes, and spec.update.partition keeps some");
   const admin::Topology* ring = observed.NewestRing();
   for (const RackSpec& rack : spec.racks) {
+    for (const NodeView* node : observed.ExpectedNodes()) {
+      const admin::Member* member =
+          ring != nullptr && node->identity ? FindMember(*ring, node->identity->node_id) : nullptr;
+      if (node->rack != rack.name || member == nullptr || member->capacity == rack.capacity) continue;
+      ignored.push_back(
+          fmt::format("the capacity {} of rack {}: {} has {} in the ring; dynamoctl cluster capacity changes that",
+                      rack.capacity, rack.name, node->name, member->capacity));
+      break;
+    }
     const std::string zone = ring == nullptr ? "" : RingZoneOf(rack.name, observed, *ring);
     if (zone.empty() || zone == (rack.zone.empty() ? rack.name : rack.zone)) continue;
     ignored.push_back(fmt::format(
@@ -403,7 +416,9 @@ void SetHibernated(const ClusterSpec& spec, const ClusterStatus& status, const O
   const bool stopped =
       status.hibernation && !status.operation && std::ranges::none_of(observed.nodes, &NodeView::pod_exists);
   if (stopped || std::holds_alternative<Settled>(action)) {
-    const int nodes = status.hibernation ? NodesOf(*status.hibernation) : 0;
+    const auto has_volume = [](const NodeView& node) { return !node.volume_uid.empty(); };
+    const auto nodes =
+        status.hibernation ? NodesOf(*status.hibernation) : std::ranges::count_if(observed.nodes, has_volume);
     return set("Hibernated", "True", "Hibernated", fmt::format("no pod runs; the volumes of {} nodes are kept", nodes));
   }
   const bool other = status.operation && status.operation->type != Operation::Type::kHibernate;

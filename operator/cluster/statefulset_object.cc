@@ -345,6 +345,11 @@ std::vector<std::string> OverriddenFields(const ClusterSpec& spec) {
         "spec.pod.antiAffinity: spec.pod.affinity replaces it; move that to spec.podTemplate.spec.affinity to have "
         "both");
   }
+  if (spec.network_policy && kube::BoolAt(spec.pod_template, "spec.hostNetwork")) {
+    out.emplace_back(
+        "spec.networkPolicy: it does not protect pods with spec.podTemplate.spec.hostNetwork; use "
+        "spec.admin.authentication and spec.tls.peers");
+  }
   if (!spec.tls_extra_names.empty() && !spec.ServesWithoutSecret())
     out.emplace_back("spec.tls.extraNames: it needs spec.tls.clients, and no spec.tls.clientsSecret");
   for (const std::string& name : spec.tls_extra_names) {

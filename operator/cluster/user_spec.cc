@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "common/base/hash.h"
 #include "common/base/text.h"
 #include "common/users/users.h"
 
@@ -52,7 +53,11 @@ std::string TextOf(const json::value& value) {
   return out;
 }
 
-Object NoteOf(const UserEntry& user) { return {{"version", user.login_version}, {"uid", user.uid}}; }
+std::string SealOf(const UserEntry& user) { return ToHex(HashOf(user.password_hash)).substr(0, 8); }
+
+Object NoteOf(const UserEntry& user) {
+  return {{"version", user.login_version}, {"uid", user.uid}, {"seal", SealOf(user)}};
+}
 
 size_t BytesOf(const UserEntry& user) {
   constexpr size_t kPunctuationBytes = 5;
@@ -127,6 +132,8 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
                    StringAt(note->get_object(), "uid"), StringAt(note->get_object(), "version")};
     // A new resource of the same name inherits neither password nor grants.
     if (!user.uid.empty() && user.uid != uid->second) continue;
+    // A hash that was edited by hand is made again from the user's Secret.
+    if (const std::string seal = StringAt(note->get_object(), "seal"); !seal.empty() && seal != SealOf(user)) continue;
     bytes_ += BytesOf(user);
     users_[name] = std::move(user);
   }

@@ -36,7 +36,9 @@ Trouble NotApplied(const ClusterSpec& spec, const RenderedObject& rendered, cons
 }
 
 tl::unexpected<Trouble> Refuses(const NodeView& node, const Error& error) {
-  return tl::unexpected(Trouble{"NodeRefused", fmt::format("node {}: {}", node.name, error.message)});
+  const bool passes = error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
+  return tl::unexpected(
+      Trouble{passes ? "NodeDown" : "NodeRefused", fmt::format("node {}: {}", node.name, error.message)});
 }
 
 }  // namespace

@@ -226,8 +226,10 @@ struct SecretWriter {
     const auto before = kube::LiveReader(client).Get(kube::Secrets(), spec.namespace_, name);
     if (!before) return tl::unexpected(before.error());
     const Object there = before->value_or(Object{});
-    // The Secret may be one that cert-manager wrote for this cluster.
-    const LeafRequest request = LeafRequestFor(spec, cluster_id, step.use);
+    // The Secret may be one that cert-manager wrote for this cluster, with other extra names.
+    ClusterSpec plain = spec;
+    plain.tls_extra_names.clear();
+    const LeafRequest request = LeafRequestFor(plain, cluster_id, step.use);
     if (!there.empty() && !BelongsTo(there, spec) &&
         !HasNames(Held(there, "tls.crt"), request.uris.empty() ? request.hosts : request.uris)) {
       return SecretTaken(name);

@@ -159,6 +159,7 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
   auto observed = Observe(kube::LiveReader(client_), spec, status, options_);
   if (!observed) return Stuck(object, status, TroubleOf(observed.error()));
   observed->now = client_->clock()->Wall();
+  observed->growth_refused = once->growth_refused;
   if (once->refused) observed->objects_current = true, observed->objects_changed = observed->binding_outdated = false;
   if (observed->objects_changed) observed->objects_changed = !std::exchange(once->reapplied, true);
   const Action action = planner_(spec, status, *observed);
@@ -176,6 +177,11 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
         if (const auto written = actor_.Act(binding, object, spec, status, *observed); !written)
           log_.Warn("binding_update_failed cluster={} error={}", kube::KeyOf(object), Quoted(written.error().message));
       }
+      return std::nullopt;
+    }
+    if (!done && std::holds_alternative<GrowVolume>(action) && once->growth_refused.empty() &&
+        IsRefusal(done.error())) {
+      once->growth_refused = done.error().message;
       return std::nullopt;
     }
     if (!done) return Stuck(object, status, done.error());

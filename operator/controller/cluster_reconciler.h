@@ -35,6 +35,7 @@ class ClusterReconciler final : public kube::Reconciler {
     bool reapplied = false;  // Objects that were modified by others; another controller may keep changing them.
     std::optional<Trouble> refused = std::nullopt;          // Why objects could not be applied.
     std::optional<Trouble> service_refused = std::nullopt;  // The same for the client Service.
+    std::string growth_refused = {};                        // See Observed.
     uint64_t changes = 0;                                   // See Calm; when it began.
   };
   // Observes, plans and acts once. nullopt: something was done, so call it again.

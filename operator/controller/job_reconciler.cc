@@ -264,6 +264,11 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
   if (const auto chosen = subject->WriteStatus(choice); !chosen) return tl::unexpected(chosen.error());
   if (std::string paused = WhyPaused(nodes.cluster); !paused.empty())
     return Report(subject, {"Pending", kClusterPaused, std::move(paused)});
+  // Full volumes can be backed up, but a restore would use up its one run.
+  const auto conditions = kube::Conditions::FromStatus(nodes.cluster);
+  if (const kube::Condition* available = conditions.Get("Available");
+      available != nullptr && available->reason == "VolumeFull")
+    return Report(subject, {"Pending", "ClusterUnavailable", available->message});
   // The status of its cluster says whether the first restore has run.
   if (!job.of_operator) {
     const auto earlier = restores.Claim(job);

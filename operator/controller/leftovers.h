@@ -20,7 +20,7 @@ struct Leftover {
   std::string name, uid;
 };
 
-// Only objects that the cluster owns and that are not being deleted yet. A Certificate stays while pods mount its
+// Only objects that belong to the cluster and are not being deleted yet. A Certificate stays while pods mount its
 // Secret.
 kube::Answer<std::vector<Leftover>> FindLeftovers(const kube::LiveReader& reader, const ClusterSpec& spec,
                                                   const Observed& observed);

@@ -97,9 +97,15 @@ Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterS
   if (spec.AsksForPeerCertificate()) {
     auto missing = CheckIssuedSecret(reader, spec, spec.PeerSecretName(), {PeerUri(cluster_id)}, true, cert_manager);
     if (!missing || *missing) return missing;
-  } else if (!spec.OwnsPeerSecret() && !spec.tls_peers_secret.empty() && spec.UsesPeerTls()) {
-    auto missing = CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"});
-    if (!missing || *missing) return missing;
+  } else if (!spec.OwnsPeerSecret() && spec.UsesPeerTls()) {
+    const auto checked = CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"});
+    if (!checked) return checked;
+    if (Missing missing = *checked) {
+      if (spec.tls_peers_secret.empty())
+        missing->message +=
+            "; nodes need it until status.tls.peers is off: set tls.peers back to have it written again";
+      return missing;
+    }
   }
   if (spec.AsksForClientCertificate())
     return CheckIssuedSecret(reader, spec, spec.ClientSecretName(), ApiNames(spec), false, cert_manager);

@@ -219,6 +219,25 @@ std::string FaultOfBackupSecret(const std::string& name, const Object& secret) {
 }
 
 // Detects optional resources of the API server.
+// The kubelet reports only in events why it creates no container. Failures that pass by themselves end within a minute.
+void ReadStartFailures(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed) {
+  constexpr WallMicros kMayPassFor = 60'000'000;
+  for (NodeView& node : observed->nodes) {
+    if (!node.pod_pending || node.pod_deleting || node.pod_kube_node.empty() || !node.trouble.empty()) continue;
+    const auto events =
+        reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=Pod,involvedObject.name=" + node.name);
+    if (!events) continue;
+    for (const Object& event : events->items) {
+      const std::string reason = StringAt(event, "reason");
+      if (StringAt(event, "involvedObject.uid") != node.pod_uid) continue;
+      if (reason != "FailedMount" && reason != "FailedCreatePodSandBox") continue;
+      const auto first = kube::ParseTime(StringAt(event, "firstTimestamp")),
+                 last = kube::ParseTime(StringAt(event, "lastTimestamp"));
+      if (first && last && *last >= *first + kMayPassFor) node.trouble = reason + ": " + StringAt(event, "message");
+    }
+  }
+}
+
 Answer<void> DetectApiResources(const kube::LiveReader& reader, Observed* observed) {
   const auto monitors = reader.Serves(PodMonitors());
   if (!monitors) return tl::unexpected(monitors.error());
@@ -321,6 +340,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   // Prometheus may be anywhere.
   if (spec.admin_token && observed.AllAskForToken()) input.admin_namespaces.clear();
   input.admin_token = observed.admin_token;
+  input.token_in_use = std::ranges::any_of(observed.nodes, &NodeView::asks_for_token);
   input.allows_disruption = !status.operation || AllowsDisruption(*status.operation);
   if (status.operation && status.operation->step == Operation::Step::kAddPod) {
     const auto nodes = observed.ExpectedNodes();
@@ -341,6 +361,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.password = observed.clients.password;
   if (observed.clients.known) input.encrypted = observed.clients.encrypted;
   input.redis_port = observed.clients.redis_port;
+  input.fewest_replicas = FewestReplicas(observed);
   for (const RackView& rack : observed.racks) {
     // An equal size in another notation is no change.
     const bool same = ParseBytes(rack.volume_size) == ParseBytes(spec.storage_size);
@@ -402,6 +423,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   observed.nodes = places.Take();
   if (const auto looked = ReadStorageClasses(reader, spec, &observed); !looked) return tl::unexpected(looked.error());
   ReadCreateFailures(reader, spec, &observed);
+  ReadStartFailures(reader, spec, &observed);
   if (spec.admin_token || std::ranges::any_of(observed.nodes, &NodeView::asks_for_token)) {
     auto token = ReadAdminToken(reader, spec.namespace_, spec.AdminSecretName());
     if (!token) return tl::unexpected(token.error());

@@ -193,6 +193,15 @@ TEST_F(AccessTest, GrantsAreWithdrawnWithoutAnySecret) {
   EXPECT_THAT(Said("users", "shop"), HasSubstr("the earlier password stays"));
 }
 
+TEST_F(AccessTest, HashThatWasEditedIsMadeAgain) {
+  AddUser("shop"), PassUsers();
+  std::string file = SecretField("demo-users", "users.yaml");
+  file.insert(file.find(R"(","grants)"), "x");
+  Patch("secrets", "demo-users", {{"data", {{"users.yaml", Base64Encode(file)}}}});
+  PassUsers();
+  EXPECT_TRUE(LogsIn("shop", "secret-1"));
+}
+
 TEST_F(AccessTest, AddressStaysWhileTheClusterHasNoBinding) {
   AddUser("shop"), PassUsers();
   Delete("secrets", "demo-binding"), PassUsers();

@@ -56,6 +56,15 @@ TEST_F(AdminTokenTest, ComesAndGoesByRollingRestarts) {
   EXPECT_EQ(world_.refused(), 0);
 }
 
+TEST_F(AdminTokenTest, IsWrittenAgainWhilePodsAskForIt) {
+  Ask("Token");
+  ASSERT_TRUE(world_.RunUntilReady());
+  Ask("None");
+  world_.api.Do("DELETE", kAdminSecret);
+  EXPECT_TRUE(world_.RunUntilReady());
+  EXPECT_EQ(world_.pods_made(), 6);
+}
+
 TEST_F(AdminTokenTest, KeepsATokenOfTheUserAndReplacesALostOne) {
   Ask("Token");
   ASSERT_TRUE(world_.RunUntilReady());

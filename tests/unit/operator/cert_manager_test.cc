@@ -233,6 +233,8 @@ TEST_F(CertManager, RestartsNoPodWithExpiredCertificate) {
   Settle();
   const auto pods = Uids();
   world_.clock.Advance(std::chrono::hours(24 * 91));
+  world_.Turn(2);
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "CertificateExpired");
   world_.Apply({{"restartToken", "now"}});
   EXPECT_FALSE(world_.RunUntilReady(10));
   EXPECT_EQ(Uids(), pods);
@@ -242,6 +244,15 @@ TEST_F(CertManager, RestartsNoPodWithExpiredCertificate) {
   world_.Act();
   Settle();
   EXPECT_NE(Uids(), pods);
+}
+
+TEST_F(CertManager, ItsSecretGetsAnotherNameFromTheOperator) {
+  world_.InstallCertManager();
+  AskCertManager("Optional");
+  Settle();
+  Ask({{"peers", "Disabled"}, {"extraNames", kube::json::array{"kv.example.org"}}});
+  Settle();
+  EXPECT_THAT(NamesIn("demo-client-tls"), Contains(HasSubstr("kv.example.org")));
 }
 
 TEST_F(CertManager, IgnoresLeftoverCertificateOfAnotherCluster) {

@@ -44,6 +44,7 @@ TEST(Create, BecomesReadyWithOneRingAndBindingSecret) {
 
 TEST(Create, ReportsVolumeThatIsTooSmall) {
   World world;
+  world.AllowExpansion(false);
   world.set_disk({64 << 20, 60 << 20, 96 << 20, 0, true});
   EXPECT_FALSE(world.RunUntilReady(20));
   EXPECT_EQ(ConditionOf(world, "Degraded").reason, "VolumeFull");

@@ -236,6 +236,24 @@ class Grow : public ::testing::Test {
   std::map<std::string, std::string> pods_, volumes_;
 };
 
+TEST_F(Grow, QuotaThatRefusesALargerClaimHoldsUpNothingElse) {
+  world_.api.set_intercept([](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (request.method != "PATCH" || request.path.find("/persistentvolumeclaims/") == std::string::npos)
+      return std::nullopt;
+    return testing::FakeReply{
+        403, R"({"kind": "Status", "reason": "Forbidden", "message": "exceeded quota: storage"})", {}};
+  });
+  AskFor("20Gi");
+  world_.Turn(3);
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "ResizeBlocked");
+  world_.Apply({{"restartToken", "now"}});
+  world_.Turn(30);
+  EXPECT_EQ(Restarted(), 3);
+  world_.Apply({{"antiEntropy", {{"requestToken", "now"}}}});
+  world_.Turn(20);
+  EXPECT_EQ(world_.EventsOf("AntiEntropyCompleted"), 1);
+}
+
 TEST_F(Grow, TakesBackASizeThatOnlyAClaimTemplateGot) {
   world_.AllowExpansion(false);
   AskFor("20Gi");

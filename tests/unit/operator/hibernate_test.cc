@@ -48,7 +48,7 @@ TEST(HibernatePlan, RestartsAPodWhoseSidecarWasCorrected) {
   LostScene s;
   InWake(s);
   NodeView& node = s.Node("demo-b-0");
-  node.pod_ready = false, node.trouble = "CrashLoopBackOff: logs", node.pod_template = "older";
+  node.pod_ready = false, node.pod_template = "older";
   EXPECT_EQ(s.Next(), "RestartPod(demo-b-0)");
 }
 
@@ -80,7 +80,7 @@ TEST(HibernatePlan, BeginsWhenNoOperationIsRunning) {
       {"a set is missing", [](LostScene& s) { RequestHibernation(s), s.observed.racks[1].replicas.reset(); },
        "Wait(StatefulSetMissing"},
       {"paused", [](LostScene& s) { RequestHibernation(s), s.spec.paused = true; }, "Wait(Paused"},
-      {"no ring", [](LostScene& s) { RequestHibernation(s), s.status.ring_epoch = 0; }, "Settled"},
+      {"no ring", [](LostScene& s) { RequestHibernation(s), Stopped(s), s.status.ring_epoch = 0; }, "Settled"},
   });
 }
 

@@ -127,6 +127,17 @@ TEST_F(JobTest, NamesTheFieldThatIsMissing) {
   EXPECT_THAT(StateOf({}, progress).message, HasSubstr("spec.backup.credentialsSecret"));
   progress.error = "this node has no folder /backups";
   EXPECT_THAT(StateOf({}, progress).message, HasSubstr("spec.backup.volumeClaim"));
+  progress.state = "running";
+  EXPECT_THAT(StateOf({}, progress).message, HasSubstr("waiting: this node has no folder"));
+}
+
+TEST_F(JobTest, FullClusterIsBackedUpButNotRestored) {
+  const Object available{{"type", "Available"}, {"status", "False"}, {"reason", "VolumeFull"}};
+  SetClusterStatus({{"conditions", json::array{available}}});
+  StoreBackup("good");
+  Add("restores", "back"), Add("backups", "monday");
+  RunFor({});
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-0 backup"));
 }
 
 TEST_F(JobTest, StorageThatHangsIsNamedAndAskedOnceForAllBackups) {

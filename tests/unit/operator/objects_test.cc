@@ -214,6 +214,9 @@ TEST(Objects, DisruptionBudgetKeepsQuorumAndAllowsNothingDuringOperations) {
   EXPECT_EQ(budget(3, 2, 2, false), 0);
   // Kubernetes would count a pending fourth pod as unavailable, so the budget sets minAvailable
   // instead.
+  const ClusterSpec five = SpecOf({{"replicas", 5}, {"replication", {{"factor", 5}}}});
+  EXPECT_EQ(kube::IntAt(RenderDisruptionBudget(five, true, std::nullopt, 3), "spec.maxUnavailable"), 1)
+      << "a type of three";
   const Object joining = RenderDisruptionBudget(SpecOf({{"replicas", 4}}), true, 3);
   EXPECT_EQ(json::serialize(*Find(joining, "spec.minAvailable")), "2");
   EXPECT_EQ(Find(joining, "spec.maxUnavailable"), nullptr);

@@ -64,6 +64,23 @@ class ObserverTest : public ::testing::Test {
   OperatorOptions options_;
 };
 
+TEST_F(ObserverTest, ReportsAMountThatKeepsFailing) {
+  AddSet("demo-a", 1);
+  AddPod("demo-a-0", {{"phase", "Pending"}});
+  const std::string pod = std::string(kPods) + "/demo-a-0", events = "/api/v1/namespaces/shop/events";
+  api_.Do("PATCH", pod, {{"spec", {{"nodeName", "n1"}}}});
+  api_.Do("POST", events,
+          {{"metadata", {{"name", "e"}}},
+           {"involvedObject", {{"kind", "Pod"}, {"name", "demo-a-0"}, {"uid", kube::UidOf(api_.Get(pod))}}},
+           {"reason", "FailedMount"},
+           {"message", "no configmap"},
+           {"firstTimestamp", "2026-01-02T03:00:00Z"},
+           {"lastTimestamp", "2026-01-02T03:00:05Z"}});
+  EXPECT_EQ(Look()->nodes.at(0).trouble, "");
+  api_.Do("PATCH", events + "/e", {{"lastTimestamp", "2026-01-02T03:01:10Z"}});
+  EXPECT_EQ(Look()->nodes.at(0).trouble, "FailedMount: no configmap");
+}
+
 TEST_F(ObserverTest, ExpectsEveryOrdinalOfAStatefulSet) {
   AddSet("demo-a", 2);
   AddSet("demo-b", 1);

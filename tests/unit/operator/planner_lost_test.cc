@@ -149,6 +149,36 @@ TEST(LostVolume, NeedsInterventionIfTooMuchIsLost) {
   });
 }
 
+TEST(LostVolume, AdviceFollowsTheVotersAndWhatWasDoneByHand) {
+  using Step = Operation::Step;
+  CheckPlans<LostScene>({
+      {"the only voter is lost", [](LostScene& s) { s.ring.voters = {"id-demo-b-0"}, s.Share(), s.Empty("demo-b-0"); },
+       "Wait(DataAtRisk: the volumes of 1 nodes are lost (id-demo-b-0), and the remaining members have no majority"},
+      {"the only voter is left",
+       [](LostScene& s) { s.ring.voters = {"id-demo-a-0"}, s.Share(), s.Empty("demo-b-0"), s.Empty("demo-c-0"); },
+       "Wait(DataAtRisk: the volumes of 2 nodes are lost; nothing was changed. Bring back"},
+      {"two disks that may be unmounted",
+       [](LostScene& s) {
+         s.Empty("demo-b-0"), s.Empty("demo-c-0"), s.Node("demo-c-0").volume_uid = "volume-demo-c-0";
+       },
+       "Wait(VolumeEmpty"},
+      {"the majority is lost during a replacement",
+       [](LostScene& s) { s.Replacing(Step::kReplace), s.Empty("demo-c-0"); }, "Wait(DataAtRisk"},
+      {"the new node was replaced by hand",
+       [](LostScene& s) {
+         s.Replacing(Step::kRebuild, "joining", "replaced"), s.status.operation.value().node_id = "forgotten";
+       },
+       "Record(Replace/Rebuild"},
+  });
+}
+
+TEST(LostVolume, RebuildNamesASecondLoss) {
+  LostScene scene;
+  scene.Replacing(Operation::Step::kRebuild, "joining", "replaced");
+  scene.Empty("demo-c-0");
+  EXPECT_THAT(scene.Next(), ::testing::ContainsRegex("the volume of demo-c-0 is lost too.*accept-loss"));
+}
+
 TEST(LostVolume, DeclaredLostManuallyIsReplacedIfEnoughOwnersRemain) {
   LostScene scene;
   scene.Empty("demo-b-0"), scene.Suspected("demo-b-0", 31), scene.SetState("demo-b-0", "lost");
@@ -209,6 +239,9 @@ TEST(Replacement, FollowsItsSteps) {
        },
        "Finish(ReplacementCancelled"},
       {"rebuilding", in(Step::kRebuild, "joining", "replaced"), "Wait(NodeRebuilding"},
+      {"rebuilt beside another lost volume",
+       [&](LostScene& s) { in(Step::kRebuild, "normal", "replaced")(s), s.Empty("demo-c-0"); },
+       "Record(Replace/Repair"},
       {"rebuilt", in(Step::kRebuild, "normal", "replaced"), "Record(Replace/Repair"},
       {"rebuilt, not recorded yet",
        [&](LostScene& s) { in(Step::kRebuild, "normal", "replaced")(s), s.status.nodes.clear(); },

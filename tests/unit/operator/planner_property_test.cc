@@ -205,7 +205,9 @@ struct Judge {
   }
   std::string operator()(const GrowVolume& grow) const {
     const NodeView* node = scene.observed.FindNode(grow.node);
-    if (!In(Step::kResize) || operation()->volume_uid != grow.volume_uid) return "volume expanded out of turn";
+    const bool its_turn = In(Step::kResize) && operation()->volume_uid == grow.volume_uid;
+    const bool beside_comparison = operation() != nullptr && operation()->type == Type::kAntiEntropy;
+    if (!its_turn && !beside_comparison && WhyFull(*node).empty()) return "volume expanded out of turn";
     // A request that was never fulfilled, after spec.storage.size was set back.
     const bool taken_back = scene.spec.storage_size == "5Gi" && node->volume_size == "10Gi";
     if (taken_back && node->volume_requested == "20Gi")

@@ -5,6 +5,7 @@
 #include <functional>
 #include <vector>
 
+#include "operator/cluster/plan_shared.h"
 #include "operator/cluster/template_hash.h"
 #include "tests/unit/operator/lost_scene.h"
 
@@ -237,6 +238,11 @@ TEST(RolloutPlan, WaitsUntilSameNodeIsReadyAgain) {
        "Wait(NodeRestarting"},
       {"hints for it are pending", [&](RolloutScene& s) { back(s), s.Node("demo-a-0").hints_for["id-demo-b-0"] = 3; },
        "Wait(HintsPending: 3 hints"},
+      {"it is full, and takes no hints",
+       [&](RolloutScene& s) {
+         back(s), s.Node("demo-a-0").hints_for["id-demo-b-0"] = 3, s.Node("demo-b-0").disk.emplace().read_only = true;
+       },
+       "Finish(NodeRestarted"},
       {"hints for another node are pending",
        [&](RolloutScene& s) { back(s), s.Node("demo-a-0").hints_for["id-demo-c-0"] = 3; }, "Finish(NodeRestarted"},
       {"it has an older ring", [&](RolloutScene& s) { back(s), s.Node("demo-b-0").topology->hash = "old"; },
@@ -358,6 +364,9 @@ TEST(RolloutPlan, TakesBackTlsThatNoPodCanStartWith) {
   };
   CheckPlans<Scene>({{"the spec is set back", crashes, "SetPeerMode(off)"}});
   EXPECT_FALSE(takes_back([&](Scene& s) { crashes(s), s.Node("demo-a-0").peer_mode = "required"; }));
+  Scene adopted;
+  adopted.status.ring_epoch = 0, adopted.spec.tls_peers = ClusterSpec::PeerTls::kOperatorManaged;
+  EXPECT_FALSE(BeginPeerMode(adopted.spec, adopted.status, adopted.observed)) << "its pods run without TLS";
   EXPECT_FALSE(takes_back(is_new)) << "other nodes run";
   EXPECT_TRUE(takes_back([&](Scene& s) { is_new(s), s.Silence("demo-a-0"), s.Silence("demo-b-0"); }));
 }
@@ -370,6 +379,16 @@ TEST(RolloutPlan, RestartsForALimitThatHasTheHashOfNone) {
   EXPECT_TRUE(IsOutdated(scene.spec, scene.status, node));
   node.pod_transfer_limits.emplace(2, 32 << 20);
   EXPECT_FALSE(IsOutdated(scene.spec, scene.status, node));
+}
+
+TEST(RolloutPlan, RestartsNoPodWhoseClaimWasDeleted) {
+  Scene scene;
+  scene.Node("demo-b-0").volume_deleting = true;
+  EXPECT_THAT(scene.Next(), ::testing::StartsWith("Wait(VolumeDeleting"));
+  scene.Silence("demo-b-0");
+  Operation restart;
+  restart.node = "demo-b-0";
+  EXPECT_EQ(WhyNotRestart(scene.spec, restart, scene.observed).value_or(Wait{}).reason, "VolumeDeleting");
 }
 
 TEST(RolloutPlan, PauseSaysThatItBlocksADrain) {

@@ -113,12 +113,25 @@ TEST(Planner, Create) {
   };
   Scene left;
   left.status = {};
-  EXPECT_THAT(left.Next(),
-              ::testing::ContainsRegex("delete statefulsets,pods .* --selector dynamo.internal/cluster-id=1111"));
+  EXPECT_THAT(left.Next(), ::testing::ContainsRegex(
+                               "delete statefulsets,pods .*pvc .*instance=demo,dynamo.internal/cluster-id=1111"));
   CheckPlans<Scene>({
       {"begins with the cluster ID", [](Scene& s) { s.status = {}, s.observed.nodes.clear(); }, "ChooseClusterId()"},
       {"volumes of another cluster", [](Scene& s) { s.status = {}; }, "Wait(VolumesOfAnotherCluster"},
       {"adopted volumes", [](Scene& s) { s.status = {}, s.spec.adopt_cluster_id = kOwnId; }, "ChooseClusterId(1111"},
+      {"volumes that are being deleted",
+       [](Scene& s) { s.status = {}, s.spec.adopt_cluster_id = kOwnId, s.Node("demo-a-0").volume_deleting = true; },
+       "Wait(VolumeDeleting"},
+      {"adopted volumes that are empty", [&](Scene& s) { fresh(s), s.spec.adopt_cluster_id = kOwnId; },
+       "Wait(VolumeEmpty"},
+      {"adopted beside a pod that cannot start",
+       [&](Scene& s) {
+         s.status.ring_epoch = 0, s.Silence("demo-c-0"), s.Node("demo-c-0").trouble = "Unschedulable: no machine";
+         s.status.operation = Operation{"op", Type::kCreate, Step::kObjects, "", "", "", "", "", 0, "t", ""};
+       },
+       "Finish(Created)"},
+      {"adopted pods that are to hibernate", [](Scene& s) { s.status.ring_epoch = 0, s.spec.hibernated = true; },
+       "Record(Create/Objects"},
       {"records the operation first", [&](Scene& s) { fresh(s), s.status.operation.reset(); }, "Record(Create/Objects"},
       {"then applies the objects",
        [&](Scene& s) {
@@ -203,6 +216,13 @@ TEST(Planner, ScaleUp) {
        [&](Scene& s) { in(Step::kJoin, "")(s), s.spec.replicas = 3, s.observed.members.emplace(); },
        "Record(ScaleUp/AddPod"},
       {"in progress", in(Step::kJoin, "joining"), "Wait(NodeJoining"},
+      {"its volume is full, and the spec has a larger size",
+       [&](Scene& s) {
+         in(Step::kJoin, "joining")(s), s.spec.storage_size = "20Gi";
+         NodeView& node = s.Node("demo-a-1");
+         node.volume_requested = "10Gi", node.volume_can_grow = true, node.disk.emplace().read_only = true;
+       },
+       "GrowVolume(demo-a-1 20Gi)"},
       {"cancelled during the join: completed first",
        [&](Scene& s) { in(Step::kJoin, "joining")(s), s.spec.replicas = 3; }, "Wait(NodeJoining"},
       {"the last partitions are being transferred",

@@ -91,7 +91,7 @@ TEST(Precedence, HoldsForEachWishAndWhateverRuns) {
        {"SetPeerMode(optional)", kEndsComparison, kJoins, kLeaves, kRebuilds, kRestarts, kStops}},
       {"larger volumes",
        AskForLargerVolumes,
-       {"Record(GrowVolumes/Resize", kEndsComparison, kJoins, kLeaves, kRebuilds, kRestarts, kStops}},
+       {"Record(GrowVolumes/Resize", "GrowVolume(", kJoins, kLeaves, kRebuilds, kRestarts, kStops}},
       {"restart an outdated pod",
        [](LostScene& s) { s.Node("demo-a-0").pod_template = "older"; },
        {"Record(Rollout/Restart demo-a-0", kEndsComparison, kJoins, kLeaves, kRebuilds, kRestarts, kStops}},

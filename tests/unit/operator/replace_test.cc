@@ -213,6 +213,16 @@ TEST_F(ReplaceWorld, ReplacesSeveralNodesOneAfterTheOther) {
   EXPECT_EQ(world_.StateOf("demo-c-0"), "normal");
 }
 
+TEST_F(ReplaceWorld, ReplacesTwoVolumesThatAreLostTogether) {
+  world_.ScaleTo(6);
+  ASSERT_TRUE(world_.RunUntilReady());
+  world_.set_ready_without(2);
+  world_.LoseVolume("demo-b-0"), world_.LoseVolume("demo-b-1");
+  world_.Act();
+  ASSERT_TRUE(world_.RunUntilReady(120)) << world_.GetCondition("Ready").message;
+  EXPECT_EQ(world_.EventsOf("ReplacementCompleted"), 2);
+}
+
 TEST_F(ReplaceWorld, ReplacesLostVolumeBeforeNodeLeaves) {
   world_.ScaleTo(4);
   ASSERT_TRUE(world_.RunUntilReady());

@@ -357,6 +357,13 @@ TEST(Report, StalledAfterProgressDeadline) {
   EXPECT_FALSE(said(ReportNewGeneration(stalled, 4, kNow)).IsTrue("Stalled"));
 }
 
+TEST(Report, CountsNoNodeThatIsDownAsOneWithSpace) {
+  const auto full = [](ReportScene& t) {
+    t.Node("demo-b-0").disk.emplace().read_only = true, t.Node("demo-c-0").pod_ready = false;
+  };
+  Expect({{"one is full, and one is down", full, "Available", "False", "VolumeFull", "bring back demo-c-0"}});
+}
+
 TEST(Report, NamesFieldsThatOthersOverride) {
   const auto affinity = [](ReportScene& t) {
     t.spec.anti_affinity_required = true, t.spec.affinity = {{"nodeAffinity", Object{}}};
@@ -370,7 +377,13 @@ TEST(Report, NamesFieldsThatOthersOverride) {
   const auto monitor = [](ReportScene& t) {
     t.spec.pod_monitor = t.observed.pod_monitors = t.observed.pod_monitor_missing = true;
   };
-  Expect({{"zone", zone, "Ready", "True", "Ready", "the ring keeps the zone a"},
+  const auto capacity = [](ReportScene& t) { t.spec.racks[0].capacity = 2; };
+  const auto host = [](ReportScene& t) {
+    t.spec.network_policy = true, t.spec.pod_template = {{"spec", {{"hostNetwork", true}}}};
+  };
+  Expect({{"host", host, "Ready", "True", "Ready", "spec.networkPolicy: it does not protect"},
+          {"capacity", capacity, "Ready", "True", "Ready", "the capacity 2 of rack a: demo-a-0 has 1"},
+          {"zone", zone, "Ready", "True", "Ready", "the ring keeps the zone a"},
           {"names", names, "Ready", "True", "Ready", "10.0.0.5 is an address"},
           {"a refused PodMonitor", monitor, "Monitored", "False", "PodMonitorMissing"},
           {"canary", canary, "Ready", "True", "Ready", "spec.tls.peers: the change must restart all"},

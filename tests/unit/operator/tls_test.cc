@@ -340,10 +340,22 @@ TEST_F(Tls, RejectsCertificatesThatRunningNodesDoNotTrust) {
   Ask({{"peers", "SecretRef"}, {"peersSecret", "theirs"}});
   world_.Turn(5);
   EXPECT_EQ(world_.GetCondition("Degraded").reason, "AuthorityUntrusted");
+  EXPECT_THAT(world_.GetCondition("Degraded").message, HasSubstr("remove tls.peersSecret"));
   const Object set = world_.api.Get("/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
   EXPECT_THAT(kube::json::serialize(set), HasSubstr("\"secretName\":\"demo-peer-tls\""));
   Ask({{"peers", "OperatorManaged"}});
   Settle();
+  EXPECT_EQ(Uids(), pods);
+}
+
+TEST_F(Tls, RestartsNoPodWithoutTheSecretThatItStillMounts) {
+  Ask({{"peers", "OperatorManaged"}});
+  Settle();
+  const auto pods = Uids();
+  Ask({{"peers", "Disabled"}});
+  world_.api.Do("DELETE", "/api/v1/namespaces/shop/secrets/demo-peer-tls");
+  for (int i = 0; i < 3; ++i) world_.Pass();
+  EXPECT_THAT(world_.GetCondition("Degraded").message, HasSubstr("set tls.peers back"));
   EXPECT_EQ(Uids(), pods);
 }
 
