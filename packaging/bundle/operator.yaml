@@ -38,7 +38,7 @@ metadata:
 spec:
   displayName: Dynamo
   description: |
-    Runs clusters of Dynamo, a replicated key-value store that accepts writes while any of its nodes are reachable. Riak's
+    Runs clusters of Dynamo, a replicated key-value store that accepts writes while any two of its nodes are reachable. Riak's
     clients work unchanged. The operator forms the ring, restarts nodes without losing a quorum, moves data when the cluster
     grows or shrinks, and replaces lost volumes.
   version: {{ .Chart.Version }}

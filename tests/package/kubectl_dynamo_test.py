@@ -109,6 +109,7 @@ class Plugin(unittest.TestCase):
         self.assertEqual(self.calls("ctl", "demo", "--", "get", "-n")[-1][-3:], ["dynamoctl", "get", "-n"])
         logs = self.calls("logs", "demo", "--follow")[-1]
         self.assertEqual((logs[:3], logs[-1]), (["logs", "--selector", NODES], "--follow"))
+        self.assertIn("--ignore-errors", logs, "a pod without a log would hide those of the others")
         self.assertIn("--tail=-1", self.calls("logs", "demo", "--since=1h")[-1])
 
     def test_passes_standard_input_to_the_commands_that_read_it(self) -> None:
