@@ -143,6 +143,7 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
   peer::RestoreHold hold;
   hold.set_run(run.id());
   hold.set_stamp(run.stamp());
+  hold.set_wall_us(run.wall_us());
   const auto over = std::make_shared<bool>(false);
   shard.env.scope->Spawn(KeepHolding(this, hold, over));
 
@@ -306,6 +307,7 @@ Async<> Restore::Begin(peer::RestoreRun* run) {
   const uint64_t latest = std::clamp<uint64_t>(before.stamp, before.wall_us, before.wall_us + apart);
   const uint64_t stamp = before.begun ? before.stamp : latest;
   hold.set_stamp(stamp);
+  if (before.begun) hold.set_wall_us(before.wall_us);
   const Held held = co_await HoldAll(hold);
   // The clocks of members that do not answer may be behind by as much as clocks may differ.
   const uint64_t behind = before.all && held.all ? 0 : apart;

@@ -116,7 +116,8 @@ Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
   const auto ended = std::ranges::find(ended_, hold.run(), &peer::RestoreHold::run);
   if (ended != ended_.end()) *held.mutable_result() = ended->result();
   if (hold.end() || (hold.stamp() == 0 && !begun_.contains(hold.run()))) co_return held;
-  const auto [begun, is_new] = begun_.try_emplace(hold.run(), Begun{hold.stamp(), held.wall_us(), held.stamp(), {}});
+  const WallMicros began = hold.wall_us() == 0 ? held.wall_us() : std::min(hold.wall_us(), held.wall_us());
+  const auto [begun, is_new] = begun_.try_emplace(hold.run(), Begun{hold.stamp(), began, held.stamp(), {}});
   begun->second.until = now + kHeldFor;
   held.set_begun(!is_new);
   if (!is_new) held.set_stamp(begun->second.stamp);

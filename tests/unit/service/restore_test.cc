@@ -301,6 +301,29 @@ class SlowRestoreTest : public RestoreTest {
   SlowRestoreTest() : RestoreTest(RestoringSlowly()) {}
 };
 
+TEST_F(SlowRestoreTest, KeepsItsBeginningThroughARollingRestart) {
+  PutAll(std::string(8000, 'o'));
+  BackUp(keys_);
+  PutAll("mistake");
+  BackupJob job = RestoreJob();
+  job.replace = true;
+  Begin(job, 0, "rolled");
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("rolled", 0).trees > 0; }));
+  PutAll("during");
+  for (size_t node = 5; node-- > 0;) {
+    if (node == 0) {
+      cluster_.RunFor(61s);  // The others are told again.
+      ASSERT_EQ(Progress("rolled", 0).state, BackupProgress::State::kRunning);
+    }
+    cluster_.node(node).Crash();
+    cluster_.node(node).Start();
+    ASSERT_TRUE(cluster_.AwaitWhole());
+  }
+  job.resume_only = true;
+  RestoreAll(job, 1, "rolled");
+  EXPECT_EQ(Found(), (Counted{{"during", 40}}));
+}
+
 // Also at a node that was down when the restore began.
 TEST_F(SlowRestoreTest, KeepsWhatClientsChangeInCountersAndSetsMeanwhile) {
   std::vector<ObjectKey> counters, sets, all;
