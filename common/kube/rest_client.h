@@ -78,6 +78,8 @@ class RestClient {
   TokenSource& tokens() { return tokens_; }
   Clock* clock() const { return clock_; }
   const KubeConfig& config() const { return config_; }
+  // In the metrics; also for requests that are sent on connections of their own.
+  void Count(const http::Request& request, const Result<http::Answer>& answer);
 
  private:
   RestClient(KubeConfig config, Clock* clock, Metrics* metrics, RestClientOptions options);
@@ -86,7 +88,6 @@ class RestClient {
   Answer<std::string> Text(const http::Request& request);
   Answer<Object> Patch(const Resource& resource, const std::string& path, const Object& patch);
   Result<http::Answer> Once(const http::Request& request);
-  void Count(const http::Request& request, const Result<http::Answer>& answer);
   Answer<ObjectList> ListOnce(const Resource& resource, const std::string& path, const std::string& query);
 
   const KubeConfig config_;

@@ -86,6 +86,7 @@ Answer<void> WatchStream::Read(http::Client& connection, const Resource& resourc
   const auto reply = connection.Send(client_->Complete({"GET", path, {}, ""}, token), on_piece);
   if (error) return tl::unexpected(std::move(*error));
   if (!reply) return Unknown("watch: " + reply.error().message);
+  if (!reply->ok()) client_->Count({"GET", path, {}, ""}, reply);
   if (reply->status == 401) client_->tokens().Renew(token);
   if (!reply->ok()) return tl::unexpected(ErrorOf(reply->status, reply->body));
   if (!rest.empty()) return Unknown("watch: the stream ended within an event");

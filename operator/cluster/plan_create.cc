@@ -94,7 +94,7 @@ Action FormStep(const ClusterSpec& spec, const ClusterStatus& status, const Obse
           true};
     }
     // A new ring with the earlier ID would pass for the earlier data, and a schedule would delete the backups of that.
-    if (spec.adopt_cluster_id == status.cluster_id) {
+    if (status.adopted || spec.adopt_cluster_id == status.cluster_id) {
       return Wait{
           "VolumeEmpty",
           fmt::format("the adopted volumes of cluster {} are all empty. If they are not filled yet, fill them "

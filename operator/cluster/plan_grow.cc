@@ -131,8 +131,7 @@ Action ResizeStep(const ClusterSpec& spec, const ClusterStatus& status, const No
                   const Observed& observed) {
   const Operation& operation = *status.operation;
   const int64_t wanted = Wanted(spec);
-  if (!observed.growth_refused.empty())
-    return Wait{"ResizeBlocked", observed.growth_refused + "; allow that, or set spec.storage.size back", true};
+  if (auto refused = WaitForRefusedGrowth(observed)) return *refused;
   if (std::string less = ReducedRequest(spec, node); !less.empty()) return GrowVolume{node.name, node.volume_uid, less};
   if (HasGrown(node, wanted)) return NextOrFinish(spec, status, observed);
   if (AsksForLess(node, wanted)) {
@@ -208,6 +207,11 @@ Action ContinueGrowing(const ClusterSpec& spec, const ClusterStatus& status, con
     case Step::kAwaitReady: return AwaitGrownNode(spec, status, *node, observed);
     default: return ResizeStep(spec, status, *node, observed);
   }
+}
+
+std::optional<Wait> WaitForRefusedGrowth(const Observed& observed) {
+  if (observed.growth_refused.empty()) return std::nullopt;
+  return Wait{"ResizeBlocked", observed.growth_refused + "; allow that, or set spec.storage.size back", true};
 }
 
 std::optional<Action> GrowFullVolume(const ClusterSpec& spec, const Observed& observed) {

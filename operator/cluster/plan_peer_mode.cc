@@ -15,7 +15,7 @@ namespace {
 std::optional<std::string> ModeOfMembers(const Observed& observed) {
   std::optional<std::string> common;
   for (const NodeView& node : observed.nodes) {
-    if (!node.identity || node.identity->cluster_id.empty()) continue;
+    if (node.pod_deleting || !node.identity || node.identity->cluster_id.empty()) continue;
     const std::string mode = node.peer_mode.empty() ? "off" : node.peer_mode;
     common = common.value_or(mode) == mode ? mode : "optional";
   }

@@ -131,7 +131,8 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
 }
 
 std::optional<Wait> WaitForDeletedClaim(const NodeView& node) {
-  if (!node.volume_deleting || !node.pod_exists || node.pod_deleting || node.pod_pending) return std::nullopt;
+  const bool holds = !node.pod_pending || (!node.pod_kube_node.empty() && node.volume_bound);
+  if (!node.volume_deleting || !node.pod_exists || node.pod_deleting || !holds) return std::nullopt;
   return Wait{"VolumeDeleting",
               fmt::format("volume data-{} was deleted, and is lost when its pod stops, so the operator does not stop "
                           "that pod; see the condition VolumesReady",

@@ -107,7 +107,11 @@ std::optional<Action> MaintainCertificates(const ClusterSpec& spec, const Cluste
     if (auto next = NextCertificateStep(*observed.certificates, spec.tls_rotate_token, observed.now)) return *next;
     // cert-manager writes the Secret only after its Certificate, one of the objects, was applied.
     const auto wait = WaitForSecret(observed);
-    if (wait && status.ring_epoch == 0 && (wait->degraded || observed.objects_current)) return *wait;
+    if (wait && status.ring_epoch == 0 && (wait->degraded || observed.objects_current)) {
+      // The mode may be that of an earlier cluster's pods, which have stopped since.
+      const bool started = status.operation && std::ranges::any_of(observed.nodes, &NodeView::pod_exists);
+      return (started ? std::nullopt : BeginPeerMode(spec, status, observed)).value_or(*wait);
+    }
   }
   if (status.ring_epoch > 0 || status.operation) return std::nullopt;
   return BeginPeerMode(spec, status, observed);
@@ -262,6 +266,7 @@ Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Obs
     if (std::string full = WhyFull(*node); !full.empty()) keep({"VolumeFull", std::move(full), true});
     if (const auto deleted = WaitForDeletedClaim(*node)) keep(*deleted);
   }
+  if (const auto refused = WaitForRefusedGrowth(observed)) keep(*refused);
   if (const auto secret = spec.refused ? std::nullopt : WaitForSecret(observed)) keep(*secret);
   if (const auto down = WaitForNode(observed)) keep(*down);
   if (const auto restore = WaitForRestore(spec, status, observed)) keep(*restore);
@@ -501,6 +506,9 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   }
   if (status.ring_epoch == 0) {
     if (spec.hibernated && std::ranges::none_of(observed.nodes, &NodeView::pod_exists)) return Settled{};
+    const auto stays = [](const NodeView& node) { return node.pod_exists && !node.pod_deleting; };
+    if (spec.hibernated && std::ranges::none_of(observed.nodes, stays))
+      return Wait{"PodStopping", "the pods of an earlier cluster are stopping"};
     Operation create;
     create.type = Operation::Type::kCreate;
     create.step = Operation::Step::kObjects;

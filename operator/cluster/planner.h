@@ -161,6 +161,8 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
 Action ContinueGrowing(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
 // nullopt: every volume has its size. A Wait explains why a volume cannot grow.
 std::optional<Action> BeginGrowing(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed);
+// nullopt: the API server has refused no larger claim.
+std::optional<Wait> WaitForRefusedGrowth(const Observed& observed);
 // Expands a full volume beside the running operation, which may wait for space on it.
 std::optional<Action> GrowFullVolume(const ClusterSpec& spec, const Observed& observed);
 // Gives up TLS between the nodes at once if it has not come to work: the pods that have it may never become ready.

@@ -152,6 +152,7 @@ Result<ClusterStatus> ParseStatus(const kube::Object& object) {
   ClusterStatus status;
   status.observed_generation = kube::IntAt(object, "status.observedGeneration");
   status.cluster_id = StringAt(object, "status.clusterID");
+  status.adopted = kube::BoolAt(object, "status.adopted");
   status.ring_epoch = kube::IntAt(object, "status.ring.epoch");
   status.conditions = kube::Conditions::FromStatus(object);
   status.nodes = ReadMember<std::vector<KnownNode>>(object, "status.nodes").value_or(std::vector<KnownNode>());

@@ -149,6 +149,7 @@ struct FirstRestore {
 struct ClusterStatus {
   int64_t observed_generation = 0;
   std::string cluster_id;
+  bool adopted = false;    // The ID is that of earlier volumes.
   int64_t ring_epoch = 0;  // 0: no ring has been formed yet.
   std::optional<Operation> operation;
   kube::Conditions conditions;

@@ -13,6 +13,7 @@
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
+#include "operator/controller/node_access.h"
 #include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
@@ -103,6 +104,7 @@ struct Actor::Pass {
 
   Done operator()(const ChooseClusterId& action) const {
     Object fields{{"clusterID", action.adopted.empty() ? actor.generate_id_() : action.adopted}};
+    if (!action.adopted.empty()) fields["adopted"] = true;
     // Only a new cluster is filled, and only once, whatever the spec says later.
     FirstRestore restore;
     if (action.adopted.empty() && !spec.restore_url.empty())
@@ -193,6 +195,12 @@ struct Actor::Pass {
     }
     Done all;
     RenderInput input = InputOf(spec, status, actor.options_, observed, action.replicas);
+    if (spec.admin_token || input.token_in_use) {
+      // The user may have changed it while the nodes were asked.
+      auto token = ReadAdminToken(reader, spec.namespace_, spec.AdminSecretName());
+      if (!token) return Fails(token.error());
+      input.admin_token = std::move(*token);
+    }
     if (input.admin_token.empty()) input.admin_token = actor.generate_id_();
     for (const RenderedObject& rendered : RenderAll(input)) {
       if (action.binding_only && !IsBinding(spec, rendered)) continue;

@@ -119,6 +119,10 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   const auto there = std::ranges::find(ring->types, wanted.name, &admin::Topology::Type::name);
   const std::string paused = WhyPaused(nodes->cluster);
   if (there == ring->types.end()) {
+    // A type that differs from that of the backup could never be deleted, and would make the restore impossible.
+    if (StringAt(nodes->cluster, "status.restore.state") == "Pending")
+      return NotReady(subject, kClusterRestoring,
+                      "the cluster has not restored spec.restoreFrom yet, which brings its types");
     if (!MayCreate(nodes->cluster, wanted)) {
       return NotReady(
           subject, "TooFewReplicas",

@@ -111,7 +111,11 @@ ReconcileResult ClusterReconciler::Reconcile(const std::string& key) {
   if (IsCalm(key, &once.changes)) return {false, kPollSettled};
   const auto [namespace_, name] = kube::SplitKey(key);
   for (int i = 0; i < kStepsMax; ++i) {
-    if (auto end = Step(namespace_, name, &once)) return *end;
+    const std::optional<ReconcileResult> end = Step(namespace_, name, &once);
+    if (!end) continue;
+    const std::lock_guard lock(mutex_);
+    if (!end->failed) failing_since_.erase(key);
+    return *end;
   }
   log_.Error("reconcile_loop_detected cluster={}", key);
   return {true, std::nullopt};
@@ -233,11 +237,11 @@ ReconcileResult ClusterReconciler::Stuck(const Object& object, const ClusterStat
   // Another client changed the object. The next reconciliation handles it.
   if (trouble.reason == "Overtaken") return {true, std::nullopt};
   const std::string now = kube::Time(client_->clock()->Wall());
-  if (MayPass(trouble) && (status.progress != trouble.reason ||
-                           MillisecondsSince(status.progressed_at, client_->clock()->Wall()) < kMayPassMs)) {
-    if (status.progress != trouble.reason)
-      WriteStatus(object, {{"progress", {{"text", trouble.reason}, {"since", now}}}});
-    return {true, std::nullopt};
+  if (MayPass(trouble)) {
+    const TimePoint time = client_->clock()->Now();
+    const std::lock_guard lock(mutex_);
+    const TimePoint since = failing_since_.try_emplace(kube::KeyOf(object), time).first->second;
+    if (time - since < std::chrono::milliseconds(kMayPassMs)) return {true, std::nullopt};
   }
   Warn(object, status, trouble.reason, trouble.message);
   SetHealth(kube::KeyOf(object), /*settled=*/false, /*degraded=*/true);

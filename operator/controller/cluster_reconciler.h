@@ -70,8 +70,10 @@ class ClusterReconciler final : public kube::Reconciler {
     std::string binding;  // Name of the Secret for applications.
     TimePoint binding_seen;
   };
-  std::mutex mutex_;  // Guards calm_.
+  std::mutex mutex_;  // Guards what follows.
   std::map<std::string, Calm> calm_;
+  // Of clusters whose reconciliations fail in a way that may pass. In the status it would displace what is waited for.
+  std::map<std::string, TimePoint> failing_since_;
 };
 
 }  // namespace dynamo::op

@@ -10,6 +10,20 @@
 #include "operator/controller/node_access.h"
 
 namespace dynamo::op {
+namespace {
+
+bool LacksBackupStorage(const kube::Object& pod, const kube::Object& cluster) {
+  const auto lacks = [&](const char* field, const char* source) {
+    const std::string wanted = kube::StringAt(cluster, field);
+    return !wanted.empty() && std::ranges::none_of(kube::ArrayAt(pod, "spec.volumes"), [&](const auto& volume) {
+      return kube::StringAt(volume.get_object(), source) == wanted;
+    });
+  };
+  return lacks("spec.backup.credentialsSecret", "secret.secretName") ||
+         lacks("spec.backup.volumeClaim", "persistentVolumeClaim.claimName");
+}
+
+}  // namespace
 
 kube::Answer<kube::Object> FindCluster(const kube::LiveReader& reader, const std::string& namespace_,
                                        const std::string& name) {
@@ -32,7 +46,7 @@ kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, c
   std::vector<Job> restores;
   const auto all = reader.List(DynamoRestores(), namespace_, "");
   // The API server may lack the definition.
-  if (!all && all.error().kind == kube::ApiError::Kind::kNotFound) return restores;
+  if (!all && all.error().status == 404 && !reader.Serves(DynamoRestores()).value_or(true)) return restores;
   if (!all) return tl::unexpected(all.error());
   for (const kube::Object& object : all->items) {
     Job job = ParseJob(object);
@@ -72,7 +86,12 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
     if (!read) return tl::unexpected(read.error());
     token = std::move(*read);
   }
+  // Backups go on while a rollout is held back.
+  const bool rolls = WhyPaused(out.cluster).empty() && !conditions.IsTrue("Degraded") &&
+                     kube::IntAt(out.cluster, "spec.update.partition") == 0;
   for (const kube::Object& pod : pods->items) {
+    if (rolls && LacksBackupStorage(pod, out.cluster))
+      out.storage_pending = kube::NameOf(pod) + " has not restarted with spec.backup yet";
     NodeView node;
     node.name = kube::NameOf(pod);
     node.pod_address = kube::StringAt(pod, "status.podIP");

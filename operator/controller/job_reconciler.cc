@@ -67,6 +67,8 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
                     fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
   }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
+  if (job.attempts == 0 && !nodes.storage_pending.empty())
+    return JobState{"Pending", "NodesBusy", nodes.storage_pending};
   if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores && job.of_operator);
       !allowed && !has_begun)
     return JobState{"Failed", "UrlNotAllowed", allowed.error().message};

@@ -99,7 +99,10 @@ std::string KubeNodeOf(const Object& volume) {
 
 Answer<KubeNodeView> FindKubeNode(const kube::LiveReader& reader, const std::string& name, const std::string& id) {
   const bool by_hostname = name.find('=') == std::string::npos;
-  const auto nodes = reader.List(kube::Nodes(), "", by_hostname ? std::string(kHostname) + "=" + name : "");
+  auto nodes = reader.List(kube::Nodes(), "", by_hostname ? std::string(kHostname) + "=" + name : name);
+  // All nodes are listed only if none has the driver's label: one that has just come back may still lack it.
+  const auto is_it = [&id](const Object& node) { return !IsAnother(node, id); };
+  if (!by_hostname && (!nodes || std::ranges::none_of(nodes->items, is_it))) nodes = reader.List(kube::Nodes(), "", "");
   if (!nodes) return tl::unexpected(nodes.error());
   KubeNodeView kube_node;
   kube_node.name = name;

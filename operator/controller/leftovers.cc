@@ -35,7 +35,7 @@ kube::Answer<std::vector<Leftover>> FindLeftovers(const kube::LiveReader& reader
     if (mounted && !(spec.OwnsClientSecret() && obsolete.name == spec.ClientSecretName())) continue;
     const auto there = reader.Get(obsolete.resource, spec.namespace_, obsolete.name);
     if (!there) return tl::unexpected(there.error());
-    if (!*there || !BelongsTo(**there, spec) || kube::IsBeingDeleted(**there)) continue;
+    if (!*there || !IsOwnedBy(**there, spec) || kube::IsBeingDeleted(**there)) continue;
     leftovers.push_back({std::move(obsolete.resource), std::move(obsolete.name), kube::UidOf(**there)});
   }
   return leftovers;

@@ -20,8 +20,8 @@ struct Leftover {
   std::string name, uid;
 };
 
-// Only objects that belong to the cluster and are not being deleted yet. A Certificate stays while pods mount its
-// Secret.
+// Only objects that the cluster owns, since a user may keep an edited copy, and that are not being deleted yet. A
+// Certificate stays while pods mount its Secret.
 kube::Answer<std::vector<Leftover>> FindLeftovers(const kube::LiveReader& reader, const ClusterSpec& spec,
                                                   const Observed& observed);
 

@@ -218,7 +218,6 @@ std::string FaultOfBackupSecret(const std::string& name, const Object& secret) {
                      secret.empty() ? "does not exist" : lacks);
 }
 
-// Detects optional resources of the API server.
 // The kubelet reports only in events why it creates no container. Failures that pass by themselves end within a minute.
 void ReadStartFailures(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed) {
   constexpr WallMicros kMayPassFor = 60'000'000;
@@ -227,6 +226,11 @@ void ReadStartFailures(const kube::LiveReader& reader, const ClusterSpec& spec, 
     const auto events =
         reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=Pod,involvedObject.name=" + node.name);
     if (!events) continue;
+    const auto got_further = [&node](const Object& event) {
+      const std::string reason = StringAt(event, "reason");
+      return StringAt(event, "involvedObject.uid") == node.pod_uid && (reason == "Pulling" || reason == "Pulled");
+    };
+    if (std::ranges::any_of(events->items, got_further)) continue;
     for (const Object& event : events->items) {
       const std::string reason = StringAt(event, "reason");
       if (StringAt(event, "involvedObject.uid") != node.pod_uid) continue;
@@ -238,6 +242,7 @@ void ReadStartFailures(const kube::LiveReader& reader, const ClusterSpec& spec, 
   }
 }
 
+// Detects optional resources of the API server.
 Answer<void> DetectApiResources(const kube::LiveReader& reader, Observed* observed) {
   const auto monitors = reader.Serves(PodMonitors());
   if (!monitors) return tl::unexpected(monitors.error());

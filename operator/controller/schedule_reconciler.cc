@@ -170,7 +170,8 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
   const auto nodes =
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
-  if (!nodes->unavailable.empty()) return EarlierTrouble(schedule, kBackupsUnreadable);
+  if (!nodes->unavailable.empty() || !nodes->storage_pending.empty())
+    return EarlierTrouble(schedule, kBackupsUnreadable);
   const auto stored = ListBackups(nodes_, nodes->ready.front(), StringAt(schedule, "spec.url"));
   if (stored) return std::nullopt;
   if (stored.error().code == Errc::kTimeout) return EarlierTrouble(schedule, kBackupsUnreadable);
@@ -229,14 +230,16 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
                 {"lastFailed", NameOrNull(schedule.LastFailed())}};
   std::optional<JobState> trouble = ObstacleOf(object, *cluster);
   bool active = schedule.busy() || trouble, just_made = false;
+  kube::Answer<void> created;
   if (const std::optional<WallMicros> due = schedule.Due(); due && !trouble && schedule.Obsolete() == nullptr) {
     const std::string name = schedule.BackupNameAt(*due);
     const auto made = std::ranges::find(schedule.backups(), name, &Job::name);
     if (!schedule.busy() && made == schedule.backups().end()) {
-      if (const auto created = Make(object, name); !created) return After(created, std::nullopt);
-      just_made = true;
+      created = Make(object, name);
+      if (!created && !IsRefused(created.error())) return After(created, std::nullopt);
+      just_made = created.has_value();
     }
-    if (made == schedule.backups().end() ? !schedule.busy() : !made->being_deleted) {
+    if (made == schedule.backups().end() ? just_made : !made->being_deleted) {
       status["lastScheduled"] = kube::Time(*due);
       status["lastBackup"] = name;
     }
@@ -258,6 +261,8 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
       active |= !deletion->done;
     }
   }
+  // Only now, since the deletions may make room in a quota.
+  if (!created) return After(created, std::nullopt);
   Duration poll = active ? kPollBackup : kPollNextMax;
   // A wrong url or missing credentials would otherwise show only with the first backup, which may be days away.
   if (!trouble && !schedule.suspended() && !schedule.HasUsedItsFolder()) {

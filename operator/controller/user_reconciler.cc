@@ -265,6 +265,8 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   const auto cluster = FindCluster(reader, namespace_, name);
   if (!cluster) return tl::unexpected(cluster.error());
   auto all = client_->List(DynamoUsers(), namespace_);
+  // The API server may lack the definition.
+  if (!all && all.error().status == 404 && !reader.Serves(DynamoUsers()).value_or(true)) return After({}, std::nullopt);
   if (!all) return tl::unexpected(all.error());
   std::vector<Object>& users = all->items;
   std::erase_if(

@@ -333,6 +333,7 @@ spec:
               properties:
                 observedGeneration: {type: integer, format: int64, description: The metadata.generation that this status is based on.}
                 clusterID: {type: string, description: "Unique ID of the cluster, generated once and stored on every volume."}
+                adopted: {type: boolean, description: The ID was adopted from the volumes of an earlier cluster.}
                 replicas: {type: integer, format: int32, description: Number of nodes in all StatefulSets.}
                 readyReplicas: {type: integer, format: int32, description: Number of nodes that are ready.}
                 updatedReplicas: {type: integer, format: int32, description: Number of nodes with the current pod template.}

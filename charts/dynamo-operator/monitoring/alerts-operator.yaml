@@ -22,7 +22,10 @@ groups:
         annotations:
           summary: 'The API server answers {{ $labels.code }} to {{ $labels.method }} requests of the operator'
       - alert: DynamoOperatorBehind
-        expr: max by (namespace, name) (workqueue_depth{name=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)"}) > 10
+        # A replica that does not lead fills its queues, and takes nothing from them.
+        expr: |
+          max by (namespace, name) (workqueue_depth{name=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)"}
+            and on (job, instance) leader_election_master_status{name="dynamo-operator"} == 1) > 10
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -46,6 +46,9 @@ tests:
     interval: 1m
     input_series:
       - {series: 'workqueue_depth{namespace="operators",name="dynamocluster"}', values: '20x60'}
+      - {series: 'leader_election_master_status{name="dynamo-operator"}', values: '1x60'}
+      - {series: 'workqueue_depth{namespace="operators",name="dynamobackups",instance="standby"}', values: '20x60'}
+      - {series: 'leader_election_master_status{name="dynamo-operator",instance="standby"}', values: '0x60'}
       - {series: 'workqueue_depth{namespace="other",name="deployment"}', values: '20x60'}
     alert_rule_test:
       - {eval_time: 10m, alertname: DynamoOperatorBehind, exp_alerts: []}

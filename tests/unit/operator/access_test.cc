@@ -355,6 +355,12 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
 }
 
+TEST_F(AccessTest, BucketTypeWaitsForTheFirstRestore) {
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"restore", {{"state", "Pending"}}}}}});
+  Add("buckettypes", "carts", {{"typeName", "carts"}});
+  EXPECT_THAT(SettledType("carts"), StartsWith("False ClusterRestoring"));
+}
+
 TEST_F(AccessTest, BucketTypeWaitsForAnotherChange) {
   busy = {"demo-a-0"};
   Add("buckettypes", "carts", {{"typeName", "carts"}});

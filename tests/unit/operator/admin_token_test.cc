@@ -56,6 +56,20 @@ TEST_F(AdminTokenTest, ComesAndGoesByRollingRestarts) {
   EXPECT_EQ(world_.refused(), 0);
 }
 
+TEST_F(AdminTokenTest, ChangeDuringAReconciliationStays) {
+  Ask("Token");
+  ASSERT_TRUE(world_.RunUntilReady());
+  int reads = 0;
+  world_.api.set_intercept([&](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (request.method == "GET" && request.path == kAdminSecret && ++reads == 2)
+      world_.api.Do("PATCH", kAdminSecret, {{"data", {{"token", "bWluZQ=="}}}});
+    return std::nullopt;
+  });
+  world_.Pass();
+  world_.api.set_intercept(nullptr);
+  EXPECT_EQ(world_.SecretText("demo-admin", "token"), "mine");
+}
+
 TEST_F(AdminTokenTest, IsWrittenAgainWhilePodsAskForIt) {
   Ask("Token");
   ASSERT_TRUE(world_.RunUntilReady());

@@ -250,7 +250,10 @@ TEST_F(Grow, QuotaThatRefusesALargerClaimHoldsUpNothingElse) {
   world_.Turn(30);
   EXPECT_EQ(Restarted(), 3);
   world_.Apply({{"antiEntropy", {{"requestToken", "now"}}}});
-  world_.Turn(20);
+  for (int turn = 0; turn < 20; ++turn) {
+    world_.Turn(1);
+    EXPECT_NE(world_.GetCondition("Ready").status, "True");
+  }
   EXPECT_EQ(world_.EventsOf("AntiEntropyCompleted"), 1);
 }
 

@@ -131,6 +131,14 @@ TEST_F(JobTest, NamesTheFieldThatIsMissing) {
   EXPECT_THAT(StateOf({}, progress).message, HasSubstr("waiting: this node has no folder"));
 }
 
+TEST_F(JobTest, WaitsUntilThePodsHaveTheCredentials) {
+  Patch("clusters", "demo", {{"spec", {{"backup", {{"credentialsSecret", "s3"}}}}}});
+  Add("backups", "monday"), Backup();
+  EXPECT_THAT(Said("backups", "monday"), HasSubstr("has not restarted with spec.backup yet"));
+  MountUsers("demo-a-0", "s3"), MountUsers("demo-a-1", "s3"), Backup();
+  EXPECT_EQ(State(), "Running demo-a-0");
+}
+
 TEST_F(JobTest, FullClusterIsBackedUpButNotRestored) {
   const Object available{{"type", "Available"}, {"status", "False"}, {"reason", "VolumeFull"}};
   SetClusterStatus({{"conditions", json::array{available}}});

@@ -51,13 +51,6 @@ TEST_F(Leftovers, StatefulSetWithTheNameOfANewRackIsNotScaled) {
   EXPECT_EQ(kube::IntAt(world_.api.Get(sets + "/demo-ssd"), "spec.replicas"), 3);
 }
 
-TEST_F(Leftovers, AreDeletedAlsoIfTheyHaveLostTheirOwner) {
-  ApplyAndSettle(Asking(true));
-  world_.api.Do("PATCH", kPolicy, {{"metadata", {{"ownerReferences", nullptr}}}});
-  ApplyAndSettle(Asking(false));
-  EXPECT_FALSE(Exists(kPolicy));
-}
-
 TEST_F(Leftovers, OfAnotherOwnerAreKept) {
   ApplyAndSettle(Asking(false));
   world_.api.Do("POST", "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies",

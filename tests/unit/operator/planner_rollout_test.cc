@@ -385,7 +385,7 @@ TEST(RolloutPlan, RestartsNoPodWhoseClaimWasDeleted) {
   Scene scene;
   scene.Node("demo-b-0").volume_deleting = true;
   EXPECT_THAT(scene.Next(), ::testing::StartsWith("Wait(VolumeDeleting"));
-  scene.Silence("demo-b-0");
+  scene.Silence("demo-b-0"), scene.Node("demo-b-0").pod_pending = true, scene.Node("demo-b-0").pod_kube_node = "n1";
   Operation restart;
   restart.node = "demo-b-0";
   EXPECT_EQ(WhyNotRestart(scene.spec, restart, scene.observed).value_or(Wait{}).reason, "VolumeDeleting");

@@ -122,8 +122,7 @@ TEST(Planner, Create) {
       {"volumes that are being deleted",
        [](Scene& s) { s.status = {}, s.spec.adopt_cluster_id = kOwnId, s.Node("demo-a-0").volume_deleting = true; },
        "Wait(VolumeDeleting"},
-      {"adopted volumes that are empty", [&](Scene& s) { fresh(s), s.spec.adopt_cluster_id = kOwnId; },
-       "Wait(VolumeEmpty"},
+      {"adopted volumes that are empty", [&](Scene& s) { fresh(s), s.status.adopted = true; }, "Wait(VolumeEmpty"},
       {"adopted beside a pod that cannot start",
        [&](Scene& s) {
          s.status.ring_epoch = 0, s.Silence("demo-c-0"), s.Node("demo-c-0").trouble = "Unschedulable: no machine";

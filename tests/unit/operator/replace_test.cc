@@ -213,6 +213,20 @@ TEST_F(ReplaceWorld, ReplacesSeveralNodesOneAfterTheOther) {
   EXPECT_EQ(world_.StateOf("demo-c-0"), "normal");
 }
 
+TEST_F(ReplaceWorld, FailedRequestDoesNotRestartTheDeadline) {
+  world_.set_node_silent("demo-b-0", true);
+  world_.Turn(2);
+  const std::string since = kube::StringAt(world_.Cluster(), "status.progress.since");
+  ASSERT_NE(since, "");
+  world_.api.set_intercept([](const testing::FakeRequest& request) {
+    return request.path.ends_with("/pods") ? std::optional(testing::FakeReply{500, "", {}}) : std::nullopt;
+  });
+  world_.Pass();
+  world_.api.set_intercept(nullptr);
+  world_.Turn(2);
+  EXPECT_EQ(kube::StringAt(world_.Cluster(), "status.progress.since"), since);
+}
+
 TEST_F(ReplaceWorld, ReplacesTwoVolumesThatAreLostTogether) {
   world_.ScaleTo(6);
   ASSERT_TRUE(world_.RunUntilReady());

@@ -1,4 +1,5 @@
 // Schedules of backups as resources.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -83,6 +84,16 @@ TEST_F(ScheduleTest, BackupThatWaitsGetsTheFlagsOfItsSchedule) {
   SetAvailable(true);
   RunFor({});
   EXPECT_TRUE(begun.at(0).asks.share);
+}
+
+TEST_F(ScheduleTest, DeletesOldBackupsWhileItCannotCreateOne) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 0}});
+  for (int hour = 0; hour < 3; ++hour) RunFor(std::chrono::hours(1));
+  Patch("backupschedules", "hourly", {{"spec", {{"keep", 1}}}});
+  Add("backups", fmt::format("hourly-{}", (clock.Wall() / 3'600'000'000 + 1) * 60), {{"cluster", "other"}});
+  RunFor(std::chrono::hours(1));
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False ObjectRefused"));
+  EXPECT_EQ(StoredIds().size(), 1u);
 }
 
 TEST_F(ScheduleTest, ScheduleStaysLateWhileItReplacesItsLateBackup) {
