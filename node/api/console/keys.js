@@ -80,7 +80,9 @@ async function bodyOf(response) {
   } catch (problem) {
     const encoding = response.headers.get('Content-Encoding');
     if (!encoding || problem.name === 'TimeoutError') throw problem;
-    throw new Error(`The value is stored as ${encoding}, and cannot be decoded. dynamoctl get gives its bytes.`);
+    throw new Error(
+      `The value is stored as ${encoding}, and cannot be decoded. A client that does not decode it, such as curl, gets its bytes.`,
+    );
   }
 }
 
@@ -421,7 +423,8 @@ function whereView(where) {
   );
 }
 
-function siblingView(sibling, names, several, changed) {
+function siblingView(sibling, names, among, changed) {
+  const several = among > 1;
   const { headers, body } = sibling;
   const modified = headers.get('Last-Modified');
   const facts = [
@@ -434,7 +437,9 @@ function siblingView(sibling, names, several, changed) {
     'article',
     { class: 'value', 'data-key': headers.get('ETag') },
     h('p', { class: 'soft' }, facts.filter(Boolean).join(' · ')),
-    isDeleted(sibling) ? h('p', null, 'Deleted.') : h('pre', { tabindex: 0, dir: 'auto' }, valueText(body)),
+    isDeleted(sibling)
+      ? h('p', null, 'Deleted.')
+      : h('pre', { tabindex: 0, dir: 'auto' }, valueText(body, body.length, among)),
     metadata.map(([name, value]) => h('p', { class: 'soft' }, `${name}: `, h('bdi', null, value))),
     several && !isDeleted(sibling) && h('button', { onclick: () => keep(names, sibling, changed) }, 'Keep this value'),
   );
@@ -506,7 +511,7 @@ function valuesView(names, object, changed) {
         h(
           'div',
           { class: 'values' },
-          siblings.map((sibling) => siblingView(sibling, names, several, changed)),
+          siblings.map((sibling) => siblingView(sibling, names, siblings.length, changed)),
         ),
         several && merge(names, siblings, changed),
       ].filter(Boolean),

@@ -133,9 +133,10 @@ export function readableTextOf(data, stream = false) {
   return data.some(isBinary) ? null : textOf(data, stream);
 }
 
-/** A value as text, or as a dump if it is none. */
-export function valueText(body, length = body.length) {
-  const text = readableTextOf(body.slice(0, kTextMost), body.length > kTextMost);
-  const rest = length - (text === null ? kDumpMost : kTextMost);
+/** A value as text, or as a dump if it is none. `among`: how many values the page shows. */
+export function valueText(body, length = body.length, among = 1) {
+  const most = Math.ceil(kTextMost * Math.min(1, 4 / among));
+  const text = readableTextOf(body.slice(0, most), body.length > most);
+  const rest = length - (text === null ? kDumpMost : most);
   return (text ?? dump(body.slice(0, kDumpMost))) + (rest > 0 ? `\n… ${bytes(rest)} more` : '');
 }

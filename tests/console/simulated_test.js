@@ -1,0 +1,291 @@
+// The console in headless Chromium, with simulated clusters: large ones, and states that real nodes are hard to keep in.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import {
+  kPhone,
+  kWide,
+  open,
+  see,
+  shoot,
+  shootLightAndDark,
+  startBrowser,
+  startServer,
+  stopBrowser,
+} from './browser.js';
+import { until } from './cluster.js';
+import { simulatedCluster } from './simulated.js';
+
+before(startBrowser);
+after(stopBrowser);
+
+test('claims a majority only by an answer about the members that are silent now', async () => {
+  const answers = simulatedCluster(4, 64);
+  const { members } = answers['/members'](); // node2 is down.
+  const safe = answers['/safety']();
+  const tab = await open(await startServer(answers));
+  const says = (text) => tab.locator('.verdict', { hasText: text }).waitFor();
+  await says('Every key has a majority');
+
+  let release;
+  const held = new Promise((resolve) => (release = resolve));
+  answers['/safety'] = () => held;
+  members[1].liveness = members[2].liveness = 'suspect';
+  await says('node2 and node3 do not answer');
+  assert.match(await tab.locator('.verdict').innerText(), /not known yet/);
+  release({ ...safe, partitions: [3, 5].map((nVal) => ({ partition: 7, nVal, owners: 3, ready: 1 })) });
+  await says('1 partition has no majority');
+  assert.equal(await tab.locator('.verdict.bad').count(), 1);
+
+  // node3 is gone too, but is not suspected yet.
+  answers['/safety'] = () => ({ ...safe, unanswered: ['node2', 'node3'] });
+  members[2].liveness = 'alive';
+  await until('the answer has arrived', () =>
+    tab.evaluate(async () => (await import('./console/data.js')).known.safety?.unanswered.length === 2),
+  );
+  await tab.evaluate(() => new Promise(requestAnimationFrame));
+  assert.match(await tab.locator('.verdict').innerText(), /not known yet/);
+  await tab.context().close();
+});
+
+test('says whose jobs are not known, and that a restore found nothing', async () => {
+  const answers = simulatedCluster(4, 64); // node2 is down.
+  const topology = { ...answers['/topology'](), change: '', changeID: '' };
+  const all = answers['/nodes/*/operations']();
+  const restore = { type: 'restore', state: 'done', objects: 0, bytes: 0, gaps: [] };
+  all.members[0].answer.operations = [
+    { ...restore, id: 'empty' },
+    { ...restore, id: 'needless', kept: 12 },
+  ];
+  Object.assign(all.members[2], { status: 503, answer: { error: 'it is starting' } });
+  Object.assign(answers, { '/topology': () => topology, '/nodes/*/operations': () => all });
+  const tab = await open(`${await startServer(answers)}#jobs`);
+  await see(tab, 'The jobs of node2 are not known: no connection');
+  await see(tab, 'The jobs of node3 are not known: it is starting');
+  assert.equal(await tab.getByText('Nothing runs').count(), 0);
+  const job = (id) => tab.locator(`[data-key="node1/${id}"]`);
+  assert.match(await job('empty').innerText(), /done, but found no objects to restore/);
+  assert.equal(await job('empty').getByRole('img', { name: 'warning' }).count(), 1);
+  assert.match(await job('needless').innerText(), /done\s+0 objects, 0 B · 12 there already/);
+
+  delete answers['/nodes/*/operations'];
+  await see(tab, 'The jobs cannot be read');
+  answers['/nodes/*/operations'] = () => ({ members: all.members.slice(0, 1) });
+  await see(tab, 'Nothing runs.');
+  await tab.context().close();
+});
+
+test('cancels only the job or the change that it has shown', async () => {
+  const answers = simulatedCluster(4, 64);
+  const topology = answers['/topology']();
+  const all = answers['/nodes/*/operations']();
+  const job = { id: 'night', type: 'backup', state: 'running', objects: 0, bytes: 0, gaps: [] };
+  let state = 'done';
+  all.members[0].answer.operations = [job];
+  Object.assign(answers, {
+    '/topology': () => topology,
+    '/nodes/*/operations': () => all,
+    [`/nodes/${all.members[0].nodeID}/operations/night`]: () => ({ ...job, state }),
+  });
+  const url = await startServer(answers);
+  const tab = await open(`${url}#jobs`);
+  const sent = [];
+  await tab.route('**/operations/console-*', (route) => {
+    sent.push(route.request().postDataJSON());
+    return route.fulfill({ json: {} });
+  });
+  const ask = (scope) => scope.getByRole('button', { name: 'Cancel' }).click();
+  const confirm = () => tab.getByRole('dialog').getByRole('button', { name: 'Cancel the' }).click();
+  const confirmAndSend = () => Promise.all([tab.waitForResponse('**/operations/console-*'), confirm()]);
+
+  await ask(tab.locator('[data-key="node1/night"]'));
+  await confirm();
+  await see(tab, 'The job has ended meanwhile');
+  state = 'running';
+  await ask(tab.locator('[data-key="node1/night"]'));
+  await confirmAndSend();
+
+  await tab.goto(`${url}#ring`);
+  await ask(tab.locator('.change'));
+  topology.changeID = 'another';
+  await confirm();
+  await see(tab, 'The change has ended meanwhile');
+  await tab.reload();
+  await ask(tab.locator('.change'));
+  await confirmAndSend();
+  assert.deepEqual(sent, [
+    { type: 'cancel-backup', operationID: 'night' },
+    { type: 'cancel', epoch: 12 },
+  ]);
+  await tab.context().close();
+});
+
+test('charts have clock times and a range', async () => {
+  const large = await open(await startServer(simulatedCluster(4, 64)), { timezoneId: 'UTC' });
+  const minuteOf = (text) => Number(text.slice(0, 2)) * 60 + Number(text.slice(3));
+  for (const [range, title, step] of [
+    ['15 min', 'The last 15 minutes', 3],
+    ['60 min', 'The last hour', 10],
+  ]) {
+    await large.getByRole('button', { name: range }).click();
+    await large.getByRole('heading', { name: title }).waitFor();
+    const ticks = (await large.locator('.axis').first().locator('text').allTextContents()).map(minuteOf);
+    const kDay = 24 * 60;
+    assert.equal((ticks[1] - ticks[0] + kDay) % kDay, step);
+    assert((Date.now() / 60_000 - ticks.at(-1)) % kDay < 2 * step, `the last tick is at minute ${ticks.at(-1)}`);
+  }
+  await large.locator('.plot').first().hover();
+  await see(large, /^at \d\d:\d\d:\d\d$/);
+  await shootLightAndDark(large, 'charts');
+  await large.context().close();
+});
+
+/** A simulated cluster of five members in which nothing moves. */
+function idleCluster() {
+  const answers = simulatedCluster(6, 64);
+  const { members } = answers['/members']();
+  members.pop();
+  const topology = { ...answers['/topology'](), change: '', changeID: '', pendingOwners: [], moved: 0, toMove: 0 };
+  return { answers: { ...answers, '/topology': () => topology }, members, topology };
+}
+
+/** A page for such a cluster. `change` gets each member's figures and its number. */
+async function openWithFigures(change, more = {}) {
+  const { answers } = idleCluster();
+  const all = answers['/nodes/*/figures'];
+  answers['/nodes/*/figures'] = () => {
+    const told = all(new Map()).members;
+    for (const [i, one] of told.entries()) change(one.answer, i);
+    return { members: told };
+  };
+  return open(await startServer({ ...answers, ...more }));
+}
+
+test('calls no cluster well whose members fail, start or shed', async () => {
+  const fail = ({ operations: [reads] }) => (reads.failed = reads.requests);
+  const ahead = (figures) => (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000));
+  for (const [change, text] of [
+    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of the reads fail'],
+    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of the reads fail'],
+    [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 take no writes'],
+    [(figures) => (figures.state = 'starting'), 'No member serves yet'],
+    [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
+  ]) {
+    const tab = await openWithFigures(change);
+    await see(tab, text);
+    assert.equal(await tab.getByText('The cluster is well').count(), 0);
+    await tab.context().close();
+  }
+});
+
+test('shows the plan of the boxes and the ring as they are now', async () => {
+  const { answers, topology } = idleCluster();
+  const tab = await open(`${await startServer(answers)}#ring`);
+  const asked = [];
+  await tab.route('**/plan', (route) => asked.push(route));
+  const answerPlan = async (number, moves) => {
+    await until(`plan ${number} is asked for`, () => asked.length > number);
+    const json = { epoch: topology.epoch, partitions: 64, moves, replicasToCopy: 9, unsatisfied: [], members: [] };
+    await Promise.all([
+      tab.waitForEvent('requestfinished', (r) => r === asked[number].request()),
+      asked[number].fulfill({ json }),
+    ]);
+  };
+  await tab.getByLabel('node2').check();
+  await tab.getByLabel('node3').check();
+  await answerPlan(1, 26);
+  await answerPlan(0, 13);
+  await tab.getByRole('button', { name: 'Commit the plan' }).click();
+  assert.match(await tab.getByRole('dialog').innerText(), /26/);
+  topology.epoch += 1;
+  await answerPlan(2, 25);
+  await tab.context().close();
+});
+
+test('counts lost members as owners that are missing, and names a change of N', async () => {
+  const { answers, members, topology } = idleCluster();
+  for (const member of members.slice(1, 3)) Object.assign(member, { state: 'lost', liveness: 'dead' });
+  answers['/safety'] = () => ({ unanswered: [], partitions: [{ partition: 1, owners: 3, ready: 1 }] });
+  const tab = await open(await startServer(answers));
+  await see(tab, 'is lost, and its keys lack a copy');
+  await see(tab, '1 partition has no majority');
+  topology.change = 'a change';
+  topology.types[1].nNext = 2;
+  await tab.getByRole('link', { name: 'Ring', exact: true }).click();
+  await see(tab, 'N of the type siblings changes from 3 to 2');
+  assert.equal(await tab.locator('tr.down').count(), 2);
+  await tab.context().close();
+});
+
+test('keeps the focus when a finding appears', async () => {
+  const { answers, members } = idleCluster();
+  const tab = await open(await startServer(answers));
+  await tab.getByRole('link', { name: 'node2', exact: true }).focus();
+  members[4].liveness = 'dead';
+  await see(tab, 'node5 is down');
+  assert.equal(await tab.evaluate(() => document.activeElement.textContent), 'node2');
+  await tab.context().close();
+});
+
+test('says what a leave waits for after its partitions have moved', async () => {
+  const { answers, members, topology } = idleCluster();
+  Object.assign(topology, { change: 'a leave', changeID: 'leave' });
+  Object.assign(members[1], { state: 'leaving', liveness: 'dead' });
+  answers['/operations/leave'] = () => ({ waits: [], message: 'all partitions have moved\nnode2 is down; restart it' });
+  const tab = await open(`${await startServer(answers)}#ring`);
+  await see(tab, 'node2 is down; restart it');
+  assert.equal(await tab.getByRole('button', { name: 'Cancel the change' }).count(), 0);
+  await tab.context().close();
+});
+
+test('says that its own node was removed, and that a restore was a dry run', async () => {
+  const gone = await openWithFigures(() => {}, { '/figures': () => ({ state: 'removed' }) });
+  await see(gone, 'This node was removed from the cluster');
+  const operation = { id: 'r', type: 'restore', state: 'done', dryRun: true, objects: 3, bytes: 9, gaps: [] };
+  const members = [{ name: 'node1', status: 200, answer: { operations: [operation] } }];
+  const jobs = await openWithFigures(() => {}, { '/nodes/*/operations': () => ({ members }) });
+  await jobs.getByRole('link', { name: 'Jobs' }).click();
+  await see(jobs, 'Dry run of a restore');
+  await Promise.all([gone, jobs].map((done) => done.context().close()));
+});
+
+test('100 members and 4,096 partitions stay readable and quick, also on a phone and in the dark', async () => {
+  const url = await startServer(simulatedCluster());
+  for (const [colorScheme, viewport] of [
+    ['light', kWide],
+    ['dark', kPhone],
+  ]) {
+    const large = await open(url, { colorScheme, viewport });
+    for (const [view, text] of [
+      ['overview', 'kubectl describe pod node42 --namespace shop'],
+      ['member/0000000000abc007', '94 % full,'],
+      ['ring', 'node100 joins'],
+      ['jobs', 'node100 joins'],
+    ]) {
+      await large.goto(`${url}#${view}`);
+      await see(large, text);
+      await shoot(large, `large-${view.split('/')[0]}-${colorScheme}`);
+      const beyond = await large.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+      assert(beyond <= 0, `${view} is ${beyond} pixels too wide for ${viewport.width}`);
+    }
+    await large.goto(`${url}#ring`);
+    await see(large, 'node100 joins');
+    const lane = await large.locator('.lane').first().boundingBox();
+    const { elements, named, touched } = await large.evaluate(({ x, y, width }) => {
+      const observer = new MutationObserver(() => {});
+      observer.observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
+      const titles = new Set();
+      for (let i = 0; i < 20; ++i) {
+        document
+          .elementFromPoint(x + 5, y + 5)
+          .dispatchEvent(new PointerEvent('pointermove', { bubbles: true, clientX: x + (width * (i + 0.5)) / 20 }));
+        titles.add(document.querySelector('thead .ring').textContent);
+      }
+      const targets = observer.takeRecords().map(({ target }) => target.className);
+      observer.disconnect();
+      return { elements: document.querySelectorAll('*').length, named: titles.size, touched: [...new Set(targets)] };
+    }, lane);
+    assert.equal(named, 20, 'each move names another partition');
+    assert.deepEqual(touched.sort(), ['pointer', 'ring'], 'a move changes only the line and the title');
+    assert(elements < 4096, `${elements} elements are more than one for each partition`);
+  }
+});
