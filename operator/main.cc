@@ -1,4 +1,5 @@
 // dynamo-operator: reconciles DynamoClusters until SIGTERM or SIGINT.
+#include <malloc.h>
 #include <signal.h>
 
 #include <CLI/CLI.hpp>
@@ -94,6 +95,8 @@ void AddOptions(CLI::App& app, op::RunOptions& options, LogLevel& level, std::st
 }  // namespace
 
 int main(int argc, char** argv) {
+  // Each of the many workers would otherwise keep the memory of its largest pass.
+  mallopt(M_ARENA_MAX, 1);  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
   const sigset_t stop_signals = HoldStopSignals();
   CLI::App app("Kubernetes operator for Dynamo clusters.", "dynamo-operator");
   op::RunOptions options;

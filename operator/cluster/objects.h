@@ -110,6 +110,7 @@ bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered);
 
 // The pods' topologySpreadConstraints before the template is merged.
 kube::json::array TopologySpread(const ClusterSpec& spec);
+inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";  // Of Kubernetes nodes.
 // Names each field of the spec that another one overrides in the pods.
 std::vector<std::string> OverriddenFields(const ClusterSpec& spec);
 

@@ -44,7 +44,7 @@ Action BeginHibernate(const ClusterStatus& status, const Observed& observed) {
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   if (!AllNormal(*ring)) return Wait{"RingChanging", "a member is joining or leaving" + TransferProgress(*ring)};
   for (const NodeView* node : observed.ExpectedNodes()) {
-    if (auto wait = WaitForDeletedClaim(*node)) return *wait;
+    if (auto wait = WhyNotStop(*node)) return *wait;
   }
   Hibernation hibernation{kube::Time(observed.now), {}};
   for (const RackView& rack : observed.racks) {

@@ -71,7 +71,7 @@ std::optional<Wait> WhyNotRestart(const ClusterSpec& spec, const Operation& oper
   const std::vector<Operation> pods = EachOf(operation);
   for (const Operation& one : pods) {
     const NodeView* node = observed.FindNode(one.node);
-    if (auto wait = node == nullptr ? std::nullopt : WaitForDeletedClaim(*node)) return wait;
+    if (auto wait = node == nullptr ? std::nullopt : WhyNotStop(*node)) return wait;
   }
   // A node that is not ready reduces no quorum when it restarts.
   if (std::ranges::none_of(pods, [&observed](const Operation& one) {
@@ -240,7 +240,7 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
   const std::vector<const NodeView*> next = NextOutdated(spec, status, observed, broken);
   if (next.empty()) return std::nullopt;
   for (const NodeView* node : next) {
-    if (const auto wait = WaitForDeletedClaim(*node)) return *wait;
+    if (const auto wait = WhyNotStop(*node)) return *wait;
   }
   if (!broken) {
     // A pod with the new template that is not ready stops the rollout. One that never was a member does not.
@@ -276,7 +276,7 @@ std::optional<Action> RestartBroken(const ClusterSpec& spec, const ClusterStatus
                                        status.operation->node == node->name && !node->identity);
     const bool started = node->identity || (node->trouble.empty() && !node->pod_pending);
     if ((started && !awaited) || node->pod_ready || node->pod_deleting) continue;
-    if (!IsOutdated(spec, status, *node) || WaitForDeletedClaim(*node)) continue;
+    if (!IsOutdated(spec, status, *node) || WhyNotStop(*node)) continue;
     const RackView* rack = observed.FindRack(node->rack);
     if (rack != nullptr && rack->template_current) return RestartPod{node->name, node->pod_uid};
   }

@@ -130,7 +130,16 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
   return Wait{blocked ? "PodsBlocked" : "PodsStarting", fmt::format("waiting for {} {}", name, node->trouble), blocked};
 }
 
-std::optional<Wait> WaitForDeletedClaim(const NodeView& node) {
+std::optional<Wait> WhyNotStop(const NodeView& node) {
+  if (!node.misplaced.empty()) {
+    return Wait{
+        "ZoneMismatch",
+        fmt::format("{0}, so {1} could not start again, and the operator does not stop it. To keep the nodes where "
+                    "they are, remove the zone from the rack {2}. To move them, see that the affinities admit that "
+                    "zone, and replace their disks one by one, as in docs/monitoring.md",
+                    node.misplaced, node.name, node.rack),
+        true};
+  }
   const bool holds = !node.pod_pending || (!node.pod_kube_node.empty() && node.volume_bound);
   if (!node.volume_deleting || !node.pod_exists || node.pod_deleting || !holds) return std::nullopt;
   return Wait{"VolumeDeleting",

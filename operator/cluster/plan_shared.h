@@ -37,8 +37,8 @@ bool KeepsPlace(const NodeView& node, const ClusterStatus& status, const Observe
 const char* WhoThenReplaces(const ClusterSpec& spec);
 // Without a majority of the voters the nodes decide nothing, not even accept-loss. nullopt: a majority is left.
 std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observed& observed);
-// The claim of a running node was deleted, and goes when its pod stops. nullopt: it was not.
-std::optional<Wait> WaitForDeletedClaim(const NodeView& node);
+// Why the node would not come back if its pod stopped: its claim was deleted, or it lies outside its rack's zone.
+std::optional<Wait> WhyNotStop(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.
 int64_t DeadlineMsOf(const ClusterSpec& spec, const Operation& operation);
 // Of a partition with so many owners: bucket types differ in N.

@@ -6,30 +6,15 @@
 #include <algorithm>
 
 #include "operator/cluster/detect_lost_volume.h"
+#include "operator/cluster/explain_wait.h"
 #include "operator/cluster/job.h"
 #include "operator/cluster/objects.h"
+#include "operator/cluster/plan_identity.h"
 #include "operator/cluster/plan_shared.h"
 #include "operator/cluster/precedence.h"
 
 namespace dynamo::op {
 namespace {
-
-// A volume of another cluster that the spec does not adopt.
-const NodeView* ForeignVolume(const ClusterStatus& status, const Observed& observed) {
-  for (const NodeView& node : observed.nodes) {
-    if (!node.volume_cluster_id.empty() && node.volume_cluster_id != status.cluster_id) return &node;
-  }
-  return nullptr;
-}
-
-// A node that belongs to another cluster. Any further step could mix the two clusters.
-const NodeView* ForeignNode(const ClusterStatus& status, const Observed& observed) {
-  for (const NodeView& node : observed.nodes) {
-    if (!node.identity || node.identity->cluster_id.empty()) continue;
-    if (node.identity->cluster_id != status.cluster_id) return &node;
-  }
-  return nullptr;
-}
 
 // The pod was scheduled for a claim that was deleted since. Its new claim waits for a pod that is
 // not scheduled yet, so no volume is ever provisioned for it.
@@ -61,43 +46,6 @@ std::vector<int> ReplicasNow(const ClusterStatus& status, const Observed& observ
     out.push_back(rack.replicas.value_or(missing));
   }
   return out;
-}
-
-Action WaitForClusterId(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
-                        const NodeView& node) {
-  // Pods of the earlier cluster hold its claims, and its StatefulSets make new ones with its ID.
-  const bool are_left =
-      status.ring_epoch == 0 && status.cluster_id.empty() &&
-      (std::ranges::any_of(observed.nodes, &NodeView::pod_exists) ||
-       std::ranges::any_of(observed.racks, [](const RackView& rack) { return rack.replicas.has_value(); }));
-  const std::string selector =
-      fmt::format("--namespace {} --selector app.kubernetes.io/name=dynamo,app.kubernetes.io/instance={}",
-                  spec.namespace_, spec.name);
-  const std::string annotation = fmt::format("{}={}", kAdoptAnnotation, node.volume_cluster_id);
-  // The annotation counts only until the resource has an ID.
-  const std::string keep = status.cluster_id.empty() ? "annotate this resource with " + annotation
-                                                     : fmt::format(
-                                                           "delete this resource, move away the volumes labelled "
-                                                           "{}={}, and create it again with the annotation {}",
-                                                           kClusterIdLabel, status.cluster_id, annotation);
-  return Wait{"VolumesOfAnotherCluster",
-              fmt::format("volume data-{0} belongs to cluster {1}: to keep its data, {2}; to discard it: {3}kubectl "
-                          "delete pvc {4},{5}={1}",
-                          node.name, node.volume_cluster_id, keep,
-                          are_left ? fmt::format("kubectl delete statefulsets,pods {} && ", selector) : "", selector,
-                          kClusterIdLabel),
-              true};
-}
-
-// A new ring would answer that the keys on that volume do not exist, and an adopted one would lack a member.
-Action WaitForStrayVolume(const ClusterSpec& spec, const std::string& volume) {
-  const size_t begin = ("data-" + spec.StatefulSetName("")).size();
-  return Wait{"VolumesOfAnotherCluster",
-              fmt::format("volume {} belongs to the rack {} of an earlier cluster, and spec.racks lacks that rack: to "
-                          "keep its data, delete this resource, and create it again with the earlier racks; to discard "
-                          "it, delete the volumes of that rack",
-                          volume, volume.substr(begin, volume.rfind('-') - begin)),
-              true};
 }
 
 // Certificates expire during any operation, so they are handled independently of it.
@@ -264,7 +212,7 @@ Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Obs
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
     if (std::string full = WhyFull(*node); !full.empty()) keep({"VolumeFull", std::move(full), true});
-    if (const auto deleted = WaitForDeletedClaim(*node)) keep(*deleted);
+    if (const auto stays = WhyNotStop(*node)) keep(*stays);
   }
   if (const auto refused = WaitForRefusedGrowth(observed)) keep(*refused);
   if (const auto secret = spec.refused ? std::nullopt : WaitForSecret(observed)) keep(*secret);
@@ -344,50 +292,6 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
                                : NameOf(record->operation.type) + " takes precedence");
 }
 
-// Partitions are copied from all their owners, and rings agree only if all members answer. So what the operation
-// waits for may be another node than its own.
-Action WithNodesInTheWay(const ClusterStatus& status, const Observed& observed, Action action) {
-  Wait* wait = std::get_if<Wait>(&action);
-  const Operation& operation = *status.operation;
-  const bool moves = operation.type == Operation::Type::kReplace || operation.step == Operation::Step::kJoin ||
-                     operation.step == Operation::Step::kLeave;
-  if (wait == nullptr || wait->degraded || !moves) return action;
-  for (const LostVolume& each : FindLostVolumes(status, observed)) {
-    if (each.kind != LostVolume::Kind::kSameVolume || each.seen.node == operation.node) continue;
-    return Wait{
-        "VolumeEmpty",
-        fmt::format("volume data-{} is empty, and may not be mounted; meanwhile: {}", each.seen.node, wait->message),
-        true};
-  }
-  if (!observed.growth_refused.empty()) wait->message += "; " + observed.growth_refused;
-  const std::string lost = OtherLostNode(operation.node_id, status, observed);
-  for (const NodeView* node : observed.ExpectedNodes()) {
-    if (const std::string full = WhyFull(*node); !full.empty()) wait->message += "; " + full;
-    if (node->name == operation.node || node->Serves() || !KeepsPlace(*node, status, observed)) continue;
-    if (node->name == lost && operation.step == Operation::Step::kRebuild) {
-      wait->message += fmt::format(
-          "; the volume of {} is lost too: if there is no progress, dynamoctl cluster progress in the pod of a ready "
-          "node shows what accept-loss would give up",
-          lost);
-    } else if (!node->identity) {
-      wait->message += fmt::format("; {} {}", node->name, node->trouble.empty() ? "does not respond" : node->trouble);
-    }
-  }
-  return action;
-}
-
-// An operation without progress for `progressDeadline` needs manual intervention.
-Action DegradeIfStuck(const ClusterSpec& spec, const Operation& operation, const Observed& observed, Action action) {
-  const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || wait->degraded || operation.progress != ProgressOf(operation, observed)) return action;
-  if (MillisecondsSince(operation.progressed_at, observed.now) < DeadlineMsOf(spec, operation)) return action;
-  return Wait{"OperationBlocked",
-              fmt::format("{}{} has made no progress since {}, and nothing is forced: {}: {}", NameOf(operation.type),
-                          operation.node.empty() ? "" : " of " + operation.node, operation.progressed_at, wait->reason,
-                          wait->message),
-              true};
-}
-
 }  // namespace
 
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state) {
@@ -418,55 +322,6 @@ std::optional<Wait> WaitForSecret(const Observed& observed) {
 }
 
 namespace {
-
-// Why the operator must not touch the cluster, or its first step. nullopt: all nodes and volumes are its own.
-std::optional<Action> CheckIdentity(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
-  const NodeView* volume = ForeignVolume(status, observed);
-  if (status.cluster_id.empty()) {
-    if (!observed.stray_volume.empty()) return WaitForStrayVolume(spec, observed.stray_volume);
-    for (const NodeView& node : observed.nodes) {
-      if (node.volume_deleting)
-        return Wait{"VolumeDeleting", fmt::format("volume data-{} of an earlier cluster is being deleted", node.name)};
-    }
-    if (volume == nullptr) return ChooseClusterId{};
-    if (volume->volume_cluster_id == spec.adopt_cluster_id) return ChooseClusterId{spec.adopt_cluster_id};
-  }
-  if (volume != nullptr) return WaitForClusterId(spec, status, observed, *volume);
-  const NodeView* node = ForeignNode(status, observed);
-  if (node == nullptr) return std::nullopt;
-  return Wait{"ClusterIDMismatch",
-              fmt::format("node {} belongs to cluster {}, not to {}; the operator makes no changes until it is removed",
-                          node->name, node->identity->cluster_id, status.cluster_id),
-              true};
-}
-
-// No member is replaced while partitions move, and they may wait for the lost one. With a second lost volume, or during
-// a replacement, accepting the loss could give up the last copy of something.
-Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observed, Action action) {
-  const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || (wait->reason != "RingChanging" && wait->reason != "NodeLeaving")) return action;
-  if (status.operation && status.operation->type == Operation::Type::kReplace) return action;
-  const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
-  const std::vector<LostVolume> all = FindLostVolumes(status, observed);
-  if (ring == nullptr || ring->pending_owners.empty() || all.size() != 1) return action;
-  const LostVolume& lost = all.front();
-  if (lost.kind != LostVolume::Kind::kEmptied && lost.kind != LostVolume::Kind::kKubeNodeGone) return action;
-  return Wait{"VolumeLost",
-              fmt::format("the volume of {} is lost, and is replaced only after a change of the ring ({}). If that "
-                          "change makes no progress, run dynamoctl cluster progress in the pod of a ready node, and "
-                          "then each command accept-loss that it prints for node {}",
-                          lost.seen.node, wait->message, lost.seen.node_id),
-              true};
-}
-
-Wait WaitWhilePaused(const ClusterSpec& spec, const ClusterStatus& status) {
-  std::string message = "spec.paused is true: the operator only observes the cluster and renews certificates";
-  if (status.operation && !AllowsDisruption(*status.operation) && spec.disruption_budget) {
-    message += fmt::format("; {} is unfinished, so kubectl drain evicts no ready pod until the pause ends",
-                           NameOf(status.operation->type));
-  }
-  return {"Paused", message};
-}
 
 Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   // Comes before everything else: the user may delete the resource next, and expects the data to be
@@ -519,49 +374,6 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
     if (auto restart = RestartBroken(spec, status, observed)) return *restart;
   }
   return WithWayPastLostVolume(status, observed, BeginNext(spec, status, observed).action);
-}
-
-// How long after the grace period the API server may still list a stopped pod.
-constexpr WallMicros kKubeletTimeout = 60'000'000;
-
-// A pod on a machine that is off never stops by itself, and its StatefulSet creates no other. Volumes that only this
-// machine has are handled by BeginReplacing. nullopt: there is none.
-std::optional<Wait> WaitForMachine(const Observed& observed) {
-  for (const NodeView& node : observed.nodes) {
-    if (!node.pod_deleting || node.pod_stops_until == 0 || observed.now < node.pod_stops_until + kKubeletTimeout)
-      continue;
-    if (node.pod_kube_node.empty() || !node.kube_node.name.empty()) continue;
-    return Wait{
-        "MachineAway",
-        fmt::format("pod {0} was deleted, but Kubernetes node {1} does not confirm that it has stopped. If that "
-                    "machine is off and stays off: kubectl taint nodes {1} "
-                    "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute; the pod then starts on another",
-                    node.name, node.pod_kube_node),
-        true};
-  }
-  return std::nullopt;
-}
-
-// Nothing is waited for without a word of who can help.
-Action DegradeIfEndless(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, Action action) {
-  const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || wait->degraded || spec.paused) return action;
-  if (const auto machine = WaitForMachine(observed)) return *machine;
-  // A pod without its Secret only seems to be starting.
-  const auto secret = WaitForSecret(observed);
-  if (secret && secret->degraded && std::ranges::any_of(observed.nodes, &NodeView::pod_pending)) return *secret;
-  if (status.operation || status.progress != ProgressOf(wait->reason, observed)) return action;
-  if (MillisecondsSince(status.progressed_at, observed.now) < spec.progress_deadline_ms) return action;
-  return Wait{wait->reason, fmt::format("{} (no progress since {})", wait->message, status.progressed_at), true};
-}
-
-// Reports a refusal together with what is done meanwhile.
-Action WithRefusal(const Trouble& refusal, Action action) {
-  if (std::holds_alternative<Settled>(action)) return Wait{refusal.reason, refusal.message, true};
-  const Wait* wait = std::get_if<Wait>(&action);
-  if (wait == nullptr || wait->reason == "Paused") return action;
-  if (wait->degraded) return Wait{wait->reason, fmt::format("{}; {}", wait->message, refusal.message), true};
-  return Wait{refusal.reason, fmt::format("{}; meanwhile: {}", refusal.message, wait->message), true};
 }
 
 }  // namespace

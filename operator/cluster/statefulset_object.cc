@@ -196,7 +196,7 @@ Object& Within(Object& parent, const char* name) {
 
 // Kubernetes accepts a node that matches any one term, so each term must contain the zone.
 void KeepInZone(const std::string& zone, Object* affinity) {
-  const Object in_zone{{"key", "topology.kubernetes.io/zone"}, {"operator", "In"}, {"values", json::array{zone}}};
+  const Object in_zone{{"key", kZoneLabel}, {"operator", "In"}, {"values", json::array{zone}}};
   Object& required = Within(Within(*affinity, "nodeAffinity"), "requiredDuringSchedulingIgnoredDuringExecution");
   json::value& terms = required["nodeSelectorTerms"];
   if (!terms.is_array() || terms.get_array().empty()) terms = json::array{Object{}};

@@ -403,12 +403,16 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
   if (!cluster) return tl::unexpected(cluster.error());
   const JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
-  Object fields = ReportJob(job, state, std::nullopt, run.at);
+  // Anyone who may change the resource can write the annotation. So the result is no node's word, and is not younger
+  // than now.
+  const bool in_future = kube::ParseTime(run.at).value_or(0) > Now();
+  Object fields = ReportJob(job, state, std::nullopt, in_future ? kube::Time(Now()) : run.at);
+  fields["node"] = nullptr;
   fields["backup"] = run.backup;
   if (job.restores) fields["clusterID"] = run.cluster_id;
   const auto written = subject->WriteStatus(fields);
   if (written || written.error().kind != kube::ApiError::Kind::kInvalid) return After(written, kPollJob);
-  // Anyone who may create the resource can write the annotation. The job ends all the same.
+  // The job ends all the same.
   return Report(subject, {"Failed", "JobFailed", fmt::format("the annotation {} has no valid result", kRunAnnotation)});
 }
 
@@ -455,7 +459,8 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   const Job job = JobOf(*subject);
   const auto nodes = NodesOf(*subject);
   if (!nodes) return tl::unexpected(nodes.error());
-  const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + kBackupSeenAfter;
+  // A result from the annotation is checked at once.
+  const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + (job.node.empty() ? 0 : kBackupSeenAfter);
   const bool unchecked = job.Reason() == kNotChecked;
   if (Now() < seen && nodes->unavailable.empty()) return unchecked ? Duration(seen - Now()) : kPollFiles;
   const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, /*first_restore=*/false);

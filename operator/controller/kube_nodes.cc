@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "operator/cluster/objects.h"
+
 namespace dynamo::op {
 namespace {
 
@@ -76,12 +78,24 @@ Answer<KubeNodeView> KubeNodeOfVolume(const kube::LiveReader& reader, const std:
   return name.empty() ? KubeNodeView{} : FindKubeNode(reader, name, id);
 }
 
-Answer<KubeNodeView> KubeNodeOfPod(const kube::LiveReader& reader, const std::string& name) {
+// Also notes whether the pod is misplaced: it may be older than the zone of its rack, or of a release whose templates
+// could override that zone.
+Answer<KubeNodeView> KubeNodeOfPod(const kube::LiveReader& reader, const ClusterSpec& spec, NodeView* pod) {
   KubeNodeView kube_node;
-  if (name.empty()) return kube_node;
-  const auto node = reader.Get(kube::Nodes(), "", name);
+  if (pod->pod_kube_node.empty()) return kube_node;
+  const auto node = reader.Get(kube::Nodes(), "", pod->pod_kube_node);
   if (!node) return tl::unexpected(node.error());
-  if (*node) kube_node.id = StringAt(**node, kKubeNodeId);
+  if (!*node) return kube_node;
+  kube_node.id = StringAt(**node, kKubeNodeId);
+  const auto rack = std::ranges::find(spec.racks, pod->rack, &RackSpec::name);
+  if (rack == spec.racks.end() || rack->zone.empty() || kube::LabelOf(**node, kZoneLabel) == rack->zone)
+    return kube_node;
+  const auto volume = reader.Get(kube::PersistentVolumes(), "", pod->volume_name);
+  if (!volume) return tl::unexpected(volume.error());
+  if (*volume && kube::Find(**volume, "spec.nodeAffinity") != nullptr) {
+    pod->misplaced = fmt::format("volume data-{} is at the Kubernetes node {}, which is not in the zone {}", pod->name,
+                                 pod->pod_kube_node, rack->zone);
+  }
   return kube_node;
 }
 
@@ -129,11 +143,12 @@ std::string KubeNodeIdOf(const ClusterStatus& status, const std::string& node, c
   return known != nullptr && known->volume_uid == volume_uid ? known->kube_node_id : "";
 }
 
-Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterStatus& status, Observed* observed) {
+Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
+                           Observed* observed) {
   for (NodeView& node : observed->nodes) {
     if (!node.expected || node.volume_name.empty()) continue;
     auto kube_node = node.identity
-                         ? KubeNodeOfPod(reader, node.pod_kube_node)
+                         ? KubeNodeOfPod(reader, spec, &node)
                          : KubeNodeOfVolume(reader, node.volume_name, KubeNodeIdOf(status, node.name, node.volume_uid));
     if (kube_node) {
       node.kube_node = std::move(*kube_node);

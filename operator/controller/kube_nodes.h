@@ -5,6 +5,7 @@
 
 #include "common/kube/live_reader.h"
 #include "operator/cluster/observed.h"
+#include "operator/cluster/spec.h"
 #include "operator/cluster/status.h"
 
 namespace dynamo::op {
@@ -29,6 +30,7 @@ std::string KubeNodeIdOf(const ClusterStatus& status, const std::string& node, c
 // Fills in the Kubernetes nodes of volumes whose Dynamo nodes do not respond, and the machine IDs
 // for all others. Missing permissions are reported in `kube_nodes_forbidden` if a node does not
 // respond.
-kube::Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterStatus& status, Observed* observed);
+kube::Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
+                                 Observed* observed);
 
 }  // namespace dynamo::op

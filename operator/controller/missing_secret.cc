@@ -99,7 +99,7 @@ Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterS
     if (!missing || *missing) return missing;
   } else if (!spec.OwnsPeerSecret() && spec.UsesPeerTls()) {
     const auto checked = CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"});
-    if (!checked) return checked;
+    if (!checked) return tl::unexpected(checked.error());
     if (Missing missing = *checked) {
       if (spec.tls_peers_secret.empty())
         missing->message +=

@@ -456,7 +456,8 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
   if (status.ring_epoch > 0) {
-    if (const auto looked = ReadKubeNodes(reader, status, &observed); !looked) return tl::unexpected(looked.error());
+    if (const auto looked = ReadKubeNodes(reader, spec, status, &observed); !looked)
+      return tl::unexpected(looked.error());
   }
 
   const auto leftovers = FindLeftovers(reader, spec, observed);

@@ -122,7 +122,8 @@ def charts(kube: Kubernetes) -> str:
                           ("dynamo-cluster", []), ("dynamo-cluster", ["--set", "spec.replicas=5,name=other,enabled=true"])):
         directory = str(ROOT / "charts" / chart)
         kube.shell("helm", "lint", "--strict", directory, *values)
-        rendered = kube.shell("helm", "template", "1st.trial" if values else "trial", directory, "--kube-version", "1.34.0", "--namespace", kube.namespace, *values)
+        release = "1st.trial" if values else "trial"  # No Service may have the first name.
+        rendered = kube.shell("helm", "template", release, directory, "--kube-version", "1.34.0", "--namespace", kube.namespace, *values)
         kube.kubectl("apply", "--server-side", "--force-conflicts", "--dry-run=server", "--validate=strict", "--filename", "-", stdin=rendered)
         objects += rendered.count("\nkind: ")
     for chart, wrong in (("dynamo-operator", "replicas=0"), ("dynamo-operator", "image.tga=x"), ("dynamo-cluster", "name=UPPER")):

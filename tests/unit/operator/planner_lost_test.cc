@@ -150,7 +150,6 @@ TEST(LostVolume, NeedsInterventionIfTooMuchIsLost) {
 }
 
 TEST(LostVolume, AdviceFollowsTheVotersAndWhatWasDoneByHand) {
-  using Step = Operation::Step;
   CheckPlans<LostScene>({
       {"the only voter is lost", [](LostScene& s) { s.ring.voters = {"id-demo-b-0"}, s.Share(), s.Empty("demo-b-0"); },
        "Wait(DataAtRisk: the volumes of 1 nodes are lost (id-demo-b-0), and the remaining members have no majority"},

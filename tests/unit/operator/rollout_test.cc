@@ -71,6 +71,19 @@ TEST_F(Rollout, RestartsNodesForSettingsAndRestartTokenOnly) {
   EXPECT_EQ(Restarted(), "");
 }
 
+TEST_F(Rollout, StopsNoPodWhoseVolumeIsOutsideItsZone) {
+  const auto racks = [](const char* zone) {
+    return kube::json::array{kube::Object{{"name", "a"}, {"zone", zone}}, kube::Object{{"name", "b"}},
+                             kube::Object{{"name", "c"}}};
+  };
+  world_.Apply({{"racks", racks("elsewhere")}, {"hibernated", true}});
+  world_.Turn(10);
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "ZoneMismatch");
+  EXPECT_EQ(Restarted(), "");
+  world_.Apply({{"racks", racks("")}, {"hibernated", false}});
+  EXPECT_TRUE(world_.RunUntilReady());
+}
+
 TEST_F(Rollout, CorrectsTheImageOfAPodThatHasNotJoined) {
   world_.Apply({{"image", "broken:1"}, {"replicas", 4}});
   world_.Turn(6);

@@ -96,6 +96,24 @@ TEST_F(ScheduleTest, DeletesOldBackupsWhileItCannotCreateOne) {
   EXPECT_EQ(StoredIds().size(), 1u);
 }
 
+TEST_F(ScheduleTest, BelievesNoResultThatOnlyAnAnnotationHas) {
+  StoreBackup("by-hand");
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  const auto claim = [this](const char* name, const char* backup) {
+    Add("backups", name, {}, {{"labels", {{kScheduleLabel, "hourly"}}}});
+    Pass("backups", name);
+    const Job job = ParseJob(Get("backups", name));
+    const std::string run = EncodeRun(job, {job.id, backup, "2099-01-01T00:00:00Z", "Complete", "Complete", ""});
+    Patch("backups", name, {{"metadata", {{"annotations", {{kRunAnnotation, run}}}}}});
+    RestartNodes(), RunFor({});
+  };
+  claim("hourly-5", "by-hand"), claim("hourly-6", "none");
+  EXPECT_THAT(Said("backups", "hourly-6"), StartsWith("False BackupDeleted"));
+  EXPECT_LE(ScheduleGauge("last_complete_timestamp_seconds"), static_cast<int64_t>(clock.Wall() / 1'000'000));
+  for (int hour = 0; hour < 2; ++hour) RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre("by-hand", HasSubstr("_hourly_")));
+}
+
 TEST_F(ScheduleTest, ScheduleStaysLateWhileItReplacesItsLateBackup) {
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
   SetAvailable(false);

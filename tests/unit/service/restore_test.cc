@@ -302,13 +302,14 @@ class SlowRestoreTest : public RestoreTest {
 };
 
 TEST_F(SlowRestoreTest, KeepsItsBeginningThroughARollingRestart) {
-  PutAll(std::string(8000, 'o'));
+  PutAll("old");
   BackUp(keys_);
   PutAll("mistake");
   BackupJob job = RestoreJob();
   job.replace = true;
   Begin(job, 0, "rolled");
   ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("rolled", 0).trees > 0; }));
+  cluster_.backups().SetLatency(40s, 40s);
   PutAll("during");
   for (size_t node = 5; node-- > 0;) {
     if (node == 0) {
@@ -319,6 +320,7 @@ TEST_F(SlowRestoreTest, KeepsItsBeginningThroughARollingRestart) {
     cluster_.node(node).Start();
     ASSERT_TRUE(cluster_.AwaitWhole());
   }
+  cluster_.backups().SetLatency(1ms, 1ms);
   job.resume_only = true;
   RestoreAll(job, 1, "rolled");
   EXPECT_EQ(Found(), (Counted{{"during", 40}}));
