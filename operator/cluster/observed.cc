@@ -98,6 +98,23 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 
 bool HoldsPlace(const admin::Member& member) { return member.state != "left" && member.state != "replaced"; }
 
+std::vector<std::string> DeadAmong(const admin::Members& members) {
+  std::vector<std::string> ids;
+  for (const admin::Member& member : members.members) {
+    if (member.liveness == "dead" && !member.state.empty() && HoldsPlace(member)) ids.push_back(member.id);
+  }
+  return ids;
+}
+
+std::vector<std::string> CutOffNodes(const Observed& observed) {
+  const std::vector<std::string> dead = observed.members ? DeadAmong(*observed.members) : std::vector<std::string>();
+  std::vector<std::string> names;
+  for (const NodeView& node : observed.nodes) {
+    if (node.identity && std::ranges::count(dead, node.identity->node_id) > 0) names.push_back(node.name);
+  }
+  return names;
+}
+
 std::optional<int> FewestReplicas(const Observed& observed) {
   const admin::Topology* ring = observed.NewestRing();
   if (ring == nullptr || ring->types.empty()) return std::nullopt;

@@ -169,6 +169,10 @@ const admin::Member* FindMember(const admin::Topology& topology, const std::stri
 // The member has a place in the ring. True also for one that was declared lost and not replaced
 // yet.
 bool HoldsPlace(const admin::Member& member);
+// The ids of the members that a node has given up on.
+std::vector<std::string> DeadAmong(const admin::Members& members);
+// The pods that answer the operator, although the members do not hear them.
+std::vector<std::string> CutOffNodes(const Observed& observed);
 // Of all bucket types, also during a change; nullopt: no node reports any.
 std::optional<int> FewestReplicas(const Observed& observed);
 // The zone that the members of the rack have in the ring; empty: it has none that answer.

@@ -156,7 +156,12 @@ constexpr Rule kRules[] = {
 
 std::optional<Wait> WaitForNode(const Observed& observed) {
   const NodeView* down = observed.FirstUnreadyNode();
-  if (down == nullptr) return std::nullopt;
+  if (down == nullptr) {
+    const std::vector<std::string> cut_off = CutOffNodes(observed);
+    if (cut_off.empty()) return std::nullopt;
+    return Wait{"NodeCutOff",
+                fmt::format("other members do not reach {} on port {}", fmt::join(cut_off, ", "), kPeerPort)};
+  }
   const bool blocked = !down->trouble.empty();
   return Wait{blocked ? "PodsBlocked" : "NodeDown",
               fmt::format("{} {}", down->name, blocked ? down->trouble : "is not ready"), blocked};

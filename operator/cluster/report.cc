@@ -123,9 +123,9 @@ std::set<uint32_t> PartitionsWithoutQuorum(const admin::Safety& safety) {
 
 // "; bring back A, B"; empty: all nodes are ready.
 std::string BringBack(const Observed& observed) {
-  std::vector<std::string> names;
+  std::vector<std::string> names = CutOffNodes(observed);
   for (const NodeView* node : observed.ExpectedNodes()) {
-    if (!node->Serves()) names.push_back(node->name);
+    if (!node->Serves() && std::ranges::count(names, node->name) == 0) names.push_back(node->name);
   }
   return names.empty() ? "" : fmt::format("; bring back {}", fmt::join(names, ", "));
 }
@@ -485,8 +485,9 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
 
   int ready = 0, updated = 0;
   for (const RackView& rack : observed.racks) ready += rack.ready, updated += rack.updated;
-  const bool settled = std::holds_alternative<Settled>(action) ||
-                       (IsBackground(status, action) && !status.restore.IsPending() && !WaitForSecret(observed));
+  const bool settled =
+      std::holds_alternative<Settled>(action) || (IsBackground(status, action) && !status.restore.IsPending() &&
+                                                  !WaitForSecret(observed) && CutOffNodes(observed).empty());
   const bool all_ready = settled && converged && ready >= spec.replicas && !spec.hibernated;
   set("Ready", all_ready ? "True" : "False",
       all_ready                    ? "Ready"

@@ -100,7 +100,11 @@ bool ClusterReconciler::IsCalm(const std::string& key, uint64_t* changes) {
   }
   AskNodesAbout(options_.nodes, &now);
   const bool bound = binding.empty() || client_->Get(kube::Secrets(), kube::SplitKey(key).first, binding);
-  if (bound && std::ranges::equal(before, now, SaysTheSame)) return true;
+  if (bound && std::ranges::equal(before, now, SaysTheSame)) {
+    // A cut between the nodes changes nothing that they say of themselves.
+    const auto members = now.empty() ? std::nullopt : AskForMembers(options_.nodes, now.front());
+    if (!members || DeadAmong(*members).empty()) return true;
+  }
   const std::lock_guard lock(mutex_);
   calm_[key].until = {};
   return false;

@@ -256,6 +256,25 @@ Answer<void> DetectApiResources(const kube::LiveReader& reader, Observed* observ
   return {};
 }
 
+// Reads the members as a ready node sees them that is not in `except`, and returns that node; null: there is none. A
+// node that is cut off takes all others for dead, so a few more are asked if the first one misses any that run.
+const NodeView* AskBestConnected(const NodeAdminOptions& options, std::vector<std::string> except, Observed* observed) {
+  constexpr int kNodesAskedMax = 5;
+  const NodeView* best = nullptr;
+  for (int i = 0; i < kNodesAskedMax && (best == nullptr || !CutOffNodes(*observed).empty()); ++i) {
+    const NodeView* node = observed->ReadyMemberExcept(except);
+    if (node == nullptr || !node->identity) break;
+    except.push_back(node->identity->node_id);
+    auto members = AskForMembers(options, *node);
+    if (best == nullptr ||
+        (members && observed->members && DeadAmong(*members).size() < DeadAmong(*observed->members).size())) {
+      best = node;
+      observed->members = std::move(members);
+    }
+  }
+  return best;
+}
+
 // Asks one member for the members of the ring and the state of its partitions.
 void AskForSafetyOf(const NodeAdminOptions& options, const ClusterSpec& spec, const ClusterStatus& status,
                     Observed* observed) {
@@ -266,10 +285,9 @@ void AskForSafetyOf(const NodeAdminOptions& options, const ClusterSpec& spec, co
   for (const Operation& one : restarting ? EachOf(operation) : LeavingIn(operation)) {
     if (!one.node_id.empty()) about.push_back(one.node_id);
   }
-  const NodeView* asked = observed->ReadyMemberExcept(about);
+  const NodeView* asked = AskBestConnected(options, about, observed);
   if (asked == nullptr) return;
   observed->safety = AskForSafety(options, *asked, {});
-  observed->members = AskForMembers(options, *asked);
   if (about.empty()) return;
   if (restarting) observed->safety_without = AskForSafety(options, *asked, about);
   if (operation.step == Step::kLeave || operation.step == Step::kJoin)

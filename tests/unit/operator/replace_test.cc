@@ -213,6 +213,19 @@ TEST_F(ReplaceWorld, ReplacesSeveralNodesOneAfterTheOther) {
   EXPECT_EQ(world_.StateOf("demo-c-0"), "normal");
 }
 
+TEST_F(ReplaceWorld, ReportsANodeThatIsCutOffAlsoInACalmCluster) {
+  for (const char* pod : {"demo-a-0", "demo-c-0"}) {
+    world_.Pass();
+    world_.set_cut_off(pod);
+    world_.PassUndisturbed();
+    EXPECT_EQ(world_.GetCondition("Ready").message,
+              std::string("NodeCutOff: other members do not reach ") + pod + " on port 8099");
+    world_.set_cut_off("");
+    world_.PassUndisturbed();
+    EXPECT_EQ(world_.GetCondition("Ready").status, "True");
+  }
+}
+
 TEST_F(ReplaceWorld, FailedRequestDoesNotRestartTheDeadline) {
   world_.set_node_silent("demo-b-0", true);
   world_.Turn(2);

@@ -147,7 +147,10 @@ admin::Members World::MembersNow(const std::string& asked) {
   admin::Members out;
   out.node_id = asked;
   out.members = ring_->members;
-  for (admin::Member& member : out.members) member.liveness = Lives(member.id) ? "alive" : "dead";
+  for (admin::Member& member : out.members) {
+    const bool apart = !cut_off_.empty() && (PodOf(member.id) == cut_off_) != (PodOf(asked) == cut_off_);
+    member.liveness = Lives(member.id) && !apart ? "alive" : "dead";
+  }
   for (const auto& [pod, uid] : claims_) {
     const std::string& id = volumes_[uid].node_id;
     if (MemberOf(id) != nullptr || !Lives(id)) continue;
