@@ -259,9 +259,9 @@ Answer<void> DetectApiResources(const kube::LiveReader& reader, Observed* observ
 // Reads the members as a ready node sees them that is not in `except`, and returns that node; null: there is none. A
 // node that is cut off takes all others for dead, so a few more are asked if the first one misses any that run.
 const NodeView* AskBestConnected(const NodeAdminOptions& options, std::vector<std::string> except, Observed* observed) {
-  constexpr int kNodesAskedMax = 5;
+  constexpr int kViewsComparedMax = 5;
   const NodeView* best = nullptr;
-  for (int i = 0; i < kNodesAskedMax && (best == nullptr || !CutOffNodes(*observed).empty()); ++i) {
+  for (int i = 0; i < kViewsComparedMax && (best == nullptr || !CutOffNodes(*observed).empty()); ++i) {
     const NodeView* node = observed->ReadyMemberExcept(except);
     if (node == nullptr || !node->identity) break;
     except.push_back(node->identity->node_id);
