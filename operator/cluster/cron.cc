@@ -137,6 +137,7 @@ Result<CronSchedule> CronSchedule::ParseFields(const std::vector<std::string>& w
     }
   }
   if (Has(out.weekdays_, 7)) out.weekdays_ |= 1;  // Sunday has two numbers.
+  out.had_other_days_ = !out.any_day_ && !out.any_weekday_ && (words[2].starts_with('*') || words[4].starts_with('*'));
   return out;
 }
 

@@ -28,6 +28,8 @@ class CronSchedule {
   std::optional<WallMicros> After(WallMicros then) const;
   // The last time up to `now` that is later than `then`; nullopt: there is none.
   std::optional<WallMicros> Latest(WallMicros then, WallMicros now) const;
+  // Earlier releases asked for both days if one of their fields began with "*".
+  bool had_other_days() const { return had_other_days_; }
 
  private:
   static Result<CronSchedule> ParseFields(const std::vector<std::string>& words);
@@ -38,6 +40,7 @@ class CronSchedule {
   uint64_t minutes_ = 0, hours_ = 0, days_ = 0, months_ = 0, weekdays_ = 0;  // A bit for each number.
   // One of the two days suffices if both are restricted, also by a step.
   bool any_day_ = false, any_weekday_ = false;
+  bool had_other_days_ = false;
   WallMicros every_ = 0;  // Not 0: the times are its multiples since 1970.
   cctz::time_zone zone_;
 };

@@ -38,6 +38,8 @@ Action WithNodesInTheWay(const ClusterStatus& status, const Observed& observed, 
   const Operation& operation = *status.operation;
   const bool moves = operation.type == Operation::Type::kReplace || operation.step == Operation::Step::kJoin ||
                      operation.step == Operation::Step::kLeave;
+  if (const auto cut = WaitForCutOff(observed); cut && wait != nullptr && wait->reason != cut->reason)
+    wait->message += "; " + cut->message;
   if (wait == nullptr || wait->degraded || !moves) return action;
   for (const LostVolume& each : FindLostVolumes(status, observed)) {
     if (each.kind != LostVolume::Kind::kSameVolume || each.seen.node == operation.node) continue;

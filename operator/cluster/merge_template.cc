@@ -157,6 +157,34 @@ Status CheckListSizes(const json::value& value, const std::string& where) {
   return {};
 }
 
+// Two of the term's expressions exclude each other.
+bool CannotMatch(const json::value& term) {
+  const json::array& all = kube::ArrayAt(term.get_object(), "matchExpressions");
+  for (const json::value& one : all) {
+    for (const json::value& other : all) {
+      const Object &a = one.get_object(), &b = other.get_object();
+      if (StringAt(a, "key") != StringAt(b, "key") || StringAt(a, "operator") != "In") continue;
+      const json::array& values = kube::ArrayAt(a, "values");
+      const auto in_b = [&b](const json::value& value) {
+        return std::ranges::count(kube::ArrayAt(b, "values"), value) > 0;
+      };
+      if (StringAt(b, "operator") == "In" && std::ranges::none_of(values, in_b)) return true;
+      if (StringAt(b, "operator") == "NotIn" && std::ranges::all_of(values, in_b)) return true;
+    }
+  }
+  return false;
+}
+
+// Running pods may have the terms of the template alone, and would not start again.
+bool ExcludeEachOther(const Object& pods, const ClusterSpec& spec) {
+  constexpr size_t kTermsComparedMax = 100;
+  const json::array& own = kube::ArrayAt(spec.affinity, kRequiredTerms.substr(kRequiredTerms.find("nodeAffinity")));
+  const json::array& added = kube::ArrayAt(pods, kRequiredTerms);
+  const size_t terms = own.size() * added.size();
+  return terms > 0 && terms <= kTermsComparedMax && CheckAffinity({{"affinity", spec.affinity}}, "") &&
+         std::ranges::all_of(TermsOfBoth(own, added), CannotMatch);
+}
+
 struct Decided {
   std::string_view field, instead;
 };
@@ -254,8 +282,9 @@ Status CheckNodeContainer(const Object& node, const std::string& where, const Cl
     const auto path = NameOfItem(item, where + ".volumeMounts", "mountPath");
     if (!path) return Fail(path.error());
     if (IsInOwnMount(*path, spec))
-      return CannotBeSet(fmt::format("{}.volumeMounts[{}]", where, *path),
-                         "the operator mounts a volume there; use another path");
+      return CannotBeSet(
+          fmt::format("{}.volumeMounts[{}]", where, *path),
+          "the operator mounts a volume there; use another path, also in the urls of backups that lie in your volume");
   }
   if (auto hook = CheckPreStop(node, where); !hook) return hook;
   return CheckProbes(node, where);
@@ -359,6 +388,10 @@ Status CheckPodTemplate(const Object& pods, const ClusterSpec& spec) {
     return shapes;
   if (auto affinity = CheckAffinity(pod, field); !affinity) return affinity;
   if (auto sizes = CheckListSizes(*body, field); !sizes) return sizes;
+  if (ExcludeEachOther(pods, spec)) {
+    return Fail(Errc::kInvalidArgument,
+                field + ".affinity: no Kubernetes node can match both it and spec.pod.affinity; remove one of them");
+  }
   if (auto volumes = CheckVolumes(pod, field, spec); !volumes) return volumes;
   return CheckContainers(pod, field, spec);
 }

@@ -59,8 +59,9 @@ struct NodeView {
   int64_t pod_capacity = 0;      // Capacity that the pod was created with; 0: unknown.
   // Its limits for transfers: how many, and how many bytes in a second; nullopt: unknown.
   std::optional<std::pair<std::optional<int64_t>, std::optional<int64_t>>> pod_transfer_limits;
-  std::string misplaced;  // Says that its volume is bound to a machine outside its rack's zone; empty: it is not.
-  std::string peer_mode;  // The setting tls-peer of the pod; empty: it has none.
+  std::string misplaced;     // Says that its volume is bound to a machine outside its rack's zone; empty: it is not.
+  bool pod_crashes = false;  // A container has failed several times, the last time soon after its start.
+  std::string peer_mode;     // The setting tls-peer of the pod; empty: it has none.
   WallMicros pod_ready_since = 0;  // 0: not ready, or unknown.
   WallMicros pod_stops_until = 0;  // End of the grace period; 0: the pod is not being deleted.
   std::string trouble;             // Why the pod does not start or is not created, such as "ImagePullBackOff: ...".
@@ -84,6 +85,10 @@ struct NodeView {
   std::optional<admin::Disk> disk;            // nullopt: unknown.
   ClientAccess clients = {};                  // Of its pod.
 
+  // It gossips, so the members count it as a ready owner.
+  bool IsBroken() const {
+    return identity && (identity->state == "rolled back" || identity->state == "storage failed");
+  }
   bool Serves() const { return identity && pod_ready && !pod_deleting; }
 };
 

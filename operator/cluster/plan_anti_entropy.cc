@@ -79,6 +79,7 @@ Action ContinueAntiEntropy(const ClusterStatus& status, const Observed& observed
   next.keys_repaired += static_cast<int64_t>(repair->keys_repaired);
   if (repair->exchanges_failed + repair->keys_failed > 0) {
     if (const NodeView* down = observed.FirstUnreadyNode()) return Interrupted(observed, operation, down->name);
+    if (const auto cut = CutOffNodes(observed); !cut.empty()) return Interrupted(observed, operation, cut.front());
     if (++next.attempts <= kAttemptsMax) return To(next, Step::kRepair);
     next.message += fmt::format("; some comparisons of {} failed, see its log", operation.node);
   }

@@ -1,11 +1,13 @@
 #include "operator/cluster/plan_shared.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "operator/cluster/detect_lost_volume.h"
+#include "operator/cluster/objects.h"
 
 namespace dynamo::op {
 
@@ -79,6 +81,7 @@ std::optional<Wait> WhyNotNow(const Observed& observed) {
     return Wait{"NodeDown", fmt::format("{} {}; the size changes only while all nodes are ready", down->name,
                                         down->trouble.empty() ? "is not ready" : down->trouble)};
   }
+  if (auto cut = WaitForCutOff(observed)) return cut;
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/true);
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   if (!AllNormal(*ring)) return Wait{"RingChanging", "a member is joining or leaving"};
@@ -128,6 +131,13 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
   if (node->identity && node->volume_bound && !node->pod_uid.empty() && !node->volume_uid.empty()) return std::nullopt;
   const bool blocked = !node->trouble.empty();
   return Wait{blocked ? "PodsBlocked" : "PodsStarting", fmt::format("waiting for {} {}", name, node->trouble), blocked};
+}
+
+std::optional<Wait> WaitForCutOff(const Observed& observed) {
+  const std::vector<std::string> cut_off = CutOffNodes(observed);
+  if (cut_off.empty()) return std::nullopt;
+  return Wait{"NodeCutOff",
+              fmt::format("other members do not reach {} on port {}", fmt::join(cut_off, ", "), kPeerPort)};
 }
 
 std::optional<Wait> WhyNotStop(const NodeView& node) {

@@ -37,6 +37,8 @@ bool KeepsPlace(const NodeView& node, const ClusterStatus& status, const Observe
 const char* WhoThenReplaces(const ClusterSpec& spec);
 // Without a majority of the voters the nodes decide nothing, not even accept-loss. nullopt: a majority is left.
 std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observed& observed);
+// nullopt: the members hear all nodes that answer the operator.
+std::optional<Wait> WaitForCutOff(const Observed& observed);
 // Why the node would not come back if its pod stopped: its claim was deleted, or it lies outside its rack's zone.
 std::optional<Wait> WhyNotStop(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.

@@ -156,15 +156,14 @@ constexpr Rule kRules[] = {
 
 std::optional<Wait> WaitForNode(const Observed& observed) {
   const NodeView* down = observed.FirstUnreadyNode();
-  if (down == nullptr) {
-    const std::vector<std::string> cut_off = CutOffNodes(observed);
-    if (cut_off.empty()) return std::nullopt;
-    return Wait{"NodeCutOff",
-                fmt::format("other members do not reach {} on port {}", fmt::join(cut_off, ", "), kPeerPort)};
-  }
+  if (down == nullptr) return WaitForCutOff(observed);
   const bool blocked = !down->trouble.empty();
   return Wait{blocked ? "PodsBlocked" : "NodeDown",
-              fmt::format("{} {}", down->name, blocked ? down->trouble : "is not ready"), blocked};
+              fmt::format("{} {}", down->name,
+                          blocked                              ? down->trouble
+                          : down->pod_ready && !down->identity ? "does not answer the operator"
+                                                               : "is not ready"),
+              blocked};
 }
 
 // The data of the backup that the cluster begins with is not complete yet.

@@ -167,7 +167,8 @@ std::set<std::string> BackupSchedule::Expired(const std::vector<admin::Backups::
   const auto since = kube::ParseTime(kube::StringAt(cluster, "metadata.creationTimestamp"));
   std::set<std::string> made;
   for (const Job& backup : backups_) {
-    if (backup.created && backup.created < since) continue;
+    // More frequent backups must not push them out, either.
+    if ((backup.created && backup.created < since) || cron_.had_other_days()) continue;
     const bool names_schedule = backup.backup.find(of_any_cluster) != std::string::npos;
     if (!names_schedule && !backup.node.empty() && backup.cluster == newest.cluster) made.insert(backup.backup);
   }

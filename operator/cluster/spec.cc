@@ -276,12 +276,14 @@ Status ReadUpdate(const Object& object, ClusterSpec* spec) {
 
 // Logs are all that a node writes outside its volume. Without a limit one pod could fill the disk
 // of its Kubernetes node.
-void BoundLogs(Object* resources) {
-  // Kubernetes refuses a request above the limit.
+void BoundLogs(const Object& pod_template, Object* resources) {
+  // Kubernetes refuses a request above the limit. Where a template sees to that, other amounts would only restart the
+  // pods.
+  const bool adapts = json::serialize(pod_template).find("ephemeral-storage") == std::string::npos;
   const std::string request = StringAt(*resources, "requests.ephemeral-storage"),
                     limit = StringAt(*resources, "limits.ephemeral-storage");
-  const std::string least = !limit.empty() && ParseAmount(limit) < ParseAmount("64Mi") ? limit : "64Mi";
-  const std::string most = ParseAmount(request) > ParseAmount("1Gi") ? request : "1Gi";
+  const std::string least = adapts && !limit.empty() && ParseAmount(limit) < ParseAmount("64Mi") ? limit : "64Mi";
+  const std::string most = adapts && ParseAmount(request) > ParseAmount("1Gi") ? request : "1Gi";
   for (const auto& [part, size] : {std::pair("requests", least), std::pair("limits", most)}) {
     json::value& amounts = (*resources)[part];
     if (amounts.is_null()) amounts = Object{};
@@ -329,7 +331,7 @@ Status CheckObjectNames(const Object& object, ClusterSpec* /*spec*/) {
 Status ReadPod(const Object& object, ClusterSpec* spec) {
   spec->resources = ObjectAt(object, "spec.pod.resources");
   if (spec->resources.empty()) spec->resources = DefaultResources();
-  BoundLogs(&spec->resources);
+  BoundLogs(ObjectAt(object, "spec.podTemplate"), &spec->resources);
   spec->affinity = ObjectAt(object, "spec.pod.affinity");
   spec->image_pull_secrets = ArrayAt(object, "spec.pod.imagePullSecrets");
   spec->tolerations = ArrayAt(object, "spec.pod.tolerations");

@@ -275,6 +275,8 @@ void KeepDecidedSettings(Object* pod) {
   // A Service named dynamo-redis would set it to a URL.
   if (links) settings.emplace_back("redis-port", "");
   for (const auto& [setting, value] : settings) {
+    // Without its file of settings a node might ask for no login. Variables override that file.
+    if (setting == "config") continue;
     const std::string name = VariableName(setting);
     const auto is_it = [&name](const json::value& there) { return kube::StringAt(there.get_object(), "name") == name; };
     if (std::ranges::none_of(variables, is_it)) variables.push_back(Variable(name, value));

@@ -212,8 +212,12 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     const std::lock_guard lock(mutex_);
     Calm& calm = calm_[kube::KeyOf(object)];
     const bool awaits_nodes = observed->certificates && AwaitsNodes(*observed->certificates);
+    // A member that is only suspected may be back in a moment.
+    const bool lacks_owners =
+        observed->safety &&
+        std::ranges::any_of(observed->safety->partitions, [](const auto& each) { return each.ready < each.owners; });
     // What has changed since the beginning may not have been seen. Secrets are not watched.
-    if (calm.changes == once->changes && !awaits_nodes && fault.empty()) {
+    if (calm.changes == once->changes && !awaits_nodes && !lacks_owners && fault.empty()) {
       calm.binding = status.ring_epoch > 0 ? spec.BindingName() : "";
       calm.binding_seen = client_->clock()->Now();
       const Duration until_due = std::chrono::milliseconds(

@@ -30,6 +30,14 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
 
 bool MayPass(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kTimeout; }
 
+// Such a node accepts a job, and cannot complete it.
+bool IsCutOff(const NodeAdminOptions& options, const NodeView& node) {
+  const auto members = AskForMembers(options, node);
+  const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
+  return members &&
+         std::cmp_greater(DeadAmong(*members).size() * 2, std::ranges::count_if(members->members, is_member));
+}
+
 // The finalizers of others stay.
 Object WithFinalizer(const Object& object, bool present) {
   kube::json::array all;
@@ -109,14 +117,20 @@ JobState OtherBackup(const Job& job, const RestoreLog::Source& source) {
                       job.cluster, source.backup, source.url)};
 }
 
+// Of a restore that has noted no cluster id.
+bool MayBeOfOtherData(const Job& job, const JobRun& run, const Object& cluster) {
+  return job.IsCopy() || cluster.empty() ||
+         kube::ParseTime(run.at) < kube::ParseTime(kube::StringAt(cluster, "metadata.creationTimestamp"));
+}
+
 // What the result of a restore says about the data that `cluster` has now.
 JobState StateForData(const Job& job, const JobRun& run, const Object& cluster) {
   const std::string id = kube::StringAt(cluster, "status.clusterID");
-  if (run.state != "Complete" || (run.cluster_id.empty() ? !job.IsCopy() : run.cluster_id == id))
+  if (run.state != "Complete" || (run.cluster_id.empty() ? !MayBeOfOtherData(job, run, cluster) : run.cluster_id == id))
     return {run.state, run.reason, run.message};
   if (run.cluster_id.empty()) {
     return {run.state, kNotChecked,
-            "it comes from an export that does not say for which cluster id it was complete, and does not run again. "
+            "an earlier release has not noted for which cluster id it was complete, and it does not run again. "
             "Remove it from your manifests; to restore now, choose another name"};
   }
   if (id.empty()) {
@@ -302,6 +316,10 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
   std::string busy;
   for (size_t i = 0; i < nodes.ready.size(); ++i) {
     const NodeView& node = nodes.ready[(static_cast<size_t>(job.attempts) + i) % nodes.ready.size()];
+    if (IsCutOff(nodes_, node)) {
+      busy = node.name + " does not reach most members";
+      continue;
+    }
     Object fields = ReportJob(job, {"Running", "Running", "asking " + node.name}, std::nullopt, kube::Time(Now()));
     fields["node"] = node.name;
     fields["attempts"] = job.attempts + 1;
@@ -384,7 +402,8 @@ NextPass JobReconciler::Close(Subject* subject) {
     auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
     if (!cluster) return tl::unexpected(cluster.error());
     // A restore of an earlier release is noted only now.
-    if (ended.cluster_id.empty() && !job.IsCopy()) ended.cluster_id = kube::StringAt(*cluster, "status.clusterID");
+    if (ended.cluster_id.empty() && !MayBeOfOtherData(job, ended, *cluster))
+      ended.cluster_id = kube::StringAt(*cluster, "status.clusterID");
     if (!cluster->empty() && (!job.of_operator || MayBeCreatedAgain(job))) {
       RestoreLog restores(client(), std::move(*cluster));
       const auto logged =

@@ -78,6 +78,21 @@ Answer<KubeNodeView> KubeNodeOfVolume(const kube::LiveReader& reader, const std:
   return name.empty() ? KubeNodeView{} : FindKubeNode(reader, name, id);
 }
 
+// The volume is bound only to zones or regions, and that zone is not excluded.
+bool AdmitsZone(const Object& volume, const std::string& zone) {
+  const auto admits = [&zone](const json::value& item) {
+    const Object& expression = item.get_object();
+    const std::string key = StringAt(expression, "key");
+    return key.ends_with("region") || (key.ends_with("zone") && StringAt(expression, "operator") == "In" &&
+                                       std::ranges::count(ArrayAt(expression, "values"), json::value(zone)) > 0);
+  };
+  const json::array& terms = ArrayAt(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+  return terms.empty() || std::ranges::any_of(terms, [&admits](const json::value& term) {
+           const json::array& all = ArrayAt(term.get_object(), "matchExpressions");
+           return !all.empty() && std::ranges::all_of(all, admits);
+         });
+}
+
 // Also notes whether the pod is misplaced: it may be older than the zone of its rack, or of a release whose templates
 // could override that zone.
 Answer<KubeNodeView> KubeNodeOfPod(const kube::LiveReader& reader, const ClusterSpec& spec, NodeView* pod) {
@@ -92,7 +107,7 @@ Answer<KubeNodeView> KubeNodeOfPod(const kube::LiveReader& reader, const Cluster
     return kube_node;
   const auto volume = reader.Get(kube::PersistentVolumes(), "", pod->volume_name);
   if (!volume) return tl::unexpected(volume.error());
-  if (*volume && kube::Find(**volume, "spec.nodeAffinity") != nullptr) {
+  if (*volume && !AdmitsZone(**volume, rack->zone)) {
     pod->misplaced = fmt::format("volume data-{} is at the Kubernetes node {}, which is not in the zone {}", pod->name,
                                  pod->pod_kube_node, rack->zone);
   }
@@ -147,6 +162,10 @@ Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterSpec& sp
                            Observed* observed) {
   for (NodeView& node : observed->nodes) {
     if (!node.expected || node.volume_name.empty()) continue;
+    if (!node.identity && !node.pod_address.empty()) {
+      const auto placed = KubeNodeOfPod(reader, spec, &node);
+      if (!placed && placed.error().kind != kube::ApiError::Kind::kForbidden) return tl::unexpected(placed.error());
+    }
     auto kube_node = node.identity
                          ? KubeNodeOfPod(reader, spec, &node)
                          : KubeNodeOfVolume(reader, node.volume_name, KubeNodeIdOf(status, node.name, node.volume_uid));

@@ -115,6 +115,33 @@ class Places {
   std::map<std::pair<std::string, int>, NodeView> nodes_;
 };
 
+// Between two back-offs such a container is not waiting. The kubelet forgets them after a run of ten minutes.
+bool Crashes(const json::value& status) {
+  constexpr WallMicros kRunThatCounts = 600'000'000;
+  const Object& container = status.get_object();
+  const auto time = [&container](const char* path) { return kube::ParseTime(StringAt(container, path)).value_or(0); };
+  return !kube::BoolAt(container, "ready") && kube::IntAt(container, "restartCount") >= 3 &&
+         kube::IntAt(container, "lastState.terminated.exitCode") != 0 &&
+         time("lastState.terminated.finishedAt") < time("lastState.terminated.startedAt") + kRunThatCounts;
+}
+
+// What keeps a node from serving although its pod runs.
+void NoteTroubleOfRunningPods(const ClusterSpec& spec, Observed* observed) {
+  for (NodeView& node : observed->nodes) {
+    if (!node.trouble.empty() || node.pod_deleting) continue;
+    if (!node.identity) {
+      if (node.pod_crashes)
+        node.trouble = "CrashLoopBackOff: it has failed again and again; see kubectl logs --previous";
+    } else if (node.IsBroken()) {
+      node.trouble = fmt::format("reports \"{}\". To replace its disk, when all other nodes serve: {}; {}",
+                                 node.identity->state, DeleteVolumeCommands(spec, node.name), WhoThenReplaces(spec));
+    } else if (node.identity->state == "wrong clock") {
+      node.trouble =
+          "has a clock that differs from the others: correct the time of Kubernetes node " + node.pod_kube_node;
+    }
+  }
+}
+
 void ReadPod(const Object& pod, NodeView* node) {
   node->pod_exists = true;
   node->pod_uid = kube::UidOf(pod);
@@ -131,6 +158,7 @@ void ReadPod(const Object& pod, NodeView* node) {
   node->pod_capacity = ParseBytes(VariableOf(pod, "DYNAMO_CAPACITY")).value_or(0);  // 0: unknown.
   node->pod_transfer_limits.emplace(ParseBytes(VariableOf(pod, "DYNAMO_TRANSFER_MAX_CONCURRENT")),
                                     ParseBytes(VariableOf(pod, "DYNAMO_TRANSFER_BYTES_PER_SECOND")));
+  node->pod_crashes = std::ranges::any_of(kube::ArrayAt(pod, "status.containerStatuses"), Crashes);
   node->peer_mode = VariableOf(pod, "DYNAMO_TLS_PEER");
   node->asks_for_token = !VariableOf(pod, kAdminTokenVariable).empty();
   node->clients = ClientAccessOf(pod);
@@ -287,9 +315,23 @@ void AskForSafetyOf(const NodeAdminOptions& options, const ClusterSpec& spec, co
   }
   const NodeView* asked = AskBestConnected(options, about, observed);
   if (asked == nullptr) return;
-  observed->safety = AskForSafety(options, *asked, {});
+  std::vector<std::string> broken;
+  for (const NodeView& node : observed->nodes) {
+    if (node.identity && node.IsBroken()) broken.push_back(node.identity->node_id);
+  }
+  observed->safety = AskForSafety(options, *asked, broken);
+  if (observed->safety && !broken.empty()) {
+    for (admin::Safety::Partition& partition : observed->safety->partitions) partition.ready = partition.ready_without;
+  }
   if (about.empty()) return;
-  if (restarting) observed->safety_without = AskForSafety(options, *asked, about);
+  std::set<std::string> without(broken.begin(), broken.end());
+  without.insert(about.begin(), about.end());
+  if (restarting) {
+    // The restart of a broken node costs nothing.
+    const bool all_broken = without.size() == broken.size();
+    observed->safety_without =
+        AskForSafety(options, *asked, all_broken ? about : std::vector(without.begin(), without.end()));
+  }
   if (operation.step == Step::kLeave || operation.step == Step::kJoin)
     observed->plan_without = AskForPlan(options, *asked, JoiningNodes(spec, status, *observed), about);
 }
@@ -454,6 +496,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     for (NodeView& node : observed.nodes) node.admin_token = observed.admin_token;
   }
   AskNodesAbout(options.nodes, &observed.nodes);
+  NoteTroubleOfRunningPods(spec, &observed);
   auto certificates = ReadCertificates(reader, spec, status.cluster_id, options.nodes, observed);
   if (!certificates) return tl::unexpected(certificates.error());
   observed.certificates = std::move(*certificates);

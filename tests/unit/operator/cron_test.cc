@@ -43,6 +43,8 @@ std::string CronTimeAfter(const char* schedule, const char* then, const char* zo
 TEST(Cron, TakesWhatACronJobTakes) {
   constexpr char kThursday[] = "2026-12-24T03:00:00Z";
   EXPECT_EQ(CronTimeAfter("0 2 * * MON/2", "2026-12-25T03:00:00Z"), "2026-12-28T02:00:00Z") << "not on Sunday";
+  EXPECT_TRUE(CronSchedule::Parse("0 2 1-7 * */7")->had_other_days());
+  EXPECT_FALSE(CronSchedule::Parse("0 2 */2 * *")->had_other_days());
   EXPECT_EQ(CronTimeAfter("@daily", kThursday), "2026-12-25T00:00:00Z");
   EXPECT_EQ(CronTimeAfter(" @Weekly ", kThursday), "2026-12-27T00:00:00Z");
   EXPECT_EQ(CronTimeAfter("@every 1h30m", kThursday), "2026-12-24T04:30:00Z");

@@ -139,6 +139,20 @@ TEST_F(JobTest, WaitsUntilThePodsHaveTheCredentials) {
   EXPECT_EQ(State(), "Running demo-a-0");
 }
 
+TEST_F(JobTest, RestoreOfAnEarlierReleaseIsNotReadyWithoutItsCluster) {
+  Add("restores", "back", {{"cluster", "gone"}});
+  api.Do("PATCH", PathOf("restores", "back") + "/status",
+         {{"status", {{"state", "Complete"}, {"endedAt", kube::Time(clock.Wall())}}}});
+  Restore(), Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("Unknown NotChecked"));
+}
+
+TEST_F(JobTest, AvoidsANodeThatIsCutOff) {
+  cut_off = {"demo-a-0"};
+  Add("backups", "monday"), Backup();
+  EXPECT_EQ(State(), "Running demo-a-1");
+}
+
 TEST_F(JobTest, FullClusterIsBackedUpButNotRestored) {
   const Object available{{"type", "Available"}, {"status", "False"}, {"reason", "VolumeFull"}};
   SetClusterStatus({{"conditions", json::array{available}}});

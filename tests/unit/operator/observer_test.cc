@@ -64,6 +64,13 @@ class ObserverTest : public ::testing::Test {
   OperatorOptions options_;
 };
 
+TEST_F(ObserverTest, ReportsACrashLoopAlsoBetweenTwoBackOffs) {
+  AddSet("demo-a", 1);
+  const Object container{{"restartCount", 4}, {"lastState", {{"terminated", {{"exitCode", 1}}}}}};
+  AddPod("demo-a-0", {{"phase", "Running"}, {"containerStatuses", json::array(1, json::value(container))}});
+  EXPECT_TRUE(Look()->nodes.at(0).trouble.starts_with("CrashLoopBackOff"));
+}
+
 TEST_F(ObserverTest, ReportsAMountThatKeepsFailing) {
   AddSet("demo-a", 1);
   AddPod("demo-a-0", {{"phase", "Pending"}});

@@ -226,6 +226,22 @@ TEST_F(ReplaceWorld, ReportsANodeThatIsCutOffAlsoInACalmCluster) {
   }
 }
 
+TEST_F(ReplaceWorld, AddsNoNodeBesideOneThatIsCutOff) {
+  world_.set_cut_off("demo-b-0");
+  world_.ScaleTo(4);
+  world_.Turn(2);
+  EXPECT_EQ(world_.OperationStep(), "");
+}
+
+TEST_F(ReplaceWorld, CountsNoOwnerThatWasRolledBack) {
+  world_.set_rolled_back("demo-b-0");
+  world_.Act();
+  world_.set_ready_without(1);
+  world_.Pass();
+  EXPECT_THAT(world_.GetCondition("Degraded").message, ::testing::HasSubstr("demo-b-0 reports \"rolled back\""));
+  EXPECT_EQ(world_.GetCondition("Available").status, "False");
+}
+
 TEST_F(ReplaceWorld, FailedRequestDoesNotRestartTheDeadline) {
   world_.set_node_silent("demo-b-0", true);
   world_.Turn(2);

@@ -202,6 +202,13 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
         .Set(UsersFileHash(users_in_pods.value_or(SecretField("demo-users", "users.yaml"))));
     return admin::Client::Reply{200, admin::MetricsText(of_node)};
   }
+  if (path == "/members") {
+    admin::Members members;
+    admin::Member& other = members.members.emplace_back();
+    other.state = "normal";
+    other.liveness = cut_off.contains(pod) ? "dead" : "alive";
+    return ReplyWith(members);
+  }
   if (path == "/topology") return ReplyWith(ring);
   const std::string id = path.substr(path.rfind('/') + 1);
   for (const NodeJob& job : jobs) {

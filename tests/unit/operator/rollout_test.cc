@@ -79,6 +79,9 @@ TEST_F(Rollout, StopsNoPodWhoseVolumeIsOutsideItsZone) {
   world_.Apply({{"racks", racks("elsewhere")}, {"hibernated", true}});
   world_.Turn(10);
   EXPECT_EQ(world_.GetCondition("Degraded").reason, "ZoneMismatch");
+  world_.set_node_silent("demo-a-0", true);
+  world_.Turn(3);
+  world_.set_node_silent("demo-a-0", false);
   EXPECT_EQ(Restarted(), "");
   world_.Apply({{"racks", racks("")}, {"hibernated", false}});
   EXPECT_TRUE(world_.RunUntilReady());

@@ -270,6 +270,19 @@ TEST(PodTemplate, RemovesOnlySecuritySettingsAndResourcesWithNull) {
   EXPECT_TRUE(kube::BoolAt(pods, "securityContext.runAsNonRoot"));
 }
 
+TEST(PodTemplate, IsRefusedIfNoMachineMatchesBothAffinities) {
+  const auto refused = [](const std::string& own, const std::string& added) {
+    const auto in = [](const std::string& pools) {
+      return R"({"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
+          {"matchExpressions": [{"key": "pool", "operator": "In", "values": [)" +
+             pools + "]}]}]}}}}";
+    };
+    return SpecOfText(R"({"pod": )" + in(own) + R"(, "podTemplate": {"spec": )" + in(added) + "}}").refused.has_value();
+  };
+  EXPECT_TRUE(refused(R"("old")", R"("new")"));
+  EXPECT_FALSE(refused(R"("old", "new")", R"("new")"));
+}
+
 TEST(PodTemplate, SetsNoDecidedSettingThroughOtherVariables) {
   for (const std::string& fields : {WithNodeContainer(R"("envFrom": [{"configMapRef": {"name": "mine"}}])"),
                                     std::string(R"("podTemplate": {"spec": {"enableServiceLinks": true}})")}) {
@@ -280,9 +293,10 @@ TEST(PodTemplate, SetsNoDecidedSettingThroughOtherVariables) {
           variables.emplace(StringAt(variable.as_object(), "name"), StringAt(variable.as_object(), "value")).second);
     }
     using ::testing::Pair;
-    EXPECT_THAT(variables, ::testing::IsSupersetOf({Pair("DYNAMO_HTTP_PORT", "8098"), Pair("DYNAMO_TLS_ADMIN", "off"),
-                                                    Pair("DYNAMO_CONFIG", ""), Pair("DYNAMO_ADMIN_TOKEN_FILE", ""),
-                                                    Pair("DYNAMO_ZONE", "default")}));
+    EXPECT_THAT(variables,
+                ::testing::IsSupersetOf({Pair("DYNAMO_HTTP_PORT", "8098"), Pair("DYNAMO_TLS_ADMIN", "off"),
+                                         Pair("DYNAMO_ADMIN_TOKEN_FILE", ""), Pair("DYNAMO_ZONE", "default")}));
+    EXPECT_FALSE(variables.contains("DYNAMO_CONFIG"));
     EXPECT_EQ(variables.contains("DYNAMO_REDIS_PORT"), fields.find("enableServiceLinks") != std::string::npos);
   }
 }

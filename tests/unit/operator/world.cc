@@ -172,8 +172,9 @@ admin::Client::Reply World::AnswerNode(const std::string& pod, const std::string
   }
   if (path == "/identity") {
     const bool member = !volume.cluster_id.empty();
-    return {200, json::serialize(admin::ToJson(admin::Identity{volume.node_id, volume.cluster_id, 1,
-                                                               member ? "normal" : "empty", volume.empty}))};
+    const char* state = pod == rolled_back_ ? "rolled back" : member ? "normal" : "empty";
+    return {200,
+            json::serialize(admin::ToJson(admin::Identity{volume.node_id, volume.cluster_id, 1, state, volume.empty}))};
   }
   if (path == "/metrics") return {200, FiguresOf(pod)};
   if (path == "/disk") return {200, json::serialize(admin::ToJson(disk_))};

@@ -35,7 +35,7 @@ class WorldMemory {
   std::map<std::string, std::string> pods_;    // Last pod UID by pod name.
   std::set<std::string> broken_;               // Pods that cannot start, because their image is "broken".
   std::map<std::string, bool> repairs_;        // By ID; true: completed.
-  std::string cut_off_;
+  std::string cut_off_, rolled_back_;
   std::optional<admin::Topology> ring_;
   std::vector<std::string> violations_, log_;
   std::map<std::string, int64_t> replicas_;                // Last seen size of each StatefulSet.
@@ -103,8 +103,9 @@ class World : private WorldMemory {
   void FillVolume(const std::string& pod);      // Puts data of no cluster on the volume.
   void set_node_silent(const std::string& pod, bool silent);
   void set_cut_off(const std::string& pod) { cut_off_ = pod; }  // From its peers; empty: no pod is.
-  void LoseVolume(const std::string& pod);                      // Deletes the claim and the pod; both are recreated.
-  void PowerOff(const std::string& pod);                        // Powers off the Kubernetes node; its disk is kept.
+  void set_rolled_back(const std::string& pod) { rolled_back_ = pod; }
+  void LoseVolume(const std::string& pod);  // Deletes the claim and the pod; both are recreated.
+  void PowerOff(const std::string& pod);    // Powers off the Kubernetes node; its disk is kept.
   void PowerOn(const std::string& pod);
   void RemoveKubeNode(const std::string& pod);  // Removes the Kubernetes node and its disk for good.
   void RenewKubeNode(const std::string& pod);   // The same, but a new Kubernetes node of the same name follows at once.

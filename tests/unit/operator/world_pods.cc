@@ -70,6 +70,7 @@ void World::ActSet(const Object& set) {
 }
 
 void World::WritePodStatus(const Object& pod, bool serves) {
+  serves = serves && kube::NameOf(pod) != rolled_back_;
   const std::string name = kube::NameOf(pod), path = std::string(kActedPods) + "/" + name + "/status";
   if (IsBroken(name)) {
     const Object waiting{{"state", {{"waiting", {{"reason", "ErrImagePull"}, {"message", "no such image"}}}}}};
