@@ -37,9 +37,8 @@ Trouble NotApplied(const ClusterSpec& spec, const RenderedObject& rendered, cons
 }
 
 tl::unexpected<Trouble> Refuses(const NodeView& node, const Error& error) {
-  const bool passes = error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
   return tl::unexpected(
-      Trouble{passes ? "NodeDown" : "NodeRefused", fmt::format("node {}: {}", node.name, error.message)});
+      Trouble{MayPass(error) ? "NodeDown" : "NodeRefused", fmt::format("node {}: {}", node.name, error.message)});
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/cluster/user_spec.h"
+#include "operator/controller/node_requests.h"
 
 namespace dynamo::op {
 namespace {
@@ -73,8 +74,7 @@ NextPass NotReady(Subject* subject, const std::string& reason, const std::string
 
 NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, const std::string& reason) {
   if (!change) {
-    const Errc code = change.error().code;
-    const bool passes = code == Errc::kConflict || code == Errc::kUnavailable || code == Errc::kTimeout;
+    const bool passes = change.error().code == Errc::kConflict || MayPass(change.error());
     return NotReady(subject, passes ? "NodesBusy" : "NodeRefused", change.error().message);
   }
   return change->state == "failed" ? NotReady(subject, "NodeRefused", change->message) : NotReady(subject, reason, "");

@@ -111,7 +111,7 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
 Result<admin::Backups> ListBackups(const NodeAdminOptions& options, const NodeView& node, const std::string& url) {
   auto stored = options.connect(node, options.operation_timeout).GetBackups(url);
   if (!stored) stored.error().message = InWordsOfResources(stored.error().message);
-  if (stored || (stored.error().code != Errc::kTimeout && stored.error().code != Errc::kUnavailable)) return stored;
+  if (stored || !MayPass(stored.error())) return stored;
   if (!options.connect(node, options.timeout).GetTopology()) return Fail(Errc::kTimeout, stored.error().message);
   if (stored.error().code == Errc::kUnavailable) return stored;
   return Fail(

@@ -28,8 +28,6 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
   return found == nodes.ready.end() ? nullptr : &*found;
 }
 
-bool MayPass(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kTimeout; }
-
 // Such a node accepts a job, and cannot complete it.
 bool IsCutOff(const NodeAdminOptions& options, const NodeView& node) {
   const auto members = AskForMembers(options, node);

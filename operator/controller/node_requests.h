@@ -20,6 +20,9 @@ admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& 
                                 std::chrono::milliseconds timeout);
 admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout);
 
+// The node is silent or unavailable, so the same request may succeed later.
+inline bool MayPass(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kTimeout; }
+
 struct NodeAdminOptions {
   // A node that does not respond must not delay the reconciliation for long.
   std::chrono::milliseconds timeout = std::chrono::seconds(3);
