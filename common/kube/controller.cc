@@ -51,7 +51,11 @@ Manager::Manager(std::vector<Informer*> informers, std::vector<Controller*> cont
       idle_(clock) {}
 
 Manager::End Manager::Run() {
-  for (Informer* informer : informers_) informer->Start();
+  for (Informer* informer : informers_) {
+    // Nothing empties the queues of a standby, which would keep the key of every object that has ever existed.
+    informer->store().Mute();
+    informer->Start();
+  }
   bool stopped = false;
   while (!synced() && !stopped) stopped = stop_.WaitFor(kSyncPoll);
   if (!stopped && elector_ != nullptr) stopped = !elector_->Acquire(stop_);
@@ -66,6 +70,7 @@ Manager::End Manager::Run() {
 // Returns when stopped; false: leadership was lost.
 bool Manager::Work() {
   log_.Info("manager_started controllers={}", controllers_.size());
+  for (Informer* informer : informers_) informer->store().Unmute();
   for (Controller* controller : controllers_) controller->Start();
   if (elector_ == nullptr) {
     while (!stop_.WaitFor(std::chrono::hours(1))) {
@@ -86,7 +91,7 @@ bool Manager::Work() {
 void Manager::Stop() { stop_.Set(); }
 
 bool Manager::synced() const {
-  return std::ranges::all_of(informers_, [](const Informer* informer) { return informer->store().synced(); });
+  return std::ranges::all_of(informers_, [](Informer* informer) { return informer->store().synced(); });
 }
 
 }  // namespace dynamo::kube

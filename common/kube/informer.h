@@ -24,7 +24,7 @@ class Informer {
     reflector_.Stop();
     if (thread_.joinable()) thread_.join();
   }
-  const Store& store() const { return store_; }
+  Store& store() { return store_; }
 
  private:
   Store store_;

@@ -16,7 +16,7 @@ void Store::Replace(std::vector<Object> items) {
     stale = std::exchange(objects_, fresh);
     synced_ = true;
   }
-  if (!on_change_) return;
+  if (!on_change_ || muted_) return;
   for (const auto& [key, before] : stale) {
     if (!fresh.contains(key)) on_change_(key, before, nullptr);
   }
@@ -43,7 +43,15 @@ void Store::Take(WatchEvent event) {
       objects_[key] = after;
     }
   }
-  if (on_change_ && (before || after)) on_change_(key, before, after);
+  if (on_change_ && !muted_ && (before || after)) on_change_(key, before, after);
+}
+
+void Store::Mute() { muted_ = true; }
+
+void Store::Unmute() {
+  muted_ = false;
+  if (!on_change_) return;
+  for (const ObjectRef& object : List()) on_change_(KeyOf(*object), nullptr, object);
 }
 
 bool Store::synced() const {

@@ -1,6 +1,7 @@
 // A local copy of a collection of the API server, kept up to date by a Reflector.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,6 +32,10 @@ class Store {
   void Replace(std::vector<Object> items);
   void Take(WatchEvent event);
 
+  // OnChange is not called between these two. Unmute reports every object as new.
+  void Mute();
+  void Unmute();
+
   // False until the first list. Until then an empty result of Get or List means nothing.
   bool synced() const;
   // Null: the object does not exist in this copy. Never delete anything based on it; read from the
@@ -41,6 +46,7 @@ class Store {
  private:
   mutable std::mutex mutex_;
   bool synced_ = false;
+  std::atomic<bool> muted_ = false;
   std::map<std::string, ObjectRef> objects_;
   const OnChange on_change_;
 };

@@ -11,6 +11,8 @@
 #include <sstream>
 #include <utility>
 
+#include "common/base/text.h"
+
 namespace dynamo::op {
 namespace {
 
@@ -39,11 +41,8 @@ std::optional<int> NumberIn(std::string_view text, const CronField& field) {
   for (size_t at = 0; at < field.words.size(); at += 3) {
     if (text == field.words.substr(at, 3)) return field.first + static_cast<int>(at / 3);
   }
-  int number = -1;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < field.first || number > field.last)
-    return std::nullopt;
-  return number;
+  const auto number = IntegerIn<int>(text);
+  return number && *number >= field.first && *number <= field.last ? number : std::nullopt;
 }
 
 // One part of a list: "*", "5", "1-5", each with a step such as "/15".

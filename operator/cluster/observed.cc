@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
+
 namespace dynamo::op {
 namespace {
 
@@ -12,6 +14,11 @@ bool IsGone(const admin::Member& member) {
 }
 
 }  // namespace
+
+std::optional<int> OrdinalIn(std::string_view name) {
+  const size_t dash = name.rfind('-');
+  return dash == std::string_view::npos ? std::nullopt : IntegerIn<int>(name.substr(dash + 1));
+}
 
 const NodeView* Observed::FindNode(const std::string& name) const {
   const auto found = std::ranges::find(nodes, name, &NodeView::name);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/admin/types.h"
@@ -43,6 +44,9 @@ struct ClientsView {
   std::string authorities;            // CA certificates (PEM) of those.
   std::string username, password;     // If the Secret of users has a login.
 };
+
+// The number that ends the name of a StatefulSet's pod or claim; a copy of a claim usually has none.
+std::optional<int> OrdinalIn(std::string_view name);
 
 // One ordinal of a StatefulSet with its pod, its volume and the Dynamo node that runs there.
 struct NodeView {

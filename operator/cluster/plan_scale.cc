@@ -106,11 +106,7 @@ Action BeginCapacity(const ClusterSpec& spec, const ClusterStatus& status, const
 }
 
 // -1: the recorded name is not a pod's.
-int OrdinalOf(const Operation& operation) {
-  const std::string_view name = operation.node;
-  const size_t dash = name.rfind('-');
-  return dash == std::string_view::npos ? -1 : IntegerIn<int>(name.substr(dash + 1)).value_or(-1);
-}
+int OrdinalOf(const Operation& operation) { return OrdinalIn(operation.node).value_or(-1); }
 
 Record Reset(Operation operation) {
   operation.node_id.clear();

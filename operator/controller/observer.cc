@@ -73,12 +73,6 @@ WallMicros TrueSince(const Object& object, const char* type) {
   return 0;
 }
 
-// The number that ends the name of a StatefulSet's pod or claim; a copy of a claim usually has none.
-std::optional<int> OrdinalOf(std::string_view name) {
-  const size_t dash = name.rfind('-');
-  return dash == std::string_view::npos ? std::nullopt : IntegerIn<int>(name.substr(dash + 1));
-}
-
 // The nodes of all racks by pod name.
 class Places {
  public:
@@ -86,7 +80,7 @@ class Places {
 
   // Null: not a pod name of this cluster.
   NodeView* At(const std::string& name) {
-    const std::optional<int> ordinal = OrdinalOf(name);
+    const std::optional<int> ordinal = OrdinalIn(name);
     if (!ordinal) return nullptr;
     for (const RackSpec& rack : spec_.racks) {
       if (spec_.StatefulSetName(rack.name) != std::string_view(name).substr(0, name.rfind('-'))) continue;
@@ -481,7 +475,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     if (!name.starts_with("data-" + spec.name + "-")) continue;
     if (NodeView* node = places.At(name.substr(5))) {
       ReadVolume(volume, spec.uid, node);
-    } else if (!kube::IsBeingDeleted(volume) && OrdinalOf(name)) {
+    } else if (!kube::IsBeingDeleted(volume) && OrdinalIn(name)) {
       observed.stray_volume = name;
     }
   }

@@ -26,6 +26,8 @@ using kube::StringAt;
 // The operator may not watch Secrets.
 constexpr Duration kPollUsers = std::chrono::minutes(1), kPollMissing = std::chrono::seconds(15);
 constexpr Duration kPollNodesForUsers = std::chrono::seconds(3);
+// The file is written after this much hashing, so that many new users do not delay the withdrawal of access.
+constexpr Duration kHashTimeOfAPass = std::chrono::seconds(10);
 constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
 // A node takes 64 KiB before a login, and HTTP sends the password in base64.
 constexpr size_t kPasswordBytesMax = size_t{32} << 10;
@@ -135,12 +137,14 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
                                                   "servicebinding.io/dynamo", std::move(data)));
 }
 
-Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table) {
+Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table,
+                                                      Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
+  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
   // Grants can be withdrawn also while the password or the Secret cannot be had.
   if (const UserEntry* had = table->Find(name)) {
     UserEntry regranted = *had;
-    regranted.grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+    regranted.grants = grants;
     if (const Status taken = table->Set(std::move(regranted)); !taken)
       log_.Debug("grants_refused user={} error={}", kube::KeyOf(user), Quoted(taken.error().message));
   }
@@ -161,7 +165,7 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   // Nothing keeps the hash of a refused user, so the checks come first, with a stand-in of the same length.
   const PasswordHash stand_in{hash_iterations_, NewSalt(), std::string(32, '\0')};
   entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
-  entry.grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+  entry.grants = grants;
   const auto refusal = [](const Error& error) {
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
   };
@@ -174,10 +178,13 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     verdict.message += "; the earlier grants stay";
   }
   if (!same_login) {
+    if (*hash_time_left <= Duration(0)) return Verdict{.deferred = true};
+    const auto began = client_->clock()->Now();
     // The Secret also changes with the address, the authority or a label. Another hash would end the logins of open
     // connections, so the salt stays.
     const auto earlier = ParsePasswordHash(known == nullptr ? "" : known->password_hash);
     entry.password_hash = ToText(hash_(password->text, earlier ? earlier->salt : stand_in.salt, hash_iterations_));
+    *hash_time_left -= client_->clock()->Now() - began;
     verdict.login_changed = known == nullptr || entry.password_hash != known->password_hash;
   }
   const Status taken = table->Set(std::move(entry));
@@ -301,7 +308,9 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   UserTable table(Held(*before, kUsersField), Held(*before, kHashesField), users);
   std::vector<Answer<Verdict>> verdicts;
   verdicts.reserve(users.size());
-  for (const Object& user : users) verdicts.push_back(Admit(user, binding->value_or(Object{}), &table));
+  Duration hash_time_left = kHashTimeOfAPass;
+  for (const Object& user : users)
+    verdicts.push_back(Admit(user, binding->value_or(Object{}), &table, &hash_time_left));
   if (const auto written = WriteUsers(*cluster, *before, table); !written) return fail_all(written.error());
 
   const auto is_new = [&](size_t i) {
@@ -327,6 +336,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       continue;
     }
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
+    if (verdict.deferred) continue;
     if (!lag.message.empty() && (is_new(i) || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
     if (verdict.reason == "Ready") {
@@ -336,6 +346,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }
+  if (hash_time_left <= Duration(0)) return After(result, Duration(0));
   return After(result, all_ready ? kPollUsers : lag.poll);
 }
 

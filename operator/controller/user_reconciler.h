@@ -34,6 +34,7 @@ class UserReconciler final : public kube::Reconciler {
   struct Verdict {
     std::string reason = "Ready", message = {};
     bool login_changed = false;
+    bool deferred = false;  // The next pass hashes the password. The condition stays as it is until then.
   };
   struct Password {
     std::string text;  // Empty: the user has none yet.
@@ -48,8 +49,9 @@ class UserReconciler final : public kube::Reconciler {
   };
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
-  // Puts the user into the table, as far as that is possible.
-  kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table);
+  // Puts the user into the table, as far as that is possible. Hashing a password is charged to `hash_time_left`.
+  kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table,
+                              Duration* hash_time_left);
   // `current`: the one in the user's Secret, which stays if the wanted one cannot be had.
   kube::Answer<Password> PasswordOf(const kube::Object& user, std::string current);
   // The Secret that the user's application mounts; created or brought up to date.

@@ -321,6 +321,25 @@ TEST_F(AccessTest, OnlyAPasswordThatGoesIntoTheFileIsHashed) {
   EXPECT_TRUE(LogsIn("wrong", SecretField("wrong-dynamo", "password")));
 }
 
+TEST_F(AccessTest, ManyNewPasswordsDoNotDelayTheWithdrawalOfAccess) {
+  for (const char* name : {"x-deleted", "x-restricted"}) AddUser(name);
+  PassUsers();
+  for (int i = 0; i < 30; ++i) AddUser("new-" + std::to_string(i));
+  Delete("users", "x-deleted");
+  Patch("users", "x-restricted", {{"spec", {{"grants", json::array{}}}}});
+  time_of_a_hash = std::chrono::seconds(1);
+  passwords_hashed = 0;
+  PassUsers();
+  EXPECT_EQ(passwords_hashed, 10);
+  EXPECT_EQ(WrittenUsers().Find("x-deleted"), nullptr);
+  EXPECT_FALSE(May("x-restricted", Permission::kGet));
+  EXPECT_FALSE(Get("users", "new-9").contains("status"));
+  PassUsers(), PassUsers();
+  EXPECT_EQ(passwords_hashed, 30);
+  EXPECT_TRUE(LogsIn("new-9", SecretField("new-9-dynamo", "password")));
+  EXPECT_THAT(Said("users", "new-9"), StartsWith("True"));
+}
+
 TEST_F(AccessTest, SecretsThatWereRestoredWithoutOwnersKeepTheirPasswords) {
   AddUser("shop");
   PassUsers();

@@ -148,6 +148,7 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     const auto password = [this] { return fmt::format("secret-{}", ++passwords_); };
     const auto hash = [this](std::string_view text, std::string_view salt, uint32_t iterations) {
       ++passwords_hashed;
+      clock.Advance(time_of_a_hash);
       return HashPassword(text, salt, iterations);
     };
     reconciler =

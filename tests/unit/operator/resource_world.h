@@ -85,6 +85,7 @@ class ResourceWorld {
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
   int passwords_hashed = 0;
+  Duration time_of_a_hash{0};
   bool folder_is_gone = false, storage_hangs = false;
   int listings = 0;                          // Requests for the list of backups.
   std::optional<std::string> users_in_pods;  // nullopt: the file of the Secret.

@@ -160,6 +160,13 @@ TEST_F(Rollout, ReportsPartitionThatBlocksRestartAfterDeadline) {
   EXPECT_EQ(Restarted(), "abc");
 }
 
+TEST_F(Rollout, MinReadySecondsDoNotCountTowardsTheDeadline) {
+  world_.Apply({{"version", "1.1.0"}, {"update", {{"progressDeadline", "60s"}, {"minReadySeconds", 200}}}});
+  ASSERT_TRUE(world_.RunUntilReady(200));
+  EXPECT_EQ(Restarted(), "abc");
+  EXPECT_EQ(world_.EventsOf("OperationBlocked") + world_.EventsOf("RolloutBlocked"), 0);
+}
+
 TEST_F(Rollout, RestartsUnresponsiveNodeFirstAndWaitsForIt) {
   world_.set_node_silent("demo-a-0", true);
   world_.Apply({{"version", "1.1.0"}});

@@ -93,6 +93,20 @@ TEST_F(RunOperatorTest, BecomesLeaderAndReconcilesNewCluster) {
   EXPECT_EQ(kube::StringAt(lease, "spec.holderIdentity"), "");  // The lease was released.
 }
 
+TEST_F(RunOperatorTest, StandbyQueuesNothingUntilItLeads) {
+  const std::string leases = "/apis/coordination.k8s.io/v1/namespaces/shop/leases";
+  api_.Do("POST", leases,
+          {{"metadata", {{"name", "dynamo-operator"}}},
+           {"spec", {{"holderIdentity", "other"}, {"leaseDurationSeconds", 3600}}}});
+  api_.Do("POST", kClusters, {{"metadata", {{"name", "demo"}}}, {"spec", {{"replicas", 3}, {"version", "1"}}}});
+  With([&](const std::string& url) {
+    api_.AwaitWatches(12);
+    EXPECT_THAT(MetricsOf(url), HasSubstr("workqueue_adds_total{name=\"dynamocluster\"} 0\n"));
+    api_.Do("PATCH", leases + "/dynamo-operator", {{"spec", {{"holderIdentity", ""}}}});
+    EXPECT_TRUE(Await([this] { return !api_.List("/apis/apps/v1/namespaces/shop/statefulsets").empty(); }));
+  });
+}
+
 TEST_F(RunOperatorTest, ServesAKindWhoseDefinitionComesLater) {
   std::atomic<bool> defined = false;
   api_.set_intercept([&defined](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
