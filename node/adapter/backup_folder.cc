@@ -92,7 +92,8 @@ Error BackupFolder::Failed(const char* tried, const std::string& name, int error
                                           what, reason, ::geteuid())};
     case EROFS:
       return {Errc::kStorage,
-              fmt::format("{}: {}; mount it for writing, and name it in ReadWritePaths= of the service", what, reason)};
+              fmt::format("{}: {}; use a folder that is mounted for writing (under systemd: named in ReadWritePaths=)",
+                          what, reason)};
     case ENOENT:
     case ESTALE:
     case ETIMEDOUT:

@@ -187,7 +187,8 @@ Result<Bytes> S3Bucket::Get(const std::string& name, uint64_t offset, uint64_t b
   if (offset > 0 || bytes < kToTheEnd) request.headers["range"] = RangeOf(offset, bytes);
   Result<http::Answer> answer = Send(tried, request);
   if (!answer) return Fail(std::move(answer.error()));
-  if (answer->status == 404 && XmlText(answer->body, "Code") != "NoSuchBucket") {
+  // A gateway without a route answers 404, too, and a deletion takes the files of a backup without a manifest.
+  if (answer->status == 404 && CodeOf(*answer) == "NoSuchKey") {
     return Fail(Errc::kNotFound, fmt::format("there is no {} in {}", name, where()));
   }
   if (answer->status == 416) return Bytes();  // The file ends before the range.

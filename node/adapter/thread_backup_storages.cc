@@ -76,7 +76,7 @@ std::string SettingOr(const std::string& setting, const AwsCredentials::Environm
 
 ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const BackupStorageSettings& settings,
                                            AwsCredentials::Environment environment, S3Options s3)
-    : scope_(scope), clock_(clock), s3_(std::move(s3)), calls_(scope->executor()) {
+    : scope_(scope), clock_(clock), s3_(std::move(s3)) {
   s3_.endpoint = SettingOr(settings.s3_endpoint, environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   s3_.region = SettingOr(settings.s3_region, environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
   if (s3_.region.empty()) s3_.region = "us-east-1";
@@ -89,18 +89,20 @@ ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const Bac
 Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::Open(const std::string& url) {
   Result<BackupUrl> parsed = ParseBackupUrl(url);
   if (!parsed) return Fail(std::move(parsed.error()));
-  if (last_ && url == last_url_) return last_;
+  if (const auto known = opened_.find(url); known != opened_.end()) return known->second.storage;
+  std::erase_if(opened_, [](const auto& entry) { return entry.second.storage.use_count() == 1; });
+  Opened opened{std::make_unique<BlockingCalls>(scope_->executor()), nullptr};
   if (parsed->bucket.empty()) {
-    last_ = std::make_shared<ThreadBackupStorage<const BackupFolder>>(
-        std::make_shared<const BackupFolder>(std::move(parsed->path)), scope_, clock_, &calls_);
+    opened.storage = std::make_shared<ThreadBackupStorage<const BackupFolder>>(
+        std::make_shared<const BackupFolder>(std::move(parsed->path)), scope_, clock_, opened.calls.get());
   } else {
     if (Status any = credentials_->Check(); !any) return Fail(std::move(any.error()));
     auto bucket = S3Bucket::Make(std::move(parsed->bucket), std::move(parsed->path), s3_, credentials_);
     if (!bucket) return Fail(std::move(bucket.error()));
-    last_ = std::make_shared<ThreadBackupStorage<S3Bucket>>(std::move(*bucket), scope_, clock_, &calls_);
+    opened.storage =
+        std::make_shared<ThreadBackupStorage<S3Bucket>>(std::move(*bucket), scope_, clock_, opened.calls.get());
   }
-  last_url_ = url;
-  return last_;
+  return opened_.emplace(url, std::move(opened)).first->second.storage;
 }
 
 }  // namespace dynamo

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -40,10 +41,13 @@ class ThreadBackupStorages final : public BackupStorages {
   S3Options s3_;
   // Shared with calls that are still running when this is destroyed.
   std::shared_ptr<AwsCredentials> credentials_;
-  BlockingCalls calls_;
-  // The last one is kept, with its connections.
-  std::string last_url_;
-  std::shared_ptr<BackupStorage> last_;
+  // Each storage has threads of its own, so that a silent one delays no other.
+  struct Opened {
+    std::unique_ptr<BlockingCalls> calls;
+    std::shared_ptr<BackupStorage> storage;
+  };
+  // By URL: those in use, and the last one, which keeps its connections.
+  std::map<std::string, Opened> opened_;
 };
 
 }  // namespace dynamo

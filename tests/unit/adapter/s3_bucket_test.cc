@@ -114,6 +114,12 @@ TEST_F(S3BucketTest, RefusalsSayWhatToDo) {
   EXPECT_EQ(Open("other")->Get("a", 0, kWholeObject).error().code, Errc::kStorage);
 }
 
+TEST_F(S3BucketTest, OnlyS3ItselfSaysThatAFileIsAbsent) {
+  EXPECT_EQ(bucket_->Get("manifests/a", 0, kWholeObject).error().code, Errc::kNotFound);
+  server_.Refuse(404, "NoRoute");
+  EXPECT_EQ(bucket_->Get("manifests/a", 0, kWholeObject).error().code, Errc::kStorage);
+}
+
 TEST_F(S3BucketTest, EndpointWithTheBucketIsNamed) {
   server_.Refuse(404, "NoSuchKey", "The specified key does not exist.");
   const auto bucket = S3Bucket::Make("backups", "", QuickOptions(server_.url() + "/backups/"),
