@@ -21,6 +21,8 @@ constexpr std::string_view kMetaPrefix = "X-Riak-Meta-";
 constexpr std::string_view kIndexPrefix = "x-riak-index-";  // In lower case as in Riak, since some clients compare it.
 // Longer lists are split into several headers of the same name. Most programs accept 64 KiB per header.
 constexpr size_t kListBytesMax = 32u << 10;
+// Each value is stored with the name of its index, so a header of 64 KiB could make an object of 300 MB.
+constexpr size_t kIndexBytesMax = 4u << 20;
 
 std::optional<std::string> AfterPrefix(std::string_view name, std::string_view prefix) {
   if (name.size() < prefix.size() || !boost::beast::iequals(name.substr(0, prefix.size()), prefix)) {
@@ -122,9 +124,10 @@ void AppendLinks(const Content& content, const ObjectKey& key, HeaderList* out) 
 std::vector<std::string> SplitIndexValues(std::string_view header) {
   std::vector<std::string> values;
   while (!header.empty()) {
-    const size_t comma = std::min(header.find(", "), header.find(",\t"));
+    const auto separates = [](char first, char second) { return first == ',' && (second == ' ' || second == '\t'); };
+    const auto comma = static_cast<size_t>(std::ranges::adjacent_find(header, separates) - header.begin());
     values.emplace_back(Trim(header.substr(0, comma)));
-    header.remove_prefix(comma == std::string_view::npos ? header.size() : comma + 2);
+    header.remove_prefix(std::min(header.size(), comma + 2));
   }
   return values;
 }
@@ -191,6 +194,7 @@ Result<Content> ContentFromHttp(HttpRequest request) {
   }
   SplitContentType(type->value(), &content);
   content.content_encoding = request[http::field::content_encoding];
+  size_t index_bytes = 0;
   for (const auto& field : request) {
     const std::string_view name = field.name_string(), value = field.value();
     if (auto meta = AfterPrefix(name, kMetaPrefix)) {
@@ -202,7 +206,14 @@ Result<Content> ContentFromHttp(HttpRequest request) {
         content.indexes.emplace_back(Decoded(index->substr(1)), Decoded(value));
         continue;
       }
-      for (std::string& one : SplitIndexValues(value)) content.indexes.emplace_back(*index, std::move(one));
+      std::vector<std::string> values = SplitIndexValues(value);
+      index_bytes += values.size() * index->size() + value.size();
+      if (index_bytes > kIndexBytesMax) {
+        return Fail(Errc::kTooLarge, fmt::format("the index entries have more than {} bytes; the name of an index "
+                                                 "counts once for each value",
+                                                 kIndexBytesMax));
+      }
+      for (std::string& one : values) content.indexes.emplace_back(*index, std::move(one));
     } else if (field.name() == http::field::link) {
       auto links = ParseLinks(field.value());
       if (!links) return Fail(links.error());

@@ -66,6 +66,21 @@ TEST(ContentFromHttp, TakesPackedMetadataOnceWhetherOrNotAProxyHasDroppedItsHead
   EXPECT_FALSE(ContentFromHttp(request));
 }
 
+TEST(ContentFromHttp, CountsTheNameOfAnIndexOnceForEachValue) {
+  const auto with_name_of = [](size_t bytes) {
+    HttpRequest request(verb::put, "/", 11);
+    request.set(http::field::content_type, "text/plain");
+    std::string values = "a,b";
+    for (int i = 1; i < 7000; ++i) values += i % 2 == 0 ? ", v" : ",\tv";
+    request.insert("X-Riak-Index-" + std::string(bytes, 'n') + "_bin", values);
+    return ContentFromHttp(std::move(request));
+  };
+  EXPECT_EQ(with_name_of(500).value().indexes.size(), 7000u);
+  const Result<Content> refused = with_name_of(35'000);
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_EQ(refused.error().code, Errc::kTooLarge);
+}
+
 TEST_F(HttpApiTest, SendsAnyMetadataWrittenByProtocolBuffers) {
   Sibling sibling = MakeSibling(1, "v");
   sibling.content.charset = "utf-8";
