@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <condition_variable>
+#include <mutex>
 #include <utility>
 
 namespace dynamo {
@@ -13,6 +15,13 @@ Result<std::unique_ptr<TlsReloader>> OpenReloader(TlsUse use, const TlsConfig& c
   auto reloader = TlsReloader::Open(use, config.mode, config.directory, metrics, log);
   if (reloader) return reloader;
   return Fail(reloader.error().code, fmt::format("tls-{}-folder: {}", TlsUseName(use), reloader.error().message));
+}
+
+void ReloadUsersForever(const std::stop_token& stop, ClientAuth* users, Duration interval) {
+  std::mutex mutex;
+  std::condition_variable_any stopping;
+  std::unique_lock lock(mutex);
+  while (!stopping.wait_for(lock, stop, interval, [&stop] { return stop.stop_requested(); })) users->Reload();
 }
 
 }  // namespace
@@ -33,6 +42,7 @@ Result<std::unique_ptr<Security>> Security::Open(const NodeConfig& config, Metri
     auto users = ClientAuth::Open(config.auth_users_file, config.auth_allow_plaintext, metrics, log);
     if (!users) return Fail(users.error().code, "auth-users-file: " + users.error().message);
     security->users_ = std::move(*users);
+    security->reloading_users_ = std::jthread(ReloadUsersForever, security->users(), config.tls_reload_interval);
   }
 
   auto auth = AdminAuth::Open(config.admin_token_file, security->admin_.get(), metrics, log);
@@ -46,10 +56,10 @@ void Security::Reload() {
     if (reloader != nullptr) reloader->Reload();
   }
   if (auth_) auth_->Reload();
-  if (users_) users_->Reload();
 }
 
 void Security::Stop() {
+  reloading_users_ = {};
   if (users_) users_->Stop();
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <thread>
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
@@ -27,7 +28,8 @@ class Security {
   AdminAuth* auth() const { return auth_.get(); }
   ClientAuth* users() const { return users_.get(); }
 
-  // Reloads changed files. Call on the thread of shard 0.
+  // Reloads changed certificates and the token. Call on the thread of shard 0. A thread of its own reloads the users,
+  // since a large file takes half a second.
   void Reload();
   // Stops checking passwords. Call before the shards stop, since they wait for the results.
   void Stop();
@@ -36,6 +38,7 @@ class Security {
   std::unique_ptr<TlsReloader> client_, peer_, admin_;
   std::unique_ptr<AdminAuth> auth_;
   std::unique_ptr<ClientAuth> users_;
+  std::jthread reloading_users_;  // Ends before `users_`.
 };
 
 }  // namespace dynamo

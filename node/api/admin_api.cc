@@ -146,7 +146,7 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   HttpAnswer answer = HttpResponse();
   if (const Status valid = AsForHttpPort(&request); !valid) {
     answer = ErrorResponse(valid.error());
-  } else if (auto refusal = co_await parts_.clients->Screen(std::move(connection), request)) {
+  } else if (auto refusal = co_await parts_.clients->Screen(std::move(connection), request, HttpPort::kAdmin)) {
     answer = std::move(*refusal);
     if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
     // Otherwise browsers would ask for a password themselves, and send it as the administrator's.

@@ -51,7 +51,7 @@ class ClientAuth {
   // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted.
   std::optional<std::string> Deny(Api api, const UserIdentity& user, Permission permission, GrantTarget target);
 
-  // Reads the file again. Call it on the thread of shard 0.
+  // Reads the file again. Call it on one thread only.
   void Reload() { reloader_->Reload(); }
   void Stop() { checks_.Stop(); }
   // For tests.

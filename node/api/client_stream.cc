@@ -99,4 +99,10 @@ std::string ClientStream::Client() const {
   return error ? "?" : NameOfPeer(client);
 }
 
+bool ClientStream::IsLoopback() const {
+  boost::system::error_code error;
+  const auto client = socket_.remote_endpoint(error);
+  return !error && AddressOfPeer(client).is_loopback();
+}
+
 }  // namespace dynamo

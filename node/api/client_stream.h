@@ -51,6 +51,8 @@ class ClientStream {
   bool is_admin() const { return is_admin_; }
   // The address of the client: "10.0.0.1:4711".
   std::string Client() const;
+  // Whether the client has a loopback address, so that its bytes cross no network.
+  bool IsLoopback() const;
   // Whether there are bytes to read, in the socket or in the buffers of TLS.
   bool HasBytes() const;
   // Whether the client sends no more, also if some of its bytes are still to be read.

@@ -94,13 +94,14 @@ Error ConditionFails() {
 
 }  // namespace
 
-Async<std::optional<HttpResponse>> HttpApi::Screen(std::shared_ptr<Connection> connection, const HttpRequest& head) {
+Async<std::optional<HttpResponse>> HttpApi::Screen(std::shared_ptr<Connection> connection, const HttpRequest& head,
+                                                   HttpPort port) {
   if (IsCrossSite(head, env_.secure_referer_check)) {
     co_return TextResponse(HttpStatus::forbidden,
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");
   }
   if (env_.auth == nullptr) co_return std::nullopt;
-  co_return co_await RefuseHttp(&env_, connection.get(), &head);
+  co_return co_await RefuseHttp(&env_, connection.get(), &head, port);
 }
 
 Async<HttpAnswer> HttpApi::AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request) {

@@ -9,6 +9,7 @@
 
 #include "node/api/api_env.h"
 #include "node/api/connection.h"
+#include "node/api/http_auth.h"
 #include "node/api/http_conditions.h"
 #include "node/api/http_route.h"
 #include "node/api/http_server.h"
@@ -23,7 +24,8 @@ class HttpApi {
 
   Async<HttpAnswer> Answer(HttpRequest request);
   // Rejects requests without permission before their body is read.
-  Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, const HttpRequest& head);
+  Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, const HttpRequest& head,
+                                            HttpPort port = HttpPort::kClient);
   // Like Answer. If the node is leaving the cluster, the connection closes after the response, so that the
   // client connects to another node.
   Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request);

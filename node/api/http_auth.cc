@@ -30,10 +30,15 @@ HttpResponse Unauthorized() {
   return response;
 }
 
-HttpResponse UpgradeToTls() {
+HttpResponse UpgradeToTls(HttpPort port) {
   HttpResponse response =
       TextResponse(HttpStatus::upgrade_required,
-                   "Security is enabled and this server does not accept credentials over HTTP. Try HTTPS instead.");
+                   port == HttpPort::kClient
+                       ? "Security is enabled and this server does not accept credentials over HTTP. Try HTTPS instead."
+                       : "Objects need a user, and the admin port takes a password without TLS only from the node's "
+                         "own host or pod. "
+                         "Use kubectl port-forward, an SSH tunnel or a proxy beside the node. Outside Kubernetes, you "
+                         "can also set tls-admin.");
   response.set(http::field::upgrade, "TLS/1.2, HTTP/1.1");
   return response;
 }
@@ -101,12 +106,13 @@ std::optional<Permission> PermissionOf(HttpRoute::Kind kind, verb method) {
   return std::nullopt;
 }
 
-Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head) {
+Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head,
+                                              HttpPort port) {
   constexpr auto kApi = ClientAuth::Api::kHttp;
   const ClientStream& stream = connection->stream();
-  if (!stream.secured() && !env->auth->allows_plaintext()) {
+  if (!stream.secured() && !env->auth->allows_plaintext() && !(port == HttpPort::kAdmin && stream.IsLoopback())) {
     if (env->tls != nullptr) env->tls->Refused({TlsReason::kPlaintext, "expected HTTPS"}, stream.Client());
-    co_return UpgradeToTls();
+    co_return UpgradeToTls(port);
   }
   const std::string_view authorization = (*head)[http::field::authorization];
   std::shared_ptr<const HttpLogin>& login = connection->http_login();

@@ -18,9 +18,14 @@ namespace dynamo {
 // "store:8098" of "http://store:8098/page"; empty if `url` is not a URL.
 std::string_view SiteOf(std::string_view url);
 
+// The port that a request for objects has come to. On Kubernetes the admin port has no TLS, and is reached by
+// `kubectl port-forward`. So it takes passwords in plaintext over loopback.
+enum class HttpPort { kClient, kAdmin };
+
 // nullopt: the request is allowed. Otherwise a response 401, 403, 426, or 503 if too many passwords are being
 // checked. `env->auth` must be set, and all arguments outlive the call.
-Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head);
+Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head,
+                                              HttpPort port);
 
 // Whether a browser sends the request for a page of another site (cross-site request forgery), by the rules of
 // Riak. `check_referer`: false if a proxy passes on Referer headers of another site.

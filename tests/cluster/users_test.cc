@@ -2,12 +2,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <httplib.h>
+#include <sys/stat.h>
 
 #include <chrono>
+#include <filesystem>
 #include <fstream>
 #include <string>
 #include <vector>
 
+#include "common/base/text.h"
 #include "common/users/password.h"
 #include "tests/cluster/real_cluster.h"
 #include "tests/lib/temporary_directory.h"
@@ -76,6 +79,34 @@ TEST_F(UsersClusterTest, ReloadsUsersOnEveryNodeUnlessTheFileIsInvalid) {
   cluster.node(1).Start();
   EXPECT_EQ(cluster.node(1).AwaitEnd(20), 2);
   EXPECT_THAT(cluster.node(1).Log(), HasSubstr("users.yaml:1: users: expected a list of at least one user"));
+}
+
+TEST_F(UsersClusterTest, AdminPortTakesPasswordsWithoutTlsOverLoopback) {
+  Write(UserWith("riak_kv.put"));
+  RealCluster cluster(26, 3, Arguments());
+  cluster.Create();
+  const auto put_as = [&cluster](const std::string& login) {
+    const auto answer = httplib::Client("http://" + cluster.node(0).admin())
+                            .Put("/client/buckets/b/keys/k", {{"Client-Authorization", "Basic " + Base64Encode(login)}},
+                                 "v", "text/plain");
+    return answer ? answer->status : 0;
+  };
+  EXPECT_EQ(put_as("app:wrong"), 401);
+  EXPECT_EQ(put_as("app:sesame"), 204);
+}
+
+TEST_F(UsersClusterTest, ServesWhileItReadsTheFile) {
+  Write(UserWith("riak_kv.put"));
+  RealCluster cluster(26, 1, Arguments());
+  cluster.Create();
+  const std::string next = users_file_ + ".next";
+  ASSERT_EQ(mkfifo(next.c_str(), 0600), 0);
+  std::filesystem::rename(next, users_file_);
+  // Opening a pipe waits for its reader, which then waits for the content.
+  std::ofstream pipe(users_file_);
+  EXPECT_TRUE(httplib::Client("http://" + cluster.node(0).admin()).Get("/healthz"));
+  std::ofstream(next) << UserWith("riak_kv.get");
+  std::filesystem::rename(next, users_file_);
 }
 
 }  // namespace
