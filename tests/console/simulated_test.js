@@ -177,6 +177,26 @@ test('calls no cluster well whose members fail, start or shed', async () => {
   }
 });
 
+test('shows since when a member is down at the time of the others', async () => {
+  const { members } = idleCluster();
+  const byFastClock = (secondsAgo) => Math.floor(Date.now() / 1000) + 7200 - secondsAgo;
+  const tab = await openWithFigures(
+    (figures, i) => i === 0 && (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000)),
+  );
+  const body =
+    `process_start_time_seconds ${byFastClock(3000)}\n` +
+    `dynamo_membership_last_down_timestamp_seconds{member="${members[1].id}"} ${byFastClock(630)}\n`;
+  await tab.route('**/metrics', (route) => route.fulfill({ body }));
+  await tab.route('**/members', async (route) => {
+    const json = await (await route.fetch()).json();
+    json.members[1].liveness = 'dead';
+    await route.fulfill({ json });
+  });
+  await tab.goto(`${tab.url()}#member/${members[1].id}`);
+  await tab.locator('dt:text-is("Down since") + dd', { hasText: /\(1[01] min\)/ }).waitFor();
+  await tab.context().close();
+});
+
 test('shows the plan of the boxes and the ring as they are now', async () => {
   const { answers, topology } = idleCluster();
   const tab = await open(`${await startServer(answers)}#ring`);

@@ -25,8 +25,9 @@ export const kubectl = (words) =>
 // A pod has the name of its member.
 const kInPods = {
   DynamoMemberDown: (pod) =>
-    `Kubernetes starts it again; \`${kubectl(`describe pod ${pod}`)}\` says what holds it up, and ` +
-    `\`${kubectl(`logs --previous ${pod}`)}\` why it stopped. The operator [replaces a lost volume](kubernetes.md#lost-volumes).`,
+    `\`${kubectl(`describe pod ${pod}`)}\` says whether it runs, or what holds it up. If it runs, check the network ` +
+    `and its policies for port 8099. If it has restarted, \`${kubectl(`logs --previous ${pod}`)}\` says why. ` +
+    'The operator [replaces a lost volume](kubernetes.md#lost-volumes).',
   DynamoMemberLost: () =>
     `\`${kubectl('describe dyn')}\` says what its [replacement](kubernetes.md#lost-volumes) waits for.`,
   DynamoDiskFillsUp: () => '[Enlarge the volume](kubernetes.md#change-a-cluster), or add nodes, which takes a while.',

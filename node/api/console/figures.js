@@ -46,6 +46,9 @@ function frameNow() {
   return frame;
 }
 
+/** By how many milliseconds the clock of a member is ahead of the others. */
+export const clockLeadOf = (id) => (frameNow().leads.get(id) ?? 0) * kSlotMs;
+
 let chosenSpan = null;
 export const chooseSpan = (minutes) => (chosenSpan = minutes);
 /** The minutes that are shown: those that the user chose, or as many as there are figures for. */

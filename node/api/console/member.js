@@ -1,6 +1,7 @@
 // One member: where it is, what it runs and uses, and what it did in the last hour.
 import { h, link } from './dom.js';
 import { known } from './data.js';
+import { clockLeadOf } from './figures.js';
 import { attention, hintsFor, isDown } from './attention.js';
 import { attentionList, lastHour, mark, stateOf } from './overview.js';
 import { bytes, momentOf, percent, plural, seconds, whole } from './text.js';
@@ -10,7 +11,11 @@ const kApis = { http: 'HTTP', pb: 'Protocol Buffers', redis: 'Redis', admin: 'ad
 // A node takes this long after its start to find out who is down.
 const kNoticeSeconds = 60;
 
-const since = (at) => `${momentOf(at * 1000)} (${seconds(Math.max(0, Date.now() / 1000 - at))})`;
+/** `at`: in seconds, by the clock of the member `id`. */
+function since(at, id) {
+  const atMs = at * 1000 - clockLeadOf(id);
+  return `${momentOf(atMs)} (${seconds(Math.max(0, Date.now() - atMs) / 1000)})`;
+}
 
 function downSince({ id }) {
   const own = known.metrics.get(known.self?.id);
@@ -18,8 +23,8 @@ function downSince({ id }) {
   const started = own.get(kStart);
   const noticed = own.get(`dynamo_membership_last_down_timestamp_seconds{member="${id}"}`) ?? started;
   return noticed - started > kNoticeSeconds
-    ? since(noticed)
-    : `${since(noticed)} or earlier, since ${known.self.name} had only just started`;
+    ? since(noticed, known.self.id)
+    : `${since(noticed, known.self.id)} or earlier, since ${known.self.name} had only just started`;
 }
 
 function connections(metrics) {
@@ -64,7 +69,7 @@ function factsOf(member) {
     { class: 'facts', 'data-key': 'facts' },
     factsView('Node', [
       ['Down since', down && downSince(member)],
-      ['Up since', metrics?.has(kStart) && since(metrics.get(kStart))],
+      ['Up since', metrics?.has(kStart) && since(metrics.get(kStart), member.id)],
       ['Version', member.version],
       ['Zone', member.zone],
       ['Id', member.id],
