@@ -462,9 +462,10 @@ struct Backups {
       v("bytesWritten", bytes_written), v("complete", complete), v("latest", latest), v("unreadable", unreadable);
     }
   };
-  std::vector<Summary> backups;  // Oldest first.
+  std::vector<Summary> backups;   // Oldest first.
+  bool of_other_cluster = false;  // The folder takes backups of this cluster only with `share`.
 
-  void Visit(auto& v) { v("backups", backups); }
+  void Visit(auto& v) { v("backups", backups), v("ofOtherCluster", of_other_cluster); }
 };
 
 // GET /roots?partition=P

@@ -80,10 +80,11 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   return out;
 }
 
-admin::Backups ToAdmin(const std::vector<BackupSummary>& backups) {
+admin::Backups ToAdmin(const BackupListing& listing) {
   constexpr uint64_t kMicrosPerMilli = 1000;
   admin::Backups out;
-  for (const BackupSummary& backup : backups) {
+  out.of_other_cluster = listing.of_other_cluster;
+  for (const BackupSummary& backup : listing.backups) {
     out.backups.push_back({backup.id, backup.began_us / kMicrosPerMilli, backup.ended_us / kMicrosPerMilli,
                            backup.objects, backup.bytes, backup.bytes_written, backup.complete, backup.latest,
                            backup.unreadable});

@@ -16,6 +16,6 @@ bool IsBackupOperation(std::string_view type);
 Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string_view type);
 
 admin::Backup ToAdmin(const BackupProgress& progress);
-admin::Backups ToAdmin(const std::vector<BackupSummary>& backups);
+admin::Backups ToAdmin(const BackupListing& listing);
 
 }  // namespace dynamo

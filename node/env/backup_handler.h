@@ -59,6 +59,11 @@ struct BackupSummary {
   std::string unreadable;  // Why its manifest cannot be read; empty: it can.
 };
 
+struct BackupListing {
+  std::vector<BackupSummary> backups;
+  bool of_other_cluster = false;  // The folder is known to belong to another cluster.
+};
+
 class BackupHandler {
  public:
   virtual ~BackupHandler() = default;
@@ -74,7 +79,7 @@ class BackupHandler {
   // Those that are not too old, oldest first.
   virtual std::vector<BackupProgress> Jobs() const = 0;
   // Oldest first.
-  virtual Async<Result<std::vector<BackupSummary>>> List(std::string url) = 0;
+  virtual Async<Result<BackupListing>> List(std::string url) = 0;
 };
 
 }  // namespace dynamo

@@ -34,7 +34,9 @@ struct NodeService::State {
         shards(MakeShards()),
         admin(&shards),
         buckets(config.buckets_max, config.membership.clock_ahead_max),
-        backups(PartsOfBackups(), [this](BackupProgressPtr progress) { return restore->Run(std::move(progress)); }) {
+        backups(PartsOfBackups(), [this](const BackupNode* node, BackupProgressPtr progress) {
+          return restore->Run(node, std::move(progress));
+        }) {
     for (const auto& shard : shards) api_servers.push_back(MakeApi(shard.get()));
     Shard& first = *shards.front();
     restore = std::make_unique<Restore>(first.parts(), &first.restores(), &admin, api_servers.front().get());

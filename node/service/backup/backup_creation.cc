@@ -20,8 +20,6 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration kHintsWait = std::chrono::minutes(5);
-constexpr Duration kAskEvery = std::chrono::seconds(1);  // How many hints there are.
 constexpr Duration kTreeTimeout = std::chrono::hours(24);
 constexpr Duration kDownMax = std::chrono::minutes(1);  // Then an owner's tree is given to another one.
 constexpr Duration kRetryAfter = std::chrono::seconds(10);
@@ -59,7 +57,7 @@ std::string Describe(const std::set<PartitionId>& partitions) {
 }  // namespace
 
 BackupCreation::BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress)
-    : node_(node), storage_(std::move(storage)), progress_(std::move(progress)) {}
+    : node_(node), storage_(std::move(storage)), progress_(std::move(progress)), hints_(node) {}
 
 Async<Status> BackupCreation::Run() {
   const ShardEnv& env = node_->shard->env;
@@ -76,7 +74,12 @@ Async<Status> BackupCreation::Run() {
   const Status marked = co_await mark.Begin(*parent);
   if (!marked) co_return marked;
   co_await ReadParent(*parent);
-  co_await AwaitHints();
+  const bool delivered = co_await hints_.AwaitDelivery(progress_);
+  if (!delivered) {
+    AddGap(progress_.get(),
+           "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut off "
+           "may be missing");
+  }
   Status done = co_await WriteTrees();
   if (done && !mark.IsRespected()) {
     done =
@@ -170,52 +173,6 @@ std::string BackupCreation::IndexInParent(const Tree& tree) const {
   return same == parent_.trees().end() ? "" : same->index();
 }
 
-// A write may have been acknowledged on the strength of a hint. Once a node has reported that it has none for an owner,
-// at any time, all from before the backup are delivered.
-Async<> BackupCreation::AwaitHints() {
-  ShardContext& shard = *node_->shard;
-  const TimePoint give_up = shard.Now() + kHintsWait;
-  for (;;) {
-    // Before the first report, too: nodes count their hints a moment later.
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kAskEvery);
-    const bool delivered = co_await AreHintsDelivered();
-    if (delivered || progress_->cancelled) co_return;
-    if (shard.Now() >= give_up) break;
-    progress_->error = "hints for nodes that were down are being delivered";
-  }
-  AddGap(progress_.get(),
-         "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut off may "
-         "be missing");
-}
-
-std::set<NodeId> BackupCreation::OwnersWithHints() const {
-  std::set<NodeId> all;
-  for (const auto& [node, owners] : hints_) all.insert(owners.begin(), owners.end());
-  return all;
-}
-
-Async<bool> BackupCreation::AreHintsDelivered() {
-  bool delivered = true;
-  for (const MemberReport& report : co_await node_->reports()) delivered &= HasDelivered(report);
-  co_return delivered;
-}
-
-bool BackupCreation::HasDelivered(const MemberReport& report) {
-  const ShardContext& shard = *node_->shard;
-  // WriteTree trusts no owner that lacks hints.
-  const auto takes_hints = [&shard](NodeId node) { return shard.TakesWrites(node) && !shard.HasFullDisk(node); };
-  if (report.answered) {
-    std::set<NodeId> owners;
-    for (const HintCount& count : report.hints) {
-      if (count.hints > 0) owners.insert(count.owner);
-    }
-    std::set<NodeId>& before = hints_.try_emplace(report.node, owners).first->second;
-    std::erase_if(before, [&owners](NodeId owner) { return !owners.contains(owner); });
-  }
-  const auto left = hints_.find(report.node);
-  return left == hints_.end() ? !shard.IsUp(report.node) : std::ranges::none_of(left->second, takes_hints);
-}
-
 // ---- Trees
 
 std::vector<BackupCreation::Tree> BackupCreation::TreesOf(PartitionId partition,
@@ -306,7 +263,7 @@ Async<> BackupCreation::WriteTree(Tree tree) {
     const NodeId owner = NextOwner(tree, asked);
     if (!owner) break;
     asked.insert(owner);
-    const std::set<NodeId> lacking = OwnersWithHints();
+    const std::set<NodeId> lacking = hints_.Owners();
     Result<peer::BackedUpTree> written = co_await Ask(owner, RequestFor(tree));
     if (written) {
       // An owner that came back meanwhile may have been compared before it got its hints.
@@ -315,7 +272,7 @@ Async<> BackupCreation::WriteTree(Tree tree) {
             return lacking.contains(one) && shard.IsUp(one);
           }));
       written->set_compared(written->compared() - std::min(written->compared(), behind));
-      if (behind > 0) co_await AreHintsDelivered();
+      if (behind > 0) co_await hints_.AreDelivered();
       others_wrote_ |= owner != shard.self;
       if (best && !IsBetter(*written, *best)) continue;
       // With N below 3 no comparison is needed, but only if the writer has not missed writes itself.
@@ -323,7 +280,8 @@ Async<> BackupCreation::WriteTree(Tree tree) {
       best = std::move(*written);
       continue;
     }
-    tree.error = {written.error().code, fmt::format("node {}: {}", ToString(owner), written.error().message)};
+    tree.error = {written.error().code,
+                  fmt::format("node {}: {}", MemberNameOf(*node_->shard, owner), written.error().message)};
     if (tree.error.code == Errc::kNotFound) other_folder_ = tree.error.message;
     shard.env.log.Warn("backup_tree_failed backup={} partition={} n={} error={}", manifest_.id(), tree.partition,
                        tree.n_val, Quoted(tree.error.message));
@@ -339,7 +297,7 @@ Async<> BackupCreation::WriteTree(Tree tree) {
 
 NodeId BackupCreation::NextOwner(const Tree& tree, const std::set<NodeId>& asked) {
   ShardContext& shard = *node_->shard;
-  const std::set<NodeId> lacking = OwnersWithHints();
+  const std::set<NodeId> lacking = hints_.Owners();
   const auto rank = [&](NodeId owner) {
     return std::tuple(lacking.contains(owner), shard.HasFullDisk(owner), writing_[owner]);
   };

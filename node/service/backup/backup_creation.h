@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/service/backup/backup_node.h"
+#include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/stored_backups.h"
 
 namespace dynamo {
@@ -40,12 +41,6 @@ class BackupCreation {
   Async<Result<std::string>> ChooseParent();
   Async<> ReadParent(std::string id);
   std::string IndexInParent(const Tree& tree) const;
-  // Waits until hints from before the backup are delivered.
-  Async<> AwaitHints();
-  // Asks the members again, and says whether owners that are up have all.
-  Async<bool> AreHintsDelivered();
-  std::set<NodeId> OwnersWithHints() const;
-  bool HasDelivered(const MemberReport& report);
 
   // Each tree until an owner has written it, or none could for a while.
   Async<Status> WriteTrees();
@@ -70,7 +65,7 @@ class BackupCreation {
   BackupProgressPtr progress_;
   peer::BackupManifest manifest_, parent_;
   std::vector<std::string> types_;
-  std::map<NodeId, std::set<NodeId>> hints_;  // Of which nodes for which owners, from before the backup.
+  EarlierHints hints_;
 
   std::deque<Tree> queue_;
   std::vector<Tree> failed_;

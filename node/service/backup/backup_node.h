@@ -33,6 +33,12 @@ inline void AddGap(BackupProgress* progress, std::string gap) {
   if (progress->gaps.size() == kBackupGapsMax) progress->gaps.back() = "more, which are not listed";
 }
 
+// For messages; the id of a node that is no member.
+inline std::string MemberNameOf(const ShardContext& shard, NodeId node) {
+  const Member* member = shard.topology().Find(node);
+  return member == nullptr ? ToString(node) : member->name;
+}
+
 // An error if the job was cancelled before all its parts were done.
 inline Status CheckCancelled(const BackupProgress& progress) {
   const bool complete = progress.trees > 0 && progress.trees_done >= progress.trees;

@@ -175,7 +175,7 @@ Async<Status> Backups::RunJob(BackupStoragePtr storage, BackupProgressPtr progre
   if (!marked) env.log.Warn("backup_not_protected_from_deletion error={}", Quoted(marked.error().message));
   Status done;
   if (kind == BackupJob::Kind::kRestore) {
-    done = co_await restore_(progress);
+    done = co_await restore_(&node_, progress);
   } else {
     BackupVerification verification(node_.shard, storage, progress);
     done = co_await verification.Run();
@@ -184,10 +184,10 @@ Async<Status> Backups::RunJob(BackupStoragePtr storage, BackupProgressPtr progre
   co_return done;
 }
 
-Async<Result<std::vector<BackupSummary>>> Backups::List(std::string url) {
+Async<Result<BackupListing>> Backups::List(std::string url) {
   auto storage = node_.shard->env.backups->Open(url);
   if (!storage) co_return Fail(std::move(storage.error()));
-  const auto backups = co_await ReadBackups(std::move(*storage));
+  const auto backups = co_await ReadBackups(*storage);
   if (!backups) co_return Fail(backups.error());
   std::vector<BackupSummary> summaries;
   std::ranges::transform(*backups, std::back_inserter(summaries), SummaryOf);
@@ -195,7 +195,11 @@ Async<Result<std::vector<BackupSummary>>> Backups::List(std::string url) {
     const std::string& latest = LatestOf(*backups, *node_.shard).id;
     for (BackupSummary& summary : summaries) summary.latest = summary.id == latest;
   }
-  co_return summaries;
+  // A restore needs the backups only, so a damaged file fails no listing.
+  const auto folder = co_await ReadBackupFile<peer::BackupFolder>(*storage, "folder");
+  const ShardContext& shard = *node_.shard;
+  const bool other = folder && shard.has_topology() && folder->cluster() != ToBytes(shard.topology().cluster.value);
+  co_return BackupListing{std::move(summaries), other};
 }
 
 }  // namespace dynamo

@@ -15,7 +15,7 @@ namespace dynamo {
 
 class Backups : public BackupHandler {
  public:
-  using RunRestore = std::function<Async<Status>(BackupProgressPtr)>;
+  using RunRestore = std::function<Async<Status>(const BackupNode*, BackupProgressPtr)>;
 
   Backups(BackupNode node, RunRestore restore) : node_(std::move(node)), restore_(std::move(restore)) {}
 
@@ -23,7 +23,7 @@ class Backups : public BackupHandler {
   Result<BackupProgress> CancelJob() override;
   std::optional<BackupProgress> Job(const std::string& operation_id) const override;
   std::vector<BackupProgress> Jobs() const override;
-  Async<Result<std::vector<BackupSummary>>> List(std::string url) override;
+  Async<Result<BackupListing>> List(std::string url) override;
 
   static constexpr size_t kJobsKept = 100;
 

@@ -1,6 +1,7 @@
 #include "node/service/backup/restore.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <limits>
@@ -10,6 +11,7 @@
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "node/env/task_group.h"
+#include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_backups.h"
 #include "node/service/coordinator/bucket_table.h"
@@ -95,6 +97,28 @@ void TakeRestoreResult(const peer::RestoreResult& result, BackupProgress* progre
   for (const std::string& gap : result.gaps()) AddGap(progress, gap);
 }
 
+// The fewest nodes that store a write to one of the job's bucket types with the default quorum.
+size_t FewestCopiesOf(const BackupJob& job, const Topology& topology) {
+  size_t fewest = topology.MemberIds().size();
+  for (const auto& [name, type] : topology.types) {
+    if (IsWanted(job, name)) fewest = std::min<size_t>(fewest, type.n_val / 2 + 1);
+  }
+  return fewest;
+}
+
+// A restore supersedes what the owners that are up have. A write that reaches them only later would undo it.
+Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
+  EarlierHints hints(node);
+  const bool delivered = co_await hints.AwaitDelivery(progress, FewestCopiesOf(progress->job, node->shard->topology()));
+  progress->error.clear();
+  if (delivered) co_return;
+  const std::set<std::string> names = hints.Behind();
+  AddGap(progress.get(),
+         fmt::format("writes and deletes from before the restore may still take effect, because members were down or "
+                     "had not received their hints ({}): repeat the restore when all members serve and have space",
+                     names.empty() ? "some did not answer" : fmt::format("{}", fmt::join(names, ", "))));
+}
+
 }  // namespace
 
 // The trees that are left, and what all have in common.
@@ -105,7 +129,7 @@ struct Restore::Trees {
   size_t next_member = 0;  // The next tree begins there.
 };
 
-Async<Status> Restore::Run(BackupProgressPtr progress) {
+Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   const BackupJob& job = progress->job;
   const ShardContext& shard = *parts_.shard;
   if (!shard.has_topology() || !shard.serving) co_return Fail(shard.WhyNotServing());
@@ -151,6 +175,8 @@ Async<Status> Restore::Run(BackupProgressPtr progress) {
   progress->trees = trees->left.size();
   shard.env.log.Info("restore_begins backup={} operation={} trees={} replace={} dry_run={}", job.backup, id,
                      progress->trees, job.replace, job.dry_run);
+  if (!job.dry_run) co_await AwaitEarlierWrites(node, progress);
+  trees->advanced = shard.Now();
   TaskGroup workers(shard.env.scope);
   const size_t most = kTreesPerMember * MembersUp().size();
   for (size_t i = std::min(most, trees->left.size()); i > 0; --i) workers.Spawn(RestoreTrees(this, trees));

@@ -33,8 +33,8 @@ class Restore {
   //  kConflict         a bucket type exists with another conflict policy or data type, or the job may only resume
   //                    and cannot
   //  kUnavailable      this node is not serving, or the storage cannot be reached
-  // If the job is cancelled, what was written stays.
-  Async<Status> Run(BackupProgressPtr progress);
+  // If the job is cancelled, what was written stays. `node` outlives the call.
+  Async<Status> Run(const BackupNode* node, BackupProgressPtr progress);
 
  private:
   struct Trees;

@@ -49,7 +49,7 @@ BackupProgress VerifyBackup(TestCluster& cluster, const std::string& backup) {
 }
 
 std::vector<BackupSummary> ListBackups(TestCluster& cluster, size_t at = 0) {
-  return Must(cluster.Await(cluster.node(at).service().backups().List(kBackups)));
+  return Must(cluster.Await(cluster.node(at).service().backups().List(kBackups))).backups;
 }
 
 TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
@@ -263,6 +263,15 @@ TEST(Backup, TheLatestIsThatOfTheSameCluster) {
   for (const BackupSummary& backup : ListBackups(cluster)) EXPECT_EQ(backup.latest, backup.id == own) << backup.id;
   FilesOf(cluster).erase("manifests/" + own);
   EXPECT_EQ(VerifyBackup(cluster, "").job.backup, "other");
+
+  const auto is_of_other = [&cluster] {
+    return Must(cluster.Await(cluster.node(0).service().backups().List(kBackups))).of_other_cluster;
+  };
+  EXPECT_FALSE(is_of_other());
+  peer::BackupFolder folder;
+  folder.set_cluster(other.cluster());
+  FilesOf(cluster)["folder"] = EncodeBackupBlock(folder);
+  EXPECT_TRUE(is_of_other());
 }
 
 TEST(Backup, OneThatCannotBeReadIsTheLatestUnlessItsIdIsOlder) {

@@ -260,5 +260,72 @@ TEST(Restore, NewClusterGetsTypesPropertiesAndObjects) {
   EXPECT_EQ(restored.n_val, 2u);
 }
 
+// A client makes a mistake while owners of its key are absent for the other nodes. A restore takes it back.
+class MistakeBesideAbsentOwners {
+ public:
+  enum class Absence { kFullDisks, kCutOff, kJustBack };
+
+  explicit MistakeBesideAbsentOwners(std::string_view planted = "") : cluster_(NineNodes(planted)) {
+    Must(cluster_.Put(0, key_, "good"));
+    cluster_.RunFor(std::chrono::seconds(5));
+    BackUp(cluster_);
+  }
+
+  // "complete" or "partial", and the values of the key once all nodes are whole again. `places`: of the
+  // absent nodes in the preference list.
+  std::string Restore(Absence absence, const std::vector<size_t>& places) {
+    const std::vector<size_t> walk = cluster_.WalkOf(key_);
+    std::vector<size_t> absent;
+    absent.reserve(places.size());
+    for (const size_t place : places) absent.push_back(walk[place]);
+    const Bytes context = Must(cluster_.Get(0, key_)).context;
+    if (absence == Absence::kFullDisks) {
+      for (const size_t node : absent) cluster_.node(node).disk().SetFull(true);
+    } else {
+      cluster_.CutOff(absent);
+    }
+    cluster_.RunFor(std::chrono::seconds(30));
+    Must(cluster_.Put(absence == Absence::kCutOff && absent.size() > 1 ? walk.front() : walk[3], key_, "mistake",
+                      context));
+    cluster_.RunFor(std::chrono::seconds(70));
+    if (absence == Absence::kJustBack) {
+      cluster_.network().HealAll();
+      EXPECT_TRUE(cluster_.AwaitWhole());
+    }
+    BackupJob job = JobOf(BackupJob::Kind::kRestore, "monday");
+    job.replace = true;
+    const BackupProgress restored = RunJob(cluster_, walk.back(), job);
+    cluster_.network().HealAll();
+    for (const size_t node : absent) cluster_.node(node).disk().SetFull(false);
+    EXPECT_TRUE(cluster_.AwaitDelivered());
+    return fmt::format("{} {}", restored.gaps.empty() ? "complete" : "partial",
+                       fmt::join(cluster_.Read(walk.back(), key_), " "));
+  }
+
+ private:
+  static SimClusterConfig NineNodes(std::string_view planted) {
+    SimClusterConfig config = ReapingOften(planted);
+    config.nodes = 9;
+    config.partitions = 32;
+    return config;
+  }
+
+  TestCluster cluster_;
+  const ObjectKey key_{"siblings", "b", "k"};
+};
+
+TEST(Restore, IsCompleteOnlyIfNoEarlierWriteCanComeBack) {
+  using enum MistakeBesideAbsentOwners::Absence;
+  const std::map<MistakeBesideAbsentOwners::Absence, std::vector<size_t>> hiding{{kFullDisks, {0, 1, 2}},
+                                                                                 {kCutOff, {0, 3}}};
+  for (const auto& [absence, places] : hiding) {
+    SCOPED_TRACE(places.size());
+    EXPECT_EQ(MistakeBesideAbsentOwners().Restore(absence, {0}), "complete good");
+    EXPECT_THAT(MistakeBesideAbsentOwners().Restore(absence, places), ::testing::StartsWith("partial"));
+    EXPECT_EQ(MistakeBesideAbsentOwners("restore-ignores-earlier-writes").Restore(absence, places), "complete mistake");
+  }
+  EXPECT_EQ(MistakeBesideAbsentOwners().Restore(kJustBack, {0, 1, 2}), "complete good");
+}
+
 }  // namespace
 }  // namespace dynamo::sim

@@ -31,10 +31,10 @@ class FakeBackups : public BackupHandler {
     return std::nullopt;
   }
   std::vector<BackupProgress> Jobs() const override { return jobs; }
-  Async<Result<std::vector<BackupSummary>>> List(std::string url) override {
+  Async<Result<BackupListing>> List(std::string url) override {
     listed.push_back(std::move(url));
-    co_return std::vector<BackupSummary>{{"monday", 1'000'000, 2'000'000, 5, 500, 50, true, true, ""},
-                                         {"tuesday", 0, 0, 0, 0, 0, false, false, "manifests/tuesday: damaged"}};
+    co_return BackupListing{{{"monday", 1'000'000, 2'000'000, 5, 500, 50, true, true, ""},
+                             {"tuesday", 0, 0, 0, 0, 0, false, false, "manifests/tuesday: damaged"}}};
   }
 
   std::vector<BackupProgress> jobs;
