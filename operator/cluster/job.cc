@@ -162,7 +162,7 @@ bool Job::HasChangedNothing() const {
   // What an interrupted attempt has done is unknown.
   const bool interrupted = attempts > 1 || Reason() == "NodeDown";
   // Once there are parts, objects are written before they are counted.
-  return state == "Failed" && objects == 0 && parts == 0 && !interrupted;
+  return (state == "Failed" || state == "Partial") && objects == 0 && parts == 0 && !interrupted;
 }
 
 bool Job::WasOnlyTurnedAway() const {

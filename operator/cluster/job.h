@@ -85,7 +85,7 @@ struct Job {
   bool IsComplete() const;
   // The backup that a restore uses; empty: it has not chosen the latest yet.
   std::string ChosenBackup() const;
-  // It has failed before it restored an object.
+  // It has failed before it restored an object, or its backup had none.
   bool HasChangedNothing() const;
   // Nodes were asked, and all of them were busy each time.
   bool WasOnlyTurnedAway() const;

@@ -215,7 +215,12 @@ Choice BeginNext(const ClusterSpec& spec, const ClusterStatus& status, const Obs
     }
   }
   for (const NodeView* node : observed.ExpectedNodes()) {
-    if (std::string full = WhyFull(*node); !full.empty()) keep({"VolumeFull", std::move(full), true});
+    if (const std::string full = WhyFull(*node); !full.empty()) {
+      constexpr char kHoldsUp[] =
+          ". A change of the ring may wait for that space, and no node is added or restarted before its end: "
+          "dynamoctl cluster cancel in the pod of a ready node reverts it";
+      keep({"VolumeFull", running == Running::kMoving ? full + kHoldsUp : full, true});
+    }
     if (const auto stays = WhyNotStop(*node)) keep(*stays);
   }
   if (const auto refused = WaitForRefusedGrowth(observed)) keep(*refused);

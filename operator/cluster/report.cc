@@ -136,6 +136,20 @@ int64_t PartitionsOf(const ClusterSpec& spec, const Observed& observed) {
   return ring == nullptr || ring->partitions == 0 ? spec.partitions : ring->partitions;
 }
 
+// The owners of a key are in different racks, as far as there are racks.
+bool MayAllOwnersBeFull(const ClusterSpec& spec, const Observed& observed) {
+  std::set<std::string> racks, with_full;
+  int full = 0;
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    racks.insert(node->rack);
+    if (WhyFull(*node).empty()) continue;
+    with_full.insert(node->rack);
+    ++full;
+  }
+  const int owners = std::min(spec.factor, observed.Replicas());
+  return full >= owners && with_full.size() >= std::min(racks.size(), static_cast<size_t>(owners));
+}
+
 // Whether clients can be served. Unknown if too many nodes do not respond.
 void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed,
                   const admin::Topology* ring, const Setter& set) {
@@ -147,10 +161,11 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   }
   if (status.hibernation && serving == 0) return set("Available", "False", "Hibernated", "no node is running");
   const auto full = std::ranges::count_if(observed.nodes, [](const NodeView& node) { return !WhyFull(node).empty(); });
-  // Any node with space takes a write as a hint.
+  // A write whose owners are full may fail, and needs nodes with space for its hints in any case.
   const auto with_space = std::ranges::count_if(
       observed.nodes, [](const NodeView& node) { return node.pod_ready && WhyFull(node).empty(); });
-  if (full > 0 && with_space < std::min(spec.write_quorum, observed.Replicas())) {
+  if (full > 0 &&
+      (MayAllOwnersBeFull(spec, observed) || with_space < std::min(spec.write_quorum, observed.Replicas()))) {
     return set("Available", "False", "VolumeFull",
                fmt::format("{} nodes reject writes: their volumes are full{}", full, BringBack(observed)));
   }

@@ -76,9 +76,15 @@ const Job* BackupSchedule::NewestComplete() const {
   return NewestThat(backups_, [](const Job& job) { return job.IsComplete(); });
 }
 
-bool BackupSchedule::HasUsedItsFolder() const {
+bool BackupSchedule::HasUsedItsFolder(const kube::Object& cluster) const {
   const Job* newest = NewestComplete();
-  return newest != nullptr && newest->cluster == kube::StringAt(object_, "spec.cluster") &&
+  if (newest == nullptr) return false;
+  // The ids of backups that earlier releases have made name neither the schedule nor the cluster's id.
+  const auto names = [&](const std::string& cluster_id) {
+    return newest->backup.find(ScheduledBackupSuffix(kube::NameOf(object_), cluster_id)) != std::string::npos;
+  };
+  if (names("") && !names(kube::StringAt(cluster, "status.clusterID"))) return false;
+  return newest->cluster == kube::StringAt(object_, "spec.cluster") &&
          IsSameFolder(newest->asks.url, kube::StringAt(object_, "spec.url"));
 }
 

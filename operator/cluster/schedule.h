@@ -27,8 +27,8 @@ class BackupSchedule {
   const Job* Obsolete() const;
   // Null: there is none.
   const Job* NewestComplete() const;
-  // Whether that one has the cluster and the url that the spec has now.
-  bool HasUsedItsFolder() const;
+  // Whether that one has the cluster and the url that the spec has now, and is of the data that the cluster has now.
+  bool HasUsedItsFolder(const kube::Object& cluster) const;
 
   // Why it is not Ready, judged by its backups; nullopt: it is.
   std::optional<JobState> Trouble() const;

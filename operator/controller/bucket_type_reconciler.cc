@@ -80,6 +80,13 @@ NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, 
   return change->state == "failed" ? NotReady(subject, "NodeRefused", change->message) : NotReady(subject, reason, "");
 }
 
+// In the words of the cluster's condition; empty: none is.
+std::string WhichVolumeIsFull(const Object& cluster) {
+  const auto conditions = kube::Conditions::FromStatus(cluster);
+  const kube::Condition* volumes = conditions.Get("VolumesReady");
+  return volumes != nullptr && volumes->reason == "VolumeFull" ? volumes->message : "";
+}
+
 }  // namespace
 
 BucketTypeReconciler::BucketTypeReconciler(kube::RestClient* client, Logger log, NodeAdminOptions nodes)
@@ -139,7 +146,13 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
                                 wanted.name, there->policy, there->durability,
                                 there->datatype ? " and datatype " + *there->datatype : " and no datatype"));
   }
-  if (there->n_next != 0) return NotReady(subject, "ReplicasChanging", fmt::format("to {}", there->n_next));
+  const std::string full = WhichVolumeIsFull(nodes->cluster);
+  if (there->n_next != 0) {
+    const std::string waits =
+        full.empty() ? ""
+                     : "; " + full + ", or revert the change with dynamoctl cluster cancel in the pod of a ready node";
+    return NotReady(subject, "ReplicasChanging", fmt::format("to {}{}", there->n_next, waits));
+  }
   if (there->n_val == wanted.n_val)
     return After(subject->Report(true, "Ready", RemarkOnReplicas(*ring, wanted.n_val)), kPollReadyType);
   if (!MayChangeReplicas(nodes->cluster, *there, wanted.n_val)) {
@@ -159,6 +172,9 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   // The change would wait for a node that is away, and keep it from being replaced.
   if (std::cmp_less(nodes->ready.size(), kube::IntAt(nodes->cluster, "status.replicas")))
     return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
+  // Likewise, it would keep nodes from being added.
+  if (!full.empty())
+    return NotReady(subject, "VolumeFull", "the number of replicas changes only while all nodes have space: " + full);
   admin::ChangeTypeOperation change;
   change.name = wanted.name;
   change.n_val = wanted.n_val;

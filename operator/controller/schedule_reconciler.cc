@@ -14,6 +14,7 @@ namespace {
 using kube::Object;
 using kube::StringAt;
 
+constexpr char kFolderTaken[] = "FolderTaken";
 constexpr Duration kPollBackup = std::chrono::seconds(15), kPollNextMax = std::chrono::minutes(10);
 constexpr Duration kPollFolder = std::chrono::minutes(1);
 
@@ -45,6 +46,11 @@ std::optional<JobState> EarlierTrouble(const Object& schedule, const char* reaso
   const kube::Condition* ready = conditions.Get("Ready");
   if (ready == nullptr || ready->reason != reason) return std::nullopt;
   return JobState{"", ready->reason, ready->message};
+}
+
+std::optional<JobState> EarlierTroubleOfFolder(const Object& schedule) {
+  const auto taken = EarlierTrouble(schedule, kFolderTaken);
+  return taken && !kube::BoolAt(schedule, "spec.share") ? taken : EarlierTrouble(schedule, kBackupsUnreadable);
 }
 
 // What keeps every backup of the schedule from being made.
@@ -170,11 +176,15 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
   const auto nodes =
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
-  if (!nodes->unavailable.empty() || !nodes->storage_pending.empty())
-    return EarlierTrouble(schedule, kBackupsUnreadable);
+  if (!nodes->unavailable.empty() || !nodes->storage_pending.empty()) return EarlierTroubleOfFolder(schedule);
   const auto stored = ListBackups(nodes_, nodes->ready.front(), StringAt(schedule, "spec.url"));
+  if (stored && stored->of_other_cluster && !kube::BoolAt(schedule, "spec.share")) {
+    return JobState{"", kFolderTaken,
+                    "spec.url has backups of another cluster, or of this one from before it was "
+                    "created again: use another url, or set spec.share: true"};
+  }
   if (stored) return std::nullopt;
-  if (stored.error().code == Errc::kTimeout) return EarlierTrouble(schedule, kBackupsUnreadable);
+  if (stored.error().code == Errc::kTimeout) return EarlierTroubleOfFolder(schedule);
   return JobState{"", kBackupsUnreadable, "spec.url: " + stored.error().message};
 }
 
@@ -251,10 +261,14 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   if (schedule.suspended() && trouble && trouble->reason == "BackupLate") trouble.reset();
 
   if (const Job* newest = schedule.NewestComplete()) {
-    if (kube::IntAt(object, "spec.keep") > 0 && StringAt(object, "status.lastCleaned") != newest->name) {
+    // A lower `keep` must not wait for the next complete backup, which may need the space.
+    const bool changed =
+        kube::IntAt(object, "status.observedGeneration") != kube::IntAt(object, "metadata.generation") &&
+        schedule.HasUsedItsFolder(*cluster);
+    if (kube::IntAt(object, "spec.keep") > 0 && (changed || StringAt(object, "status.lastCleaned") != newest->name)) {
       const auto deletion = DeleteOld(object, schedule, *newest);
       if (!deletion) return tl::unexpected(deletion.error());
-      if (deletion->done) status["lastCleaned"] = newest->name;
+      status["lastCleaned"] = NameOrNull(deletion->done ? newest->name : "");
       if (!trouble && !deletion->error.empty()) trouble = JobState{"", "DeletionFailed", deletion->error};
       // A failure counts until another try has succeeded.
       if (!trouble && !deletion->done) trouble = EarlierTrouble(object, "DeletionFailed");
@@ -265,8 +279,8 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   if (!created) return After(created, std::nullopt);
   Duration poll = active ? kPollBackup : kPollNextMax;
   // A wrong url or missing credentials would otherwise show only with the first backup, which may be days away.
-  if (!trouble && !schedule.suspended() && !schedule.HasUsedItsFolder()) {
-    const auto tried = schedule.busy() ? EarlierTrouble(object, kBackupsUnreadable) : TryFolder(object);
+  if (!trouble && !schedule.suspended() && !schedule.HasUsedItsFolder(*cluster)) {
+    const auto tried = schedule.busy() ? EarlierTroubleOfFolder(object) : TryFolder(object);
     if (!tried) return tl::unexpected(tried.error());
     trouble = *tried;
     poll = std::min(poll, kPollFolder);

@@ -403,6 +403,21 @@ TEST_F(AccessTest, BucketTypeChangesItsReplicasOnlyWhileAllNodesAreReady) {
   EXPECT_THAT(Asked(), ::testing::IsEmpty());
 }
 
+TEST_F(AccessTest, ReplicasDoNotChangeBesideAFullVolume) {
+  ring.types.push_back({"carts", "siblings", "sync"});
+  const Object available{{"type", "Available"}, {"status", "True"}};
+  const Object full{
+      {"type", "VolumesReady"}, {"status", "False"}, {"reason", "VolumeFull"}, {"message", "data-0 is full"}};
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"conditions", json::array{available, full}}}}});
+  Add("buckettypes", "carts", {{"typeName", "carts"}, {"replicas", 5}});
+  EXPECT_THAT(SettledType("carts"), StartsWith("False VolumeFull"));
+  EXPECT_THAT(Asked(), ::testing::IsEmpty());
+  ring.types.back().n_next = 4;
+  EXPECT_THAT(SettledType("carts"),
+              ::testing::AllOf(StartsWith("False ReplicasChanging: to 4"), HasSubstr("data-0 is full"),
+                               HasSubstr("dynamoctl cluster cancel")));
+}
+
 TEST_F(AccessTest, BucketTypeThatSparesNoNodeNeedsTheConsentOfTheCluster) {
   ring.types.push_back({"there", "siblings", "sync"});
   ring.types.back().n_val = 1;

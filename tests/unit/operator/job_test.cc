@@ -633,7 +633,11 @@ TEST_F(JobTest, FirstRestoresOfAClusterWriteOneBackup) {
   EXPECT_THAT(again("s3://b/typo"), StartsWith("False Running"));
   jobs.back().progress.state = "failed";
   PassAll();
-  EXPECT_THAT(again(kUrl), StartsWith("False Running")) << "the first one has written nothing";
+  EXPECT_THAT(again("s3://b/empty"), StartsWith("False Running")) << "the first one has written nothing";
+  jobs.back().progress.state = "done";
+  jobs.back().progress.gaps = {"when the backup was made: no owner could write"};
+  PassAll();
+  EXPECT_THAT(again(kUrl), StartsWith("False Running")) << "that backup had nothing";
   for (int time = 0; time < 2; ++time) EXPECT_THAT(again("s3://b/other"), StartsWith("False OtherBackup"));
   StoreBackup("newer");
   EXPECT_THAT(again(kUrl), StartsWith("False Running"));

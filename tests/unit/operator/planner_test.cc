@@ -512,5 +512,16 @@ TEST(Planner, DegradesOperationWithoutProgress) {
   });
 }
 
+TEST(Planner, NamesTheChangeOfTheRingThatAFullVolumeHoldsUp) {
+  Scene scene;
+  scene.Node("demo-b-0").disk.emplace().read_only = true;
+  EXPECT_THAT(scene.Next(), ::testing::Not(::testing::HasSubstr("cancel")));
+  scene.ring.pending_owners = {"id-demo-b-0"};
+  scene.Share();
+  scene.spec.replicas = 4;
+  EXPECT_THAT(scene.Next(), ::testing::AllOf(::testing::StartsWith("Wait(VolumeFull"),
+                                             ::testing::HasSubstr("dynamoctl cluster cancel")));
+}
+
 }  // namespace
 }  // namespace dynamo::op

@@ -364,6 +364,18 @@ TEST(Report, CountsNoNodeThatIsDownAsOneWithSpace) {
   Expect({{"one is full, and one is down", full, "Available", "False", "VolumeFull", "bring back demo-c-0"}});
 }
 
+TEST(Report, IsNotAvailableIfAllOwnersOfAKeyMayBeFull) {
+  const auto full = [](const std::vector<std::string>& names) {
+    return [names](ReportScene& t) {
+      for (const char* rack : {"a", "b", "c"}) t.AddNode(rack, 1), t.AddNode(rack, 2);
+      t.Share();
+      for (const std::string& name : names) t.Node("demo-" + name).disk.emplace().read_only = true;
+    };
+  };
+  Expect({{"one in each rack", full({"a-0", "b-1", "c-2"}), "Available", "False", "VolumeFull", "3 nodes reject"},
+          {"a rack has space", full({"a-0", "a-1", "b-0", "b-1"}), "Available", "True", "QuorumServes"}});
+}
+
 TEST(Report, NamesFieldsThatOthersOverride) {
   const auto affinity = [](ReportScene& t) {
     t.spec.anti_affinity_required = true, t.spec.affinity = {{"nodeAffinity", Object{}}};

@@ -72,6 +72,7 @@ class ResourceWorld {
   void StoreBackup(const std::string& id, bool complete = true);
   void DeleteStored(const std::string& id);
   void DamageStored(const std::string& id);
+  void GiveFolderToAnotherCluster() { folder_.of_other_cluster = true; }
   std::vector<std::string> StoredIds() const;
   // Such as "demo-a-0 backup", for each operation that has begun.
   std::vector<std::string> Asked() const;

@@ -75,6 +75,33 @@ TEST_F(ScheduleTest, ScheduleTriesItsFolderBeforeItsFirstBackupThere) {
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupsUnreadable"));
 }
 
+TEST_F(ScheduleTest, IsNotReadyWhileItsFolderBelongsToAnEarlierCluster) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  RunFor(std::chrono::hours(1));
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"clusterID", "99999999-0000"}}}});
+  GiveFolderToAnotherCluster();
+  Pass("backupschedules", "hourly");
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False FolderTaken: "));
+  silent = {"demo-a-0"};
+  Pass("backupschedules", "hourly");
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False FolderTaken: ")) << "silence is no answer";
+  silent.clear();
+  Patch("backupschedules", "hourly", {{"spec", {{"share", true}}}});
+  Pass("backupschedules", "hourly");
+  EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
+}
+
+TEST_F(ScheduleTest, LowerKeepCountsWithoutAnotherBackup) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 4}});
+  for (int hour = 0; hour < 4; ++hour) RunFor(std::chrono::hours(1));
+  Patch("backupschedules", "hourly", {{"spec", {{"keep", 2}}}});
+  RunFor({});
+  EXPECT_EQ(StoredIds().size(), 2u);
+  Patch("backupschedules", "hourly", {{"spec", {{"keep", 1}, {"url", "s3://b/other"}}}});
+  RunFor({});
+  EXPECT_EQ(StoredIds().size(), 2u) << "the number is meant for the new folder";
+}
+
 TEST_F(ScheduleTest, BackupThatWaitsGetsTheFlagsOfItsSchedule) {
   Add("backupschedules", "daily", {{"schedule", "@daily"}});
   SetAvailable(false);
