@@ -1,4 +1,7 @@
 // HTTP endpoints of the operator: /healthz, /readyz and /metrics.
+//
+// Every pod can reach this port. So the server reads no body, ignores ranges, and limits the size of a head, the number
+// of connections and their time. The server of cpp-httplib 0.11 can limit none of these.
 #pragma once
 
 #include <functional>
@@ -12,7 +15,7 @@ namespace dynamo::op {
 
 class StatusServer {
  public:
-  // `ready`: the informers have synced. Called from several threads. Port 0: any free port.
+  // `ready`: the informers have synced. Called on the server's thread. Port 0: any free port.
   static Result<std::unique_ptr<StatusServer>> Start(const std::string& address, int port, const Metrics* metrics,
                                                      std::function<bool()> ready);
   ~StatusServer();

@@ -7,6 +7,10 @@
 #include <httplib.h>
 
 #include <atomic>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/read.hpp>
+#include <boost/asio/write.hpp>
 #include <fstream>
 #include <future>
 #include <thread>
@@ -181,6 +185,44 @@ TEST(StatusServer, ListensOnIpv4AndIpv6) {
   ASSERT_TRUE(pages) << pages.error().message;
   EXPECT_TRUE(CheckPages(fmt::format("http://127.0.37.1:{}", (*pages)->port())));
   if (KernelHasIpv6()) EXPECT_TRUE(CheckPages(fmt::format("http://[::1]:{}", (*pages)->port())));
+}
+
+class StatusServerGuards : public ::testing::Test {
+ protected:
+  using Socket = boost::asio::ip::tcp::socket;
+
+  Socket Send(const std::string& bytes) {
+    Socket socket(io_);
+    socket.connect({boost::asio::ip::address_v4::loopback(), static_cast<uint16_t>(pages_->port())});
+    boost::asio::write(socket, boost::asio::buffer(bytes));
+    return socket;
+  }
+  static std::string AnswerOn(Socket socket) {
+    std::string answer;
+    boost::system::error_code closed;
+    boost::asio::read(socket, boost::asio::dynamic_buffer(answer), closed);
+    return answer;
+  }
+
+  const Metrics metrics_;
+  const std::unique_ptr<StatusServer> pages_ = *StatusServer::Start("127.0.0.1", 0, &metrics_, [] { return true; });
+  boost::asio::io_context io_;
+};
+
+TEST_F(StatusServerGuards, ReadsNoBody) {
+  EXPECT_THAT(AnswerOn(Send("POST /metrics HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n")),
+              ::testing::StartsWith("HTTP/1.1 405"));
+}
+
+TEST_F(StatusServerGuards, SendsAPageOnceWhateverRangesAreAskedFor) {
+  EXPECT_THAT(AnswerOn(Send("GET /healthz?verbose HTTP/1.1\r\nConnection: close\r\nRange: bytes=0-,0-,0-\r\n\r\n")),
+              ::testing::AllOf(::testing::StartsWith("HTTP/1.1 200"), ::testing::EndsWith("\r\n\r\nok\n")));
+}
+
+TEST_F(StatusServerGuards, AnswersBesideClientsThatDoNotFinishTheirRequests) {
+  std::vector<Socket> slow;
+  for (size_t i = 0; i < 100; ++i) slow.push_back(Send("GET /metrics HTTP/1.1\r\n"));
+  EXPECT_TRUE(CheckPages(fmt::format("http://127.0.0.1:{}", pages_->port())));
 }
 
 // Something else than a node answers on the admin port.
