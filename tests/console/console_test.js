@@ -6,6 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   binaries,
@@ -357,6 +358,14 @@ test('says that a value does not have its encoding', async () => {
   assert.equal(read.headers.get('Cache-Control'), 'no-store');
   await page.goto(cluster.admin(1, '/console#keys/lww/zip/k'));
   await see(page, 'The value is stored as gzip, and cannot be decoded.');
+});
+
+test('says that the browser has decoded a value, and how much is stored', async () => {
+  const body = Buffer.concat([gzipSync('line one\n'), gzipSync('line two\n')]);
+  const put = { method: 'PUT', body, headers: { 'Content-Type': 'text/plain', 'Content-Encoding': 'gzip' } };
+  assert.equal((await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=2&w=3'), put)).status, 204);
+  await page.goto(cluster.admin(1, '/console#keys/lww/zip/2'));
+  await see(page, `stored as gzip in ${body.length} B`);
 });
 
 test('reads keys and listings each time they are opened', async () => {

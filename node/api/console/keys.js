@@ -427,9 +427,13 @@ function siblingView(sibling, names, among, changed) {
   const several = among > 1;
   const { headers, body } = sibling;
   const modified = headers.get('Last-Modified');
+  // The browser decodes a single value, and silently ends at damage or after the first member of a gzip file.
+  const encoding = !several && headers.get('Content-Encoding');
+  const stored = headers.has('Content-Length') ? ` in ${bytes(Number(headers.get('Content-Length')))}` : '';
   const facts = [
     headerText(headers.get('Content-Type') ?? ''),
     bytes(body.length),
+    encoding && `stored as ${headerText(encoding)}${stored}, of which the browser may decode only the beginning`,
     modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
   ];
   const metadata = (sibling.fields ?? [...headers]).filter(isMetadata).map(metadataText);
