@@ -98,9 +98,9 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
     node.admin_token = token;
     node.clients = ClientAccessOf(pod);
     out.pods.insert(node.name);
-    if (!kube::Conditions::FromStatus(pod).IsTrue("Ready") || kube::IsBeingDeleted(pod) || node.pod_address.empty())
-      continue;
-    out.ready.push_back(std::move(node));
+    if (node.pod_address.empty()) continue;
+    const bool ready = kube::Conditions::FromStatus(pod).IsTrue("Ready") && !kube::IsBeingDeleted(pod);
+    (ready ? out.ready : out.unready).push_back(std::move(node));
   }
   std::ranges::sort(out.ready, {}, &NodeView::name);
   if (out.ready.empty() && out.unavailable.empty()) out.unavailable = fmt::format("no node of {} is ready", cluster);

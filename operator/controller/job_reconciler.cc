@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <utility>
 
 #include "common/admin/cancel_backup.h"
@@ -23,17 +25,33 @@ constexpr WallMicros kListingAgeMax = 10 * WallMicros{60'000'000}, kBackupSeenAf
 // Of all listings together. One that does not fit is not shared.
 constexpr size_t kListingsBytesMax = size_t{8} << 20, kListedItemBytes = 100;
 
+// Ready or not; null: it has no address.
 const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
-  const auto found = std::ranges::find(nodes.ready, name, &NodeView::name);
-  return found == nodes.ready.end() ? nullptr : &*found;
+  for (const std::vector<NodeView>* some : {&nodes.ready, &nodes.unready}) {
+    if (const auto found = std::ranges::find(*some, name, &NodeView::name); found != some->end()) return &*found;
+  }
+  return nullptr;
 }
 
-// Such a node accepts a job, and cannot complete it.
-bool IsCutOff(const NodeAdminOptions& options, const NodeView& node) {
+// Empty: the node can be asked to run a job. One that is cut off would accept the job, and not complete it. A silent
+// one would leave open whether it has begun, and a restore is not begun twice.
+std::string WhyNotAsk(const NodeAdminOptions& options, const NodeView& node) {
   const auto members = AskForMembers(options, node);
+  if (!members) return node.name + " does not answer";
   const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
-  return members &&
-         std::cmp_greater(DeadAmong(*members).size() * 2, std::ranges::count_if(members->members, is_member));
+  const bool cut_off =
+      std::cmp_greater(DeadAmong(*members).size() * 2, std::ranges::count_if(members->members, is_member));
+  return cut_off ? node.name + " does not reach most members" : "";
+}
+
+// Whether `other` has begun to write another backup to objects that `job` restores from `backup`.
+bool WouldMixWith(const Job& other, const Job& job, const std::string& backup) {
+  if (other.id == job.id || other.cluster != job.cluster || other.attempts == 0) return false;
+  if (other.ChosenBackup() == backup && IsSameFolder(other.asks.url, job.asks.url)) return false;
+  using Asks = admin::BackupOperation;
+  return std::ranges::all_of(std::array{&Asks::bucket_type, &Asks::bucket, &Asks::key}, [&](const auto name) {
+    return (other.asks.*name).empty() || (job.asks.*name).empty() || other.asks.*name == job.asks.*name;
+  });
 }
 
 // The finalizers of others stay.
@@ -245,7 +263,14 @@ NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   const std::optional<RestoreLog::Source>& source = *first;
   const bool has_begun = source && IsSameFolder(source->url, job.asks.url);
   if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes, has_begun)) return Report(subject, *obstacle);
-  return job.restores ? BeginRestore(subject, nodes, source) : BeginBackup(subject, nodes);
+  if (!job.restores) return BeginBackup(subject, nodes);
+  // One restore of a cluster begins at a time, so that the next one sees it.
+  const std::string cluster = kube::UidOf(nodes.cluster);
+  if (const std::lock_guard lock(mutex_); !beginning_.insert(cluster).second) return kPollJob;
+  NextPass next = BeginRestore(subject, nodes, source);
+  const std::lock_guard lock(mutex_);
+  beginning_.erase(cluster);
+  return next;
 }
 
 NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
@@ -283,6 +308,13 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
   if (const kube::Condition* available = conditions.Get("Available");
       available != nullptr && available->reason == "VolumeFull")
     return Report(subject, {"Pending", "ClusterUnavailable", available->message});
+  const auto others = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(subject->object()));
+  if (!others) return tl::unexpected(others.error());
+  for (const Job& other : *others) {
+    if (job.attempts > 0 || !WouldMixWith(other, job, *backup)) continue;
+    return Report(subject, {"Pending", "NodesBusy",
+                            fmt::format("the restore {} writes another backup to the same objects", other.name)});
+  }
   // The status of its cluster says whether the first restore has run.
   if (!job.of_operator) {
     const auto earlier = restores.Claim(job);
@@ -314,8 +346,8 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
   std::string busy;
   for (size_t i = 0; i < nodes.ready.size(); ++i) {
     const NodeView& node = nodes.ready[(static_cast<size_t>(job.attempts) + i) % nodes.ready.size()];
-    if (IsCutOff(nodes_, node)) {
-      busy = node.name + " does not reach most members";
+    if (std::string why = WhyNotAsk(nodes_, node); !why.empty()) {
+      busy = std::move(why);
       continue;
     }
     Object fields = ReportJob(job, {"Running", "Running", "asking " + node.name}, std::nullopt, kube::Time(Now()));
@@ -350,7 +382,10 @@ NextPass JobReconciler::Cancel(Subject* subject) {
   if (!nodes) return tl::unexpected(nodes.error());
   bool may_run = job.state == "Running" && nodes->pods.contains(job.node) && NodeNamed(*nodes, job.node) == nullptr;
   bool known_to_node = false;
-  for (const NodeView& node : nodes->ready) {
+  std::vector<NodeView> asked = nodes->ready;
+  std::ranges::copy_if(nodes->unready, std::back_inserter(asked),
+                       [&job](const NodeView& node) { return node.name == job.node; });
+  for (const NodeView& node : asked) {
     admin::Client admin = nodes_.connect(node, nodes_.timeout);
     const auto progress = admin.GetOperation<admin::Backup>(job.id);
     known_to_node |= progress.has_value();

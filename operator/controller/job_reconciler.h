@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "common/kube/event_recorder.h"
@@ -66,7 +67,8 @@ class JobReconciler final : public ResourceReconciler {
 
   kube::EventRecorder* const events_;
   const NodeAdminOptions nodes_;
-  std::mutex mutex_;  // Guards listings_.
+  std::mutex mutex_;                 // Guards the members below.
+  std::set<std::string> beginning_;  // UIDs of the clusters for which a restore is being begun.
   std::map<std::string, Listing> listings_;
 };
 

@@ -483,6 +483,38 @@ TEST_F(JobTest, DeletingAJobCancelsIt) {
   EXPECT_TRUE(Get("backups", "monday").empty());
 }
 
+TEST_F(JobTest, FollowsAndCancelsAJobWhosePodIsNotReady) {
+  Add("backups", "monday");
+  Backup();
+  api.Do("PATCH", "/api/v1/namespaces/shop/pods/demo-a-0/status", {{"status", {{"conditions", json::array{}}}}});
+  Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("False Running"));
+  Delete("backups", "monday");
+  Backup();
+  EXPECT_EQ(jobs.back().progress.state, "failed");
+}
+
+TEST_F(JobTest, SilentNodeUsesUpNoAttemptOfARestore) {
+  StoreBackup("good");
+  silent = {"demo-a-0"};
+  Add("restores", "back");
+  Restore();
+  EXPECT_EQ(State("restores", "back"), "Running demo-a-1");
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-1 restore"));
+}
+
+TEST_F(JobTest, RestoresOfTheSameObjectsFromDifferentBackupsTakeTurns) {
+  StoreBackup("old"), StoreBackup("new");
+  Add("restores", "first", {{"backup", "old"}, {"type", "t"}, {"bucket", "carts"}});
+  Add("restores", "second", {{"backup", "new"}, {"type", "t"}});
+  Add("restores", "third", {{"backup", "new"}, {"type", "t"}, {"bucket", "other"}});
+  PassAll();
+  EXPECT_THAT(Said("restores", "second"), StartsWith("False NodesBusy: the restore first"));
+  EXPECT_THAT(State("restores", "third"), StartsWith("Running"));
+  RunFor({});
+  EXPECT_THAT(State("restores", "second"), StartsWith("Complete"));
+}
+
 TEST_F(JobTest, TheOperatorsLabelDoesNotLetARestoreRunAgain) {
   StoreBackup("good");
   for (const char* name : {"back", "back", "demo-initial"}) {
