@@ -206,7 +206,7 @@ std::string InWordsOfResources(std::string error) {
            "EKS give the nodes' service account a role";
   }
   if (error.find("this node has no folder") != std::string::npos)
-    error += ": spec.backup.volumeClaim of the DynamoCluster is file:///backups, and a folder below it must exist";
+    error += ": file:///backups needs spec.backup.volumeClaim of the DynamoCluster, and a folder below it must exist";
   return error;
 }
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <optional>
 
@@ -31,6 +33,11 @@ Result<std::string> SettingOf(const std::string& name, const kube::json::value& 
   const auto wrong = [&name](const std::string& why) {
     return Fail(Errc::kInvalidArgument, fmt::format("spec.config.{}: {}", name, why));
   };
+  // It becomes a key of a ConfigMap.
+  constexpr size_t kKeyBytesMax = 253;
+  const auto in_key = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+  if (name.empty() || name.size() > kKeyBytesMax || name.starts_with('.') || !std::ranges::all_of(name, in_key))
+    return wrong("this is not the name of a setting, such as log-level");
   const auto text = ScalarText(value);
   if (!text) return wrong("expected a string, a number or a boolean");
   if (text->empty()) return wrong("must not be empty; omit the setting to use its default");

@@ -234,6 +234,8 @@ void SetVolumes(const ClusterSpec& spec, const ClusterStatus& status, const Obse
                fmt::format("volume data-{} has {} of {}{}{}", node->name, node->volume_size, node->volume_requested,
                            node->volume_trouble.empty() ? "" : ": ", node->volume_trouble));
   }
+  if (status.ring_epoch == 0 && observed.ExpectedNodes().empty())
+    return set("VolumesReady", "Unknown", "VolumePending", "the cluster has no volumes yet");
   set("VolumesReady", "True", "AllBound", "");
 }
 
@@ -296,6 +298,11 @@ std::string OtherReplicasOf(const ClusterSpec& spec, const Observed& observed) {
 std::string RemarksOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   std::vector<std::string> remarks = {observed.backup_secret_fault, OtherReplicasOf(spec, observed),
                                       IgnoredFieldsOf(spec, status, observed)};
+  if (!observed.changed_object.empty()) {
+    remarks.push_back(observed.changed_object +
+                      " has been edited by another client: the operator neither checks nor removes "
+                      "what was added, so remove it, and use the fields of the DynamoCluster");
+  }
   std::erase(remarks, "");
   return fmt::format("{}", fmt::join(remarks, "; "));
 }
@@ -334,10 +341,12 @@ void SetUpdatePending(const ClusterSpec& spec, const ClusterStatus& status, cons
   }
   for (const RackView& rack : observed.racks) {
     if (rack.updated >= rack.created) continue;
-    return set("UpdatePending", "True", "PodsOfOlderTemplate",
-               fmt::format("rack {}: {} of {} pods have the template of this version of the operator. The others get "
-                           "it with their next restart, which spec.restartToken triggers",
-                           rack.name, rack.updated, rack.created));
+    return set(
+        "UpdatePending", "True", "PodsOfOlderTemplate",
+        fmt::format("rack {}: {} of {} pods have the template of their StatefulSet, which another version of the "
+                    "operator or another client has changed. The others get it with their next restart, which "
+                    "spec.restartToken triggers",
+                    rack.name, rack.updated, rack.created));
   }
   for (const RackView& rack : observed.racks) {
     const auto asked = std::ranges::find(spec.racks, rack.name, &RackSpec::name);
@@ -564,6 +573,12 @@ Object ReportNewGeneration(const ClusterStatus& status, int64_t generation, cons
   conditions.Set("Progressing", "True", "NewGeneration", "the spec has changed", generation, now);
   conditions.Set("Ready", "False", "Progressing", "the resource has changed", generation, now);
   conditions.Set("Stalled", "False", "NewGeneration", "the resource has changed", generation, now);
+  return {{"observedGeneration", generation}, {"conditions", conditions.ToJson()}};
+}
+
+Object ReportDeletion(kube::Conditions conditions, int64_t generation, const std::string& now) {
+  for (const char* type : {"Ready", "Available"})
+    conditions.Set(type, "False", "Deleting", "the resource is being deleted", generation, now);
   return {{"observedGeneration", generation}, {"conditions", conditions.ToJson()}};
 }
 

@@ -19,6 +19,9 @@ kube::Object Report(const ClusterSpec& spec, const ClusterStatus& status, const 
 // the previous generation do not appear to be current.
 kube::Object ReportNewGeneration(const ClusterStatus& status, int64_t generation, const std::string& now);
 
+// The status of a resource that has been deleted, and that a finalizer still holds.
+kube::Object ReportDeletion(kube::Conditions conditions, int64_t generation, const std::string& now);
+
 // The status after an error that prevented the operator from observing or acting. `reason` is the
 // reason of a condition.
 kube::Object ReportTrouble(const ClusterStatus& status, int64_t generation, int64_t progress_deadline_ms,

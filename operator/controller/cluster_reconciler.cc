@@ -139,7 +139,10 @@ std::optional<ReconcileResult> ClusterReconciler::Step(const std::string& namesp
   }
   if (kube::IsBeingDeleted(*object)) {
     ResetMetrics(kube::KeyOf(*object));
-    return ReconcileResult{};
+    const Object report =
+        ReportDeletion(kube::Conditions::FromStatus(*object), kube::IntAt(*object, "metadata.generation"),
+                       kube::Time(client_->clock()->Wall()));
+    return ReconcileResult{!WriteStatus(*object, report), std::nullopt};
   }
   const auto status = ParseStatus(*object);
   if (!status) {

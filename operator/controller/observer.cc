@@ -40,7 +40,10 @@ std::string TroubleOf(const Object& pod) {
   for (const json::value& item : ArrayAt(pod, "status.conditions")) {
     const Object& condition = item.get_object();
     if (StringAt(condition, "type") == "PodScheduled" && StringAt(condition, "status") == "False") {
-      return StringAt(condition, "reason") + ": " + StringAt(condition, "message");
+      const std::string why = StringAt(condition, "reason") + ": " + StringAt(condition, "message");
+      // The scheduler says no more for a storage class that does not exist.
+      const bool unbound = why.find("unbound immediate PersistentVolumeClaims") != std::string::npos;
+      return unbound ? why + " (check spec.storage.storageClassName, and kubectl describe pvc)" : why;
     }
   }
   static const std::set<std::string> harmless = {"", "ContainerCreating", "PodInitializing"};
@@ -525,6 +528,8 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     const auto state = CompareObject(reader, spec, rendered);
     if (!state) return tl::unexpected(state.error());
     if (IsBinding(spec, rendered)) observed.binding_outdated = *state == ObjectState::kOutdated;
+    if (*state == ObjectState::kChanged)
+      observed.changed_object = rendered.resource.kind + " " + kube::NameOf(rendered.object);
     observed.objects_changed = observed.objects_changed || *state == ObjectState::kChanged;
     observed.objects_current =
         observed.objects_current && (*state == ObjectState::kCurrent || *state == ObjectState::kChanged);

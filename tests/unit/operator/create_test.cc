@@ -392,6 +392,18 @@ TEST(Delete, KeepsVolumesAlthoughTheLogOfRestoresCannotBeChanged) {
   EXPECT_EQ(world.api.List(kClaimsPath).size(), 3u);
 }
 
+TEST(Delete, ClusterIsNeitherReadyNorAvailableWhileAFinalizerHoldsIt) {
+  const std::string path = "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo";
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  world.api.Do("PATCH", path, {{"metadata", {{"finalizers", kube::json::array{"example.com/hold"}}}}});
+  world.api.Do("DELETE", path);
+  world.Pass();
+  for (const char* type : {"Ready", "Available"}) {
+    EXPECT_EQ(ConditionOf(world, type).status + " " + ConditionOf(world, type).reason, "False Deleting") << type;
+  }
+}
+
 TEST(Delete, NewClusterWaitsForVolumesOfARackThatItLacks) {
   for (const bool adopts : {false, true}) {
     World world;

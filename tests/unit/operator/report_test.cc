@@ -376,6 +376,20 @@ TEST(Report, IsNotAvailableIfAllOwnersOfAKeyMayBeFull) {
           {"a rack has space", full({"a-0", "a-1", "b-0", "b-1"}), "Available", "True", "QuorumServes"}});
 }
 
+TEST(Report, CallsNoVolumesBoundBeforeTheClusterHasAny) {
+  const auto waits = [](ReportScene& t) {
+    t.status.ring_epoch = 0;
+    for (NodeView& node : t.observed.nodes) node.expected = node.volume_bound = false;
+  };
+  Expect({{"claims of an earlier cluster", waits, "VolumesReady", "Unknown", "VolumePending"}});
+}
+
+TEST(Report, NamesAnObjectThatKeepsTheEditOfAnotherClient) {
+  ReportScene scene;
+  scene.observed.changed_object = "StatefulSet demo-a";
+  EXPECT_THAT(scene.GetCondition("Ready").message, HasSubstr("StatefulSet demo-a has been edited"));
+}
+
 TEST(Report, NamesFieldsThatOthersOverride) {
   const auto affinity = [](ReportScene& t) {
     t.spec.anti_affinity_required = true, t.spec.affinity = {{"nodeAffinity", Object{}}};

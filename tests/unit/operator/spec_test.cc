@@ -70,6 +70,8 @@ TEST(ClusterSpec, ReportsInvalidField) {
       {{{"config", {{"hint-bytes-max", "ten"}}}}, "spec.config.hint-bytes-max: invalid size \"ten\""},
       {{{"config", {{"hint-retry-ms", "soon"}}}}, "spec.config.hint-retry-ms: invalid duration \"soon\""},
       {{{"config", {{"log-level", ""}}}}, "spec.config.log-level: must not be empty"},
+      {{{"config", {{"log level", "debug"}}}}, "spec.config.log level: this is not the name of a setting"},
+      {{{"config", {{"..", "debug"}}}}, "spec.config...: this is not the name of a setting"},
       {{{"pod", {{"resources", {{"limit", {{"memory", "2Gi"}}}}}}}}, "spec.pod.resources.limit: "},
       {{{"pod", {{"resources", {{"limits", "2Gi"}}}}}}, "spec.pod.resources.limits: "},
       {{{"pod", {{"resources", {{"limits", {{"Memory", "2Gi"}}}}}}}}, "spec.pod.resources.limits.Memory: "},
