@@ -50,7 +50,10 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
             [this, connection, auth = admin.auth](HttpRequest request) {
               return admin_->AnswerOn(connection, auth, std::move(request));
             },
-            admin.tls);
+            admin.tls,
+            [connection, auth = admin.auth](const HttpRequest& head) {
+              return AdminApi::Screen(connection, auth, head);
+            });
       });
 }
 

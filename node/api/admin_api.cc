@@ -124,13 +124,14 @@ Status AsForHttpPort(HttpRequest* request) {
 
 }  // namespace
 
+Async<std::optional<HttpResponse>> AdminApi::Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                    const HttpRequest& head) {
+  auto refusal = auth == nullptr ? std::nullopt : auth->Refuse(head, connection->stream().is_admin());
+  if (refusal && head.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
+  co_return refusal;
+}
+
 Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request) {
-  if (auth != nullptr) {
-    if (auto refusal = auth->Refuse(request, connection->stream().is_admin())) {
-      if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
-      co_return std::move(*refusal);
-    }
-  }
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
     const bool open = auth == nullptr || auth->IsOpen();

@@ -41,7 +41,10 @@ class AdminApi {
   explicit AdminApi(Parts parts) : handler_(parts.handler), backups_(parts.backups), parts_(std::move(parts)) {}
 
   Async<HttpResponse> Answer(HttpRequest request);
-  // Like Answer, after checking the credentials; `auth`: nullptr if authentication is off. Also answers /client/PATH,
+  // Checks the administrator's credentials, before the body is read; `auth`: nullptr if authentication is off.
+  static Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                   const HttpRequest& head);
+  // Like Answer, for a request that has passed Screen. Also answers /client/PATH,
   // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
   // /client/by-name/RESOURCE: see TargetByNames.
   Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request);

@@ -62,7 +62,10 @@ bool AdminAuth::IsOpen() const {
 std::optional<HttpResponse> AdminAuth::Refuse(const HttpRequest& request, bool is_admin) {
   namespace http = boost::beast::http;
   if (IsOpen()) return std::nullopt;
-  if (is_admin || NeedsNoCredentials(request.target())) return std::nullopt;
+  // A body takes memory that the clients' requests need.
+  const std::string_view length = request[http::field::content_length];
+  const bool has_body = request.chunked() || (!length.empty() && length != "0");
+  if (is_admin || (NeedsNoCredentials(request.target()) && !has_body)) return std::nullopt;
   const std::string_view given =
       request.count(kTokenHeader) > 0 ? request[kTokenHeader] : request[http::field::authorization];
   const bool right = !token_.empty() && SameWord(given.substr(0, kBearer.size()), kBearer) &&

@@ -73,7 +73,9 @@ ConnectionBounds BoundsOfClients(uint64_t limit, uint64_t others, uint64_t at_ot
 }
 
 ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others) {
-  return {.served_max = std::clamp(FreeOf(limit, others) / 16, kAdminsMin, kAdminsMax)};
+  const uint64_t served = std::clamp(FreeOf(limit, others) / 16, kAdminsMin, kAdminsMax);
+  // Idle connections must leave room for the probes, or the node is restarted.
+  return {.served_max = served, .kept_max = served / 2};
 }
 
 }  // namespace dynamo

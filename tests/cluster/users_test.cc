@@ -95,6 +95,20 @@ TEST_F(UsersClusterTest, AdminPortTakesPasswordsWithoutTlsOverLoopback) {
   EXPECT_EQ(put_as("app:sesame"), 204);
 }
 
+TEST_F(UsersClusterTest, AdminPortAsksForTheTokenBeforeItReadsABody) {
+  const std::string token = directory_.path() + "/token";
+  std::ofstream(token) << "right\n";
+  RealCluster cluster(26, 1, {"--admin-token-file", token});
+  cluster.node(0).Start();
+  httplib::Client client("http://" + cluster.node(0).admin());
+  ASSERT_TRUE(Eventually(seconds(20), [&client] { return static_cast<bool>(client.Get("/healthz")); }));
+  for (const char* path : {"/plan", "/healthz"}) {
+    // The body never follows.
+    const auto answer = client.Get(path, {{"Content-Length", "1000000"}});
+    EXPECT_EQ(answer ? answer->status : 0, 401) << path;
+  }
+}
+
 TEST_F(UsersClusterTest, ServesWhileItReadsTheFile) {
   Write(UserWith("riak_kv.put"));
   RealCluster cluster(26, 1, Arguments());

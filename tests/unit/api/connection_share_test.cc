@@ -100,6 +100,9 @@ TEST(ConnectionShareTest, EachApiLeavesDescriptorsForTheStoreAndTheOtherApi) {
   // The store has more files open than the limit allows.
   EXPECT_EQ(BoundsOfClients(100, 200, 0, 1).served_max, 1u);
   EXPECT_GE(BoundsOfAdmins(100, 200).served_max, 1u);
+  for (const uint64_t limit : {100, 1'000'000}) {
+    EXPECT_LT(BoundsOfAdmins(limit, 0).kept_max, BoundsOfAdmins(limit, 0).served_max) << "room for the probes";
+  }
 }
 
 TEST_F(SocketTest, ClosesTheLongestIdleConnectionsWhenTheStoreGrows) {
