@@ -142,11 +142,12 @@ Result<CronSchedule> CronSchedule::ParseFields(const std::vector<std::string>& w
 
 Status CronSchedule::SetTimeZone(const std::string& name) {
   if (name.empty()) return {};
-  // cctz also takes the path of a file, and "localtime".
+  // cctz also takes the path of a file, and "localtime". It keeps each spelling of a name in memory.
   const auto in_name = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '/' || c == '_' || c == '-' || c == '+';
   };
-  const bool is_name = std::isupper(static_cast<unsigned char>(name[0])) != 0 && std::ranges::all_of(name, in_name);
+  const bool is_name = std::isupper(static_cast<unsigned char>(name[0])) != 0 && std::ranges::all_of(name, in_name) &&
+                       name.find("//") == std::string::npos;
   if (is_name && cctz::load_time_zone(name, &zone_)) return {};
   return Fail(Errc::kInvalidArgument,
               fmt::format("\"{}\" is no time zone: expected a name such as Europe/Berlin", name));

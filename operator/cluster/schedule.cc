@@ -47,7 +47,7 @@ bool BackupSchedule::IsOwn(const Job& backup) const {
   const WallMicros due = DueTimeOf(backup);
   if (backup.name != BackupNameAt(due) || due > now_) return false;
   // Of an earlier schedule with this name, as after an export. It takes the place of no backup of this one.
-  if (due < Created()) return true;
+  if (due < Created()) return FollowsSpec(backup);
   if (backup.schedule_uid != kube::UidOf(object_) || backup.WasCreatedBefore(due)) return false;
   return due <= DueTimeOf(kube::StringAt(object_, "status.lastBackup")) || FollowsSpec(backup);
 }

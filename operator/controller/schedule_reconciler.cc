@@ -260,11 +260,12 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   if (!trouble && just_made) trouble = EarlierTrouble(object, "BackupLate");
   if (schedule.suspended() && trouble && trouble->reason == "BackupLate") trouble.reset();
 
-  if (const Job* newest = schedule.NewestComplete()) {
+  // `keep` is meant for the cluster and the folder that the spec has now.
+  const bool has_used_folder = schedule.HasUsedItsFolder(*cluster);
+  if (has_used_folder) {
+    const Job* newest = schedule.NewestComplete();
     // A lower `keep` must not wait for the next complete backup, which may need the space.
-    const bool changed =
-        kube::IntAt(object, "status.observedGeneration") != kube::IntAt(object, "metadata.generation") &&
-        schedule.HasUsedItsFolder(*cluster);
+    const bool changed = kube::IntAt(object, "status.observedGeneration") != kube::IntAt(object, "metadata.generation");
     if (kube::IntAt(object, "spec.keep") > 0 && (changed || StringAt(object, "status.lastCleaned") != newest->name)) {
       const auto deletion = DeleteOld(object, schedule, *newest);
       if (!deletion) return tl::unexpected(deletion.error());
@@ -279,7 +280,7 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
   if (!created) return After(created, std::nullopt);
   Duration poll = active ? kPollBackup : kPollNextMax;
   // A wrong url or missing credentials would otherwise show only with the first backup, which may be days away.
-  if (!trouble && !schedule.suspended() && !schedule.HasUsedItsFolder(*cluster)) {
+  if (!trouble && !schedule.suspended() && !has_used_folder) {
     const auto tried = schedule.busy() ? EarlierTroubleOfFolder(object) : TryFolder(object);
     if (!tried) return tl::unexpected(tried.error());
     trouble = *tried;

@@ -63,7 +63,7 @@ TEST(Cron, FollowsItsTimeZoneAndMakesOneBackupOnTheDaysThatClocksChange) {
   EXPECT_EQ(CronTimeAfter("30 2 * * *", "2026-03-28T12:00:00Z", "Europe/Berlin"), "2026-03-29T01:00:00Z");
   EXPECT_EQ(CronTimeAfter("30 2 * * *", "2026-10-24T12:00:00Z", "Europe/Berlin"), "2026-10-25T00:30:00Z");
   EXPECT_EQ(CronTimeAfter("30 2 * * *", "2026-10-25T00:30:00Z", "Europe/Berlin"), "2026-10-26T01:30:00Z");
-  for (const char* wrong : {"Europe/Bonn", "/etc/localtime", "localtime", "Europe/../UTC"})
+  for (const char* wrong : {"Europe//Berlin", "Europe/Bonn", "/etc/localtime", "localtime", "Europe/../UTC"})
     EXPECT_EQ(CronTimeAfter("@daily", "2026-07-01T00:00:00Z", wrong), "refused") << wrong;
 }
 

@@ -91,6 +91,21 @@ TEST_F(ScheduleTest, IsNotReadyWhileItsFolderBelongsToAnEarlierCluster) {
   EXPECT_EQ(Said("backupschedules", "hourly"), "True Scheduled: ");
 }
 
+TEST_F(ScheduleTest, EarlierBackupWithItsLabelCountsOnlyInItsFolder) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  Add("backups", "hourly-2", {{"url", "s3://b/other"}}, {{"labels", {{kScheduleLabel, "hourly"}}}});
+  RunFor({});
+  EXPECT_EQ(StringAt(Get("backupschedules", "hourly"), "status.lastComplete"), "");
+}
+
+TEST_F(ScheduleTest, KeepOfANewFolderDeletesNothingInTheOldOne) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 0}});
+  for (int hour = 0; hour < 3; ++hour) RunFor(std::chrono::hours(1));
+  Patch("backupschedules", "hourly", {{"spec", {{"keep", 1}, {"url", "s3://b/other"}}}});
+  RunFor({});
+  EXPECT_EQ(StoredIds().size(), 3u);
+}
+
 TEST_F(ScheduleTest, LowerKeepCountsWithoutAnotherBackup) {
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 4}});
   for (int hour = 0; hour < 4; ++hour) RunFor(std::chrono::hours(1));
