@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "common/tls/openssl.h"
+#include "common/tls/pem.h"
 
 namespace dynamo::op {
 namespace {
@@ -178,6 +179,15 @@ Result<std::vector<CertificateFacts>> Inspect(const std::string& certificates) {
     out.push_back(FactsOf(read.get()));
   }
   return out;
+}
+
+Status CheckKeyPair(const KeyPair& pair) {
+  const auto chain = ReadCertificates(pair.certificate);
+  if (!chain) return Fail(Errc::kInvalidArgument, "tls.crt: " + chain.error().message);
+  const auto key = ReadPrivateKey(pair.key);
+  if (!key) return Fail(Errc::kInvalidArgument, "tls.key: " + key.error().message);
+  if (EVP_PKEY_eq(X509_get0_pubkey(chain->front().get()), key->get()) == 1) return {};
+  return Fail(Errc::kInvalidArgument, "tls.key: is not the key of tls.crt");
 }
 
 bool IsSignedBy(const std::string& leaf, const std::string& authority) {

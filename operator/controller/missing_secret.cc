@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/tls/pem.h"
+#include "common/users/users.h"
 #include "operator/certificates/authority.h"
 #include "operator/cluster/objects.h"
 #include "operator/controller/certificate_secrets.h"
@@ -18,6 +20,22 @@ using Missing = std::optional<MissingSecret>;
 
 constexpr std::string_view kUsersFile = "users.yaml";
 
+// Parsing takes about a hundred times as much memory, in each pass.
+constexpr size_t kCheckedUsersBytesMax = size_t{128} << 10;
+
+// As a node reads that file.
+Status CheckContent(const Object& secret, std::string_view file) {
+  if (file == "tls.key") return CheckKeyPair({Held(secret, "tls.crt"), Held(secret, "tls.key")});
+  if (file == "ca.crt") {
+    const auto authorities = dynamo::ReadCertificates(Held(secret, "ca.crt"));
+    return authorities ? Status() : Fail(Errc::kInvalidArgument, "ca.crt: " + authorities.error().message);
+  }
+  const std::string users = file == kUsersFile ? Held(secret, "users.yaml") : "";
+  if (users.empty() || users.size() > kCheckedUsersBytesMax) return {};
+  const auto parsed = Users::Parse(users, "users.yaml");
+  return parsed ? Status() : Fail(parsed.error());
+}
+
 // `files`: those that it must have.
 Answer<Missing> CheckProvidedSecret(const kube::LiveReader& reader, const ClusterSpec& spec, const std::string& name,
                                     std::initializer_list<const char*> files) {
@@ -29,6 +47,15 @@ Answer<Missing> CheckProvidedSecret(const kube::LiveReader& reader, const Cluste
       if (!Held(*secret, file).empty()) continue;
       return Missing({"SecretMissing", fmt::format("the Secret {} has no {}; nodes cannot start with it", name, file),
                       /*degraded=*/true, of_users});
+    }
+    for (const char* file : files) {
+      const Status valid = of_users && spec.auth_by_resources ? Status() : CheckContent(*secret, file);
+      if (valid) continue;
+      return Missing(
+          {"SecretInvalid",
+           fmt::format("the Secret {} is invalid: {}; running nodes keep what they had, and no node can start with it",
+                       name, valid.error().message),
+           /*degraded=*/true, of_users});
     }
     return Missing();
   }

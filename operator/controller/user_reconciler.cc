@@ -178,7 +178,8 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     verdict.message += "; the earlier grants stay";
   }
   if (!same_login) {
-    if (*hash_time_left <= Duration(0)) return Verdict{.deferred = true};
+    if (*hash_time_left <= Duration(0))
+      return Verdict{"NodesPending", "the operator hashes the passwords of older users first"};
     const auto began = client_->clock()->Now();
     // The Secret also changes with the address, the authority or a label. Another hash would end the logins of open
     // connections, so the salt stays.
@@ -336,7 +337,6 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       continue;
     }
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
-    if (verdict.deferred) continue;
     if (!lag.message.empty() && (is_new(i) || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
     if (verdict.reason == "Ready") {

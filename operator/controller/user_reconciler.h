@@ -34,7 +34,6 @@ class UserReconciler final : public kube::Reconciler {
   struct Verdict {
     std::string reason = "Ready", message = {};
     bool login_changed = false;
-    bool deferred = false;  // The next pass hashes the password. The condition stays as it is until then.
   };
   struct Password {
     std::string text;  // Empty: the user has none yet.

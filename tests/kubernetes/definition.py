@@ -132,6 +132,11 @@ def charts(kube: Kubernetes) -> str:
         except Failed:
             continue
         raise Failed(f"{chart}: the values' schema accepts {wrong}")
+    for enabled, scheme in (("false", "http"), ("true", "https")):
+        notes = kube.shell("helm", "install", "trial", str(ROOT / "charts" / "dynamo-cluster"), "--dry-run=client",
+                           "--namespace", kube.namespace, "--set", f"spec.auth.enabled={enabled}")
+        if f"Clients connect to:  {scheme}://" not in notes:
+            raise Failed(f"dynamo-cluster: with auth.enabled={enabled} the notes name no {scheme} address")
     return f"{objects} objects accepted, 3 invalid values rejected"
 
 

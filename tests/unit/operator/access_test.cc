@@ -333,11 +333,26 @@ TEST_F(AccessTest, ManyNewPasswordsDoNotDelayTheWithdrawalOfAccess) {
   EXPECT_EQ(passwords_hashed, 10);
   EXPECT_EQ(WrittenUsers().Find("x-deleted"), nullptr);
   EXPECT_FALSE(May("x-restricted", Permission::kGet));
-  EXPECT_FALSE(Get("users", "new-9").contains("status"));
+  EXPECT_THAT(Said("users", "new-9"), StartsWith("False NodesPending"));
   PassUsers(), PassUsers();
   EXPECT_EQ(passwords_hashed, 30);
   EXPECT_TRUE(LogsIn("new-9", SecretField("new-9-dynamo", "password")));
   EXPECT_THAT(Said("users", "new-9"), StartsWith("True"));
+}
+
+TEST_F(AccessTest, UserWhoseNewPasswordWaitsForItsHashIsNotReady) {
+  AddPasswordSecret("mine", "old");
+  AddUser("shop", {{"passwordSecret", {{"name", "mine"}}}});
+  PassUsers();
+  AddUser("earlier-in-the-alphabet");
+  AddPasswordSecret("mine", "new");
+  time_of_a_hash = std::chrono::seconds(10);
+  PassUsers();
+  EXPECT_FALSE(LogsIn("shop", "new"));
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False NodesPending"));
+  PassUsers();
+  EXPECT_TRUE(LogsIn("shop", "new"));
+  EXPECT_THAT(Said("users", "shop"), StartsWith("True"));
 }
 
 TEST_F(AccessTest, SecretsThatWereRestoredWithoutOwnersKeepTheirPasswords) {

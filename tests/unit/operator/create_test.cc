@@ -105,6 +105,11 @@ TEST(Create, AcceptsCorrectedSizeBeforeRingIsFormed) {
   EXPECT_THAT(world.violations(), IsEmpty());
 }
 
+// As the data of a Secret.
+std::string UsersFileWith(const std::string& permission) {
+  return Base64Encode("users: [{name: ann, password: sesame, grants: [{permissions: [" + permission + "], on: any}]}]");
+}
+
 TEST(Create, ReportsMissingUsersSecret) {
   World world;
   world.Apply({{"auth", {{"enabled", true}, {"usersSecret", "shop-users"}}}, {"tls", {{"clients", "Required"}}}});
@@ -114,8 +119,20 @@ TEST(Create, ReportsMissingUsersSecret) {
   world.api.Do("POST", "/api/v1/namespaces/shop/secrets", {{"metadata", {{"name", "shop-users"}}}});
   EXPECT_FALSE(world.RunUntilReady(6));
   EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("shop-users has no users.yaml"));
-  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/shop-users", {{"data", {{"users.yaml", "eA=="}}}});
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/shop-users",
+               {{"data", {{"users.yaml", UsersFileWith("riak_kv.get")}}}});
   EXPECT_TRUE(world.RunUntilReady());
+
+  const std::string pod = world.PodUidAt("demo-a-0") + world.PodUidAt("demo-c-0");
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/shop-users",
+               {{"data", {{"users.yaml", UsersFileWith("riak_kv.putt")}}}});
+  world.Apply({{"auth", {{"enabled", true}, {"usersSecret", "shop-users"}}},
+               {"tls", {{"clients", "Required"}}},
+               {"restartToken", "now"}});
+  EXPECT_FALSE(world.RunUntilReady(10));
+  EXPECT_EQ(ConditionOf(world, "Degraded").reason, "SecretInvalid");
+  EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("riak_kv.putt"));
+  EXPECT_EQ(world.PodUidAt("demo-a-0") + world.PodUidAt("demo-c-0"), pod);
 }
 
 TEST(Create, DoesNotWaitForTheSecretOfBackups) {
@@ -147,9 +164,9 @@ void RefuseTemplates(World& world, bool refuse) {
 
 TEST(Binding, FollowsThePodsAndNotARefusedSpec) {
   World world;
-  world.api.Do(
-      "POST", "/api/v1/namespaces/shop/secrets",
-      {{"metadata", {{"name", "theirs"}}}, {"data", {{"username", Base64Encode("ann")}, {"users.yaml", "eA=="}}}});
+  world.api.Do("POST", "/api/v1/namespaces/shop/secrets",
+               {{"metadata", {{"name", "theirs"}}},
+                {"data", {{"username", Base64Encode("ann")}, {"users.yaml", UsersFileWith("riak_kv.get")}}}});
   ASSERT_TRUE(world.RunUntilReady());
   const auto expect = [&world](bool secured) {
     EXPECT_EQ(world.SecretText("demo-binding", "uri"),
@@ -178,7 +195,7 @@ TEST(Binding, GetsANewLoginWhileAChangeIsRefused) {
   World world;
   const auto login = [](const char* name) {
     return Object{{"metadata", {{"name", "theirs"}}},
-                  {"data", {{"username", Base64Encode(name)}, {"users.yaml", "eA=="}}}};
+                  {"data", {{"username", Base64Encode(name)}, {"users.yaml", UsersFileWith("riak_kv.get")}}}};
   };
   world.api.Do("POST", "/api/v1/namespaces/shop/secrets", login("ann"));
   Object spec{{"tls", {{"clients", "Required"}}}, {"auth", {{"enabled", true}, {"usersSecret", "theirs"}}}};

@@ -384,7 +384,18 @@ TEST_F(Tls, MountsProvidedSecretAndReportsIfItIsMissing) {
                 {{"metadata", {{"name", "theirs"}}}, {"data", {{"tls.crt", "eA=="}, {"tls.key", "eA=="}}}});
   EXPECT_FALSE(world_.RunUntilReady(5));
   EXPECT_THAT(world_.GetCondition("CertificatesReady").message, HasSubstr("theirs has no ca.crt"));
-  world_.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/theirs", {{"data", {{"ca.crt", "eA=="}}}});
+  const KeyPair authority = *MakeAuthority("theirs", world_.clock.Wall(), *GenerateP256Key());
+  const KeyPair leaf = *Issue(authority, {"node", {"dynamo://theirs"}, {}}, world_.clock.Wall(), *GenerateP256Key());
+  const auto said_after = [this](const char* file, const std::string& content) {
+    world_.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/theirs", {{"data", {{file, Base64Encode(content)}}}});
+    world_.Turn(2);
+    return world_.GetCondition("CertificatesReady").reason + ": " + world_.GetCondition("CertificatesReady").message;
+  };
+  EXPECT_THAT(said_after("ca.crt", "x"), ::testing::StartsWith("SecretInvalid: the Secret theirs is invalid: tls.crt"));
+  EXPECT_THAT(said_after("tls.crt", leaf.certificate), HasSubstr("invalid: tls.key"));
+  EXPECT_THAT(said_after("tls.key", authority.key), HasSubstr("tls.key: is not the key of tls.crt"));
+  EXPECT_THAT(said_after("tls.key", leaf.key), HasSubstr("invalid: ca.crt"));
+  EXPECT_THAT(said_after("ca.crt", authority.certificate), ::testing::Not(HasSubstr("SecretInvalid")));
   world_.RunUntilReady(5);
   const Object set = world_.api.Get("/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
   EXPECT_THAT(kube::json::serialize(set), HasSubstr("\"secretName\":\"theirs\""));
@@ -397,7 +408,7 @@ TEST_F(Tls, ReportsExpiredProvidedCertificateAndStartsNoPod) {
   const KeyPair leaf = *Issue(authority, {"api", {}, {"demo.shop.svc"}}, before, *GenerateP256Key());
   world_.api.Do("POST", "/api/v1/namespaces/shop/secrets",
                 {{"metadata", {{"name", "theirs"}}},
-                 {"data", {{"tls.crt", Base64Encode(leaf.certificate)}, {"tls.key", "eA=="}}}});
+                 {"data", {{"tls.crt", Base64Encode(leaf.certificate)}, {"tls.key", Base64Encode(leaf.key)}}}});
   Ask({{"clients", "Required"}, {"clientsSecret", "theirs"}});
   EXPECT_FALSE(world_.RunUntilReady(10));
   EXPECT_EQ(world_.GetCondition("Degraded").reason, "CertificateExpired");
