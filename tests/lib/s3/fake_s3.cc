@@ -34,8 +34,6 @@ void SetXmlError(httplib::Response& out, int status, const std::string& code, co
 
 void SetObject(const httplib::Request& in, const Bytes& content, httplib::Response& out) {
   const std::string range = in.get_header_value("range");
-  // httplib itself fails for ranges outside of the content.
-  const_cast<httplib::Request&>(in).ranges.clear();
   if (range.empty()) return out.set_content(content, "application/octet-stream");
   const size_t dash = range.find('-');
   const uint64_t first = std::stoull(range.substr(std::string("bytes=").size()));
@@ -87,6 +85,8 @@ struct FakeS3::State {
   std::thread thread;
 
   void Answer(const httplib::Request& in, httplib::Response& out) {
+    // httplib would cut errors to the range too, and fails for ranges outside of the content.
+    const_cast<httplib::Request&>(in).ranges.clear();
     std::unique_lock lock(mutex);
     ++requests;
     if (hear) hear(in.path);
