@@ -74,7 +74,7 @@ def mistakes(kube: Kubernetes) -> str:
 
 def templates(kube: Kubernetes) -> str:
     """Adds a sidecar, a priority, an affinity, variables and the annotation of an internal balancer."""
-    kube.kubectl("create", "configmap", "variables", "--from-literal=DYNAMO_ADMIN_PORT=9000", "--from-literal=DYNAMO_CONFIG=/none")
+    kube.kubectl("create", "configmap", "variables", "--from-literal=DYNAMO_ADMIN_PORT=9000")
     node = {"name": "node", "envFrom": [{"configMapRef": {"name": "variables"}}]}
     linux = {"matchExpressions": [{"key": "kubernetes.io/os", "operator": "In", "values": ["linux"]}]}
     affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [linux]}}}
