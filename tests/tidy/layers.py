@@ -65,7 +65,8 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
 # Libraries that only some layers may use: (include prefix, layers, reason).
 _ABOVE_PROTOCOL = ("node/env", "node/service", "node/adapter", "node/api", "node", "tools", "tests")
 LIBRARY_LAYERS: tuple[tuple[str, tuple[str, ...], str], ...] = (
-    ("boost/asio", ("common/admin", "common/asio", "operator") + _ABOVE_PROTOCOL, "core and protocol have no I/O; Asio may be used from node/env upwards"),
+    ("boost/asio", ("common/admin", "common/asio", "operator") + _ABOVE_PROTOCOL,
+     "core and protocol have no I/O; Asio may be used from node/env upwards"),
     ("boost/beast", ("common/admin", "node/api", "operator", "tests"), "HTTP belongs to node/api and to the operator's own pages"),
     ("curl/", ("common/http",), "common/http wraps libcurl"),
     ("httplib.h", ("operator", "tests"), "cpp-httplib blocks a thread per connection: only for the check of the operator's own pages"),
