@@ -13,7 +13,7 @@ foreach(file IN LISTS files)
   string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
   string(APPEND entries "    {\"${name}\", \"${version}\", std::string_view(\"${bytes}\", ${size})},\n")
 endforeach()
-file(WRITE "${OUTPUT}" "#include \"node/api/console_files.h\"
+file(WRITE "${OUTPUT}" "#include \"node/api/admin/console_files.h\"
 
 namespace dynamo {
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "common/kube/kube_config.h"
-#include "node/api/http_server.h"
-#include "node/api/pb_api.h"
-#include "node/api/redis_api.h"
+#include "node/api/http/http_server.h"
+#include "node/api/redis/redis_api.h"
+#include "node/api/riak/pb/pb_api.h"
 
 namespace dynamo {
 namespace {

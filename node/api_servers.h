@@ -5,13 +5,13 @@
 #include <memory>
 
 #include "common/base/metrics.h"
-#include "node/api/admin_api.h"
+#include "node/api/admin/admin_api.h"
 #include "node/api/api_env.h"
-#include "node/api/connection.h"
-#include "node/api/http_api.h"
-#include "node/api/redis_client.h"
-#include "node/env/admin_handler.h"
-#include "node/env/async.h"
+#include "node/api/net/connection.h"
+#include "node/api/redis/redis_client.h"
+#include "node/api/riak/http/http_api.h"
+#include "node/env/async/async.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/env/shard_link.h"
 
 namespace dynamo {

@@ -10,7 +10,7 @@
 #include "common/base/net.h"
 #include "common/base/text.h"
 #include "common/cli/generate_option.h"
-#include "node/adapter/kubernetes_seeds.h"
+#include "node/adapter/host/kubernetes_seeds.h"
 #include "node/config_settings.h"
 #include "node/version.h"
 

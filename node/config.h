@@ -14,7 +14,7 @@
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "common/tls/tls_reloader.h"
-#include "node/adapter/thread_backup_storages.h"
+#include "node/adapter/backup/thread_backup_storages.h"
 #include "node/service/node_service.h"
 
 namespace dynamo {

@@ -7,9 +7,9 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "node/api_servers.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

@@ -16,9 +16,9 @@
 
 #include "common/base/small_file.h"
 #include "common/base/stop_signals.h"
-#include "node/adapter/allocator.h"
-#include "node/adapter/service_manager.h"
-#include "node/adapter/stderr_log.h"
+#include "node/adapter/host/allocator.h"
+#include "node/adapter/host/service_manager.h"
+#include "node/adapter/host/stderr_log.h"
 #include "node/config.h"
 #include "node/descriptors.h"
 #include "node/node.h"
@@ -95,8 +95,8 @@ int main(int argc, char** argv) {
 #ifdef DYNAMO_REPORTS_AT_EXIT
   return 0;  // Exit handlers check for leaks, or write a profile.
 #endif
-  // A thread may still wait for a DNS server (node/adapter/blocking_calls.h), and exit handlers would destroy objects
-  // that it uses.
+  // A thread may still wait for a DNS server (node/adapter/loop/blocking_calls.h), and exit handlers would destroy
+  // objects that it uses.
   std::fflush(nullptr);
   std::_Exit(0);
 }

@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "common/base/net.h"
-#include "node/adapter/kubernetes_seeds.h"
-#include "node/adapter/machine.h"
-#include "node/adapter/rocksdb_metrics.h"
+#include "node/adapter/host/kubernetes_seeds.h"
+#include "node/adapter/host/machine.h"
+#include "node/adapter/rocksdb/rocksdb_metrics.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/sizing.h"
 #include "node/version.h"

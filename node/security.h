@@ -9,8 +9,8 @@
 #include "common/base/metrics.h"
 #include "common/base/result.h"
 #include "common/tls/tls_reloader.h"
-#include "node/api/admin_auth.h"
-#include "node/api/client_auth.h"
+#include "node/api/admin/admin_auth.h"
+#include "node/api/auth/client_auth.h"
 #include "node/config.h"
 
 namespace dynamo {

@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "node/adapter/compaction_rest.h"
+#include "node/adapter/rocksdb/compaction_rest.h"
 
 namespace dynamo {
 namespace {

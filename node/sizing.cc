@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "node/adapter/machine.h"
+#include "node/adapter/host/machine.h"
 #include "node/core/version/object_cache.h"
 
 namespace dynamo {

@@ -17,7 +17,7 @@
 #include "common/base/stop_signals.h"
 #include "common/kube/conditions.h"
 #include "common/kube/kube_clock.h"
-#include "operator/cluster/render_list.h"
+#include "operator/cluster/objects/render_list.h"
 #include "operator/controller/run_operator.h"
 #include "operator/controller/status_server.h"
 

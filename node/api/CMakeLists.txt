@@ -1,10 +1,8 @@
-file(GLOB api_sources CONFIGURE_DEPENDS "*.cc")
-if(api_sources)
-  dynamo_layer(api USES dynamo_admin dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio Boost::json protobuf::libprotobuf prometheus-cpp::core ZLIB::ZLIB PROTOS riak.proto)
-endif()
+dynamo_layer(api PROTOS riak/pb/riak.proto USES dynamo_admin dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio
+  Boost::json protobuf::libprotobuf prometheus-cpp::core ZLIB::ZLIB)
 
 # The console's files, and the manual that it shows, become a source: see console_files.h.
-file(GLOB console CONFIGURE_DEPENDS "console/*")
+file(GLOB console CONFIGURE_DEPENDS "admin/console/*")
 file(GLOB manual CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/docs/*.md")
 set(files "")
 foreach(path IN LISTS console manual)

@@ -5,14 +5,14 @@
 
 #include "common/base/metrics.h"
 #include "common/tls/tls_reloader.h"
-#include "node/api/limits.h"
+#include "node/api/net/limits.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/data_handler.h"
-#include "node/env/listing_handler.h"
+#include "node/env/handler/data_handler.h"
+#include "node/env/handler/listing_handler.h"
+#include "node/env/handler/redis_handler.h"
+#include "node/env/handler/request_handler.h"
 #include "node/env/random.h"
-#include "node/env/redis_handler.h"
-#include "node/env/request_handler.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

@@ -9,7 +9,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 
 namespace dynamo {
 

@@ -5,8 +5,8 @@
 #include <functional>
 
 #include "common/base/time.h"
-#include "node/env/async.h"
-#include "node/env/scope.h"
+#include "node/env/async/async.h"
+#include "node/env/async/scope.h"
 
 namespace dynamo {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 
 namespace dynamo {
 

@@ -3,10 +3,10 @@
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
+#include "node/env/async/scope.h"
 #include "node/env/backup_storage.h"
 #include "node/env/clock.h"
 #include "node/env/random.h"
-#include "node/env/scope.h"
 #include "node/env/shard_link.h"
 #include "node/env/storage.h"
 #include "node/env/transport.h"

@@ -5,6 +5,7 @@
 
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -67,7 +68,7 @@ Result<Chunk> ChunkOf(peer::TransferChunk chunk, const KeyRange& range) {
     const bool within = range.Contains(object.storage_key()) && (!chunk.more() || object.storage_key() <= chunk.last());
     if (!ordered || !within) return BadChunk("keys out of order or range");
     if (!ParseStorageKey(object.storage_key())) return BadChunk("malformed key");
-    if (!DecodeObjectHeader(object.object())) return BadChunk("an object fails its checksum");
+    if (!DecodeValueHeader(object.object())) return BadChunk("an object fails its checksum");
     out.objects.push_back({std::move(*object.mutable_storage_key()), std::move(*object.mutable_object())});
   }
   return out;

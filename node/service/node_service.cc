@@ -3,17 +3,17 @@
 #include <utility>
 
 #include "common/base/failure_log.h"
-#include "node/env/shard_call.h"
+#include "node/env/async/shard_call.h"
 #include "node/env/synced_write.h"
 #include "node/service/admin/node_admin.h"
 #include "node/service/backup/backups.h"
 #include "node/service/backup/restore.h"
-#include "node/service/consensus/topology_consensus.h"
-#include "node/service/coordinator/bucket_table.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
+#include "node/service/quorum/bucket_table.h"
 #include "node/service/shard/client_requests.h"
 #include "node/service/shard/shard.h"
+#include "node/service/topology/topology_consensus.h"
 #include "node/service/transfer/decommission.h"
 #include "node/service/transfer/ownership_changes.h"
 

@@ -6,12 +6,12 @@
 #include <memory>
 #include <vector>
 
-#include "node/env/admin_handler.h"
-#include "node/env/backup_handler.h"
-#include "node/env/data_handler.h"
-#include "node/env/listing_handler.h"
-#include "node/env/redis_handler.h"
-#include "node/env/request_handler.h"
+#include "node/env/handler/admin_handler.h"
+#include "node/env/handler/backup_handler.h"
+#include "node/env/handler/data_handler.h"
+#include "node/env/handler/listing_handler.h"
+#include "node/env/handler/redis_handler.h"
+#include "node/env/handler/request_handler.h"
 #include "node/env/seed_source.h"
 #include "node/env/shard_env.h"
 #include "node/service/base/service_config.h"

@@ -7,11 +7,11 @@
 #include <set>
 #include <utility>
 
-#include "operator/cluster/objects.h"
-#include "operator/cluster/plan_shared.h"
-#include "operator/cluster/quantity.h"
-#include "operator/cluster/template_hash.h"
-#include "operator/cluster/user_spec.h"
+#include "operator/cluster/objects/objects.h"
+#include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/plan/plan_shared.h"
+#include "operator/cluster/spec/quantity.h"
+#include "operator/cluster/spec/user_spec.h"
 
 namespace dynamo::op {
 namespace {

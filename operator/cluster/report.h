@@ -4,8 +4,8 @@
 #include <string>
 
 #include "operator/cluster/observed.h"
-#include "operator/cluster/planner.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/plan/planner.h"
+#include "operator/cluster/spec/spec.h"
 #include "operator/cluster/status.h"
 
 namespace dynamo::op {

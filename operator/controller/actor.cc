@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "common/admin/json.h"
-#include "operator/cluster/job.h"
-#include "operator/cluster/quantity.h"
-#include "operator/cluster/refused_field.h"
+#include "operator/cluster/objects/refused_field.h"
+#include "operator/cluster/spec/job.h"
+#include "operator/cluster/spec/quantity.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"

@@ -7,7 +7,7 @@
 
 #include "common/kube/event_recorder.h"
 #include "common/kube/live_reader.h"
-#include "operator/cluster/planner.h"
+#include "operator/cluster/plan/planner.h"
 #include "operator/controller/observer.h"
 
 namespace dynamo::op {

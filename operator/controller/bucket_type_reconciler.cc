@@ -6,7 +6,7 @@
 #include <sstream>
 #include <utility>
 
-#include "operator/cluster/user_spec.h"
+#include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/node_requests.h"
 
 namespace dynamo::op {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/controller/leftovers.h"
 #include "operator/controller/missing_secret.h"
 

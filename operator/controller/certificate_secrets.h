@@ -4,7 +4,7 @@
 #include "common/kube/live_reader.h"
 #include "operator/certificates/authority.h"
 #include "operator/cluster/observed.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 #include "operator/controller/node_requests.h"
 
 namespace dynamo::op {

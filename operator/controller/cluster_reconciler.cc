@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "operator/cluster/plan_shared.h"
-#include "operator/cluster/quantity.h"
+#include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/report.h"
+#include "operator/cluster/spec/quantity.h"
 #include "operator/controller/resource_metrics.h"
 
 namespace dynamo::op {

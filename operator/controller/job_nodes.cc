@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/kube/conditions.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/controller/node_access.h"
 
 namespace dynamo::op {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/kube/live_reader.h"
-#include "operator/cluster/job.h"
+#include "operator/cluster/spec/job.h"
 #include "operator/controller/node_requests.h"
 
 namespace dynamo::op {

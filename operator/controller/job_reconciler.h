@@ -12,7 +12,7 @@
 #include <string>
 
 #include "common/kube/event_recorder.h"
-#include "operator/cluster/job.h"
+#include "operator/cluster/spec/job.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/resource_reconciler.h"
 #include "operator/controller/restore_log.h"

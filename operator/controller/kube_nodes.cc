@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 
 namespace dynamo::op {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "common/kube/live_reader.h"
 #include "operator/cluster/observed.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 #include "operator/cluster/status.h"
 
 namespace dynamo::op {

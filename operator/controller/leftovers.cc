@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 
 namespace dynamo::op {
 

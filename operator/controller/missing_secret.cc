@@ -8,7 +8,7 @@
 #include "common/tls/pem.h"
 #include "common/users/users.h"
 #include "operator/certificates/authority.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/controller/certificate_secrets.h"
 
 namespace dynamo::op {

@@ -7,7 +7,7 @@
 
 #include "common/kube/live_reader.h"
 #include "operator/certificates/rotation.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/text.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/controller/certificate_secrets.h"
 
 namespace dynamo::op {

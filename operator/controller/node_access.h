@@ -6,7 +6,7 @@
 
 #include "common/kube/live_reader.h"
 #include "operator/cluster/observed.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 

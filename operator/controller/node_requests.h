@@ -9,7 +9,7 @@
 
 #include "common/admin/client.h"
 #include "common/base/time.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/cluster/observed.h"
 
 namespace dynamo::op {

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "operator/cluster/drift.h"
-#include "operator/cluster/job.h"
-#include "operator/cluster/plan_shared.h"
-#include "operator/cluster/planner.h"
-#include "operator/cluster/quantity.h"
-#include "operator/cluster/template_hash.h"
+#include "operator/cluster/objects/drift.h"
+#include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/plan/plan_shared.h"
+#include "operator/cluster/plan/planner.h"
+#include "operator/cluster/spec/job.h"
+#include "operator/cluster/spec/quantity.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"

@@ -5,7 +5,7 @@
 
 #include "common/kube/live_reader.h"
 #include "operator/certificates/authority.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/cluster/observed.h"
 #include "operator/cluster/status.h"
 #include "operator/controller/node_requests.h"

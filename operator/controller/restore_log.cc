@@ -6,7 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "common/kube/live_reader.h"
 #include "common/kube/rest_client.h"
-#include "operator/cluster/job.h"
+#include "operator/cluster/spec/job.h"
 
 namespace dynamo::op {
 

@@ -14,7 +14,7 @@
 #include "common/base/check.h"
 #include "common/base/small_file.h"
 #include "common/kube/conditions.h"
-#include "operator/cluster/user_spec.h"
+#include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/cluster_reconciler.h"
 #include "operator/controller/job_reconciler.h"

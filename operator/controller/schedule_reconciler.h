@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/metrics.h"
-#include "operator/cluster/schedule.h"
+#include "operator/cluster/spec/schedule.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/resource_reconciler.h"
 

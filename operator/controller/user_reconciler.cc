@@ -11,8 +11,8 @@
 #include "common/base/text.h"
 #include "common/kube/live_reader.h"
 #include "common/users/users_reloader.h"
-#include "operator/cluster/job.h"
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/job.h"
+#include "operator/cluster/spec/spec.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/node_access.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/users/password.h"
-#include "operator/cluster/user_spec.h"
+#include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/node_requests.h"
 #include "operator/controller/resource_reconciler.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "operator/cluster/objects.h"
-#include "operator/cluster/quantity.h"
+#include "operator/cluster/objects/objects.h"
+#include "operator/cluster/spec/quantity.h"
 
 namespace dynamo::op {
 namespace {

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "common/base/rng.h"
-#include "node/adapter/rocksdb_storage.h"
-#include "node/adapter/rocksdb_store.h"
+#include "node/adapter/rocksdb/rocksdb_storage.h"
+#include "node/adapter/rocksdb/rocksdb_store.h"
 #include "node/core/version/object.h"
 
 namespace dynamo {

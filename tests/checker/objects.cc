@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "node/core/replication/local_state.h"
 #include "node/core/replication/read_reconciler.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::checker {
 namespace {

@@ -1,10 +1,10 @@
-// One decision of the topology consensus, made by the functions of node/core/consensus.
+// One decision of the topology consensus, made by the functions of node/core/paxos.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <bit>
 
-#include "node/core/consensus/acceptor.h"
+#include "node/core/paxos/acceptor.h"
 #include "tests/checker/rings.h"
 
 namespace dynamo::checker {

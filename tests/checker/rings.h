@@ -2,7 +2,7 @@
 // owners change twice and one disk may be lost.
 //
 // The store's own functions decide which nodes receive, what they need and when they may take over
-// (core/transfer/coverage.h), and how voters respond (core/consensus). What a node accepts, owes and drops is
+// (core/transfer/coverage.h), and how voters respond (core/paxos). What a node accepts, owes and drops is
 // modelled after service/replica, hinted_handoff, transfer and ownership_cleanup.
 #pragma once
 

@@ -157,7 +157,7 @@ export function simulatedCluster(count = 100, partitions = 4096) {
 
 async function file(path) {
   const name = path.replace(/^\/console\/?/, '') || 'index.html';
-  const place = name.startsWith('manual/') ? `docs/${name.slice(7)}` : `node/api/console/${name}`;
+  const place = name.startsWith('manual/') ? `docs/${name.slice(7)}` : `node/api/admin/console/${name}`;
   return { type: kTypes[name.split('.').pop()], body: await readFile(new URL(place, kRoot)) };
 }
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/env/scope.h"
+#include "node/env/async/scope.h"
 
 namespace dynamo {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "node/env/async/scope.h"
 #include "node/env/backup_storage.h"
-#include "node/env/scope.h"
 #include "tests/contract/await.h"
 
 namespace dynamo {

@@ -1,5 +1,5 @@
 // The storage contract for RocksDB. A crash is a power loss.
-#include "node/adapter/rocksdb_storage.h"
+#include "node/adapter/rocksdb/rocksdb_storage.h"
 
 #include <chrono>
 #include <fstream>
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/adapter/rocksdb_store.h"
+#include "node/adapter/rocksdb/rocksdb_store.h"
 #include "tests/contract/rocksdb_faulty_disk.h"
 #include "tests/contract/storage_contract.h"
 #include "tests/lib/temporary_directory.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/env/scope.h"
+#include "node/env/async/scope.h"
 #include "node/env/shard_link.h"
 #include "node/env/storage.h"
 #include "tests/contract/await.h"

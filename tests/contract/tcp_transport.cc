@@ -1,9 +1,9 @@
 // The transport contract for TCP on loopback. Each node has a loop; the test's thread runs them all.
-#include "node/adapter/tcp_transport.h"
+#include "node/adapter/tcp/tcp_transport.h"
 
-#include "node/adapter/asio_clock.h"
-#include "node/adapter/shard_loop.h"
-#include "node/api/listener.h"
+#include "node/adapter/loop/asio_clock.h"
+#include "node/adapter/loop/shard_loop.h"
+#include "node/api/net/listener.h"
 #include "tests/contract/transport_contract.h"
 #include "tests/lib/temporary_directory.h"
 #include "tests/lib/tls/test_authority.h"

@@ -1,11 +1,11 @@
 // The contract of the storage for backups, for a folder and for S3: a fake one, or the server whose URL is in
 // DYNAMO_TEST_S3_ENDPOINT (tests/compat/s3).
-#include "node/adapter/thread_backup_storages.h"
+#include "node/adapter/backup/thread_backup_storages.h"
 
 #include <cstdlib>
 #include <random>
 
-#include "node/adapter/asio_clock.h"
+#include "node/adapter/loop/asio_clock.h"
 #include "tests/contract/backup_storage_contract.h"
 #include "tests/lib/s3/fake_s3.h"
 #include "tests/lib/temporary_directory.h"

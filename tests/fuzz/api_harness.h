@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "common/base/check.h"
-#include "node/api/connection.h"
-#include "node/env/scope.h"
+#include "node/api/net/connection.h"
+#include "node/env/async/scope.h"
 #include "tests/unit/api/fake_handler.h"
 
 namespace dynamo {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/api/http_api.h"
+#include "node/api/riak/http/http_api.h"
 #include "tests/fuzz/api_harness.h"
 #include "tests/unit/api/fake_data_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"

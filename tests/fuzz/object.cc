@@ -2,6 +2,7 @@
 #include "node/core/version/object.h"
 
 #include "tests/fuzz/codec.h"
+#include "node/core/values/encoded_value.h"
 
 // The input is the body, of either version; see codec.h.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -9,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const uint8_t version : {1, 2}) {
     const Bytes encoded = WithChecksum(AsBytes(data, size), version);
     const auto object = DecodeCanonical(encoded, DecodeObject, EncodeObject);
-    const auto header = DecodeObjectHeader(encoded);
+    const auto header = DecodeValueHeader(encoded);
     DYNAMO_CHECK(object.has_value() == header.has_value());
     if (!object) continue;
     DYNAMO_CHECK(HeaderOf(*object) == *header);

@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <cstring>
 
-#include "node/adapter/frame_buffer.h"
-#include "node/core/ring/topology.h"
+#include "node/adapter/tcp/frame_buffer.h"
+#include "node/core/topology/topology.h"
 #include "node/protocol/frame.h"
 #include "node/protocol/messages.h"
-#include "node/service/coordinator/forward_codec.h"
+#include "node/service/quorum/forward_codec.h"
 #include "tests/fuzz/codec.h"
 
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/api/pb_api.h"
-#include "node/api/pb_codec.h"
+#include "node/api/riak/pb/pb_api.h"
+#include "node/api/riak/pb/pb_codec.h"
 #include "tests/fuzz/api_harness.h"
 #include "tests/unit/api/fake_data_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "common/base/check.h"
-#include "operator/cluster/objects.h"
-#include "operator/cluster/planner.h"
+#include "operator/cluster/objects/objects.h"
+#include "operator/cluster/plan/planner.h"
 #include "operator/cluster/report.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -1,7 +1,7 @@
 // Topologies received by gossip: if they can be decoded, they are canonical and safe to use.
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 #include "tests/fuzz/codec.h"
 
 namespace {

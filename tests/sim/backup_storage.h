@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "node/env/async/scope.h"
 #include "node/env/backup_storage.h"
-#include "node/env/scope.h"
 #include "tests/sim/world.h"
 
 namespace dynamo::sim {

@@ -8,6 +8,7 @@
 #include "node/core/version/object_key.h"
 #include "node/env/space_need.h"
 #include "node/env/tables_dropped.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {
@@ -292,7 +293,7 @@ bool SimDisk::EngineRefuses(ColumnFamily family, const Bytes& key) const {
   const auto flip = contents_.flipped.find(key);
   if (flip == contents_.flipped.end() || !flip->second.engine_finds) return false;
   const auto stored = applied(family).find(key);
-  return stored != applied(family).end() && !DecodeObjectHeader(stored->second);
+  return stored != applied(family).end() && !DecodeValueHeader(stored->second);
 }
 
 void SimDisk::Mend() {
@@ -302,7 +303,7 @@ void SimDisk::Mend() {
       Family& objects = (*families)[static_cast<size_t>(ColumnFamily::kObjects)];
       const auto found = objects.find(key);
       // An object that decodes was written after the flip.
-      if (found != objects.end() && !DecodeObjectHeader(found->second)) FlipBit(found->second, flip.bit);
+      if (found != objects.end() && !DecodeValueHeader(found->second)) FlipBit(found->second, flip.bit);
     }
   }
 }

@@ -7,6 +7,7 @@
 
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {
@@ -36,7 +37,7 @@ std::vector<std::string> WrongNames(const SimDisk& disk) {
   bool damaged = disk.has_rotten();
   for (const auto& [storage_key, stored] : disk.applied(ColumnFamily::kObjects)) {
     const bool listed = left_over.erase(prefix + NameOf(storage_key)) > 0;
-    const Result<ObjectHeader> header = DecodeObjectHeader(stored);
+    const Result<ObjectHeader> header = DecodeValueHeader(stored);
     if (!header) {
       damaged = true;
     } else if (header->has_value != listed) {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/scope.h"
+#include "node/env/async/scope.h"
 #include "node/env/storage.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/world.h"

@@ -16,8 +16,8 @@
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/base/time.h"
-#include "node/env/async.h"
-#include "node/env/scope.h"
+#include "node/env/async/async.h"
+#include "node/env/async/scope.h"
 
 namespace dynamo::sim {
 

@@ -5,8 +5,9 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "node/core/ring/ns_in_use.h"
 #include "node/core/ring/token_map.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

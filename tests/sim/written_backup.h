@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 #include "node/core/version/object_key.h"
 #include "node/protocol/backup.pb.h"
 #include "node/protocol/backup_files.h"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 
 from tree import SourceFile, Tree, Violation
@@ -12,24 +13,17 @@ _CORE = ("node/core",) + _BASE
 _PROTOCOL = ("node/protocol",) + _CORE
 _ENV = ("node/env",) + _PROTOCOL
 
-# The directories of node/service, from the lowest layer; directories in the same row must not include each other.
-_SERVICE_ROWS = (
-    ("background", "membership"),
-    ("consensus",),
-    ("base",),
-    ("replica",),
-    ("antientropy", "coordinator", "handoff", "listing", "reap"),
-    ("backup", "expiry", "transfer"),
-    ("shard",),
-    ("admin",),
-)
+_ADAPTER_USES = ("common/aws", "common/http", "common/kube", "common/tls") + _ENV
+_API_USES = ("common/admin", "common/tls", "common/users") + _ENV
+
+FILES_MAX = 40  # In one folder of the product.
 
 
-def _service_folders() -> dict[str, tuple[str, ...]]:
+def _rows(parent: str, below: tuple[str, ...], *rows: str) -> dict[str, tuple[str, ...]]:
+    """Layers for the directories of `parent`, from the lowest row. Directories in one row must not include each other."""
     layers: dict[str, tuple[str, ...]] = {}
-    below = _ENV
-    for row in _SERVICE_ROWS:
-        directories = tuple(f"node/service/{name}" for name in row)
+    for row in rows:
+        directories = tuple(f"{parent}/{name}" for name in row.split())
         layers.update({directory: (directory,) + below for directory in directories})
         below = directories + below
     return layers
@@ -40,6 +34,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "common/base": _BASE,
     "common/admin": ("common/admin", "common/http") + _BASE,
     "common/asio": (),
+    "common/aws": ("common/aws", "common/http") + _BASE,
     "common/cli": ("common/cli",),
     "common/http": ("common/http",) + _BASE,
     "common/kube": ("common/kube", "common/http", "common/tls") + _BASE,
@@ -47,12 +42,17 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "common/users": ("common/users", "common/tls", "common/yaml") + _BASE,
     "common/yaml": ("common/yaml",) + _BASE,
     "node/core": _CORE,
+    **_rows("node/core", _BASE, "background ring version", "antientropy datatype redis", "transfer values", "topology",
+            "listing membership paxos reap replication"),
     "node/protocol": _PROTOCOL,
     "node/env": _ENV,
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
-    **_service_folders(),
-    "node/adapter": ("node/adapter", "common/http", "common/kube", "common/tls") + _ENV,
-    "node/api": ("node/api", "common/admin", "common/tls", "common/users") + _ENV,
+    **_rows("node/service", _ENV, "background membership", "topology", "base", "replica", "antientropy handoff listing quorum reap",
+            "backup expiry transfer", "shard", "admin"),
+    "node/adapter": _ADAPTER_USES,
+    **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
+    "node/api": ("node/api/net",) + _API_USES,
+    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http", "redis riak", "admin"),
     "node": ("node", "common"),  # main.cc, node.cc and config.cc connect everything.
     # The operator's decisions need no network; its actions need both clients.
     "operator/certificates": ("operator/certificates", "common/tls") + _BASE,
@@ -81,6 +81,10 @@ def layer_of(path: str) -> str | None:
     return max(directories, key=len, default=None)
 
 
+def _is_within(path: str, places: tuple[str, ...]) -> bool:
+    return (path + "/").startswith(tuple(place + "/" for place in places))
+
+
 def includes(file: SourceFile) -> Iterator[tuple[int, str, bool]]:
     """(line, path, quoted) of each include."""
     for number, line in enumerate(file.code_lines, start=1):
@@ -89,6 +93,10 @@ def includes(file: SourceFile) -> Iterator[tuple[int, str, bool]]:
 
 
 def check(tree: Tree) -> Iterator[Violation]:
+    folders = Counter(file.directory for file in tree.files.values() if _is_within(file.path, ("node", "operator", "tools")))
+    for folder, files in folders.items():
+        if files > FILES_MAX:
+            yield Violation(folder, 1, "folder", f"{files} files, and the limit is {FILES_MAX}; divide the folder by subject")
     for file in tree.cpp:
         layer = layer_of(file.path)
         if layer is None:
@@ -104,14 +112,19 @@ def _why_not_project(tree: Tree, layer: str, path: str) -> str | None:
     generated_from = re.sub(r"\.pb\.h$", ".proto", path)
     if path not in tree.files and generated_from not in tree.files:
         return f'"{path}" is not a file of this tree; includes of project files are written from the root'
-    if layer == "tests" or path.startswith(tuple(directory + "/" for directory in MAY_INCLUDE[layer])):
+    if layer == "tests" or _is_within(path, MAY_INCLUDE[layer]):
         return None
     allowed = ", ".join(MAY_INCLUDE[layer])
     return f'{layer} must not include "{path}": it may include only {allowed}'
 
 
+def _top_layer(layer: str) -> str:
+    """node/api for node/api/net."""
+    return "/".join(layer.split("/")[:2]) if layer.startswith("node/") else layer
+
+
 def _why_not_library(layer: str, path: str) -> str | None:
     for prefix, allowed, why in LIBRARY_LAYERS:
-        if path.startswith(prefix) and layer not in allowed:
+        if path.startswith(prefix) and _top_layer(layer) not in allowed:
             return f"{layer} must not include <{path}>: {why}"
     return None

@@ -57,7 +57,7 @@ def _is_reached(tree: Tree, directory: str) -> bool:
 
 def _named_in_own_folder(tree: Tree, path: str) -> bool:
     nearest = next(_lists_above(tree, posixpath.dirname(path)), None)
-    return nearest is not None and _has_word(nearest[1], posixpath.basename(path))
+    return nearest is not None and _has_word(nearest[1], posixpath.relpath(path, nearest[0]))
 
 
 def _has_word(text: str, word: str) -> bool:

@@ -35,7 +35,7 @@ struct FoundData {
 };
 
 struct FoundRedisKey {
-  boost::json::value key;  // As node/api/http_redis.h describes it; null: not found.
+  boost::json::value key;  // As node/api/riak/http/http_redis.h describes it; null: not found.
   std::string context, coordinator;
 };
 
@@ -66,11 +66,11 @@ class ObjectClient {
 
   // `given`: the database and the name that clients of Redis know. All other calls take stored names.
   Result<FoundRedisKey> GetRedisKey(const ObjectName& given, const Query& query);
-  // Changes a key of Redis by a command, which no write of its clients is concurrent to: see node/api/http_redis.h.
-  // kAddMissing leaves the fields that the key has. With a `context`, the key must be as it was read.
-  // True: an addition has found no key. kConflict: kCreate has found one, an addition one of another kind, or the key
-  // was written since the read. kUnsupported: the object is no key of Redis, the value is too large for a command, or
-  // the node's release cannot do this; nothing has changed.
+  // Changes a key of Redis by a command, which no write of its clients is concurrent to: see
+  // node/api/riak/http/http_redis.h. kAddMissing leaves the fields that the key has. With a `context`, the key must be
+  // as it was read. True: an addition has found no key. kConflict: kCreate has found one, an addition one of another
+  // kind, or the key was written since the read. kUnsupported: the object is no key of Redis, the value is too large
+  // for a command, or the node's release cannot do this; nothing has changed.
   enum class RedisChange { kReplace, kCreate, kAdd, kAddMissing, kDelete };
   Result<bool> ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value, const Query& query = {},
                               const std::string& context = {});

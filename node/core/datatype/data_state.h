@@ -22,7 +22,7 @@
 #include "common/base/hash.h"
 #include "common/base/result.h"
 #include "node/core/datatype/data_type.h"
-#include "node/core/datatype/dot_set.h"
+#include "node/core/version/dot_set.h"
 
 namespace dynamo {
 

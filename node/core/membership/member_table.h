@@ -16,7 +16,7 @@
 #include "common/base/bytes.h"
 #include "common/base/hash.h"
 #include "common/base/ids.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 

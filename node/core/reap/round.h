@@ -14,7 +14,7 @@
 
 #include "common/base/ids.h"
 #include "node/core/reap/generation.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 

@@ -254,7 +254,7 @@ std::vector<RecordChange> ChangesBetween(const Fields& before, const Fields& aft
 }
 
 bool Append(Patch next, Patch* patch) {
-  if (next.before != DigestOf(patch->head)) return false;
+  if (next.before != DigestOfObject(patch->head)) return false;
   patch->head = std::move(next.head);
   std::ranges::move(next.changes, std::back_inserter(patch->changes));
   return true;

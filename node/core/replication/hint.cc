@@ -5,14 +5,15 @@
 
 #include "node/core/datatype/data_codec.h"
 #include "node/core/version/object.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
 
 bool Covers(const Bytes& a, const Bytes& b) {
   if (IsData(a) && IsData(b)) return IncludesOperation(a, b);
-  const auto newer = DecodeObjectHeader(a);
-  const auto older = DecodeObjectHeader(b);
+  const auto newer = DecodeValueHeader(a);
+  const auto older = DecodeValueHeader(b);
   return newer && older && Dominates(*newer, *older);
 }
 

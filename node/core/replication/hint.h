@@ -8,7 +8,7 @@
 #include "common/base/bytes.h"
 #include "common/base/hash.h"
 #include "common/base/ids.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 
 namespace dynamo {
 

@@ -7,6 +7,7 @@
 #include "node/core/datatype/data_codec.h"
 #include "node/core/replication/local_state.h"
 #include "node/core/version/object.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 
@@ -42,7 +43,7 @@ Status ReadReconciler::Absorb(Bytes object, Hash128* digest) {
   *digest = DigestOf(object);
   if (object.empty() || IsJoined(*digest)) return {};
   if (joined_.empty()) {
-    if (auto header = DecodeObjectHeader(object); !header) return Fail(std::move(header).error());
+    if (auto header = DecodeValueHeader(object); !header) return Fail(std::move(header).error());
     if (*digest != Hash128{}) joined_ = std::move(object);
   } else {
     Result<Bytes> joined = JoinEncoded(joined_, object);
@@ -82,7 +83,7 @@ void ReadReconciler::AddSeenDigests() {
   if (!IsData(joined_)) {
     for (const auto& [node, replica] : replicas_) {
       if (replica.seen.empty() || joined_.empty() || IsJoined(replica.digest)) continue;
-      const Result<ObjectHeader> header = DecodeObjectHeader(joined_);
+      const Result<ObjectHeader> header = DecodeValueHeader(joined_);
       if (header && CoversSeen(header->vclock, replica.seen)) joined_digests_.insert(replica.digest);
     }
     return;

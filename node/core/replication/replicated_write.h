@@ -45,7 +45,7 @@
 
 #include "common/base/ids.h"
 #include "node/core/replication/quorum.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 
 namespace dynamo {
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 
 namespace dynamo {
 

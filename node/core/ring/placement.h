@@ -8,8 +8,8 @@
 
 #include "common/base/ids.h"
 #include "common/base/result.h"
+#include "node/core/ring/member.h"
 #include "node/core/ring/token_map.h"
-#include "node/core/ring/topology.h"
 
 namespace dynamo {
 

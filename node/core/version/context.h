@@ -13,7 +13,7 @@
 #include "common/base/bytes.h"
 #include "common/base/mac.h"
 #include "common/base/result.h"
-#include "node/core/datatype/dot_set.h"
+#include "node/core/version/dot_set.h"
 #include "node/core/version/object.h"
 
 namespace dynamo {

@@ -132,8 +132,6 @@ struct ObjectHeader {
 ObjectHeader HeaderOf(const Object& object);
 // Makes the same checks as DecodeObject without copying values.
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded);
-// False for an empty encoding; true if it cannot be decoded, because a value may be lost.
-bool HasValue(std::string_view encoded);
 
 // Like Dominates for objects, but decided by headers alone. Correct for any two states created by ApplyWrite and Join
 // under the rule of Write::actor, because then a vector determines its siblings, and a timestamp with its dot the
@@ -142,17 +140,13 @@ bool Dominates(const ObjectHeader& a, const ObjectHeader& b);
 // Whether `state` contains the write that created this dot, or superseded it. Unlike Dominates it is still true after
 // other entries of the version vector were reaped. `of_register`: the dot is not in the vector, but counts a timestamp.
 bool Includes(const ObjectHeader& state, const Dot& write, bool of_register = false);
-// The same for an encoded state. False if it cannot be decoded.
-bool Includes(std::string_view encoded, const Dot& write, bool of_register);
 
 // Returns the join of two encoded objects. If one dominates, it is returned unchanged, without decoding values.
 // kCorrupt: one cannot be decoded.
-Result<Bytes> JoinEncoded(std::string_view a, std::string_view b);
-
-// The functions on encodings above and below take counters and sets, too; see core/datatype/data_codec.h.
+Result<Bytes> JoinEncodedObjects(std::string_view a, std::string_view b);
 
 // Identifies a state in digest reads: equal digests mean equal objects (XXH3-128 of the encoding). Zero for an object
 // that was never written, and for an empty encoding.
-Hash128 DigestOf(std::string_view encoded);
+Hash128 DigestOfObject(std::string_view encoded);
 
 }  // namespace dynamo

@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "node/core/datatype/data_codec.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/version/content_codec.h"
 #include "node/core/version/object.h"
 
@@ -199,34 +197,10 @@ Result<Object> DecodeWithoutValues(std::string_view encoded) {
 }
 
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded) {
-  if (IsData(encoded)) {
-    return CheckData(encoded).map([](bool has_value) {
-      ObjectHeader header;
-      header.merges = true;
-      header.has_value = has_value;
-      return header;
-    });
-  }
-  if (redis::IsHead(encoded)) return redis::DecodeHead(encoded).map(HeaderOf);
   return View(encoded).map([](ObjectView view) { return std::move(view.header); });
 }
 
-bool HasValue(std::string_view encoded) {
-  const Result<ObjectHeader> header = DecodeObjectHeader(encoded);
-  return header ? header->has_value : !encoded.empty();
-}
-
-bool Includes(std::string_view encoded, const Dot& write, bool of_register) {
-  if (IsData(encoded)) {
-    const Result<DataHead> head = DecodeHead(encoded);
-    return head && head->applied.Contains(write);
-  }
-  const Result<ObjectHeader> header = DecodeObjectHeader(encoded);
-  return header && Includes(*header, write, of_register);
-}
-
-Result<Bytes> JoinEncoded(std::string_view a, std::string_view b) {
-  if (IsData(a) && IsData(b)) return JoinEncodedData(a, b);
+Result<Bytes> JoinEncodedObjects(std::string_view a, std::string_view b) {
   Result<ObjectView> of_a = View(a);
   if (!of_a) return Fail(std::move(of_a).error());
   Result<ObjectView> of_b = View(b);
@@ -236,9 +210,7 @@ Result<Bytes> JoinEncoded(std::string_view a, std::string_view b) {
   return EncodeObject(Join(Materialize(*std::move(of_a)), Materialize(*std::move(of_b))));
 }
 
-Hash128 DigestOf(std::string_view encoded) {
-  if (IsData(encoded)) return DigestOfData(encoded);
-  if (const std::optional<Bytes> head = redis::HeadOf(encoded)) return HashOf(*head);
+Hash128 DigestOfObject(std::string_view encoded) {
   return encoded.size() <= kNeverWrittenBytes ? Hash128{} : HashOf(encoded);
 }
 

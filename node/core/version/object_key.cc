@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/text.h"
-#include "node/core/redis/key_name.h"
 
 namespace dynamo {
 namespace {
@@ -71,14 +70,13 @@ Result<ObjectKey> ParseStorageKey(std::string_view storage_key) {
 
 Hash128 PositionOfStorageKey(std::string_view storage_key) { return ByteReader(storage_key).Hash(); }
 
-std::string ToString(const ObjectKey& key) {
-  const ObjectKey given = redis::GivenName(key);
+std::string EscapedName(const ObjectKey& key) {
   std::string out;
-  AppendEscaped(given.type, /*escape_slash=*/true, &out);
+  AppendEscaped(key.type, /*escape_slash=*/true, &out);
   out += '/';
-  AppendEscaped(given.bucket, /*escape_slash=*/true, &out);
+  AppendEscaped(key.bucket, /*escape_slash=*/true, &out);
   out += '/';
-  AppendEscaped(given.key, /*escape_slash=*/false, &out);
+  AppendEscaped(key.key, /*escape_slash=*/false, &out);
   return out;
 }
 

@@ -41,7 +41,7 @@ Result<ObjectKey> ParseStorageKey(std::string_view storage_key);
 // Returns the first 16 bytes.
 Hash128 PositionOfStorageKey(std::string_view storage_key);
 
-// Returns "type/bucket/key" with unprintable bytes escaped, for logs and messages.
-std::string ToString(const ObjectKey& key);
+// Returns "type/bucket/key" with unprintable bytes escaped.
+std::string EscapedName(const ObjectKey& key);
 
 }  // namespace dynamo

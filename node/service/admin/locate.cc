@@ -4,9 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/service/replica/data_path.h"
 #include "node/service/replica/data_records.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -22,7 +23,7 @@ void FillByDigest(const Hash128& digest, uint32_t siblings, bool owner, KeyLocat
 void Fill(const Bytes& object, bool owner, KeyLocation::Holder* holder) {
   if (IsHeadOfRecords(object)) return FillByDigest(DigestOf(object), 1, owner, holder);
   holder->reachable = true;
-  const auto header = object.empty() ? ObjectHeader{} : DecodeObjectHeader(object);
+  const auto header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
   if (!header || header->never_written()) return;
   const Result<Object> decoded = DecodeObject(object);
   // A counter or set has one value.

@@ -1,7 +1,7 @@
 // Finds the nodes of a key: the walk of the ring, and what each member stores of the object.
 #pragma once
 
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/service/shard/shard.h"
 
 namespace dynamo {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/env/shard_call.h"
-#include "node/env/task_group.h"
+#include "node/env/async/shard_call.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"

@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/consensus/topology_consensus.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/shard/shard.h"
+#include "node/service/topology/topology_consensus.h"
 
 namespace dynamo {
 

@@ -1,7 +1,7 @@
 // A member's report for administrators, encoded and decoded.
 #pragma once
 
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/protocol/peer.pb.h"
 
 namespace dynamo {

@@ -5,6 +5,7 @@
 
 #include "node/core/replication/local_state.h"
 #include "node/core/version/object.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -224,7 +225,7 @@ Async<uint64_t> AntiEntropy::RepairCorrupt() {
 Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
   ShardContext& shard = *parts_.shard;
   const Result<Bytes> own = co_await parts_.replica->Read(key);
-  if (own && (own->empty() || DecodeObjectHeader(*own))) co_return true;  // Written over since.
+  if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
   const bool last_copy = shard.ListOf(*key).owners == std::vector{shard.self};
   if (co_await parts_.replica->MendRecords(key, last_copy)) co_return true;
   ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/antientropy/tree_exchange.h"
 #include "node/service/antientropy/tree_server.h"

@@ -7,6 +7,7 @@
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/data_records.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -181,7 +182,7 @@ Async<Status> MerkleTrees::ScanOneByOne(TreeName name, TreePtr tree, LeafIndex f
 std::optional<LeafEntry> MerkleTrees::EntryOf(TreeName tree, const KeyValue& stored) const {
   const Result<ObjectKey> key = ParseStorageKey(stored.key);
   if (!key || shard_->NOf(*key) != tree.n_val) return std::nullopt;
-  if (!DecodeObjectHeader(stored.value)) {
+  if (!DecodeValueHeader(stored.value)) {
     if (corrupt_) corrupt_(stored.key);
     return LeafEntry{stored.key, {}, /*corrupt=*/true};
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/protocol/tree_messages.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -110,7 +111,7 @@ Async<Result<std::vector<LeafEntry>>> TreeExchange::OwnLeaf(LeafIndex leaf, std:
         Result<KeyPtr> key = PlaceStorageKey(entry.storage_key, parts_.shard->topology());
         if (!key) co_return Fail(key.error());
         const Result<Bytes> state = co_await parts_.replica->Read(*key);
-        entry.corrupt = !state || (!state->empty() && !DecodeObjectHeader(*state));
+        entry.corrupt = !state || (!state->empty() && !DecodeValueHeader(*state));
         entry.digest = entry.corrupt ? Hash128{} : DigestOf(*state);
       }
       co_return theirs;
@@ -190,7 +191,7 @@ Async<bool> TreeExchange::RepairKey(Bytes storage_key, bool fetch) {
   }
   const ReapGeneration reap_generation = parts_.replica->generations().Of((*key)->partition);
   Result<Bytes> mine = co_await parts_.replica->Read(*key);
-  if (!mine || mine->empty() || !DecodeObjectHeader(*mine)) co_return false;
+  if (!mine || mine->empty() || !DecodeValueHeader(*mine)) co_return false;
   if (DigestOf(*mine) == DigestOf(theirs)) co_return true;
   co_return co_await Send(*key, std::move(*mine), reap_generation);
 }

@@ -12,8 +12,8 @@
 
 #include "common/base/metrics.h"
 #include "node/core/background/admission.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 #include "node/env/shard_env.h"
 
 namespace dynamo {

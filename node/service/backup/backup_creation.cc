@@ -11,10 +11,10 @@
 
 #include "common/base/text.h"
 #include "node/core/replication/quorum.h"
-#include "node/core/ring/ns_in_use.h"
-#include "node/env/await_unless.h"
-#include "node/env/shard_call.h"
-#include "node/env/task_group.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/env/async/await_unless.h"
+#include "node/env/async/shard_call.h"
+#include "node/env/async/task_group.h"
 #include "node/service/backup/running_mark.h"
 
 namespace dynamo {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "node/env/admin_handler.h"
-#include "node/env/backup_handler.h"
+#include "node/env/handler/admin_handler.h"
+#include "node/env/handler/backup_handler.h"
 #include "node/service/backup/backup_source.h"
 #include "node/service/base/peers.h"
 #include "node/service/base/shard_context.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
-#include "node/env/await_unless.h"
+#include "node/env/async/await_unless.h"
 #include "node/service/backup/backup_creation.h"
 #include "node/service/backup/backup_deletion.h"
 #include "node/service/backup/backup_verification.h"

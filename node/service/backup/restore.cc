@@ -10,11 +10,11 @@
 
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_backups.h"
-#include "node/service/coordinator/bucket_table.h"
+#include "node/service/quorum/bucket_table.h"
 
 namespace dynamo {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "node/env/admin_handler.h"
-#include "node/env/backup_handler.h"
-#include "node/env/request_handler.h"
+#include "node/env/handler/admin_handler.h"
+#include "node/env/handler/backup_handler.h"
+#include "node/env/handler/request_handler.h"
 #include "node/protocol/backup.pb.h"
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/restore_server.h"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/shard_call.h"
-#include "node/env/task_group.h"
+#include "node/env/async/shard_call.h"
+#include "node/env/async/task_group.h"
 #include "node/service/backup/restored_index.h"
 
 namespace dynamo {

@@ -10,7 +10,7 @@
 #include "node/protocol/backup.pb.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/coordinator/restored_keys.h"
+#include "node/service/quorum/restored_keys.h"
 #include "node/service/replica/data_path.h"
 
 namespace dynamo {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/service/backup/stored_backups.h"
 
 namespace dynamo {

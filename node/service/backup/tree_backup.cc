@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/service/base/range_scan.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -125,7 +126,7 @@ Async<> TreeBackup::Add(KeyValue stored) {
   bytes_read_ += stored.key.size() + stored.value.size();
   const Result<ObjectKey> key = ParseStorageKey(stored.key);
   if (!key || !types_.contains(key->type)) co_return;
-  const Result<ObjectHeader> header = DecodeObjectHeader(stored.value);
+  const Result<ObjectHeader> header = DecodeValueHeader(stored.value);
   if (!header) co_return OnUnreadable(stored.key);
   const Hash128 position = PositionOfStorageKey(stored.key);
   if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return;

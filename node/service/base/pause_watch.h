@@ -5,8 +5,8 @@
 #include <chrono>
 
 #include "common/base/time.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

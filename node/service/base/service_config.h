@@ -6,8 +6,8 @@
 
 #include "common/base/time.h"
 #include "node/core/membership/member_table.h"
-#include "node/service/consensus/consensus_config.h"
 #include "node/service/membership/membership_config.h"
+#include "node/service/topology/consensus_config.h"
 
 namespace dynamo {
 

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "node/core/ring/ns_in_use.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
 #include "node/core/version/context.h"
-#include "node/env/long_steps.h"
+#include "node/env/handler/long_steps.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
 #include "node/service/base/pause_watch.h"

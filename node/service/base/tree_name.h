@@ -5,7 +5,7 @@
 #include <compare>
 #include <cstdint>
 
-#include "node/core/ring/ns_in_use.h"
+#include "node/core/topology/ns_in_use.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/base/shard_context.h"
 

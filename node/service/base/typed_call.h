@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/env/transport.h"
 #include "node/protocol/messages.h"
 #include "node/protocol/peer.pb.h"

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/result.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

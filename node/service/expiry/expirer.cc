@@ -6,8 +6,9 @@
 
 #include "node/core/redis/commands.h"
 #include "node/core/redis/large_key.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/service/base/value_room.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

@@ -8,7 +8,7 @@
 #include <map>
 #include <span>
 
-#include "node/service/coordinator/coordinator.h"
+#include "node/service/quorum/coordinator.h"
 #include "node/service/reap/reaper.h"
 #include "node/service/replica/expiry_notes.h"
 

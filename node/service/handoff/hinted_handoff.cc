@@ -9,8 +9,9 @@
 
 #include "node/core/redis/large_key.h"
 #include "node/core/version/object.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/service/replica/object_batches.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -159,7 +160,7 @@ Async<bool> HintedHandoff::DeliverBatch(std::vector<Hint> hints, ReapGeneration 
   bool all = true;
   for (const Hint& hint : hints) {
     Result<KeyPtr> key = PlaceStorageKey(hint.storage_key, parts_.shard->topology());
-    if (key && !hint.is_reference() && !DecodeObjectHeader(hint.object)) {
+    if (key && !hint.is_reference() && !DecodeValueHeader(hint.object)) {
       if (!co_await DropCorrupt(*key, &hint)) all = false;
       continue;
     }

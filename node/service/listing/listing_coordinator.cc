@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/names_messages.h"
 
 namespace dynamo {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/core/listing/coverage_plan.h"
-#include "node/env/listing_handler.h"
+#include "node/env/handler/listing_handler.h"
 #include "node/service/base/value_room.h"
 #include "node/service/listing/names_server.h"
 #include "node/service/replica/data_path.h"

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "node/env/shard_call.h"
-#include "node/env/task_group.h"
+#include "node/env/async/shard_call.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/names_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/base/sorted_reads.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/core/listing/names_page.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/data_path.h"

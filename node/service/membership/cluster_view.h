@@ -10,7 +10,7 @@
 #include "common/base/result.h"
 #include "node/core/membership/member_table.h"
 #include "node/core/membership/peer_clocks.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 

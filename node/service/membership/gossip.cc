@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/messages.h"
 #include "node/service/membership/removal_proof.h"
 

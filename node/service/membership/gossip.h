@@ -9,8 +9,8 @@
 
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
-#include "node/env/async.h"
-#include "node/env/scope.h"
+#include "node/env/async/async.h"
+#include "node/env/async/scope.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/membership/clock_check.h"
 #include "node/service/membership/gossiped_state.h"

@@ -13,7 +13,7 @@
 #include "node/core/membership/failure_detector.h"
 #include "node/core/membership/member_table.h"
 #include "node/core/membership/peer_clocks.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 #include "node/env/shard_env.h"
 #include "node/service/membership/cluster_view.h"
 #include "node/service/membership/membership_config.h"

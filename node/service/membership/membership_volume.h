@@ -7,8 +7,8 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
-#include "node/core/ring/topology.h"
-#include "node/env/async.h"
+#include "node/core/topology/topology.h"
+#include "node/env/async/async.h"
 #include "node/env/shard_env.h"
 
 namespace dynamo {

@@ -5,7 +5,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/result.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/env/shard_env.h"
 
 namespace dynamo {

@@ -6,7 +6,7 @@
 
 #include "common/base/failure_log.h"
 #include "common/base/ids.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/service/membership/membership_context.h"
 
 namespace dynamo {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/messages.h"
 
 namespace dynamo {

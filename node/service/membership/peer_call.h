@@ -7,7 +7,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/result.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/env/shard_env.h"
 #include "node/protocol/peer.pb.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/env/seed_source.h"
 #include "node/service/membership/gossip.h"
 #include "node/service/membership/membership_context.h"

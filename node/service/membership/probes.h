@@ -6,7 +6,7 @@
 
 #include "common/base/ids.h"
 #include "node/core/membership/failure_detector.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/membership/clock_check.h"
 #include "node/service/membership/member_updates.h"

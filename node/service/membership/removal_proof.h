@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "common/base/bytes.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 

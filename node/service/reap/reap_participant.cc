@@ -4,8 +4,9 @@
 
 #include "node/core/reap/prune.h"
 #include "node/core/redis/large_key.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 

@@ -9,10 +9,11 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/shown_value.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

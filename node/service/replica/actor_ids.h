@@ -6,7 +6,7 @@
 #pragma once
 
 #include "common/base/ids.h"
-#include "node/core/datatype/dot_set.h"
+#include "node/core/version/dot_set.h"
 #include "node/core/ring/by_partition.h"
 #include "node/core/version/version_vector.h"
 #include "node/env/random.h"

@@ -16,7 +16,7 @@
 #include "common/base/hash.h"
 #include "common/base/result.h"
 #include "node/core/datatype/data_state.h"
-#include "node/env/async.h"
+#include "node/env/async/async.h"
 #include "node/env/storage.h"
 #include "node/service/base/placed_key.h"
 

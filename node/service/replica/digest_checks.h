@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 #include "node/service/base/peers.h"
 #include "node/service/replica/replica.h"
 

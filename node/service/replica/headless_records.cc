@@ -8,6 +8,7 @@
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/data_records.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -15,7 +16,7 @@ namespace {
 constexpr size_t kUnlimited = std::numeric_limits<size_t>::max();
 constexpr uint64_t kBytesOfSeeks = 8u << 10;  // What a position counts for the pace of background work.
 
-bool MayBeHead(const KeyValue& stored) { return IsHeadOfRecords(stored.value) || !DecodeObjectHeader(stored.value); }
+bool MayBeHead(const KeyValue& stored) { return IsHeadOfRecords(stored.value) || !DecodeValueHeader(stored.value); }
 
 Async<Status> DeleteIfHeadless(Storage* storage, KeyLocks* locks, Hash128 position) {
   const Result<KeyLocks::Guard> guard = co_await locks->Acquire(position);

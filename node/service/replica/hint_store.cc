@@ -5,6 +5,7 @@
 
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

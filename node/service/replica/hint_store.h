@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "node/core/replication/hint.h"
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/env/storage.h"
 #include "node/service/base/shard_context.h"
 

@@ -8,8 +8,8 @@
 
 #include "common/base/hash.h"
 #include "common/base/result.h"
-#include "node/env/async.h"
-#include "node/env/scope.h"
+#include "node/env/async/async.h"
+#include "node/env/async/scope.h"
 
 namespace dynamo {
 

@@ -7,6 +7,7 @@
 #include "node/service/base/range_scan.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/replica/expiry_notes.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -105,7 +106,7 @@ Async<> Names::Collect(PartitionId partition) {
     if (!page || scan.unreadable() > 0 || collecting_ != partition) co_return;
     bytes = BytesOf(*page);
     for (const KeyValue& item : *page) {
-      const Result<ObjectHeader> header = DecodeObjectHeader(item.value);
+      const Result<ObjectHeader> header = DecodeValueHeader(item.value);
       if (!header) co_return;
       const bool is_written = written_.contains(PositionOfStorageKey(item.key));
       if (header->has_value && !is_written) AddCollected(item, &names);

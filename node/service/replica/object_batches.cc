@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/service/base/sorted_reads.h"
 #include "node/service/replica/replica_server.h"

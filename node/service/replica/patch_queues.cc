@@ -5,6 +5,7 @@
 
 #include "node/core/redis/large_key.h"
 #include "node/service/replica/data_path.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -117,7 +118,7 @@ Async<Result<peer::Response>> PatchQueues::SendWhole(Queue* queue, Writes* write
   const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
   Result<Bytes> object = co_await replica_->Read(key);
   if (!object) co_return Fail(std::move(object.error()));
-  const Result<ObjectHeader> header = DecodeObjectHeader(*object);
+  const Result<ObjectHeader> header = DecodeValueHeader(*object);
   const Error missing{Errc::kUnavailable, "this node does not store the write"};
   if (!header) co_return Fail(missing);
 

@@ -16,6 +16,7 @@
 #include "node/service/replica/headless_records.h"
 #include "node/service/replica/shown_value.h"
 #include "node/service/replica/stored_clock.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -87,7 +88,7 @@ StateDigest DigestStateOf(const Bytes& stored) {
     state.bytes += fields ? fields->bytes : 0;
     if (object) state.seen = Encoded(object->vclock);
   } else if (redis::HasLargeSiblings(stored)) {
-    if (const Result<ObjectHeader> header = DecodeObjectHeader(stored)) state.seen = Encoded(header->vclock);
+    if (const Result<ObjectHeader> header = DecodeValueHeader(stored)) state.seen = Encoded(header->vclock);
   }
   if (!IsData(stored)) return state;
   const Result<DataHead> head = DecodeHead(stored);
@@ -135,7 +136,7 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   const std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key->position);
   Result<Bytes> stored = co_await ReadStored(key);
   if (!stored || hints_.Has(key->position) || IsData(*stored)) co_return std::nullopt;
-  Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeObjectHeader(*stored);
+  Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
   if (!header) co_return std::nullopt;
   const CachedState state = CachedStateOf(std::move(*header), *stored);
   if (guard)
@@ -347,7 +348,7 @@ Async<Result<bool>> Replica::MergeLocked(KeyPtr key, Bytes object, bool sync, Ke
     Result<Object> incoming = DecodeObject(object);
     if (incoming) object = EncodeObject(WithoutCut(*key, std::move(*incoming)));
   }
-  Result<ObjectHeader> header = DecodeObjectHeader(object);
+  Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
   Observe(header->timestamp);
   std::optional<CachedState> known = Cached(key->position);
@@ -355,7 +356,7 @@ Async<Result<bool>> Replica::MergeLocked(KeyPtr key, Bytes object, bool sync, Ke
   if (!known || RelationOf(known->header, *header) == Relation::kUnknown) on_disk = co_await ReadStored(key);
   // What supersedes a large hash or set needs none of its fields.
   if (on_disk && redis::IsHead(*on_disk)) {
-    Result<ObjectHeader> of_head = DecodeObjectHeader(*on_disk);
+    Result<ObjectHeader> of_head = DecodeValueHeader(*on_disk);
     if (of_head && RelationOf(*of_head, *header) == Relation::kNewer)
       known = CachedStateOf(std::move(*of_head), *on_disk);
   }
@@ -369,7 +370,7 @@ Async<Result<bool>> Replica::MergeLocked(KeyPtr key, Bytes object, bool sync, Ke
       if (!whole) co_return Fail(whole.error());
       const Bytes* const stored = &whole->object;
       Result<Bytes> joined = JoinStates(*stored, object);
-      if (joined && *joined != object) header = DecodeObjectHeader(*joined);
+      if (joined && *joined != object) header = DecodeValueHeader(*joined);
       if (!joined || !header) {
         const Error error = joined ? header.error() : joined.error();
         ReadFailed(*key, error);
@@ -394,7 +395,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
                                                     bool sync) {
   const Result<redis::Patch> decoded = redis::DecodePatch(patch);
   if (!decoded) co_return Fail(decoded.error());
-  Result<ObjectHeader> header = DecodeObjectHeader(decoded->head);
+  Result<ObjectHeader> header = DecodeValueHeader(decoded->head);
   if (!header) co_return Fail(std::move(header.error()));
   Result<Admission> admitted = co_await Admit(key, reap_generation, Writes::kObject);
   if (!admitted) co_return Fail(std::move(admitted.error()));
@@ -404,7 +405,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   Result<Bytes> stored;
   if (!siblings) stored = co_await ReadStored(key);
   if (!stored) co_return Fail(stored.error());
-  const Result<ObjectHeader> known = siblings ? cached->header : DecodeObjectHeader(*stored);
+  const Result<ObjectHeader> known = siblings ? cached->header : DecodeValueHeader(*stored);
   if (!known || !Dominates(*known, *header)) {
     const bool has_base = redis::IsHead(*stored) && DigestOf(*stored) == decoded->before;
     const Result<Object> head = redis::DecodeHead(decoded->head);
@@ -491,13 +492,13 @@ Async<Result<WriteSequence>> Replica::WriteObject(KeyPtr key, ObjectHeader heade
 }
 
 Async<Result<bool>> Replica::Replace(KeyPtr key, Bytes object, ReapGeneration reap_generation) {
-  Result<ObjectHeader> header = DecodeObjectHeader(object);
+  Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
   Result<Admission> admitted = co_await Admit(key, reap_generation, Writes::kObject);
   if (!admitted) co_return Fail(std::move(admitted.error()));
   const Result<Bytes> stored = co_await ReadStored(key);
   if (!stored && stored.error().code != Errc::kCorrupt) co_return Fail(stored.error());
-  bool damaged = !stored || (!stored->empty() && !DecodeObjectHeader(*stored));
+  bool damaged = !stored || (!stored->empty() && !DecodeValueHeader(*stored));
   if (!damaged && IsHeadOfRecords(*stored)) {
     const auto records = co_await ReadWithRecords(shard_->env.storage, key);
     damaged = !records && records.error().code == Errc::kCorrupt;
@@ -629,7 +630,7 @@ Async<Result<bool>> Replica::SyncIfAsked(bool sync) {
 
 Async<Result<bool>> Replica::KeepHint(KeyPtr key, NodeId owner, Bytes object, ReapGeneration reap_generation,
                                       bool sync) {
-  const Result<ObjectHeader> header = DecodeObjectHeader(object);
+  const Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(header.error());
   Observe(header->timestamp);
   Result<Admission> admitted = co_await Admit(key, reap_generation, Writes::kHint);
@@ -822,7 +823,7 @@ Async<Result<HintChange>> Replica::HintFor(KeyPtr key, NodeId owner, const NewSt
   if (!change) co_return change;
   // While there are hints from when it was small, no field is read alone.
   for (const Hint& hint : *existing) {
-    const Result<ObjectHeader> header = DecodeObjectHeader(hint.object);
+    const Result<ObjectHeader> header = DecodeValueHeader(hint.object);
     if (hint.owner != owner || !header || !Dominates(state->replica.header, *header)) continue;
     HintChange removal = hints_.Remove(owner, hint.digest, *existing);
     std::ranges::move(removal.ops, std::back_inserter(change->ops));
@@ -927,7 +928,7 @@ Result<WriteSequence> Replica::OnWritten(Result<WriteSequence> written, bool nee
 
 void Replica::Remember(const PlacedKey& key, const Bytes& object) {
   if (IsData(object)) return;
-  Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeObjectHeader(object);
+  Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
   if (!header) return;
   cache_.Store(key.position, CachedStateOf(std::move(*header), object),
                object.empty() ? nullptr : std::make_shared<const Bytes>(object));

@@ -6,10 +6,11 @@
 
 #include "node/core/datatype/data_codec.h"
 #include "node/core/version/object.h"
+#include "node/env/async/task_group.h"
 #include "node/env/space_need.h"
-#include "node/env/task_group.h"
 #include "node/service/base/sorted_reads.h"
 #include "node/service/replica/replica.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -131,7 +132,7 @@ bool Replica::AddMerged(SentObject* sent, Caching caching, Batch* batch) {
   if (IsData(sent->object) || cuts_.Of(key.position, shard_->Now()) != nullptr) return false;
   std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key.position);
   if (!guard || !generations_.Admits(key.partition, sent->reap_generation)) return false;
-  const Result<ObjectHeader> header = DecodeObjectHeader(sent->object);
+  const Result<ObjectHeader> header = DecodeValueHeader(sent->object);
   if (!header) return false;
   bool had_value = false;
   if (const std::optional<CachedState> known = Cached(key.position)) {

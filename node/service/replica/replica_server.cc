@@ -5,6 +5,7 @@
 
 #include "node/core/redis/key_name.h"
 #include "node/protocol/messages.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

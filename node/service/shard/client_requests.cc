@@ -6,9 +6,9 @@
 
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
-#include "node/env/shard_call.h"
+#include "node/env/async/shard_call.h"
 #include "node/protocol/spoken_versions.h"
-#include "node/service/coordinator/reads.h"
+#include "node/service/quorum/reads.h"
 #include "node/service/replica/data_path.h"
 
 namespace dynamo {

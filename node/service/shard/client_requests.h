@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "node/env/data_handler.h"
-#include "node/env/listing_handler.h"
-#include "node/env/redis_handler.h"
-#include "node/env/request_handler.h"
+#include "node/env/handler/data_handler.h"
+#include "node/env/handler/listing_handler.h"
+#include "node/env/handler/redis_handler.h"
+#include "node/env/handler/request_handler.h"
 #include "node/service/shard/shard.h"
 
 namespace dynamo {

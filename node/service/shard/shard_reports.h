@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "node/env/admin_handler.h"
+#include "node/env/handler/admin_handler.h"
 #include "node/env/transport.h"
 #include "node/protocol/peer.pb.h"
 

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "node/core/ring/topology_change.h"
+#include "node/core/topology/topology_change.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 #include "node/env/shard_link.h"
 
 namespace dynamo {

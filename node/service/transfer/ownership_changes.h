@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "common/base/log.h"
-#include "node/core/ring/topology_change.h"
+#include "node/core/topology/topology_change.h"
+#include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

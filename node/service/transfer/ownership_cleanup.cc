@@ -9,11 +9,12 @@
 #include <span>
 #include <utility>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/object_batches.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -205,7 +206,7 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
     }
     scanning_.reset();
     parts_.replica->generations().SetCleaning(partition, true);
-    if (!key || !DecodeObjectHeader(item.value)) {
+    if (!key || !DecodeValueHeader(item.value)) {
       // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
       ++left->objects;
       ++left->unreadable;

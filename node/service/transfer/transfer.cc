@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/ring/disaster_recovery.h"
+#include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/names_messages.h"
 #include "node/protocol/spoken_versions.h"
 #include "node/service/antientropy/tree_exchange.h"

@@ -10,6 +10,7 @@
 #include "node/protocol/transfer_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/base/tree_name.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -92,7 +93,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
     bytes += item.key.size() + item.value.size();
     const Result<ObjectKey> key = ParseStorageKey(item.key);
     if (key && shard.NOf(*key) != get.tree().n_val()) continue;
-    if (!key || !DecodeObjectHeader(item.value)) {
+    if (!key || !DecodeValueHeader(item.value)) {
       leave_out(item.key);
       continue;
     }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/service/base/sorted_reads.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 

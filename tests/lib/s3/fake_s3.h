@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "common/aws/aws_signature.h"
 #include "common/base/bytes.h"
-#include "node/adapter/aws_signature.h"
 
 namespace dynamo {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/backup_handler.h"
+#include "node/env/handler/backup_handler.h"
 #include "tests/oracle/check.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/data_workload.h"

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "node/env/backup_handler.h"
-#include "node/env/data_handler.h"
-#include "node/env/listing_handler.h"
-#include "node/env/redis_handler.h"
-#include "node/env/request_handler.h"
+#include "node/env/handler/backup_handler.h"
+#include "node/env/handler/data_handler.h"
+#include "node/env/handler/listing_handler.h"
+#include "node/env/handler/redis_handler.h"
+#include "node/env/handler/request_handler.h"
 #include "node/protocol/spoken_versions.h"
 #include "tests/sim/cluster/fault_kind.h"
 #include "tests/sim/cluster/node.h"

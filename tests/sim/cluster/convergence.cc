@@ -5,8 +5,9 @@
 #include <map>
 #include <optional>
 
-#include "node/core/ring/ns_in_use.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

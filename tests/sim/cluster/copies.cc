@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

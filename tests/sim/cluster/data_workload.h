@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/data_handler.h"
+#include "node/env/handler/data_handler.h"
 #include "tests/oracle/data_history.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/cluster.h"

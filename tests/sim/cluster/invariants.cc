@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "node/core/ring/ns_in_use.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
 #include "node/service/replica/hint_store.h"
 
 namespace dynamo::sim {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/data_handler.h"
+#include "node/env/handler/data_handler.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace dynamo::sim {

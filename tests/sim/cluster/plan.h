@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/rng.h"
-#include "node/core/ring/topology.h"
+#include "node/core/topology/topology.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/fault_kind.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/api/redis_session.h"
+#include "node/api/redis/redis_session.h"
 #include "node/core/redis/resp_writer.h"
 
 namespace dynamo::sim {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "tests/sim/cluster/redis_connection.h"
 
 namespace dynamo::sim {

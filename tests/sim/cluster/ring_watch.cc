@@ -11,9 +11,10 @@
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_value.h"
 #include "node/core/redis/large_key.h"
-#include "node/core/ring/ns_in_use.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
 #include "node/core/version/object.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {
@@ -39,7 +40,7 @@ const Bytes* Find(const SimDisk::Family& objects, const Bytes& key) {
 bool HasAllOf(const SimDisk& disk, const Bytes& key, const Bytes& dropped, bool reaps) {
   const Bytes* stored = Find(disk.durable(ColumnFamily::kObjects), key);
   if (IsData(dropped)) return !CheckData(dropped) || (stored != nullptr && HasSeen(SeenOf(*stored), SeenOf(dropped)));
-  const auto theirs = stored == nullptr ? Fail(Errc::kNotOwner, "nothing") : DecodeObjectHeader(*stored);
+  const auto theirs = stored == nullptr ? Fail(Errc::kNotOwner, "nothing") : DecodeValueHeader(*stored);
   const Result<Object> ours = redis::DecodeStored(dropped);
   return !ours || (theirs && Dominates(*theirs, HeaderOf(reaps ? PruneVector(*ours, ours->vclock) : *ours)));
 }

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "node/core/ring/ns_in_use.h"
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
 #include "node/core/version/object_key.h"
 #include "tests/sim/cluster/ring_watch.h"
 

@@ -1,7 +1,7 @@
 // Misuse by clients. Nodes may refuse it, and it must do no harm.
 #include <fmt/format.h>
 
-#include "node/env/task_group.h"
+#include "node/env/async/task_group.h"
 #include "tests/sim/cluster/workload.h"
 
 namespace dynamo::sim {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/backup_handler.h"
+#include "node/env/handler/backup_handler.h"
 #include "tests/sim/cluster/test_cluster.h"
 
 namespace dynamo::sim {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/sim/cluster/ring_watch.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {
@@ -61,7 +62,7 @@ TEST(Reaping, CutsLongVectorOfAnActiveKey) {
   owners.resize(3);
   const auto clock_at = [&](size_t owner) {
     const Bytes* stored = cluster.StoredAt(owner, key);
-    return stored == nullptr ? 0 : DecodeObjectHeader(*stored)->vclock.size();
+    return stored == nullptr ? 0 : DecodeValueHeader(*stored)->vclock.size();
   };
   for (const size_t owner : owners) {
     cluster.node(owner).Crash();
@@ -208,7 +209,7 @@ uint64_t TimestampOf(TestCluster& cluster, const ObjectKey& key) {
   uint64_t highest = 0;
   for (size_t index = 0; index < cluster.size(); ++index) {
     const Bytes* stored = cluster.StoredAt(index, key);
-    if (stored != nullptr) highest = std::max(highest, DecodeObjectHeader(*stored)->timestamp);
+    if (stored != nullptr) highest = std::max(highest, DecodeValueHeader(*stored)->timestamp);
   }
   return highest;
 }

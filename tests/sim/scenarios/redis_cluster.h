@@ -9,7 +9,7 @@
 #include "node/core/redis/key_name.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
-#include "tests/unit/core/redis_testing.h"
+#include "tests/unit/core/redis/redis_testing.h"
 
 namespace dynamo::sim {
 

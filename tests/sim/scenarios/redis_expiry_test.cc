@@ -9,6 +9,7 @@
 #include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/redis_cluster.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -17,6 +17,7 @@
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/reaping.h"
 #include "tests/sim/scenarios/redis_cluster.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/core/ring/preference_list.h"
+#include "node/core/topology/preference_list.h"
 #include "tests/sim/cluster/ring_watch.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/configs.h"

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/backup_handler.h"
+#include "node/env/handler/backup_handler.h"
 
 namespace dynamo {
 

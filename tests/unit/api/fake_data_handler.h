@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/data_handler.h"
+#include "node/env/handler/data_handler.h"
 
 namespace dynamo {
 

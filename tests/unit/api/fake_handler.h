@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/env/async/scope.h"
+#include "node/env/handler/request_handler.h"
 #include "node/env/random.h"
-#include "node/env/request_handler.h"
-#include "node/env/scope.h"
 
 namespace dynamo {
 

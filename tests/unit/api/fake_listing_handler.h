@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/env/listing_handler.h"
+#include "node/env/handler/listing_handler.h"
 
 namespace dynamo {
 

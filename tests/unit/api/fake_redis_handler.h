@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "node/env/redis_handler.h"
-#include "tests/unit/core/redis_testing.h"
+#include "node/env/handler/redis_handler.h"
+#include "tests/unit/core/redis/redis_testing.h"
 
 namespace dynamo {
 

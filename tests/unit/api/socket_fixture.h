@@ -15,11 +15,11 @@
 #include <thread>
 #include <utility>
 
-#include "node/api/body_budget.h"
-#include "node/api/connection.h"
-#include "node/api/http_api.h"
-#include "node/api/listener.h"
-#include "node/api/pb_api.h"
+#include "node/api/net/body_budget.h"
+#include "node/api/net/connection.h"
+#include "node/api/net/listener.h"
+#include "node/api/riak/http/http_api.h"
+#include "node/api/riak/pb/pb_api.h"
 #include "tests/unit/api/fake_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
 

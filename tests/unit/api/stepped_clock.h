@@ -1,7 +1,7 @@
 // A clock that stands still until a test moves it. Its timers are real.
 #pragma once
 
-#include "node/adapter/asio_clock.h"
+#include "node/adapter/loop/asio_clock.h"
 
 namespace dynamo {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "node/adapter/machine.h"
+#include "node/adapter/host/machine.h"
 
 namespace dynamo {
 namespace {

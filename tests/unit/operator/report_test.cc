@@ -8,7 +8,7 @@
 #include <functional>
 #include <vector>
 
-#include "operator/cluster/template_hash.h"
+#include "operator/cluster/objects/template_hash.h"
 #include "tests/unit/operator/scene.h"
 
 namespace dynamo::op {

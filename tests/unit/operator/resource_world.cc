@@ -11,7 +11,7 @@
 #include "common/admin/metrics_text.h"
 #include "common/base/text.h"
 #include "common/users/users_reloader.h"
-#include "operator/cluster/objects.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/job_reconciler.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "operator/cluster/planner.h"
+#include "operator/cluster/plan/planner.h"
 
 namespace dynamo::op {
 

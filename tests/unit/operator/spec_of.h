@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/cluster/spec.h"
+#include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 

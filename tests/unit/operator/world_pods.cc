@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "operator/cluster/template_hash.h"
+#include "operator/cluster/objects/template_hash.h"
 #include "operator/controller/node_access.h"
 #include "tests/unit/operator/world.h"
 

@@ -8,6 +8,7 @@
 
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

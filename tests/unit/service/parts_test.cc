@@ -4,7 +4,7 @@
 
 #include "node/protocol/messages.h"
 #include "node/service/base/peer_latency.h"
-#include "node/service/coordinator/forward_codec.h"
+#include "node/service/quorum/forward_codec.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/reap_cuts.h"
 #include "tests/sim/random.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/core/ring/topology_change.h"
+#include "node/core/topology/topology_change.h"
 #include "node/protocol/messages.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/test_cluster.h"

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "tests/unit/core/redis_testing.h"
+#include "tests/unit/core/redis/redis_testing.h"
 #include "tests/unit/tools/fake_store.h"
 #include "tests/unit/tools/scripted_node.h"
-#include "tools/dynamoctl/export_format.h"
+#include "tools/dynamoctl/transfer/export_format.h"
 
 namespace dynamo::ctl {
 namespace {

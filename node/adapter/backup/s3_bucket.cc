@@ -1,0 +1,239 @@
+#include "node/adapter/backup/s3_bucket.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <map>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "common/base/md5.h"
+#include "common/base/rng.h"
+#include "common/base/text.h"
+#include "node/adapter/backup/xml_text.h"
+#include "node/env/backup_file_name.h"
+
+namespace dynamo {
+namespace {
+
+constexpr uint64_t kToTheEnd = std::numeric_limits<uint64_t>::max();
+
+struct Advice {
+  std::string_view code, text;
+};
+constexpr std::array kAdvice{
+    Advice{"NoSuchBucket", "create the bucket, or correct its name"},
+    Advice{"AccessDenied", "allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket"},
+    Advice{"InvalidAccessKeyId", "check the credentials"},
+    Advice{"SignatureDoesNotMatch", "check the secret access key"},
+    Advice{"ExpiredToken", "renew the session token"},
+    Advice{"InvalidToken", "renew the session token"},
+    Advice{"RequestTimeTooSkewed", "correct the clock of this node"},
+    Advice{"AuthorizationHeaderMalformed", "set backup-s3-region to the region of the bucket"},
+    Advice{"PermanentRedirect", "set backup-s3-region to the region of the bucket"},
+    Advice{"IllegalLocationConstraintException", "set backup-s3-region to the region of the bucket"},
+};
+
+// Of an answer that is no success.
+std::string CodeOf(const http::Answer& answer) {
+  std::string code = XmlText(answer.body, "Code");
+  return code.empty() ? fmt::format("HTTP status {}", answer.status) : code;
+}
+
+bool IsFull(const http::Answer& answer) {
+  const std::string code = CodeOf(answer);
+  return answer.status == 507 || code == "QuotaExceeded" || code == "XMinioAdminBucketQuotaExceeded" ||
+         code == "XMinioStorageFull";
+}
+
+bool MayPass(const http::Answer& answer) {
+  const std::string code = CodeOf(answer);
+  return !IsFull(answer) && (answer.status == 500 || answer.status == 502 || answer.status == 503 ||
+                             answer.status == 504 || answer.status == 429 || answer.status == 408 ||
+                             code == "RequestTimeout" || code == "OperationAborted" || code == "BadDigest");
+}
+
+bool IsAboutCredentials(const http::Answer& answer) {
+  const std::string code = CodeOf(answer);
+  return code == "ExpiredToken" || code == "InvalidToken" || code == "InvalidAccessKeyId" ||
+         code == "SignatureDoesNotMatch";
+}
+
+// "bytes=FIRST-LAST", or without the last byte if the range ends with the file.
+std::string RangeOf(uint64_t offset, uint64_t bytes) {
+  constexpr uint64_t kMost = std::numeric_limits<int64_t>::max();
+  if (offset > kMost || bytes > kMost - offset) return fmt::format("bytes={}-", offset);
+  // A range has at least one byte.
+  return fmt::format("bytes={}-{}", offset, offset + std::max<uint64_t>(bytes, 1) - 1);
+}
+
+// Buckets with Object Lock take no file without one. All storage knows Content-MD5, but a host may forbid MD5.
+std::map<std::string, std::string> ChecksumOf(std::string_view content) {
+  if (const std::string md5 = Md5Of(content); !md5.empty()) return {{"content-md5", Base64Encode(md5)}};
+  return {{"x-amz-checksum-sha256", Base64Encode(Sha256Of(content))}};
+}
+
+std::map<std::string, std::string> EncryptionHeaders(const std::string& encryption) {
+  if (encryption.empty()) return {};
+  if (!encryption.starts_with("arn:")) return {{"x-amz-server-side-encryption", encryption}};
+  return {{"x-amz-server-side-encryption", "aws:kms"}, {"x-amz-server-side-encryption-aws-kms-key-id", encryption}};
+}
+
+}  // namespace
+
+Result<std::shared_ptr<S3Bucket>> S3Bucket::Make(std::string bucket, std::string prefix, S3Options options,
+                                                 std::shared_ptr<AwsCredentials> credentials) {
+  const std::string domain = fmt::format("s3.{}.{}", options.region, AwsDomain(options.region));
+  // A certificate for *.s3.REGION.amazonaws.com is not one for names with more dots.
+  const bool in_host = options.endpoint.empty() && bucket.find('.') == std::string::npos;
+  const std::string own = in_host ? fmt::format("https://{}.{}", bucket, domain) : "https://" + domain;
+  Result<Url> server = ParseUrl(options.endpoint.empty() ? own : options.endpoint);
+  if (!server) return Fail(Errc::kInvalidArgument, "the endpoint of S3: " + server.error().message);
+  std::string path = server->path + (in_host ? "/" : "/" + bucket + "/");
+  return std::shared_ptr<S3Bucket>(new S3Bucket(std::move(bucket), std::move(prefix), std::move(options),
+                                                std::move(credentials), std::move(*server), std::move(path)));
+}
+
+S3Bucket::S3Bucket(std::string bucket, std::string prefix, S3Options options,
+                   std::shared_ptr<AwsCredentials> credentials, Url server, std::string path)
+    : bucket_(std::move(bucket)),
+      prefix_(std::move(prefix)),
+      options_(std::move(options)),
+      credentials_(std::move(credentials)),
+      path_(std::move(path)),
+      client_(std::move(server), options_.client) {}
+
+std::string S3Bucket::address() const {
+  const Url& server = client_.server();
+  return server.text() + path_.substr(server.path.size());
+}
+
+std::string S3Bucket::where() const { return fmt::format("s3://{}/{}", bucket_, prefix_); }
+
+S3Request S3Bucket::RequestFor(const char* method, const std::string& name) const {
+  return {method, path_ + prefix_ + name, {}, {{"host", client_.server().authority()}}, {}};
+}
+
+Result<http::Answer> S3Bucket::SendOnce(const S3Request& request, const Result<AwsKeys>& keys) {
+  if (!keys) return Fail(keys.error());
+  return client_.Send(SignForS3(*keys, options_.region, std::time(nullptr), request));
+}
+
+Result<http::Answer> S3Bucket::Send(const std::string& tried, const S3Request& request) {
+  Rng rng(std::random_device{}());
+  const auto begun = std::chrono::steady_clock::now();
+  Duration wait = options_.wait_min;
+  for (int attempt = 1;; ++attempt) {
+    const Result<AwsKeys> keys = credentials_->Get();
+    Result<http::Answer> answer = SendOnce(request, keys);
+    const bool is_last = attempt >= options_.tries || std::chrono::steady_clock::now() - begun > options_.total;
+    if (!is_last && answer && IsAboutCredentials(*answer) && credentials_->Renew(*keys)) continue;
+    const bool may_pass = answer ? MayPass(*answer) : answer.error().code == Errc::kUnavailable;
+    if (!may_pass || is_last) {
+      if (answer) return answer;
+      const std::string tries = attempt > 1 ? fmt::format(" ({} tries)", attempt) : "";
+      return Fail(answer.error().code,
+                  fmt::format("cannot {} {}: {}{}", tried, where(), answer.error().message, tries));
+    }
+    // Nodes that were refused together do not come back together.
+    std::this_thread::sleep_for(Duration(rng.Between(wait.count() / 2, wait.count())));
+    wait = std::min(2 * wait, options_.wait_max);
+  }
+}
+
+std::string S3Bucket::AdviceFor(const std::string& code) const {
+  if (options_.endpoint.empty()) return "";
+  if (code == "AccessDenied" || code == "SignatureDoesNotMatch") {
+    return fmt::format("; some storage answers so if backup-s3-region, {}, is not its region", options_.region);
+  }
+  const Url& server = client_.server();
+  const bool has_bucket = server.host.starts_with(bucket_ + ".") || server.path.ends_with("/" + bucket_);
+  return has_bucket && code.starts_with("NoSuch") ? "; backup-s3-endpoint must not name the bucket" : "";
+}
+
+tl::unexpected<Error> S3Bucket::Refused(const std::string& tried, const http::Answer& answer) const {
+  const std::string code = CodeOf(answer), message = XmlText(answer.body, "Message"),
+                    region = XmlText(answer.body, "Region");
+  std::string text = fmt::format("cannot {} {}: {} answers {}", tried, where(), client_.server().text(), code);
+  // It may repeat credentials.
+  if (!message.empty() && !IsAboutCredentials(answer)) text += ": " + message;
+  const auto advice = std::find_if(kAdvice.begin(), kAdvice.end(), [&](const Advice& of) { return of.code == code; });
+  if (advice != kAdvice.end()) text += fmt::format("; {}", advice->text);
+  if (advice != kAdvice.end() && !region.empty()) text += ", " + region;
+  text += AdviceFor(code);
+  if (IsFull(answer)) return Fail(Errc::kReadOnly, text + "; free some space, or raise the quota");
+  return Fail(MayPass(answer) ? Errc::kUnavailable : Errc::kStorage, text);
+}
+
+Status S3Bucket::Put(const std::string& name, const Bytes& content) {
+  const std::string tried = "write " + name + " to";
+  S3Request request = RequestFor("PUT", name);
+  request.headers["content-type"] = "application/octet-stream";
+  request.headers.merge(ChecksumOf(content));
+  request.headers.merge(EncryptionHeaders(options_.encryption));
+  request.body = content;
+  const Result<http::Answer> answer = Send(tried, request);
+  if (!answer) return Fail(answer.error());
+  if (!answer->ok()) return Refused(tried, *answer);
+  return {};
+}
+
+Result<Bytes> S3Bucket::Get(const std::string& name, uint64_t offset, uint64_t bytes) {
+  const std::string tried = "read " + name + " from";
+  S3Request request = RequestFor("GET", name);
+  if (offset > 0 || bytes < kToTheEnd) request.headers["range"] = RangeOf(offset, bytes);
+  Result<http::Answer> answer = Send(tried, request);
+  if (!answer) return Fail(std::move(answer.error()));
+  // A gateway without a route answers 404, too, and a deletion takes the files of a backup without a manifest.
+  if (answer->status == 404 && CodeOf(*answer) == "NoSuchKey") {
+    return Fail(Errc::kNotFound, fmt::format("there is no {} in {}", name, where()));
+  }
+  if (answer->status == 416) return Bytes();  // The file ends before the range.
+  if (!answer->ok()) return Refused(tried, *answer);
+  // A server may ignore the range.
+  if (answer->status == 200 && offset > 0) answer->body.erase(0, std::min<uint64_t>(offset, answer->body.size()));
+  if (answer->body.size() > bytes) answer->body.resize(bytes);
+  return std::move(answer->body);
+}
+
+Result<std::vector<std::string>> S3Bucket::List(const std::string& folder) {
+  const std::string tried = "list " + folder + " in";
+  std::vector<std::string> names;
+  std::string next;
+  do {
+    S3Request request = RequestFor("GET", "");
+    request.path = path_;
+    request.query = {{"list-type", "2"}, {"prefix", prefix_ + folder + "/"}, {"encoding-type", "url"}};
+    if (!next.empty()) request.query["continuation-token"] = next;
+    const Result<http::Answer> answer = Send(tried, request);
+    if (!answer) return Fail(answer.error());
+    if (!answer->ok()) return Refused(tried, *answer);
+    const bool encoded = XmlText(answer->body, "EncodingType") == "url";
+    for (std::string& key : XmlTexts(answer->body, "Key")) {
+      if (encoded) key = PercentDecode(key);
+      // There may be other files, and empty ones that stand for folders.
+      if (!key.starts_with(prefix_) || !CheckBackupFileName(key.substr(prefix_.size()))) continue;
+      names.push_back(key.substr(prefix_.size()));
+    }
+    next = XmlText(answer->body, "NextContinuationToken");
+    if (next.empty() && XmlText(answer->body, "IsTruncated") != "false") {
+      return Fail(Errc::kStorage, fmt::format("cannot {} {}: the answer of {} is no complete list", tried, where(),
+                                              client_.server().text()));
+    }
+  } while (!next.empty());
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+Status S3Bucket::Delete(const std::string& name) {
+  const std::string tried = "delete " + name + " from";
+  const Result<http::Answer> answer = Send(tried, RequestFor("DELETE", name));
+  if (!answer) return Fail(answer.error());
+  if (!answer->ok() && XmlText(answer->body, "Code") != "NoSuchKey") return Refused(tried, *answer);
+  return {};
+}
+
+}  // namespace dynamo

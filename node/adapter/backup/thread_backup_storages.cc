@@ -1,0 +1,108 @@
+#include "node/adapter/backup/thread_backup_storages.h"
+
+#include <functional>
+#include <initializer_list>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "node/adapter/backup/backup_folder.h"
+#include "node/adapter/backup/backup_url.h"
+#include "node/env/backup_file_name.h"
+
+namespace dynamo {
+namespace {
+
+// `Place` has the calls of BackupStorage, and blocks.
+template <class Place>
+class ThreadBackupStorage final : public BackupStorage {
+ public:
+  ThreadBackupStorage(std::shared_ptr<Place> place, Scope* scope, Clock* clock, BlockingCalls* calls)
+      : place_(std::move(place)), scope_(scope), clock_(clock), calls_(calls) {}
+
+  Async<Status> Put(std::string name, Bytes content) override {
+    if (Status valid = CheckBackupFileName(name); !valid) co_return valid;
+    co_return co_await Call<Status>(
+        [place = place_, name = std::move(name), content = std::move(content)] { return place->Put(name, content); });
+  }
+  Async<Result<Bytes>> Get(std::string name, uint64_t offset, uint64_t bytes) override {
+    if (Status valid = CheckBackupFileName(name); !valid) co_return Fail(std::move(valid.error()));
+    co_return co_await Call<Result<Bytes>>(
+        [place = place_, name = std::move(name), offset, bytes] { return place->Get(name, offset, bytes); });
+  }
+  Async<Result<std::vector<std::string>>> List(std::string folder) override {
+    if (Status valid = CheckBackupFileName(folder); !valid) co_return Fail(std::move(valid.error()));
+    co_return co_await Call<Result<std::vector<std::string>>>(
+        [place = place_, folder = std::move(folder)] { return place->List(folder); });
+  }
+  Async<Status> Delete(std::string name) override {
+    if (Status valid = CheckBackupFileName(name); !valid) co_return valid;
+    co_return co_await Call<Status>([place = place_, name = std::move(name)] { return place->Delete(name); });
+  }
+
+ private:
+  template <class T>
+  struct Waiting {
+    explicit Waiting(Scope& scope) : returned(scope) {}
+    Event returned;
+    T answer;
+  };
+
+  template <class T>
+  Async<T> Call(std::function<T()> call) {
+    const auto waiting = std::make_shared<Waiting<T>>(*scope_);
+    calls_->Run<T>(std::move(call), [waiting](T answer) {
+      waiting->answer = std::move(answer);
+      waiting->returned.Set();
+    });
+    if (!co_await WaitUntil(waiting->returned, *clock_, clock_->Now() + ThreadBackupStorages::kCallTimeout)) {
+      co_return Fail(Errc::kUnavailable, "the storage of backups does not answer");
+    }
+    co_return std::move(waiting->answer);
+  }
+
+  std::shared_ptr<Place> place_;
+  Scope* scope_;
+  Clock* clock_;
+  BlockingCalls* calls_;
+};
+
+std::string SettingOr(const std::string& setting, const AwsCredentials::Environment& environment,
+                      std::initializer_list<const char*> variables) {
+  return setting.empty() ? AwsCredentials::FirstVariable(environment, variables) : setting;
+}
+
+}  // namespace
+
+ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const BackupStorageSettings& settings,
+                                           AwsCredentials::Environment environment, S3Options s3)
+    : scope_(scope), clock_(clock), s3_(std::move(s3)) {
+  s3_.endpoint = SettingOr(settings.s3_endpoint, environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  s3_.region = SettingOr(settings.s3_region, environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+  if (s3_.region.empty()) s3_.region = "us-east-1";
+  s3_.encryption = settings.s3_encryption;
+  s3_.client.ca_file = settings.s3_ca_file;
+  credentials_ =
+      std::make_shared<AwsCredentials>(settings.credentials_directory, s3_.region, std::move(environment), s3_.client);
+}
+
+Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::Open(const std::string& url) {
+  Result<BackupUrl> parsed = ParseBackupUrl(url);
+  if (!parsed) return Fail(std::move(parsed.error()));
+  if (const auto known = opened_.find(url); known != opened_.end()) return known->second.storage;
+  std::erase_if(opened_, [](const auto& entry) { return entry.second.storage.use_count() == 1; });
+  Opened opened{std::make_unique<BlockingCalls>(scope_->executor()), nullptr};
+  if (parsed->bucket.empty()) {
+    opened.storage = std::make_shared<ThreadBackupStorage<const BackupFolder>>(
+        std::make_shared<const BackupFolder>(std::move(parsed->path)), scope_, clock_, opened.calls.get());
+  } else {
+    if (Status any = credentials_->Check(); !any) return Fail(std::move(any.error()));
+    auto bucket = S3Bucket::Make(std::move(parsed->bucket), std::move(parsed->path), s3_, credentials_);
+    if (!bucket) return Fail(std::move(bucket.error()));
+    opened.storage =
+        std::make_shared<ThreadBackupStorage<S3Bucket>>(std::move(*bucket), scope_, clock_, opened.calls.get());
+  }
+  return opened_.emplace(url, std::move(opened)).first->second.storage;
+}
+
+}  // namespace dynamo

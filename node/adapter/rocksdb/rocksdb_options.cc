@@ -1,0 +1,186 @@
+#include "node/adapter/rocksdb/rocksdb_options.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
+
+#include <algorithm>
+#include <cstdarg>
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "common/base/text.h"
+
+namespace dynamo {
+namespace {
+
+constexpr uint64_t kMiB = 1 << 20;
+
+// Forwards RocksDB's warnings and errors to the node's log.
+class LogBridge final : public rocksdb::Logger {
+ public:
+  explicit LogBridge(dynamo::Logger log) : rocksdb::Logger(rocksdb::WARN_LEVEL), log_(std::move(log)) {}
+
+  void Logv(const char* format, va_list arguments) override { Logv(rocksdb::WARN_LEVEL, format, arguments); }
+  void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list arguments) override {
+    // The options logged at each start have the header level, which is above all others.
+    if (level < rocksdb::WARN_LEVEL || level == rocksdb::HEADER_LEVEL) return;
+    char line[512];
+    std::vsnprintf(line, sizeof(line), format, arguments);
+    log_.Warn("rocksdb message={}", Quoted(line));
+  }
+
+ private:
+  dynamo::Logger log_;
+};
+
+// Begins a new block for a large entry. A scan or compaction holds one block of each table of level 0, mostly that with
+// the head of a key's records, which would otherwise have the first record in it, however large that is.
+//
+// Lets a block grow where neighbouring keys have a long beginning in common, as members of a set can. The index has
+// that beginning once for each block, and its top level stays in memory.
+class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "BlockEnds"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
+                                                 const rocksdb::BlockBuilder& block) const override {
+    return new Policy(by_size_.NewFlushBlockPolicy(options, block));
+  }
+
+ private:
+  class Policy final : public rocksdb::FlushBlockPolicy {
+   public:
+    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+
+    // Precedes each entry. Only for the first one of a table is the block empty, and must not end.
+    bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+      const size_t bytes = key.size() + value.size();
+      const bool is_full = by_size_->Update(key, value) || (block_bytes_ != 0 && bytes >= kLargeBytes);
+      const size_t shared = key.difference_offset(last_long_key_);
+      const bool ends = is_full && (block_bytes_ >= kBlockBytesPerIndexByte * shared || unshared_ >= kUnsharedMax);
+      if (ends) block_bytes_ = unshared_ = 0;
+      block_bytes_ += bytes;
+      unshared_ += bytes - shared;
+      last_long_key_.assign(key.data(), key.size() >= kLongKeyBytes ? key.size() : 0);
+      return ends;
+    }
+
+   private:
+    static constexpr size_t kLargeBytes = 64u << 10, kLongKeyBytes = 1024;
+    static constexpr size_t kBlockBytesPerIndexByte = 64, kUnsharedMax = 4 * kMiB;
+
+    std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    std::string last_long_key_;  // Empty: the last key was short.
+    size_t block_bytes_ = 0;     // Of its keys and values.
+    size_t unshared_ = 0;        // Without the beginnings that long keys share, which a block mostly leaves out.
+  };
+
+  rocksdb::FlushBlockBySizePolicyFactory by_size_;
+};
+
+rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::shared_ptr<rocksdb::Cache> cache) {
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = std::move(cache);
+  // One absent key in a thousand passes the filter of a table. Each costs a change of threads, and a read of the disk.
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
+  table.format_version = 5;
+  table.flush_block_policy_factory = std::make_shared<BlockEnds>();
+  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  // Indexes and filters take up to 1 % of the data. They are partitioned and share the cache: on the heap they
+  // would grow without limit, and a small container could not open a large disk. This costs about 1.5 us of
+  // processor time per read.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  // Otherwise the top levels, which stay in memory, have the whole last key, and that may be a long member of a set.
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kShortenSeparatorsAndSuccessor;
+  table.cache_index_and_filter_blocks = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  // After its first sequential read a scan reads ahead by the maximum, because the service's pages are that large.
+  table.initial_auto_readahead_size = table.max_auto_readahead_size;
+
+  rocksdb::ColumnFamilyOptions options;
+  options.write_buffer_size = write_buffer_bytes;
+  options.max_write_buffer_number = kWriteBuffersMax;
+  // New keys are looked up before they are written. Without a filter that costs several us for each buffer.
+  options.memtable_whole_key_filtering = true;
+  options.memtable_prefix_bloom_size_ratio = 0.01;
+  options.level0_file_num_compaction_trigger = 8;
+  // Compactions run at idle priority, so writers are stopped late. They are never slowed down, because that would
+  // make shard threads sleep; when writers are stopped, the storage is notified and queues the writes.
+  options.level0_stop_writes_trigger = 48;
+  options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger;
+  options.soft_pending_compaction_bytes_limit = options.hard_pending_compaction_bytes_limit;
+  options.level_compaction_dynamic_level_bytes = true;
+  options.compression = rocksdb::kLZ4Compression;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
+}
+
+}  // namespace
+
+StoreMemory StoreMemory::FitInto(uint64_t budget_bytes) {
+  StoreMemory memory;
+  memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 16, 2 * kMiB, memory.write_buffer_bytes);
+  // For data, indexes and filters. The rest is left for the shards' caches of objects, connections and the kernel's
+  // page cache, which also counts towards the container's limit.
+  memory.block_cache_bytes = std::clamp<uint64_t>(budget_bytes / 16, 4 * kMiB, 16384 * kMiB);
+  return memory;
+}
+
+std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& memory) {
+  const auto cache = rocksdb::NewLRUCache(memory.block_cache_bytes);
+  const uint64_t large = memory.write_buffer_bytes;
+  const uint64_t small = std::max<uint64_t>(large / 8, kMiB);
+  // After many objects were deleted, a listing would read what is left of their names.
+  constexpr size_t kWindow = 16384, kDeletionsMax = kWindow / 2;
+  rocksdb::ColumnFamilyOptions names = FamilyOptions(std::max<uint64_t>(large / 4, kMiB), cache);
+  names.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(kWindow, kDeletionsMax));
+  return {{rocksdb::kDefaultColumnFamilyName, names},
+          {"objects", FamilyOptions(large, cache)},
+          {"hints", FamilyOptions(large, cache)},
+          {"meta", FamilyOptions(small, cache)}};
+}
+
+rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb::Env* env, const Logger& log) {
+  const int compactions = std::clamp(cores / 4, 1, 8);
+  env->SetBackgroundThreads(compactions, rocksdb::Env::LOW);
+  env->SetBackgroundThreads(1, rocksdb::Env::HIGH);
+  env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kIdle);
+
+  rocksdb::DBOptions options;
+  options.env = env;
+  options.info_log = std::make_shared<LogBridge>(log);
+  options.max_background_jobs = compactions + 1;
+  options.max_subcompactions = static_cast<uint32_t>(compactions);
+  options.db_write_buffer_size = memory.write_buffer_bytes * kWriteBuffersMax;
+  // Limits the log that a start replays, and the logs that a rarely written family keeps alive.
+  options.max_total_wal_size = 2 * memory.write_buffer_bytes * kWriteBuffersMax;
+  // With a limit, RocksDB 7 reports keys of closed tables as missing when reading from memory only (ReadTier
+  // kBlockCacheTier, as in RocksdbStorage::TryGet).
+  options.max_open_files = -1;
+  // A compaction has such a buffer for each table of level 0, which grows by the largest block. With little memory only
+  // the kernel reads ahead.
+  options.compaction_readahead_size = memory.write_buffer_bytes < StoreMemory().write_buffer_bytes ? 0 : 2 * kMiB;
+  options.wal_bytes_per_sync = 512 << 10;
+  options.bytes_per_sync = 512 << 10;
+  // A power loss may damage the unsynced end of the log anywhere: recover the intact part before it.
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  // Flushes all families together. Otherwise a rarely written family would keep logs alive whose objects are
+  // already in tables, and damage to such a log would keep the store from opening.
+  options.atomic_flush = true;
+  options.paranoid_checks = true;
+  options.allow_mmap_reads = false;
+  options.allow_mmap_writes = false;
+  // StoreHealth classifies errors, and the syncer resumes.
+  options.max_bgerror_resume_count = 0;
+  options.stats_dump_period_sec = 0;
+  options.stats_persist_period_sec = 0;
+  return options;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,394 @@
+#include "node/adapter/rocksdb/rocksdb_storage.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/perf_context.h>
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "common/base/check.h"
+#include "node/adapter/host/allocator.h"
+#include "node/adapter/loop/asio_clock.h"
+#include "node/adapter/rocksdb/rocksdb_status.h"
+#include "node/adapter/rocksdb/rocksdb_tables.h"
+#include "node/env/space_need.h"
+
+namespace dynamo {
+namespace {
+
+using FoundValue = Result<std::optional<Bytes>>;
+
+// The size of a value is known only once it is read. So readers wait while the shard has not taken so many bytes.
+constexpr size_t kReadAheadBytesMax = 8u << 20;
+
+size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
+// The callers of other reads limit their size.
+template <class Answer>
+size_t BytesOfAnswer(const Answer& /*answer*/) {
+  return 0;
+}
+
+// Records a damaged table, so that the next start drops it. An object is repaired by writing it again. But the records
+// of a large value are scanned, which reads the damaged block until the table is gone: that cannot wait for a start.
+Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* tried, ColumnFamily family) {
+  Error error = ToError(status, tried + store.family(family)->GetName());
+  if (IsDamage(status)) {
+    if (store.damage().Note(status) && family == ColumnFamily::kElements) store.health().Stop(error.message);
+    error.code = Errc::kCorrupt;
+  }
+  return error;
+}
+
+FoundValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb::Status& status,
+                        const rocksdb::Slice& value) {
+  if (status.ok()) return value.ToString();
+  if (status.IsNotFound()) return std::nullopt;
+  return Fail(ReadError(store, status, "read ", family));
+}
+
+// nullopt: the answer requires disk access.
+std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, ColumnFamily family, const Bytes& key) {
+  rocksdb::ReadOptions options;
+  options.read_tier = tier;
+  rocksdb::PinnableSlice value;
+  Bytes prefixed;
+  const rocksdb::Status status =
+      store.db().Get(options, store.family(family), StoredKey(family, key, &prefixed), &value);
+  if (status.IsIncomplete()) return std::nullopt;
+  return ValueOrError(store, family, status, value);
+}
+
+// How many of the first keys lie in so few blocks that they may all be in memory. LZ4 expands a block 255 times at
+// most.
+size_t CountOfNeighbours(RocksdbStore& store, ColumnFamily family, std::span<const rocksdb::Slice> keys) {
+  constexpr uint64_t kCompressedBytesMax = 32u << 10;
+  size_t count = keys.size();
+  for (; count > 1; count /= 2) {
+    const rocksdb::Range range(keys.front(), keys[count - 1]);
+    uint64_t bytes = 0;
+    const bool known = store.db().GetApproximateSizes(store.family(family), &range, 1, &bytes).ok();
+    if (known && bytes <= kCompressedBytesMax) break;
+  }
+  return count;
+}
+
+// A MultiGet reads a block once for all its keys, but holds the blocks of all keys at once.
+std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, const std::vector<Bytes>& keys,
+                                   size_t max_bytes) {
+  constexpr size_t kBatchMax = 32, kBatchedValuesBytesMax = 1u << 20;
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;  // As for a scan.
+  std::vector<Bytes> prefixed(keys.size());
+  std::vector<rocksdb::Slice> stored(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) stored[i] = StoredKey(family, keys[i], &prefixed[i]);
+  std::vector<FoundValue> found;
+  size_t bytes = 0, batch = kBatchMax;
+  const auto wants_more = [&] { return found.size() < keys.size() && (found.empty() || bytes < max_bytes); };
+  while (wants_more()) {
+    const auto next = std::span(stored).subspan(found.size(), std::min(batch, keys.size() - found.size()));
+    const size_t count = CountOfNeighbours(store, family, next);
+    // For values in memtables, which it copies. The keys beyond the limit fail.
+    options.value_size_soft_limit = count > 1 ? kBatchedValuesBytesMax : UINT64_MAX;
+    std::vector<rocksdb::PinnableSlice> values(count);
+    std::vector<rocksdb::Status> statuses(count);
+    store.db().MultiGet(options, store.family(family), count, next.data(), values.data(), statuses.data(),
+                        /*sorted_input=*/true);
+    // After an error RocksDB gives it to other keys of the batch, too, or leaves them unread.
+    const auto failed = [](const rocksdb::Status& status) { return !status.ok() && !status.IsNotFound(); };
+    if (count > 1 && std::ranges::any_of(statuses, failed)) {
+      batch = 1;
+      continue;
+    }
+    for (size_t i = 0; i < count && wants_more(); ++i) {
+      bytes += values[i].size();
+      found.push_back(ValueOrError(store, family, statuses[i], values[i]));
+    }
+    if (batch > 1) batch = std::min(2 * count, kBatchMax);
+  }
+  return found;
+}
+
+struct ScanRange {
+  ColumnFamily family = ColumnFamily::kObjects;
+  Bytes begin;
+  Bytes end;
+  size_t max_items = 0;
+  size_t max_bytes = 0;
+};
+
+Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& range) {
+  rocksdb::ReadOptions options;
+  const size_t prefix_bytes = range.family == ColumnFamily::kNames ? kNamesPrefix.size() : 0;
+  Bytes prefixed_begin, prefixed_end;
+  rocksdb::Slice end;
+  if (!range.end.empty()) {
+    end = StoredKey(range.family, range.end, &prefixed_end);
+  } else if (range.family == ColumnFamily::kElements) {
+    end = kNamesPrefix;
+  }
+  if (!end.empty()) options.iterate_upper_bound = &end;
+  // Background scans must not evict the blocks that requests use.
+  options.fill_cache = false;
+  // The store has no range deletions, and with this check RocksDB 7 can lose a read error at the end of a table:
+  // the scan would end early and report success.
+  options.ignore_range_deletions = true;
+  const std::unique_ptr<rocksdb::Iterator> at(store.db().NewIterator(options, store.family(range.family)));
+  std::vector<KeyValue> found;
+  size_t bytes = 0;
+  for (at->Seek(StoredKey(range.family, range.begin, &prefixed_begin)); at->Valid(); at->Next()) {
+    rocksdb::Slice key = at->key();
+    key.remove_prefix(prefix_bytes);
+    found.push_back({key.ToString(), at->value().ToString()});
+    bytes += found.back().key.size() + found.back().value.size();
+    if (found.size() >= range.max_items || bytes >= range.max_bytes) break;
+  }
+  // Valid() is false at the end of the range and after an error.
+  if (!at->status().ok()) return Fail(ReadError(store, at->status(), "scan ", range.family));
+  return found;
+}
+
+// As ScanNow, and tells the compactor if the scan was slow: a busy set or hash leaves many deletions between few
+// records, and each step of a scan may compare the versions of a long name that several tables have.
+Result<std::vector<KeyValue>> ScanElements(RocksdbStore& store, const ScanRange& range) {
+  constexpr uint64_t kQuickDeletions = 512;
+  constexpr Duration kLongScan = std::chrono::milliseconds(100);
+  constexpr std::chrono::nanoseconds kOfAByte{20};
+  const uint64_t& passed = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  const uint64_t passed_before = passed;
+  const Duration began = ProcessorTimeOfThread();
+  Result<std::vector<KeyValue>> found = ScanNow(store, range);
+  if (!found) return found;
+  const Duration took = ProcessorTimeOfThread() - began;
+  size_t bytes = 0;
+  for (const KeyValue& record : *found) bytes += record.key.size() + record.value.size();
+  if (passed - passed_before <= kQuickDeletions + 2 * found->size() && took <= kLongScan + bytes * kOfAByte)
+    return found;
+  Bytes end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
+  if (!found->empty() && (found->size() >= range.max_items || bytes >= range.max_bytes)) end = found->back().key;
+  store.compactor().OnSlowScan({store.family(range.family), range.begin, std::move(end)}, took);
+  return found;
+}
+
+// A batch keeps its memory when it is cleared, and doubles it when it grows.
+constexpr size_t kBatchBytesKept = 4u << 20;
+
+size_t BytesInBatch(const WriteOps& ops) {
+  constexpr size_t kBytesBesideEach = 32;
+  size_t bytes = 0;
+  for (const WriteOp& op : ops) bytes += op.key.size() + op.value.size() + kBytesBesideEach;
+  return bytes;
+}
+
+rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandle* family, const WriteOp& op) {
+  Bytes prefixed;
+  const Bytes& key = StoredKey(op.family, op.key, &prefixed);
+  switch (op.kind) {
+    case WriteOp::Kind::kPut: return batch.Put(family, key, op.value);
+    case WriteOp::Kind::kDelete: return batch.Delete(family, key);
+  }
+  return rocksdb::Status::InvalidArgument("unknown kind of operation");
+}
+
+}  // namespace
+
+RocksdbStorage::RocksdbStorage(Scope* scope, RocksdbStore* store)
+    : scope_(scope), store_(store), mailbox_(std::make_shared<ShardMailbox>(scope->executor())) {}
+
+RocksdbStorage::~RocksdbStorage() { mailbox_->Close(); }
+
+std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Bytes& key) {
+  return Lookup(*store_, rocksdb::kBlockCacheTier, family, key);
+}
+
+// Runs read(store) on a reader thread and resumes with what it returns.
+template <class T, class Read>
+Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
+  // Shared, because the coroutine's frame may be destroyed while the reader runs.
+  auto answer = std::make_shared<Result<T>>();
+  co_await scope_->Suspend([&](Scope::Ticket ticket) {
+    mailbox_->Expect();
+    asio::post(store_->readers(),
+               [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
+                 UseArenaOfReaders();
+                 mailbox->AwaitShard(kReadAheadBytesMax);
+                 *answer = read(*store);
+                 const size_t bytes = BytesOfAnswer(*answer);
+                 mailbox->Post([this, ticket] { scope_->Resume(ticket); }, bytes);
+               });
+  });
+  co_return std::move(*answer);
+}
+
+Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
+  if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
+  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
+    std::optional<FoundValue> found = Lookup(store, rocksdb::kReadAllTier, family, key);
+    return found ? std::move(*found) : FoundValue(Fail(Errc::kStorage, "incomplete read from RocksDB"));
+  });
+}
+
+Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
+  Result<std::vector<FoundValue>> found =
+      co_await OnReaders<std::vector<FoundValue>>([family, keys = std::move(keys), max_bytes](RocksdbStore& store) {
+        return LookUpMany(store, family, keys, max_bytes);
+      });
+  co_return *std::move(found);
+}
+
+Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
+                                                          size_t max_bytes) {
+  ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes};
+  co_return co_await OnReaders<std::vector<KeyValue>>([range = std::move(range)](RocksdbStore& store) {
+    return range.family == ColumnFamily::kElements ? ScanElements(store, range) : ScanNow(store, range);
+  });
+}
+
+class RocksdbStorage::Bulk final : public BulkWrite {
+ public:
+  explicit Bulk(RocksdbStorage* storage)
+      : storage_(storage), tables_(std::make_shared<RocksdbTables>(storage->store_)) {}
+
+  Async<Status> Add(WriteOps ops) override {
+    co_return co_await storage_->OnReaders<void>(
+        [tables = tables_, ops = std::move(ops)](RocksdbStore&) { return tables->Add(ops); });
+  }
+  Async<Status> Finish() override {
+    using Stored = RocksdbTables::Stored;
+    const Result<Stored> stored =
+        co_await storage_->OnReaders<Stored>([tables = tables_](RocksdbStore&) { return tables->Ingest(); });
+    if (!stored) co_return Fail(stored.error());
+    if (*stored == Stored::kAsTables) co_return Status{};
+    // The sync of a later write covers the whole log.
+    const Result<WriteSequence> later = co_await storage_->Write({});
+    if (!later) co_return Fail(later.error());
+    co_return co_await storage_->Sync(*later);
+  }
+
+ private:
+  RocksdbStorage* storage_;
+  std::shared_ptr<RocksdbTables> tables_;  // A reader may outlive this.
+};
+
+std::unique_ptr<BulkWrite> RocksdbStorage::NewBulkWrite() { return std::make_unique<Bulk>(this); }
+
+void RocksdbStorage::ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) {
+  store_->compactor().Request({store_->family(family), begin, end.empty() ? Bytes(kNamesPrefix) : end, live_bytes});
+}
+
+// Limit of the writes queued in memory while RocksDB accepts none.
+size_t RocksdbStorage::HeldBytesMax() const {
+  constexpr uint64_t kLeast = 4u << 20;
+  return std::max(kLeast, store_->settings().memory.write_buffer_bytes);
+}
+
+bool RocksdbStorage::HasSpaceFor(const WriteOps& ops) const {
+  if (!store_->health().read_only()) return true;
+  if (store_->health().out_of_space()) return false;
+  const SpaceNeed need = SpaceNeedOf(ops);
+  return need == SpaceNeed::kNone || (need == SpaceNeed::kTombstones && store_->syncer().HasHalfOfItsReserve());
+}
+
+Status RocksdbStorage::Append(const WriteOps& ops) {
+  // Checked here, because RocksDB itself notices slightly later.
+  if (store_->health().stopped()) return Fail(Errc::kStorage, "cannot write: the disk has failed");
+  if (!HasSpaceFor(ops)) {
+    return Fail(Errc::kReadOnly, "cannot write: the disk is full; free some space, then writes resume automatically");
+  }
+  if (waits_ && operations_.GetDataSize() > HeldBytesMax()) {
+    return Fail(Errc::kOverloaded, "cannot write: the disk is too slow, too many writes are queued");
+  }
+  // With room for the writes that join it.
+  if (const size_t bytes = BytesInBatch(ops); bytes > kBatchBytesKept && operations_.Count() == 0)
+    operations_ = rocksdb::WriteBatch(bytes + kBatchBytesKept);
+  operations_.SetSavePoint();
+  for (const WriteOp& op : ops) {
+    const rocksdb::Status added = AppendOne(operations_, store_->family(op.family), op);
+    if (added.ok()) continue;
+    operations_.RollbackToSavePoint();
+    return Fail(ToError(added, "queue a write"));
+  }
+  operations_.PopSavePoint();
+  return {};
+}
+
+Async<Result<WriteSequence>> RocksdbStorage::Write(WriteOps ops) {
+  if (Status queued = Append(ops); !queued) co_return Fail(std::move(queued.error()));
+  ops.clear();
+  const WriteSequence sequence = ++last_;
+  const std::shared_ptr<Batch> batch = batch_;
+  co_await scope_->Suspend([&](Scope::Ticket ticket) { batch->waiters.push_back(ticket); });
+  if (batch->failure) co_return Fail(*batch->failure);
+  co_return sequence;
+}
+
+Async<Status> RocksdbStorage::Sync(WriteSequence sequence) {
+  DYNAMO_CHECK(sequence <= committed_);
+  if (sequence <= synced_) co_return Status();
+  co_await scope_->Suspend([&](Scope::Ticket ticket) { sync_waits_.push_back({ticket, sequence}); });
+  co_return Status();
+}
+
+bool RocksdbStorage::Commit() {
+  const bool wrote = WritePending();
+  StartSync();
+  return wrote;
+}
+
+// Does not block: a blocked write would stop the shard's thread, and with it reads and answers to pings.
+bool RocksdbStorage::WriteOperations(rocksdb::Status* status) {
+  rocksdb::WriteOptions options;
+  options.no_slowdown = true;
+  *status = store_->db().Write(options, &operations_);
+  if (!status->IsIncomplete()) return true;
+  if (!store_->HoldsWriters()) {
+    // Writes were unblocked in the meantime.
+    *status = store_->db().Write(rocksdb::WriteOptions(), &operations_);
+    return true;
+  }
+  waits_ = true;
+  mailbox_->Expect();
+  store_->health().OnceWritersGo([this, mailbox = mailbox_] { mailbox->Post([this] { waits_ = false; }); });
+  // Writes may have been unblocked before the callback was registered.
+  if (!store_->HoldsWriters()) store_->health().LetWritersGo();
+  return false;
+}
+
+bool RocksdbStorage::WritePending() {
+  if (batch_->waiters.empty() || waits_) return false;
+  rocksdb::Status status;
+  if (operations_.Count() > 0) {
+    if (!WriteOperations(&status)) return false;
+    if (operations_.GetDataSize() > kBatchBytesKept) operations_ = rocksdb::WriteBatch();
+    operations_.Clear();
+    store_->syncer().NoteWrite();
+  }
+  const std::shared_ptr<Batch> batch = std::exchange(batch_, std::make_shared<Batch>());
+  committed_ = last_;
+  if (!status.ok()) batch->failure = ToError(status, "write");
+  if (IsOutOfSpace(status)) store_->health().MarkOutOfSpace(status.ToString());
+  for (const Scope::Ticket ticket : batch->waiters) scope_->Resume(ticket);
+  return true;
+}
+
+void RocksdbStorage::StartSync() {
+  const bool wanted = std::any_of(sync_waits_.begin(), sync_waits_.end(),
+                                  [this](const SyncWait& wait) { return wait.sequence > requested_; });
+  if (!wanted) return;
+  requested_ = committed_;
+  mailbox_->Expect();
+  store_->syncer().Request(
+      [this, through = committed_, mailbox = mailbox_] { mailbox->Post([this, through] { OnSynced(through); }); });
+}
+
+void RocksdbStorage::OnSynced(WriteSequence through) {
+  synced_ = std::max(synced_, through);
+  std::erase_if(sync_waits_, [this](const SyncWait& wait) {
+    if (wait.sequence > synced_) return false;
+    scope_->Resume(wait.ticket);
+    return true;
+  });
+}
+
+}  // namespace dynamo

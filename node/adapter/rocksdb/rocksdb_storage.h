@@ -1,0 +1,84 @@
+// The Storage port of one shard, over the node's RocksDB.
+#pragma once
+
+#include <rocksdb/write_batch.h>
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "node/adapter/loop/shard_mailbox.h"
+#include "node/adapter/rocksdb/rocksdb_store.h"
+#include "node/env/async/scope.h"
+#include "node/env/storage.h"
+
+namespace dynamo {
+
+// Used on the shard's thread only. The shard's loop ends each wake-up with Commit:
+//   io.run_one(); io.poll(); while (storage.Commit()) io.poll();
+//
+// Like the other ports, destroy it after the scope was killed and before the io_context. Results of reads that
+// are still running are then discarded.
+class RocksdbStorage final : public Storage {
+ public:
+  // Both must outlive this object.
+  RocksdbStorage(Scope* scope, RocksdbStore* store);
+  ~RocksdbStorage() override;
+
+  std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, const Bytes& key) override;
+  Async<Result<std::optional<Bytes>>> Get(ColumnFamily family, Bytes key) override;
+  Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,
+                                                           size_t max_bytes) override;
+  Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
+                                            size_t max_bytes) override;
+  Async<Result<WriteSequence>> Write(WriteOps ops) override;
+  Async<Status> Sync(WriteSequence sequence) override;
+  std::unique_ptr<BulkWrite> NewBulkWrite() override;
+  void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
+  bool refuses_writes() const override { return store_->health().refuses_writes(); }
+  bool disk_full() const override { return store_->health().read_only(); }
+
+  // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.
+  // Returns true if coroutines were resumed, which may queue more writes.
+  bool Commit();
+  // Writes wait until flushes or compactions have caught up.
+  bool holds_writes() const { return waits_; }
+
+ private:
+  class Bulk;
+  // All writes of one wake-up succeed or fail together.
+  struct Batch {
+    std::vector<Scope::Ticket> waiters;
+    std::optional<Error> failure;
+  };
+  struct SyncWait {
+    Scope::Ticket ticket;
+    WriteSequence sequence = 0;
+  };
+
+  template <class T, class Read>
+  Async<Result<T>> OnReaders(Read read);
+  size_t HeldBytesMax() const;
+  bool HasSpaceFor(const WriteOps& ops) const;
+  Status Append(const WriteOps& ops);
+  bool WritePending();
+  // False: RocksDB accepts no writes now, and the operations stay queued.
+  bool WriteOperations(rocksdb::Status* status);
+  void StartSync();
+  void OnSynced(WriteSequence through);
+
+  Scope* const scope_;
+  RocksdbStore* const store_;
+  std::shared_ptr<ShardMailbox> mailbox_;
+
+  rocksdb::WriteBatch operations_;
+  std::shared_ptr<Batch> batch_ = std::make_shared<Batch>();
+  bool waits_ = false;           // The batch is queued until RocksDB accepts writes again.
+  WriteSequence last_ = 0;       // Returned by the latest Write.
+  WriteSequence committed_ = 0;  // Visible up to here.
+  WriteSequence requested_ = 0;  // A sync up to here is running or done.
+  WriteSequence synced_ = 0;     // On stable storage up to here.
+  std::vector<SyncWait> sync_waits_;
+};
+
+}  // namespace dynamo

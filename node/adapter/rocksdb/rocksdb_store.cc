@@ -1,0 +1,127 @@
+#include "node/adapter/rocksdb/rocksdb_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "node/adapter/rocksdb/rocksdb_status.h"
+
+namespace dynamo {
+namespace {
+
+std::string PathOfNewTables(const StoreSettings& settings) { return settings.directory + "/new-tables"; }
+
+// DB::Open returns InvalidArgument if the CURRENT file or a column family is missing, and an I/O error if a table
+// is missing.
+bool IsIncomplete(const rocksdb::Status& status) {
+  return status.IsInvalidArgument() || status.IsPathNotFound() || status.IsNotFound();
+}
+
+Error Damaged(const std::string& directory, const std::string& what) {
+  return {Errc::kCorrupt, fmt::format("the database in the data directory {} is damaged: {}; it was not changed: "
+                                      "start this node with an empty directory, and replace the old member",
+                                      directory, what)};
+}
+
+Error OpenError(const rocksdb::Status& status, const std::string& directory) {
+  if (IsDamage(status) || IsIncomplete(status)) return Damaged(directory, status.ToString());
+  return ToError(status, "open the database in the data directory " + directory);
+}
+
+}  // namespace
+
+const Bytes& StoredKey(ColumnFamily family, const Bytes& key, Bytes* prefixed) {
+  if (family != ColumnFamily::kNames) return key;
+  prefixed->reserve(kNamesPrefix.size() + key.size());
+  return prefixed->assign(kNamesPrefix).append(key);
+}
+
+Result<std::unique_ptr<RocksdbStore>> RocksdbStore::Open(StoreSettings settings, Logger log, Metrics* metrics,
+                                                         StoreHooks hooks) {
+  Result<DataDirectory> directory = DataDirectory::Open(settings.directory);
+  if (!directory) return Fail(std::move(directory.error()));
+  std::unique_ptr<RocksdbStore> store(new RocksdbStore(std::move(settings), std::move(*directory)));
+  Status opened = store->OpenDatabase(std::move(log), metrics, std::move(hooks));
+  if (!opened) return Fail(std::move(opened.error()));
+  return store;
+}
+
+Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks) {
+  if (!hooks.stop) hooks.stop = [](const std::string&) { std::abort(); };
+  if (hooks.env == nullptr) hooks.env = rocksdb::Env::Default();
+  health_ = std::make_shared<StoreHealth>(log, metrics, std::move(hooks.stop));
+
+  std::error_code ignored;
+  if (directory_.fresh()) {
+    // Removes the remains of an interrupted first start, which were never used.
+    std::filesystem::remove_all(directory_.store_path(), ignored);
+    std::filesystem::create_directory(directory_.store_path(), ignored);
+  } else if (!std::filesystem::exists(directory_.store_path() + "/CURRENT", ignored)) {
+    return Fail(Damaged(settings_.directory, "the file store/CURRENT is missing"));
+  }
+  std::filesystem::remove_all(PathOfNewTables(settings_), ignored);
+  std::filesystem::create_directory(PathOfNewTables(settings_), ignored);
+  rocksdb::DBOptions options = DatabaseOptions(settings_.memory, settings_.cores, hooks.env, log);
+  options.create_if_missing = directory_.fresh();
+  options.create_missing_column_families = directory_.fresh();
+  const std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory);
+  damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
+  if (!directory_.fresh()) damage_->Drop(options, families, directory_.store_path());
+  health_->set_on_damage([damage = damage_.get()](const rocksdb::Status& error) { return damage->Note(error); });
+  options.listeners.push_back(health_);
+  rocksdb::DB* db = nullptr;
+  const rocksdb::Status opened = rocksdb::DB::Open(options, directory_.store_path(), families, &families_, &db);
+  if (!opened.ok()) return Fail(OpenError(opened, settings_.directory));
+  db_.reset(db);
+  if (directory_.fresh()) {
+    if (Status ready = directory_.MarkReady(); !ready) return ready;
+  }
+
+  SyncerSettings& syncing = settings_.syncer;
+  if (syncing.free_bytes_min == 0) syncing.free_bytes_min = kWriteBuffersMax * settings_.memory.write_buffer_bytes;
+  syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), health_.get(), metrics);
+  health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
+  syncer_->Wake();  // The store may already be read-only.
+  compactor_ =
+      std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), health_.get(), std::move(log), metrics);
+  readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
+  return {};
+}
+
+std::string RocksdbStore::NewTablePath() { return fmt::format("{}/{}.sst", PathOfNewTables(settings_), ++new_tables_); }
+
+bool RocksdbStore::HoldsWriters() {
+  uint64_t held = 0;
+  return db_->GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &held) && held != 0;
+}
+
+StoreSpace RocksdbStore::Space() {
+  StoreSpace space;
+  std::error_code silent;
+  const std::filesystem::space_info disk = std::filesystem::space(settings_.directory, silent);
+  if (!silent) space.capacity_bytes = disk.capacity;
+  db_->GetEnv()->GetFreeSpace(db_->GetName(), &space.free_bytes).PermitUncheckedError();
+  space.reserve_bytes = settings_.syncer.free_bytes_min;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    uint64_t bytes = 0;
+    if (db_->GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) space.data_bytes += bytes;
+  }
+  space.read_only = health_->read_only();
+  return space;
+}
+
+RocksdbStore::~RocksdbStore() {
+  if (readers_) readers_->join();
+  if (!db_) return;
+  health_->set_on_read_only(nullptr);
+  syncer_.reset();
+  compactor_.reset();
+  for (rocksdb::ColumnFamilyHandle* family : families_) db_->DestroyColumnFamilyHandle(family);
+  db_.reset();
+}
+
+}  // namespace dynamo

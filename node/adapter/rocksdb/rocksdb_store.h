@@ -1,0 +1,106 @@
+// The store of a node: a RocksDB database in the data directory, shared by the node's shards.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <boost/asio/thread_pool.hpp>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/log.h"
+#include "common/base/metrics.h"
+#include "common/base/result.h"
+#include "node/adapter/rocksdb/rocksdb_compactor.h"
+#include "node/adapter/rocksdb/rocksdb_damage.h"
+#include "node/adapter/rocksdb/rocksdb_directory.h"
+#include "node/adapter/rocksdb/rocksdb_health.h"
+#include "node/adapter/rocksdb/rocksdb_options.h"
+#include "node/adapter/rocksdb/rocksdb_syncer.h"
+#include "node/env/storage.h"
+
+namespace dynamo {
+
+struct StoreSettings {
+  std::string directory;
+  StoreMemory memory;
+  SyncerSettings syncer;
+  Duration compactor_pause = std::chrono::seconds(10);  // See RocksdbCompactor.
+  int cores = 2;                                        // Processors that the process may use.
+  int reader_threads = 4;                               // Number of concurrent disk reads.
+};
+
+struct StoreSpace {
+  uint64_t capacity_bytes = 0, free_bytes = 0;  // Of the file system; 0: unknown.
+  uint64_t reserve_bytes = 0;                   // With less free space the store is read-only.
+  uint64_t data_bytes = 0;                      // Size of the store's tables.
+  bool read_only = false;
+};
+
+// Replacements for tests.
+struct StoreHooks {
+  // Ends the process; nullptr: abort().
+  std::function<void(const std::string& why)> stop;
+  // nullptr: RocksDB's default environment. Must outlive the store.
+  rocksdb::Env* env = nullptr;
+};
+
+// Elements and names share RocksDB's default family, because release 0.1 cannot open a store with further ones. Names
+// are behind the elements: these begin with a position on the ring, and no key has this one, except with a probability
+// of 2^-64.
+inline constexpr std::string_view kNamesPrefix = "\xff\xff\xff\xff\xff\xff\xff\xff";
+// The key as it is stored. `prefixed` holds it if it differs.
+const Bytes& StoredKey(ColumnFamily family, const Bytes& key, Bytes* prefixed);
+
+class RocksdbStore {
+ public:
+  // Errors are those of DataDirectory::Open, and:
+  //  kCorrupt  the database is damaged; it was not changed
+  //  kStorage  the database cannot be read or written
+  static Result<std::unique_ptr<RocksdbStore>> Open(StoreSettings settings, Logger log, Metrics* metrics,
+                                                    StoreHooks hooks = {});
+  // Destroy all RocksdbStorage objects first. All writes are kept, synced or not.
+  ~RocksdbStore();
+  RocksdbStore(const RocksdbStore&) = delete;
+  RocksdbStore& operator=(const RocksdbStore&) = delete;
+
+  const StoreSettings& settings() const { return settings_; }
+  rocksdb::DB& db() { return *db_; }
+  rocksdb::ColumnFamilyHandle* family(ColumnFamily family) {
+    const bool shared = family == ColumnFamily::kElements || family == ColumnFamily::kNames;
+    return families_[shared ? 0 : static_cast<size_t>(family) + 1];
+  }
+  const std::vector<rocksdb::ColumnFamilyHandle*>& families() const { return families_; }
+  // For a table that the database takes over later. What is left of them is deleted by the next start.
+  std::string NewTablePath();
+  StoreHealth& health() { return *health_; }
+  DamagedTables& damage() { return *damage_; }
+  // True while RocksDB blocks writes until a flush or a compaction has ended.
+  bool HoldsWriters();
+  StoreSpace Space();
+  RocksdbSyncer& syncer() { return *syncer_; }
+  RocksdbCompactor& compactor() { return *compactor_; }
+  // Threads for reads that may wait for the disk.
+  asio::thread_pool& readers() { return *readers_; }
+
+ private:
+  RocksdbStore(StoreSettings settings, DataDirectory directory)
+      : settings_(std::move(settings)), directory_(std::move(directory)) {}
+  Status OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks);
+
+  StoreSettings settings_;
+  DataDirectory directory_;
+  std::unique_ptr<DamagedTables> damage_;
+  std::shared_ptr<StoreHealth> health_;  // Shared with RocksDB, which calls it as a listener.
+  std::unique_ptr<rocksdb::DB> db_;
+  std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  std::atomic<uint64_t> new_tables_{0};
+  std::unique_ptr<RocksdbSyncer> syncer_;
+  std::unique_ptr<RocksdbCompactor> compactor_;
+  std::unique_ptr<asio::thread_pool> readers_;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,509 @@
+#include "node/api/admin/admin_api.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "common/admin/cancel_backup.h"
+#include "common/admin/json.h"
+#include "common/admin/metrics_text.h"
+#include "common/base/text.h"
+#include "node/api/admin/admin_backups.h"
+#include "node/api/admin/admin_convert.h"
+#include "node/api/admin/admin_loss.h"
+#include "node/api/admin/admin_member_changes.h"
+#include "node/api/admin/console_files.h"
+#include "node/api/http/csrf_check.h"
+#include "node/core/redis/key_name.h"
+
+namespace dynamo {
+namespace {
+
+namespace http = boost::beast::http;
+namespace json = boost::json;
+
+HttpResponse Json(HttpStatus status, const json::value& value) {
+  return JsonResponse(status, json::serialize(value) + "\n");
+}
+
+// Errors of the admin API are JSON: {"error": "...", "code": "already_exists"}.
+HttpResponse JsonError(const Error& error) {
+  const HttpStatus status = ErrorResponse(error).result();
+  return Json(status, json::object{{"error", error.message}, {"code", ErrcName(error.code)}});
+}
+
+constexpr std::string_view kOperationsPath = "/operations/";
+constexpr std::string_view kNodesPath = "/nodes/";
+constexpr std::string_view kClientPath = "/client/";
+constexpr std::string_view kByNamePath = "/by-name/";
+constexpr char kUserHeader[] = "Client-Authorization";
+constexpr std::string_view kCreate = "create";
+constexpr std::string_view kCreateType = "create-bucket-type";
+constexpr std::string_view kChangeType = "change-bucket-type";
+constexpr std::string_view kRepair = "repair";
+constexpr std::string_view kCancelBackup = "cancel-backup";
+
+// Operations that continue after their decision, while partitions move.
+bool IsChange(std::string_view type) { return type == kChangeType || IsMemberOperation(type) || IsLossOperation(type); }
+
+// The "type" of an operation; empty if missing.
+std::string TypeOf(const std::string& body) {
+  boost::system::error_code error;
+  const json::value parsed = json::parse(body, error);
+  const json::value* type = !error && parsed.is_object() ? parsed.get_object().if_contains("type") : nullptr;
+  return type != nullptr && type->is_string() ? std::string(type->get_string()) : "";
+}
+
+Result<TopologyChange> ChangeOf(const admin::Operation& operation, const std::string& body, const KnownNodes& known) {
+  if (IsLossOperation(operation.type)) {
+    const auto wanted = admin::FromJson<admin::LossOperation>(body);
+    if (!wanted) return Fail(wanted.error());
+    return FromAdmin(*wanted, operation.type, operation.id, known);
+  }
+  if (operation.type == kChangeType) {
+    const auto wanted = admin::FromJson<admin::ChangeTypeOperation>(body);
+    return wanted ? FromAdmin(*wanted, operation.id) : Fail(wanted.error());
+  }
+  const auto wanted = admin::FromJson<admin::MemberOperation>(body);
+  if (!wanted) return Fail(wanted.error());
+  return FromAdmin(*wanted, operation.type, operation.id, known);
+}
+
+// A node runs one job at a time, so a job that runs is the one that CancelJob ends.
+Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) {
+  const auto wanted = admin::FromJson<admin::CancelBackupOperation>(body);
+  if (!wanted) return Fail(wanted.error());
+  if (wanted->operation_id.empty()) return {};
+  const auto job = backups.Job(wanted->operation_id);
+  if (job && job->state == BackupProgress::State::kRunning) return {};
+  return Fail(Errc::kNotFound,
+              fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
+}
+
+bool ReadsOnly(http::verb method) { return method == http::verb::get || method == http::verb::head; }
+
+// A member's answer within a larger document.
+json::value Embedded(const AdminReply& reply) {
+  boost::system::error_code error;
+  json::value parsed = json::parse(reply.body, error);
+  return error ? json::value(ReplaceInvalidUtf8(reply.body)) : parsed;
+}
+
+// After a 401, browsers forget the password that they have for a proxy. So the console gets a 403 that says whose
+// credentials are wanted.
+void AskConsoleToSignIn(const char* role, HttpResponse* refusal) {
+  if (refusal->result() != HttpStatus::unauthorized) return;
+  refusal->result(HttpStatus::forbidden);
+  refusal->erase(http::field::www_authenticate);
+  refusal->set("Dynamo-Sign-In", role);
+}
+
+// Turns a request for /client/ into the one that the HTTP port would get.
+Status AsForHttpPort(HttpRequest* request) {
+  std::string target(request->target().substr(kClientPath.size() - 1));
+  if (target.starts_with(kByNamePath)) {
+    const std::string_view rest = std::string_view(target).substr(kByNamePath.size());
+    const size_t mark = rest.find('?');
+    auto named = TargetByNames(rest.substr(0, mark), mark == std::string_view::npos ? "" : rest.substr(mark + 1));
+    if (!named) return Fail(named.error());
+    target = std::move(*named);
+  }
+  request->target(target);
+  const std::string user((*request)[kUserHeader]);
+  request->erase(kUserHeader);
+  request->erase(http::field::authorization);  // That of the administrator, or of a proxy.
+  if (!user.empty()) request->set(http::field::authorization, user);
+  // The HTTP port compares it with Host, which a proxy may have replaced.
+  if (IsFromOwnPage(*request)) request->erase(http::field::referer);
+  return {};
+}
+
+}  // namespace
+
+Async<std::optional<HttpResponse>> AdminApi::Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                    const HttpRequest& head) {
+  auto refusal = auth == nullptr ? std::nullopt : auth->Refuse(head, connection->stream().is_admin());
+  if (refusal && head.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
+  co_return refusal;
+}
+
+Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request) {
+  const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
+  if (for_client || !ReadsOnly(request.method())) {
+    const bool open = auth == nullptr || auth->IsOpen();
+    if (auto refusal = RefuseOtherSite(request, open, for_client)) co_return std::move(*refusal);
+  }
+  if (for_client && parts_.clients != nullptr) {
+    co_return co_await AnswerClient(std::move(connection), std::move(request));
+  }
+  co_return co_await Answer(std::move(request));
+}
+
+Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection, HttpRequest request) {
+  HttpAnswer answer = HttpResponse();
+  if (const Status valid = AsForHttpPort(&request); !valid) {
+    answer = ErrorResponse(valid.error());
+  } else if (auto refusal = co_await parts_.clients->Screen(std::move(connection), request, HttpPort::kAdmin)) {
+    answer = std::move(*refusal);
+    if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
+    // Otherwise browsers would ask for a password themselves, and send it as the administrator's.
+    answer.response.erase(http::field::www_authenticate);
+  } else {
+    answer = co_await parts_.clients->Answer(std::move(request));
+  }
+  // An object may be a page with scripts, which must not run as part of the console.
+  answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
+  answer.response.set("X-Content-Type-Options", "nosniff");
+  // Caches do not know that Client-Authorization is a credential.
+  answer.response.set(http::field::cache_control, "no-store");
+  co_return answer;
+}
+
+Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
+  const http::verb method = http::string_to_verb(call.method);
+  HttpResponse response;
+  if ((method != http::verb::get && method != http::verb::put) || call.target.starts_with(kNodesPath)) {
+    response = JsonError({Errc::kInvalidArgument, "members pass on GET and PUT, and only once"});
+  } else {
+    HttpRequest request(method, call.target, kHttp11);
+    request.body() = std::move(call.body);
+    response = co_await Answer(std::move(request));
+  }
+  co_return AdminReply{response.result_int(), std::move(response.body())};
+}
+
+Async<HttpResponse> AdminApi::CallMembers(HttpRequest request) {
+  const std::string target(request.target().substr(kNodesPath.size()));
+  const size_t slash = target.find('/');
+  if (slash == std::string::npos) {
+    co_return JsonError(
+        {Errc::kInvalidArgument, "expected /nodes/NODE/PATH; NODE: a name, an id, or * for all members"});
+  }
+  const std::string node = PercentDecode(std::string_view(target).substr(0, slash), /*plus_is_space=*/false);
+  AdminCall call{std::string(request.method_string()), target.substr(slash), std::move(request.body())};
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) co_return JsonError({Errc::kUnavailable, "this node has not joined a cluster"});
+  if (node == "*") co_return co_await CallAllMembers(std::move(call));
+  const auto member = FindMember(node, {topology.get(), handler_->Members()});
+  if (!member) co_return JsonError(member.error());
+  std::vector<NodeId> one = {*member};
+  auto replies = co_await handler_->CallMembers(std::move(one), std::move(call));
+  if (!replies.front()) co_return JsonError(replies.front().error());
+  co_return JsonResponse(static_cast<HttpStatus>(replies.front()->status), std::move(replies.front()->body));
+}
+
+Async<HttpResponse> AdminApi::CallAllMembers(AdminCall call) {
+  if (call.method != "GET") co_return TextResponse(HttpStatus::method_not_allowed, "all members at once allow GET");
+  const auto topology = handler_->CurrentTopology();
+  const std::vector<NodeId> members = topology->MemberIds();
+  const auto replies = co_await handler_->CallMembers(members, std::move(call));
+  json::array all;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const Member* member = topology->Find(members[i]);
+    json::object entry{{"nodeID", ToString(members[i])}, {"name", member != nullptr ? member->name : ""}};
+    if (replies[i]) {
+      entry["status"] = replies[i]->status;
+      entry["answer"] = Embedded(*replies[i]);
+    } else {
+      entry["error"] = replies[i].error().message;
+      entry["code"] = ErrcName(replies[i].error().code);
+    }
+    all.push_back(std::move(entry));
+  }
+  co_return Json(HttpStatus::ok, json::object{{"members", std::move(all)}});
+}
+
+Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
+  const std::string target(request.target());
+  const std::string path = target.substr(0, target.find('?'));
+  if (path.starts_with(kNodesPath)) co_return co_await CallMembers(std::move(request));
+  if (path.starts_with(kOperationsPath)) {
+    std::string id = PercentDecode(std::string_view(path).substr(kOperationsPath.size()), /*plus_is_space=*/false);
+    if (request.method() == http::verb::get) co_return co_await GetOperation(std::move(id));
+    if (request.method() == http::verb::put) co_return co_await PutOperation(std::move(id), std::move(request.body()));
+    co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, PUT");
+  }
+  if (path == "/plan") {
+    if (request.method() == http::verb::put) co_return Plan(request.body());
+    co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows PUT");
+  }
+  if (request.method() != http::verb::get && request.method() != http::verb::head) {
+    co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD");
+  }
+  if (IsConsolePath(path)) co_return AnswerConsole(request);
+  if (path == "/topology") co_return TopologyUnless(request[http::field::if_none_match]);
+  if (path == "/figures") co_return Figures(ParseTarget(target));
+  if (path == "/locate") co_return co_await Locate(ParseTarget(target));
+  if (path == "/roots") co_return co_await Roots(ParseTarget(target));
+  if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
+  if (path == "/safety") {
+    const HttpRoute route = ParseTarget(target);
+    co_return co_await Safety(std::string(route.Parameter("without").value_or("")));
+  }
+  co_return AnswerRead(path);
+}
+
+HttpResponse AdminApi::AnswerRead(const std::string& path) {
+  if (path == "/healthz") return TextResponse(HttpStatus::ok, "ok");
+  if (path == "/readyz") {
+    if (stopping_) return TextResponse(HttpStatus::service_unavailable, "not ready: stopping");
+    if (handler_->Ready()) return TextResponse(HttpStatus::ok, "ready");
+    return TextResponse(HttpStatus::service_unavailable,
+                        "not ready: " + handler_->Identity().state + "; see GET /identity");
+  }
+  if (path == "/metrics") {
+    HttpResponse response = TextResponse(HttpStatus::ok, admin::MetricsText(*parts_.metrics));
+    response.set(http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
+    return response;
+  }
+  if (path == "/identity") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity())));
+  if (path == "/disk") return Json(HttpStatus::ok, ToJson(parts_.disk()));
+  if (path == "/operations") return ListOperations();
+  if (path == "/hints") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Hints())));
+  if (path == "/members") {
+    const auto topology = handler_->CurrentTopology();
+    return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity().node, handler_->Members(), topology.get())));
+  }
+  return JsonError(
+      {Errc::kNotFound,
+       "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
+       "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
+       "/console"});
+}
+
+// The topology can be large, and is asked for often while partitions move: see If-None-Match.
+HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) {
+    return JsonError(
+        {Errc::kUnavailable, "this node has not joined a cluster: create one with dynamoctl cluster create"});
+  }
+  const std::string tag =
+      fmt::format("\"{}.{}.{}\"", ToString(topology->cluster), topology->version.generation, topology->version.epoch);
+  const bool known = known_tags.find(tag) != std::string_view::npos;
+  HttpResponse response =
+      known ? HttpResponse(HttpStatus::not_modified, kHttp11) : Json(HttpStatus::ok, ToJson(ToAdmin(*topology)));
+  response.set(http::field::etag, tag);
+  return response;
+}
+
+HttpResponse AdminApi::Figures(const HttpRoute& route) const {
+  const auto since = IntegerIn<uint64_t>(route.Parameter("since").value_or("0"));
+  if (!since) return JsonError({Errc::kInvalidArgument, "expected /figures?since=MILLISECONDS"});
+  const NodeIdentity identity = handler_->Identity();
+  admin::Figures figures;
+  figures.node_id = ToString(identity.node);
+  figures.state = identity.state;
+  figures.cores = parts_.cores;
+  figures.disk = parts_.disk();
+  figures.hints = ToAdmin(handler_->Hints());
+  if (parts_.history != nullptr) parts_.history->Describe(*since, &figures);
+  json::value answer = ToJson(std::move(figures));
+  // The console's advice depends on them.
+  answer.as_object()["kubernetes"] = parts_.in_pod;
+  if (!parts_.pod_namespace.empty()) answer.as_object()["namespace"] = parts_.pod_namespace;
+  return Json(HttpStatus::ok, answer);
+}
+
+// Repairs and jobs of backups; changes of the members are in the topology.
+HttpResponse AdminApi::ListOperations() const {
+  json::array all;
+  for (const RepairProgress& repair : handler_->Repairs()) all.push_back(ToJson(ToAdmin(repair)));
+  for (const BackupProgress& job : backups_->Jobs()) all.push_back(ToJson(ToAdmin(job)));
+  return Json(HttpStatus::ok, json::object{{"operations", std::move(all)}});
+}
+
+Async<HttpResponse> AdminApi::Locate(HttpRoute route) {
+  const auto part = [&route](const char* name) { return std::string(route.Parameter(name).value_or("")); };
+  ObjectKey key{part("type"), part("bucket"), part("key")};
+  if (key.type.empty()) key.type = "default";
+  const bool may_be_empty = route.Parameter("key") && redis::DatabaseNamed(key.type, key.bucket);
+  if (key.bucket.empty() || (key.key.empty() && !may_be_empty)) {
+    co_return JsonError({Errc::kInvalidArgument, "expected /locate?type=T&bucket=B&key=K"});
+  }
+  const auto location = co_await handler_->Locate(redis::StoredName(key));
+  if (!location) co_return JsonError(location.error());
+  co_return Json(HttpStatus::ok, ToJson(ToAdmin(*location, handler_->CurrentTopology().get())));
+}
+
+Async<HttpResponse> AdminApi::Roots(HttpRoute route) {
+  const auto partition = IntegerIn<PartitionId>(route.Parameter("partition").value_or(""));
+  if (!partition) co_return JsonError({Errc::kInvalidArgument, "expected /roots?partition=P"});
+  const auto roots = co_await handler_->TreeRoots(*partition);
+  if (!roots) co_return JsonError(roots.error());
+  co_return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity().node, *partition, *roots)));
+}
+
+HttpResponse AdminApi::StartRepair(const std::string& id, const std::string& body) {
+  const auto wanted = admin::FromJson<admin::RepairOperation>(body);
+  if (!wanted) return JsonError(wanted.error());
+  const auto partition = PartitionFromAdmin(*wanted);
+  if (!partition) return JsonError(partition.error());
+  const auto started = handler_->StartRepair(id, *partition);
+  if (!started) return JsonError(started.error());
+  return Json(HttpStatus::ok, ToJson(ToAdmin(*started)));
+}
+
+HttpResponse AdminApi::StartBackup(const std::string& id, const std::string& type, const std::string& body) {
+  const auto wanted = admin::FromJson<admin::BackupOperation>(body);
+  if (!wanted) return JsonError(wanted.error());
+  auto job = FromAdmin(*wanted, type);
+  if (!job) return JsonError(job.error());
+  const auto started = backups_->StartJob(id, std::move(*job));
+  if (!started) return JsonError(started.error());
+  return Json(HttpStatus::ok, ToJson(ToAdmin(*started)));
+}
+
+HttpResponse AdminApi::CancelBackup() {
+  const auto cancelled = backups_->CancelJob();
+  if (!cancelled) return JsonError(cancelled.error());
+  return Json(HttpStatus::ok, ToJson(ToAdmin(*cancelled)));
+}
+
+Async<HttpResponse> AdminApi::ListBackups(HttpRoute route) {
+  const std::string url(route.Parameter("url").value_or(""));
+  if (url.empty()) co_return JsonError({Errc::kInvalidArgument, "expected /backups?url=URL"});
+  const auto backups = co_await backups_->List(url);
+  if (!backups) co_return JsonError(backups.error());
+  co_return Json(HttpStatus::ok, ToJson(ToAdmin(*backups)));
+}
+
+Async<HttpResponse> AdminApi::Safety(std::string without) {
+  const auto reports = co_await handler_->Reports();
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) co_return JsonError({Errc::kUnavailable, "this node has not joined a cluster"});
+  auto safety = SafetyWithout(without, {topology.get(), handler_->Members()}, reports);
+  if (!safety) co_return JsonError(safety.error());
+  safety->node_id = ToString(handler_->Identity().node);
+  co_return Json(HttpStatus::ok, ToJson(*safety));
+}
+
+HttpResponse AdminApi::Plan(const std::string& body) const {
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) return JsonError({Errc::kUnavailable, "this node has not joined a cluster"});
+  const auto wanted = admin::FromJson<admin::MemberOperation>(body);
+  if (!wanted) return JsonError(wanted.error());
+  const auto staged = StagedFromAdmin(*wanted, {topology.get(), handler_->Members()});
+  if (!staged) return JsonError(staged.error());
+  const auto plan = PlanChange(*topology, *staged);
+  if (!plan) return JsonError(plan.error());
+  return Json(HttpStatus::ok, ToJson(ToAdmin(*plan)));
+}
+
+// Operations recorded in the topology are known on every node; others only on the node that ran them.
+Async<HttpResponse> AdminApi::GetOperation(std::string id) {
+  if (const auto repair = handler_->Repair(id)) co_return Json(HttpStatus::ok, ToJson(ToAdmin(*repair)));
+  if (const auto job = backups_->Job(id)) co_return Json(HttpStatus::ok, ToJson(ToAdmin(*job)));
+  const auto found = operations_.find(id);
+  admin::Operation operation = found == operations_.end() ? admin::Operation{} : found->second;
+  const bool known = found != operations_.end();
+  operation.id = id;
+  const auto topology = handler_->CurrentTopology();
+  if (topology && Describe({topology.get(), handler_->Members()}, &operation)) {
+    if (operation.moved < operation.to_move) DescribeCopies(*topology, co_await handler_->Reports(), &operation);
+    co_return Json(HttpStatus::ok, ToJson(operation));
+  }
+  if (!known) co_return JsonError({Errc::kNotFound, fmt::format("unknown operation '{}'", id)});
+  co_return Json(HttpStatus::ok, ToJson(operation));
+}
+
+Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
+  if (id.empty() || id.size() > 100) {
+    co_return JsonError({Errc::kInvalidArgument, "an operation id must have 1 to 100 characters"});
+  }
+  const std::string type = TypeOf(body);
+  if (type == kRepair) co_return StartRepair(id, body);
+  if (IsBackupOperation(type)) co_return StartBackup(id, type, body);
+  if (type == kCancelBackup) {
+    const Status runs = CheckNamedJobRuns(*backups_, body);
+    co_return runs ? CancelBackup() : JsonError(runs.error());
+  }
+  if (type != kCreate && type != kCreateType && !IsChange(type)) {
+    co_return JsonError(
+        {Errc::kInvalidArgument,
+         "expected a JSON object with \"type\": \"create\", \"create-bucket-type\", \"change-bucket-type\", "
+         "\"repair\", \"join\", \"leave\", \"cancel\", \"replace\", \"capacity\", \"rebalance\", "
+         "\"forget\", \"change\", \"force-topology\", \"accept-loss\", \"backup\", \"verify-backup\", \"restore\", "
+         "\"delete-backup\", \"delete-backups-except\" or \"cancel-backup\""});
+  }
+  // Changes of the topology are recorded there, on all nodes and for longer.
+  const auto known = operations_.find(id);
+  if (type == kCreate && known != operations_.end() && known->second.state != "failed") {
+    co_return Json(HttpStatus::ok, ToJson(known->second));
+  }
+  if (known == operations_.end() && operations_.size() >= kOperationsMax) operations_.erase(operations_.begin());
+  admin::Operation operation;
+  operation.id = id;
+  operation.type = type;
+  operation.state = "running";
+  operations_[id] = operation;
+  const Status done = co_await Run(&operation, std::move(body));
+  if (!done) {
+    operation.state = "failed";
+    operation.message = done.error().message;
+  }
+  operations_[id] = operation;
+  if (!done) co_return JsonError(done.error());
+  co_return Json(HttpStatus::ok, ToJson(operation));
+}
+
+Async<Status> AdminApi::Run(admin::Operation* operation, std::string body) {
+  if (IsChange(operation->type)) co_return co_await Change(operation, std::move(body));
+  Status done;
+  if (operation->type == kCreate) {
+    done = co_await Create(operation, std::move(body));
+  } else {
+    done = co_await CreateType(operation, std::move(body));
+  }
+  if (done) operation->state = "done";
+  co_return done;
+}
+
+Async<Status> AdminApi::Change(admin::Operation* operation, std::string body) {
+  auto topology = handler_->CurrentTopology();
+  if (!topology) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster");
+  // A repeated request must not be resolved again, since its nodes may be gone by then.
+  if (Describe({topology.get(), handler_->Members()}, operation)) co_return Status{};
+  auto change = ChangeOf(*operation, body, {topology.get(), handler_->Members()});
+  if (!change) co_return Fail(change.error());
+  const auto epoch = co_await handler_->Change(std::move(*change));
+  if (!epoch) co_return Fail(epoch.error());
+  operation->epoch = *epoch;
+  operation->state = "done";
+  operation->message = fmt::format("no change necessary at epoch {}", *epoch);
+  topology = handler_->CurrentTopology();
+  if (topology) Describe({topology.get(), handler_->Members()}, operation);
+  co_return Status{};
+}
+
+Async<Status> AdminApi::Create(admin::Operation* operation, std::string body) {
+  const auto wanted = admin::FromJson<admin::CreateOperation>(body);
+  if (!wanted) co_return Fail(wanted.error());
+  auto request = FromAdmin(*wanted, operation->id);
+  if (!request) co_return Fail(request.error());
+  const auto created = co_await handler_->Create(std::move(*request));
+  if (!created) co_return Fail(created.error());
+  operation->cluster_id = ToString((*created)->cluster);
+  operation->message =
+      fmt::format("cluster of {} members, {} partitions", (*created)->members.size(), (*created)->partitions);
+  co_return Status{};
+}
+
+Async<Status> AdminApi::CreateType(admin::Operation* operation, std::string body) {
+  const auto wanted = admin::FromJson<admin::CreateTypeOperation>(body);
+  if (!wanted) co_return Fail(wanted.error());
+  auto change = FromAdmin(*wanted, operation->id);
+  if (!change) co_return Fail(change.error());
+  const auto epoch = co_await handler_->Change(std::move(*change));
+  if (!epoch) co_return Fail(epoch.error());
+  operation->epoch = *epoch;
+  operation->message = fmt::format("bucket type {} since epoch {}", wanted->name, *epoch);
+  if (const auto topology = handler_->CurrentTopology()) operation->cluster_id = ToString(topology->cluster);
+  co_return Status{};
+}
+
+}  // namespace dynamo

@@ -1,0 +1,88 @@
+// The admin API of a node: health, metrics, and its view of the cluster as JSON; the same of other members; and the
+// console, a page that shows all of it (console_files.h).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/admin/types.h"
+#include "common/base/metrics.h"
+#include "node/api/admin/admin_auth.h"
+#include "node/api/admin/statistics_history.h"
+#include "node/api/http/http_server.h"
+#include "node/api/riak/http/http_api.h"
+#include "node/api/riak/http/http_route.h"
+#include "node/env/async/async.h"
+#include "node/env/handler/admin_handler.h"
+#include "node/env/handler/backup_handler.h"
+
+namespace dynamo {
+
+// Use it on the thread of shard 0 only. Must outlive all running requests.
+class AdminApi {
+ public:
+  using AskDisk = std::function<admin::Disk()>;
+  // What the API serves. All outlive it.
+  struct Parts {
+    AdminHandler* handler = nullptr;
+    BackupHandler* backups = nullptr;
+    const Metrics* metrics = nullptr;
+    AskDisk disk = {};
+    const FigureHistory* history = nullptr;
+    uint32_t cores = 1;              // That the node may use.
+    HttpApi* clients = nullptr;      // Answers /client/.
+    bool in_pod = false;             // Whether the node runs on Kubernetes.
+    std::string pod_namespace = {};  // Empty: unknown.
+  };
+  explicit AdminApi(Parts parts) : handler_(parts.handler), backups_(parts.backups), parts_(std::move(parts)) {}
+
+  Async<HttpResponse> Answer(HttpRequest request);
+  // Checks the administrator's credentials, before the body is read; `auth`: nullptr if authentication is off.
+  static Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                   const HttpRequest& head);
+  // Like Answer, for a request that has passed Screen. Also answers /client/PATH,
+  // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
+  // /client/by-name/RESOURCE: see TargetByNames.
+  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request);
+  // Answers a call that another member passes on: see AdminHandler::SetAdminApi.
+  Async<AdminReply> AnswerMember(AdminCall call);
+  // Makes /readyz report that the node is not ready.
+  void SetStopping() { stopping_ = true; }
+
+ private:
+  HttpResponse AnswerRead(const std::string& path);
+  Async<HttpAnswer> AnswerClient(std::shared_ptr<Connection> connection, HttpRequest request);
+  // /nodes/NODE/PATH: what the member answers to PATH; *: what each member answers.
+  Async<HttpResponse> CallMembers(HttpRequest request);
+  Async<HttpResponse> CallAllMembers(AdminCall call);
+  HttpResponse TopologyUnless(std::string_view known_tags) const;
+  HttpResponse Figures(const HttpRoute& route) const;
+  HttpResponse ListOperations() const;
+  Async<HttpResponse> Locate(HttpRoute route);
+  Async<HttpResponse> PutOperation(std::string id, std::string body);
+  Async<HttpResponse> Roots(HttpRoute route);
+  HttpResponse StartRepair(const std::string& id, const std::string& body);
+  HttpResponse StartBackup(const std::string& id, const std::string& type, const std::string& body);
+  HttpResponse CancelBackup();
+  Async<HttpResponse> ListBackups(HttpRoute route);
+  Async<HttpResponse> GetOperation(std::string id);
+  Async<HttpResponse> Safety(std::string without);
+  HttpResponse Plan(const std::string& body) const;
+  Async<Status> Run(admin::Operation* operation, std::string body);
+  Async<Status> Change(admin::Operation* operation, std::string body);
+  Async<Status> Create(admin::Operation* operation, std::string body);
+  Async<Status> CreateType(admin::Operation* operation, std::string body);
+
+  AdminHandler* const handler_;
+  BackupHandler* const backups_;
+  const Parts parts_;
+  bool stopping_ = false;
+  std::map<std::string, admin::Operation> operations_;  // The last kOperationsMax operations.
+  static constexpr size_t kOperationsMax = 100;
+};
+
+}  // namespace dynamo

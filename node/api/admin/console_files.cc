@@ -1,0 +1,88 @@
+#include "node/api/admin/console_files.h"
+
+#include <zlib.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace dynamo {
+namespace {
+
+namespace http = boost::beast::http;
+
+constexpr std::string_view kConsole = "/console";
+constexpr char kPagePolicy[] =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
+    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
+
+const char* TypeOfFile(std::string_view path) {
+  if (path.ends_with(".html")) return "text/html; charset=utf-8";
+  if (path.ends_with(".css")) return "text/css; charset=utf-8";
+  if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
+  if (path.ends_with(".svg")) return "image/svg+xml";
+  return "text/plain; charset=utf-8";
+}
+
+// In gzip's format; empty if zlib fails.
+std::string Compressed(std::string_view bytes) {
+  constexpr int kGzip = 16 + MAX_WBITS, kMemoryLevel = 8;
+  z_stream stream{};
+  if (deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzip, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
+    return {};
+  }
+  std::string out(deflateBound(&stream, bytes.size()), '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));  // Which zlib only reads.
+  stream.avail_in = static_cast<uInt>(bytes.size());
+  stream.next_out = reinterpret_cast<Bytef*>(out.data());
+  stream.avail_out = static_cast<uInt>(out.size());
+  const bool complete = deflate(&stream, Z_FINISH) == Z_STREAM_END;
+  out.resize(complete ? stream.total_out : 0);
+  deflateEnd(&stream);
+  return out;
+}
+
+}  // namespace
+
+bool IsConsolePath(std::string_view path) {
+  return path.starts_with(kConsole) && (path.size() == kConsole.size() || path[kConsole.size()] == '/');
+}
+
+HttpResponse AnswerConsole(const HttpRequest& request) {
+  std::string_view path = request.target();
+  path = path.substr(0, path.find('?'));
+  path.remove_prefix(kConsole.size());
+  if (path == "/") {  // There, the page would look for its files one directory too low.
+    HttpResponse response = TextResponse(HttpStatus::permanent_redirect, "the console is at /console");
+    response.set(http::field::location, "../console");
+    return response;
+  }
+  const std::string_view wanted = path.empty() ? "index.html" : path.substr(1);
+  const auto files = ConsoleFiles();
+  const auto file = std::ranges::find(files, wanted, &ConsoleFile::path);
+  if (file == files.end()) return TextResponse(HttpStatus::not_found, "the console has no such file");
+
+  HttpResponse response(HttpStatus::ok, kHttp11);
+  const std::string tag = '"' + std::string(file->version) + '"';
+  response.set(http::field::etag, tag);
+  response.set(http::field::cache_control, "no-cache");  // Each use asks whether the file is still the same.
+  response.set(http::field::vary, "Accept-Encoding");
+  if (std::string_view(request[http::field::if_none_match]).find(tag) != std::string_view::npos) {
+    response.result(HttpStatus::not_modified);
+    return response;
+  }
+  response.set(http::field::content_type, TypeOfFile(file->path));
+  response.set("X-Content-Type-Options", "nosniff");
+  response.set("Content-Security-Policy", kPagePolicy);
+  response.set("Referrer-Policy", "same-origin");
+  response.body() = file->bytes;
+  if (std::string_view(request[http::field::accept_encoding]).find("gzip") != std::string_view::npos) {
+    if (std::string compressed = Compressed(file->bytes); !compressed.empty()) {
+      response.set(http::field::content_encoding, "gzip");
+      response.body() = std::move(compressed);
+    }
+  }
+  return response;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,78 @@
+// Authentication and authorization of clients, for both client APIs.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "common/base/failure_log.h"
+#include "common/base/log.h"
+#include "common/base/metrics.h"
+#include "common/base/result.h"
+#include "common/users/users_reloader.h"
+#include "node/api/auth/password_checks.h"
+
+namespace dynamo {
+
+// An authenticated user. Valid until the user is removed or the password changes.
+struct UserIdentity {
+  std::string name;
+  PasswordHash password;
+};
+
+// Thread-safe, except for Reload. Not created if authentication is off.
+class ClientAuth {
+ public:
+  enum class Api { kHttp, kPb, kRedis };
+  // The credentials of a client.
+  struct Claim {
+    Api api;
+    std::string client;  // Address of the client.
+    std::string name, password;
+  };
+
+  // Fails if the file is invalid. `metrics` outlives this.
+  static Result<std::unique_ptr<ClientAuth>> Open(std::string users_file, bool allow_plaintext, Metrics* metrics,
+                                                  Logger log);
+
+  bool allows_plaintext() const { return allow_plaintext_; }
+
+  // Checks name and password. nullopt: unknown user or wrong password, which is counted and logged. kOverloaded:
+  // too many checks are running. `scope`: of the calling shard, on which the coroutine resumes.
+  Async<Result<std::optional<UserIdentity>>> Authenticate(Scope* scope, Claim claim);
+  // Counts a request without credentials.
+  void CountFailure(Api api) { Of(failures_, api).Add(); }
+
+  bool IsValid(const UserIdentity& user) const;
+  bool HasGrants(const UserIdentity& user) const;
+  bool Allows(const UserIdentity& user, Permission permission, GrantTarget target) const;
+  // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted.
+  std::optional<std::string> Deny(Api api, const UserIdentity& user, Permission permission, GrantTarget target);
+
+  // Reads the file again. Call it on one thread only.
+  void Reload() { reloader_->Reload(); }
+  void Stop() { checks_.Stop(); }
+  // For tests.
+  uint64_t passwords_computed() const { return checks_.computed(); }
+
+ private:
+  using Counters = std::array<Counter*, 3>;
+  ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaintext, Metrics* metrics, Logger log);
+  static Counter& Of(const Counters& counters, Api api) { return *counters[static_cast<size_t>(api)]; }
+  void OnFailure(const Claim& claim);
+  // nullptr: the user is gone, or has another password.
+  std::shared_ptr<const User> UserOf(const UserIdentity& identity) const;
+
+  std::unique_ptr<UserReloader> reloader_;
+  const bool allow_plaintext_;
+  PasswordChecks checks_;
+  Logger log_;
+  std::mutex mutex_;
+  FailureLog failure_log_;  // Guarded by the mutex, like the next member.
+  FailureLog denial_log_{LogLevel::kWarn, "user_denied"};
+  Counters failures_, denials_;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,144 @@
+#include "node/api/net/body_budget.h"
+
+#include <boost/asio/basic_waitable_timer.hpp>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "node/api/net/await_io.h"
+
+namespace dynamo {
+namespace {
+
+bool IsModest(size_t body_bytes, size_t bytes_max) { return body_bytes <= bytes_max / 32; }
+
+}  // namespace
+
+// Owned by its BodyReservation; the timer runs on the thread of the request.
+struct BodyBudget::Waiter : std::enable_shared_from_this<BodyBudget::Waiter> {
+  using Timer =
+      asio::basic_waitable_timer<std::chrono::steady_clock, asio::wait_traits<std::chrono::steady_clock>, Executor>;
+
+  Waiter(Executor executor, size_t wanted) : timer(executor), bytes(wanted) {}
+
+  Timer timer;
+  const size_t bytes;
+  bool admitted = false;  // Guarded by the budget's mutex.
+};
+
+BodyBudget::BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::milliseconds wait_max)
+    : bytes_max_(bytes_max),
+      wait_max_(wait_max),
+      refused_(&metrics->counter("dynamo_requests_shed_total", "Number of requests rejected because of overload")) {}
+
+bool BodyBudget::Fits(size_t bytes, size_t body_bytes) const {
+  const size_t limit = bytes_max_ + (IsModest(body_bytes, bytes_max_) ? bytes_max_ / 8 : 0);
+  return taken_ <= limit && bytes <= limit - taken_;
+}
+
+bool BodyBudget::TakeMore(size_t bytes, size_t body_bytes) {
+  const std::lock_guard lock(mutex_);
+  if (!Fits(bytes, body_bytes)) return false;
+  taken_ += bytes;
+  return true;
+}
+
+bool BodyBudget::TakeForLarger() {
+  const std::lock_guard lock(mutex_);
+  return !std::exchange(larger_, true);
+}
+
+void BodyBudget::Return(size_t bytes, bool larger) {
+  const std::lock_guard lock(mutex_);
+  taken_ -= bytes;
+  if (larger) larger_ = false;
+  AdmitWaiting();
+}
+
+void BodyBudget::Enter(Waiter* waiter) {
+  const std::lock_guard lock(mutex_);
+  waiting_.push_back(waiter);
+  AdmitWaiting();
+}
+
+bool BodyBudget::Leave(Waiter* waiter) {
+  const std::lock_guard lock(mutex_);
+  if (waiter->admitted) return false;
+  waiting_.remove(waiter);
+  AdmitWaiting();  // Smaller requests behind this one may fit now.
+  return true;
+}
+
+void BodyBudget::AdmitWaiting() {
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    Waiter* next = *at;
+    // Modest bodies have their own reserve, so they pass those that wait.
+    const bool has_turn = at == waiting_.begin() || IsModest(next->bytes, bytes_max_);
+    if (!has_turn || !Fits(next->bytes, next->bytes)) {
+      ++at;
+      continue;
+    }
+    at = waiting_.erase(at);
+    taken_ += next->bytes;
+    next->admitted = true;
+    // The waiter may be destroyed before this runs, if its connection ends.
+    asio::post(next->timer.get_executor(), [weak = next->weak_from_this()] {
+      if (const auto waiter = weak.lock()) waiter->timer.cancel();
+    });
+  }
+}
+
+Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
+  if (budget_ == nullptr) co_return true;
+  if (bytes > budget_->bytes_max_) co_return Refuse();
+  waiter_ = std::make_shared<BodyBudget::Waiter>(executor, bytes);
+  waiter_->timer.expires_after(budget_->wait_max_);
+  budget_->Enter(waiter_.get());
+  // Returns at once if the request is admitted already.
+  co_await AwaitIo([this](IoHandler done) { waiter_->timer.async_wait(std::move(done)); });
+  const auto waited = std::exchange(waiter_, nullptr);
+  if (budget_->Leave(waited.get())) co_return Refuse();
+  taken_ = bytes;
+  whole_ = true;
+  co_return true;
+}
+
+bool BodyReservation::Add(size_t bytes) {
+  bytes_ += bytes;
+  if (budget_ == nullptr || whole_ || bytes_ <= kFree) return true;
+  if (!budget_->TakeMore(bytes_ - taken_, bytes_)) return Refuse();
+  taken_ = bytes_;
+  return true;
+}
+
+bool BodyReservation::Resize(size_t bytes) {
+  bytes_ = bytes;
+  whole_ = false;
+  const size_t needed = bytes <= kFree ? 0 : bytes;
+  if (needed > taken_) return Add(0);
+  if (needed < taken_) budget_->Return(std::exchange(taken_, needed) - needed, /*larger=*/false);
+  return true;
+}
+
+bool BodyReservation::TakeForResponse(size_t bytes) {
+  if (budget_ == nullptr || bytes <= budget_->bytes_max_) return Add(bytes);
+  if (larger_ || !budget_->TakeForLarger()) return Refuse();
+  larger_ = true;
+  return true;
+}
+
+bool BodyReservation::Refuse() {
+  budget_->refused_->Add();
+  refused_ = true;
+  return false;
+}
+
+void BodyReservation::Free() {
+  // The connection ended while the request waited.
+  if (waiter_ != nullptr && !budget_->Leave(waiter_.get())) taken_ = waiter_->bytes;
+  waiter_ = nullptr;
+  if (taken_ > 0 || larger_) budget_->Return(taken_, larger_);
+  bytes_ = taken_ = 0;
+  larger_ = false;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,204 @@
+#include "node/api/net/connection.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/ip/v6_only.hpp>
+#include <utility>
+#include <vector>
+
+#include "common/base/keep_alive.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::chrono::seconds kSweepInterval{1};
+constexpr std::chrono::milliseconds kLingerTime{5000};
+constexpr size_t kLingerBytesMax = 256 << 20;  // Several times the largest object.
+
+// Detects a client that has disappeared within two minutes.
+constexpr KeepAlive kKeepAlive{.idle = std::chrono::seconds(60),
+                               .interval = std::chrono::seconds(15),
+                               .probes = 4,
+                               .unacknowledged = std::chrono::minutes(2)};
+
+}  // namespace
+
+void Connection::SetIdle(std::chrono::milliseconds timeout) {
+  SetDeadline(ending_ ? std::min(timeout, last_request_timeout_) : timeout);
+  idle_ = true;
+}
+
+void Connection::EndSoon() {
+  ending_ = true;
+  if (idle_) SetIdle(last_request_timeout_);
+}
+
+Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
+  SetIdle(limits.idle_timeout);
+  const IoResult waited = co_await stream_.WaitForBytes();
+  const auto first = waited.error ? std::nullopt : stream_.Peek();
+  if (!first) co_return TlsStart::kEnded;
+  if (*first == kTlsFirstByte) {
+    SetDeadline(limits.handshake_timeout);
+    co_return co_await stream_.Secure(tls) ? TlsStart::kReady : TlsStart::kEnded;
+  }
+  if (!tls->required()) co_return TlsStart::kReady;
+  tls->Refused({TlsReason::kPlaintext, "expected TLS"}, stream_.Client());
+  co_return TlsStart::kPlaintextRefused;
+}
+
+Async<bool> Connection::Write(Bytes bytes, std::chrono::milliseconds timeout) {
+  const size_t sent = stream_.SendNow(bytes);
+  if (sent == bytes.size()) co_return true;
+  co_return co_await WriteRest(std::string_view(bytes).substr(sent), timeout);
+}
+
+Async<bool> Connection::WriteRest(std::string_view bytes, std::chrono::milliseconds timeout) {
+  constexpr size_t kPieceBytes = 4u << 20;
+  for (size_t sent = 0; sent < bytes.size(); sent += kPieceBytes) {
+    SetDeadline(timeout);
+    if ((co_await stream_.WriteAll(asio::buffer(bytes.substr(sent, kPieceBytes)))).error) co_return false;
+  }
+  co_return true;
+}
+
+void Connection::EndSending(std::chrono::milliseconds timeout) {
+  stream_.SendCloseNotify();
+  boost::system::error_code error;
+  stream_.socket().shutdown(asio::socket_base::shutdown_send, error);
+  SetDeadline(std::min(kLingerTime, timeout));
+}
+
+Async<> Connection::Linger(std::chrono::milliseconds timeout) {
+  EndSending(timeout);
+  boost::system::error_code error;
+  std::array<char, 16 << 10> sink;
+  for (size_t read = 0; !error && read < kLingerBytesMax;) {
+    const IoResult came = co_await stream_.ReadSome(asio::buffer(sink));
+    error = came.error;
+    read += came.bytes;
+  }
+}
+
+void Connection::Close() {
+  stream_.SendCloseNotify();
+  boost::system::error_code ignored;
+  stream_.socket().shutdown(asio::ip::tcp::socket::shutdown_both, ignored);
+  stream_.socket().close(ignored);
+}
+
+struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State> {
+  using Timer =
+      asio::basic_waitable_timer<std::chrono::steady_clock, asio::wait_traits<std::chrono::steady_clock>, Executor>;
+
+  State(Executor where, ApiLimits bounds, Gauge* gauge, Counter* counter, Serve how)
+      : executor(where), limits(bounds), open(gauge), refused(counter), serve(std::move(how)), sweep_timer(where) {}
+
+  // Checks all deadlines once a second, which costs less than a timer for each request.
+  void ScheduleSweep() {
+    sweep_timer.expires_after(kSweepInterval);
+    sweep_timer.async_wait([weak = weak_from_this()](boost::system::error_code error) {
+      auto self = weak.lock();
+      if (error || !self || self->closed) return;
+      const auto now = std::chrono::steady_clock::now();
+      for (const auto& connection : self->connections) {
+        if (connection->IsLate(now)) connection->Close();
+      }
+      if (self->limits.connections != nullptr) {
+        self->CloseIdle(self->limits.connections->ExcessOf(self->connections.size()));
+      }
+      self->ScheduleSweep();
+    });
+  }
+
+  // Closes the connections that have been idle for longest, since the store needs their descriptors.
+  void CloseIdle(size_t count) {
+    if (count == 0) return;
+    std::vector<std::pair<std::chrono::steady_clock::time_point, Connection*>> idle;
+    for (const auto& connection : connections) {
+      if (connection->idle()) idle.emplace_back(connection->deadline(), connection.get());
+    }
+    std::ranges::sort(idle);
+    idle.resize(std::min(idle.size(), count));
+    for (const auto& [deadline, connection] : idle) connection->Close();
+  }
+
+  ConnectionShare::Slot SlotFor(int descriptor) const {
+    if (closed) return ConnectionShare::Slot::kNone;
+    return limits.connections == nullptr ? ConnectionShare::Slot::kServed : limits.connections->Take(descriptor);
+  }
+
+  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection, ConnectionShare::Slot place) {
+    co_await self->serve(connection);
+    connection->Close();
+    if (self->limits.connections != nullptr) self->limits.connections->Return(place);
+    self->connections.erase(connection);
+    self->open->Set(static_cast<int64_t>(self->connections.size()));
+    self->NotifyWhenEmpty();
+  }
+
+  void NotifyWhenEmpty() {
+    if (drained && connections.empty()) std::exchange(drained, nullptr)();
+  }
+
+  Executor executor;
+  ApiLimits limits;
+  Gauge* open;
+  Counter* refused;
+  Serve serve;
+  Timer sweep_timer;
+  bool closed = false;
+  bool draining = false;
+  std::function<void()> drained;  // Called when the last connection has ended.
+  std::set<std::shared_ptr<Connection>> connections;
+};
+
+ConnectionSet::ConnectionSet(Executor executor, ApiLimits limits, Gauge* open, Counter* refused, Serve serve)
+    : state_(std::make_shared<State>(executor, limits, open, refused, std::move(serve))) {
+  state_->ScheduleSweep();
+}
+
+ConnectionSet::~ConnectionSet() { CloseAll(); }
+
+void ConnectionSet::Adopt(int descriptor, bool ipv6) {
+  Connection::Socket socket(state_->executor);
+  boost::system::error_code error;
+  socket.assign(ipv6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), descriptor, error);
+  if (error) {
+    ::close(descriptor);
+    return;
+  }
+  const ConnectionShare::Slot place = state_->SlotFor(descriptor);
+  if (place != ConnectionShare::Slot::kServed) state_->refused->Add();
+  if (place == ConnectionShare::Slot::kNone) return;
+  socket.set_option(asio::ip::tcp::no_delay(true), error);
+  SetKeepAlive(descriptor, kKeepAlive);
+  auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
+  connection->SetIdle(state_->limits.idle_timeout);
+  if (state_->draining) connection->EndSoon();
+  if (place == ConnectionShare::Slot::kRefused) connection->Refuse();
+  state_->connections.insert(connection);
+  state_->open->Set(static_cast<int64_t>(state_->connections.size()));
+  Detach(state_->executor, State::Run(state_, std::move(connection), place));
+}
+
+void ConnectionSet::Drain(std::function<void()> done) {
+  state_->draining = true;
+  state_->drained = std::move(done);
+  for (const auto& connection : state_->connections) connection->EndSoon();
+  state_->NotifyWhenEmpty();
+}
+
+void ConnectionSet::CloseAll() {
+  state_->closed = true;
+  state_->sweep_timer.cancel();
+  for (const auto& connection : state_->connections) connection->Close();
+}
+
+size_t ConnectionSet::size() const { return state_->connections.size(); }
+
+}  // namespace dynamo

@@ -1,0 +1,114 @@
+// Client connections of one API on one shard. Their number is limited by ConnectionShare, and each is
+// closed when its deadline passes, so that slow and silent clients do not hold resources.
+#pragma once
+
+#include <algorithm>
+#include <boost/asio/basic_waitable_timer.hpp>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <set>
+
+#include "common/base/bytes.h"
+#include "common/base/metrics.h"
+#include "node/api/net/client_stream.h"
+#include "node/api/net/connection_limits.h"
+#include "node/api/net/limits.h"
+#include "node/env/async/async.h"
+
+namespace dynamo {
+
+enum class TlsStart : uint8_t {
+  kReady,             // With TLS, or without it where that is allowed.
+  kPlaintextRefused,  // Only an error response may follow.
+  kEnded,
+};
+
+struct HttpLogin;
+
+class Connection {
+ public:
+  using Socket = ClientStream::Socket;
+
+  explicit Connection(Socket socket, const ApiLimits& limits = {})
+      : stream_(std::move(socket)), last_request_timeout_(limits.last_request_timeout) {}
+
+  ClientStream& stream() { return stream_; }
+  // Of the last HTTP request that had the right password; nullptr: there was none.
+  std::shared_ptr<const HttpLogin>& http_login() { return http_login_; }
+  // Closes the connection at that time, unless the deadline is changed before.
+  void SetDeadline(std::chrono::milliseconds from_now) {
+    deadline_ = std::chrono::steady_clock::now() + (refused_ ? std::min(from_now, kRefusalTime) : from_now);
+    idle_ = false;
+  }
+  // Sets the deadline for the next request; it is shorter if the connection is ending.
+  void SetIdle(std::chrono::milliseconds timeout);
+  // While a request runs, only the deadline of the request applies.
+  void ClearDeadline() {
+    deadline_ = std::chrono::steady_clock::time_point::max();
+    idle_ = false;
+  }
+  // Closes the connection after the current request, or after one that arrives within `last_request_timeout`.
+  void EndSoon();
+  // Whether the current response is the last one.
+  bool ending() const { return ending_; }
+  // Marks the connection as over the limit: its first request is answered with kTooManyConnections.
+  void Refuse() {
+    refused_ = true;
+    EndSoon();
+  }
+  bool refused() const { return refused_; }
+  bool IsLate(std::chrono::steady_clock::time_point now) const { return now >= deadline_; }
+  bool idle() const { return idle_; }
+  std::chrono::steady_clock::time_point deadline() const { return deadline_; }
+  // Decides by the first byte whether the client uses TLS, and then runs the handshake. `tls` outlives this.
+  Async<TlsStart> SecureIfAsked(TlsReloader* tls, ApiLimits limits);
+  // Sends all of it. The client has `timeout` to take each 4 MiB. False: the connection has ended.
+  Async<bool> Write(Bytes bytes, std::chrono::milliseconds timeout);
+  // The same for what ClientStream::SendNow has left. `bytes` outlive the call.
+  Async<bool> WriteRest(std::string_view bytes, std::chrono::milliseconds timeout);
+  // After an error response, discards what the client is still sending, for at most `timeout`. Closing a
+  // socket with unread bytes would reset the connection before the client reads the response.
+  Async<> Linger(std::chrono::milliseconds timeout);
+  // The first half of Linger: tells the client that nothing follows, and sets the deadline for discarding.
+  void EndSending(std::chrono::milliseconds timeout);
+  void Close();
+
+ private:
+  static constexpr std::chrono::milliseconds kRefusalTime{5000};
+
+  ClientStream stream_;
+  std::chrono::milliseconds last_request_timeout_;
+  std::shared_ptr<const HttpLogin> http_login_;
+  bool idle_ = false;
+  bool ending_ = false;
+  bool refused_ = false;
+  std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
+};
+
+// Runs `serve` for each connection and closes the connection when it returns. Make all calls on the
+// thread of the shard.
+class ConnectionSet {
+ public:
+  using Serve = std::function<Async<>(std::shared_ptr<Connection>)>;
+
+  ConnectionSet(Executor executor, ApiLimits limits, Gauge* open, Counter* refused, Serve serve);
+  ~ConnectionSet();
+  ConnectionSet(const ConnectionSet&) = delete;
+  ConnectionSet& operator=(const ConnectionSet&) = delete;
+
+  // Serves an accepted socket and owns its descriptor. Above the limit, the client gets an error response,
+  // or is disconnected at once if many clients are being rejected.
+  void Adopt(int descriptor, bool ipv6);
+  // Closes each connection after its last response, and calls `done` once when none is left.
+  void Drain(std::function<void()> done);
+  // Closes all connections; running requests end with a socket error.
+  void CloseAll();
+  size_t size() const;
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,81 @@
+#include "node/api/net/connection_limits.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dynamo {
+namespace {
+
+constexpr uint64_t kConnectionsOfShardMax = 10'000;  // Per API.
+constexpr uint64_t kAdminsMin = 16, kAdminsMax = 1024;
+constexpr size_t kRefusedMin = 1, kRefusedMax = 256;
+
+bool TakeOne(std::atomic<size_t>* taken, size_t max) {
+  if (taken->fetch_add(1, std::memory_order_relaxed) < max) return true;
+  taken->fetch_sub(1, std::memory_order_relaxed);
+  return false;
+}
+
+uint64_t FreeOf(uint64_t limit, uint64_t others) { return limit - std::min(limit, others); }
+
+}  // namespace
+
+ConnectionShare::ConnectionShare(std::string api, ConnectionBounds bounds, Logger log)
+    : api_(std::move(api)),
+      log_(std::move(log)),
+      served_max_(bounds.served_max),
+      kept_max_(bounds.kept_max),
+      descriptor_end_(bounds.descriptor_end) {}
+
+ConnectionShare::Slot ConnectionShare::Take(int descriptor) {
+  const size_t max = served_max_.load(std::memory_order_relaxed);
+  const int end = descriptor_end_.load(std::memory_order_relaxed);
+  if (descriptor < end && TakeOne(&served_, max)) {
+    // Logs a recovery only when well below the limit, since near it the state changes with each connection.
+    const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8;
+    if (recovered && full_.load(std::memory_order_relaxed) && full_.exchange(false)) {
+      log_.Info("connections_served_again api={}", api_);
+    }
+    return Slot::kServed;
+  }
+  if (!full_.exchange(true)) {
+    log_.Warn("connections_refused api={} open={} open_max={} descriptors_in_use={} hint=\"{}\"", api_, open(), max,
+              descriptor,
+              "raise the limit of open files (ulimit -n, LimitNOFILE), or use connection pools in the clients");
+  }
+  return TakeOne(&refused_, std::clamp(max / 16, kRefusedMin, kRefusedMax)) ? Slot::kRefused : Slot::kNone;
+}
+
+void ConnectionShare::Return(Slot slot) {
+  if (slot == Slot::kServed) served_.fetch_sub(1, std::memory_order_relaxed);
+  if (slot == Slot::kRefused) refused_.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void ConnectionShare::Bound(ConnectionBounds bounds) {
+  served_max_.store(bounds.served_max, std::memory_order_relaxed);
+  kept_max_.store(bounds.kept_max, std::memory_order_relaxed);
+  descriptor_end_.store(bounds.descriptor_end, std::memory_order_relaxed);
+}
+
+size_t ConnectionShare::ExcessOf(size_t connections) const {
+  const size_t now = open(), max = kept_max_.load(std::memory_order_relaxed);
+  return now <= max ? 0 : (connections * (now - max) + now - 1) / now;
+}
+
+ConnectionBounds BoundsOfClients(uint64_t limit, uint64_t others, uint64_t at_other_api, size_t shards) {
+  const uint64_t free = FreeOf(limit, others);
+  const uint64_t served = std::min(free / 8 * 5, FreeOf(free - free / 4, at_other_api));
+  const uint64_t kept = std::min(free - free / 4, FreeOf(free - free / 8, at_other_api));
+  const uint64_t end = std::min<uint64_t>(limit - free / 4, std::numeric_limits<int>::max());
+  return {.served_max = std::clamp<uint64_t>(served, 1, kConnectionsOfShardMax * shards),
+          .kept_max = std::max<uint64_t>(kept, 1),
+          .descriptor_end = static_cast<int>(end)};
+}
+
+ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others) {
+  const uint64_t served = std::clamp(FreeOf(limit, others) / 16, kAdminsMin, kAdminsMax);
+  // Idle connections must leave room for the probes, or the node is restarted.
+  return {.served_max = served, .kept_max = served / 2};
+}
+
+}  // namespace dynamo

@@ -1,0 +1,143 @@
+// Commands that change or show what a client has set.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/text.h"
+#include "node/api/redis/commands/redis_commands.h"
+#include "node/core/redis/call.h"
+#include "node/core/redis/key_name.h"
+
+namespace dynamo::redis_command {
+namespace {
+
+using redis::Reply;
+
+constexpr size_t kClientNameBytesMax = 1024;
+
+// As in Redis, the user "default" takes any password while there are no users.
+Async<Reply> LogIn(RedisClient* client, std::string name, std::string password) {
+  ClientAuth* auth = client->env->auth;
+  const Reply wrong = Reply::Error("WRONGPASS invalid username-password pair or user is disabled.");
+  if (auth == nullptr) co_return name == "default" ? Reply::Ok() : wrong;
+  if (!client->peer.secured && !auth->allows_plaintext()) {
+    co_return Reply::Error("ERR passwords are accepted over TLS only");
+  }
+  const auto user = co_await auth->Authenticate(
+      client->env->scope, {ClientAuth::Api::kRedis, client->peer.address, std::move(name), std::move(password)});
+  if (!user) co_return RedisErrorOf(user.error());
+  if (!*user) co_return wrong;
+  client->user = **user;
+  co_return Reply::Ok();
+}
+
+Reply SetName(RedisClient* client, const std::string& name) {
+  if (name.size() > kClientNameBytesMax) {
+    return Reply::Error(fmt::format("ERR a client's name has {} bytes at most", kClientNameBytesMax));
+  }
+  if (std::ranges::any_of(name, [](unsigned char c) { return c <= ' '; })) {
+    return Reply::Error("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  client->name = name;
+  return Reply::Ok();
+}
+
+Reply Greeting(const RedisClient& client) {
+  Reply greeting = Reply::Map();
+  greeting.AddBulk("server").AddBulk("redis").AddBulk("version").AddBulk(kRedisVersionText);
+  greeting.AddBulk("proto").Add(Reply::Integer(client.protocol)).AddBulk("id").Add(Reply::Count(client.id));
+  greeting.AddBulk("mode").AddBulk("standalone").AddBulk("role").AddBulk("master");
+  greeting.AddBulk("modules").Add(Reply::Array());
+  return greeting;
+}
+
+}  // namespace
+
+std::variant<int, Reply> DatabaseNamed(std::string_view number) {
+  const auto database = redis::ParseInteger(number);
+  if (!database) return redis::NotAnInteger();
+  if (*database < 0 || *database >= redis::kDatabases) return NoSuchDatabase();
+  return static_cast<int>(*database);
+}
+
+Async<Reply> Auth(RedisClient* client, redis::Command command) {
+  if (command.size() > 3) co_return redis::SyntaxError();
+  if (command.size() == 2 && client->env->auth == nullptr) {
+    co_return Reply::Error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
+        "configuration is correct?");
+  }
+  co_return co_await LogIn(client, command.size() == 3 ? command[1] : "default", command.back());
+}
+
+Async<Reply> Hello(RedisClient* client, redis::Command command) {
+  const auto protocol = command.size() > 1 ? redis::ParseInteger(command[1]) : client->protocol;
+  if (!protocol) co_return Reply::Error("ERR Protocol version is not an integer or out of range");
+  if (*protocol != 2 && *protocol != 3) co_return Reply::Error("NOPROTO unsupported protocol version");
+  size_t login = 0, name = 0;
+  for (size_t at = 2; at < command.size(); at += 2) {
+    if (SameWord(command[at], "auth") && at + 2 < command.size()) {
+      login = ++at;
+    } else if (SameWord(command[at], "setname") && at + 1 < command.size()) {
+      name = at + 1;
+    } else {
+      co_return Reply::Error(fmt::format("ERR Syntax error in HELLO option '{}'", command[at].substr(0, 128)));
+    }
+  }
+  if (login != 0) {
+    Reply logged_in = co_await LogIn(client, command[login], command[login + 1]);
+    if (logged_in.is_error()) co_return logged_in;
+  }
+  if (!client->authenticated()) {
+    co_return Reply::Error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH "
+        "<user> <pass> option can be used to authenticate the client and select the RESP protocol version at "
+        "the same time");
+  }
+  if (Reply named = name == 0 ? Reply::Ok() : SetName(client, command[name]); named.is_error()) co_return named;
+  client->protocol = static_cast<int>(*protocol);
+  co_return Greeting(*client);
+}
+
+Reply Select(RedisClient* client, const redis::Command& command) {
+  auto database = DatabaseNamed(command[1]);
+  if (auto* error = std::get_if<Reply>(&database)) return std::move(*error);
+  client->database = std::get<int>(database);
+  return Reply::Ok();
+}
+
+Reply Client(RedisClient* client, const redis::Command& command) {
+  const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
+  if (is("id")) return Reply::Count(client->id);
+  if (is("getname")) return client->name.empty() ? Reply::Null() : Reply::Bulk(client->name);
+  if (is("setname")) return SetName(client, command[2]);
+  if (is("setinfo") || is("no-evict") || is("no-touch")) return Reply::Ok();
+  // Libraries require the numbers that Redis has. Those of buffers and times are not kept.
+  constexpr std::string_view kUnknown =
+      "age=0 idle=0 sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0";
+  return Reply::Verbatim(fmt::format("id={} addr={} name={} db={} resp={} {}\n", client->id, client->peer.address,
+                                     client->name, client->database, client->protocol, kUnknown));
+}
+
+// The write was acknowledged with these copies, so there is nothing to wait for.
+Reply Wait(const RedisClient& client, const redis::Command& command) {
+  if (!redis::ParseInteger(command[1]) || !redis::ParseInteger(command[2])) return redis::NotAnInteger();
+  return Reply::Count(client.copies == 0 ? 0 : client.copies - 1);
+}
+
+Async<Reply> Watch(RedisClient* client, redis::Command command) {
+  const RedisKeyspace::Key key{client->database, command[1]};
+  const auto is_other = [&](const std::string& name) { return name != key.name; };
+  if (std::any_of(command.begin() + 2, command.end(), is_other) || (client->watched && client->watched->key != key)) {
+    client->failed_watch = Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md");
+    co_return *client->failed_watch;
+  }
+  if (client->watched) co_return Reply::Ok();
+  Reply version = co_await client->keys.RunOne(key, {std::string(redis::kVersionCommand), ""});
+  client->failed_watch = version.is_error() ? std::optional(version) : std::nullopt;
+  if (version.is_error()) co_return version;
+  client->watched = {key, std::move(version).TakeText()};
+  co_return Reply::Ok();
+}
+
+}  // namespace dynamo::redis_command

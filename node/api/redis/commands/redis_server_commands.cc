@@ -1,0 +1,243 @@
+// What the Redis API tells clients about the server, as far as they choose their behaviour by it, or monitor it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "common/base/text.h"
+#include "node/api/redis/commands/redis_commands.h"
+#include "node/core/redis/call.h"
+#include "node/core/redis/glob.h"
+#include "node/core/redis/key_name.h"
+
+namespace dynamo::redis_command {
+namespace {
+
+// Of COMMAND INFO and SCRIPT EXISTS.
+constexpr size_t kNamesMax = 1000;
+
+using redis::CommandType;
+using redis::Reply;
+
+static_assert(redis::kDatabases == 16);
+constexpr std::pair<std::string_view, std::string_view> kRedisSettings[] = {
+    {"appendonly", "yes"},          {"databases", "16"}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"},
+    {"notify-keyspace-events", ""}, {"save", ""},        {"timeout", "0"},
+};
+
+// ---- COMMAND
+
+// The ten items of Redis 7; categories, tips, key specifications and subcommands are empty.
+Reply EntryOf(const CommandType& type) {
+  using KeyWords = CommandType::Keys;
+  Reply flags = Reply::Set();
+  if (type.rights != 0) flags.Add(Reply::Status(type.writes() ? "write" : "readonly"));
+  if (type.of_session()) flags.Add(Reply::Status("noscript"));
+  if (type.Has(CommandType::kBeforeAuth)) flags.Add(Reply::Status("no_auth"));
+  if (type.keys == KeyWords::kCounted) flags.Add(Reply::Status("movablekeys"));
+  const bool fixed = type.keys != KeyWords::kNone && type.keys != KeyWords::kCounted;
+  const int last = !fixed ? 0 : type.keys == KeyWords::kFirst ? 1 : type.keys == KeyWords::kFirstTwo ? 2 : -1;
+  Reply entry = Reply::Array();
+  entry.AddBulk(type.name).Add(Reply::Integer(type.arity)).Add(flags).Add(Reply::Flag(fixed));
+  entry.Add(Reply::Integer(last)).Add(type.keys == KeyWords::kPairs ? Reply::Integer(2) : Reply::Flag(fixed));
+  entry.Add(Reply::Set()).Add(Reply::Set()).Add(Reply::Set()).Add(Reply::Set());
+  return entry;
+}
+
+Reply ForEachCommand(Reply (*item)(const CommandType&)) {
+  Reply all = Reply::Array();
+  for (const CommandType& type : redis::CommandTypes()) {
+    if (!type.Has(CommandType::kInternal)) all.Add(item(type));
+  }
+  return all;
+}
+
+Reply KeysOfCommand(const redis::Command& command) {
+  const CommandType* type = redis::TypeOf(command[0]);
+  if (type == nullptr) return Reply::Error("ERR Invalid command specified");
+  if (!type->Takes(command.size())) return Reply::Error("ERR Invalid number of arguments specified for command");
+  auto keys = redis::KeysOf(*type, command);
+  if (auto* error = std::get_if<Reply>(&keys)) return std::move(*error);
+  if (type->keys == CommandType::Keys::kNone) return Reply::Error("ERR The command has no key arguments");
+  Reply names = Reply::Array();
+  for (const size_t at : std::get<std::vector<size_t>>(keys)) names.AddBulk(command[at]);
+  return names;
+}
+
+// ---- INFO
+
+// Of this node, from its metrics.
+struct ServerFigures {
+  int64_t memory = 0, clients = 0;
+  uint64_t connections = 0, refused = 0, commands = 0, errors = 0;
+  std::map<std::string, std::pair<uint64_t, uint64_t>> calls;  // By command: all, and those that failed.
+};
+
+ServerFigures FiguresOf(const Metrics& metrics) {
+  ServerFigures figures;
+  for (const Metrics::Sample& sample : metrics.Collect()) {
+    const auto label = [&](std::string_view name) {
+      const auto found = std::ranges::find(sample.labels, name, &Labels::value_type::first);
+      return found == sample.labels.end() ? std::string() : found->second;
+    };
+    if (sample.name == "process_resident_memory_bytes") figures.memory = sample.gauge->value();
+    if (sample.name == "dynamo_redis_connections_total") figures.connections = sample.counter->value();
+    if (sample.name == "dynamo_client_connections" && label("api") == "redis") figures.clients += sample.gauge->value();
+    if (sample.name == "dynamo_client_connections_refused_total" && label("api") == "redis") {
+      figures.refused += sample.counter->value();
+    }
+    if (sample.name != "dynamo_redis_commands_total") continue;
+    const uint64_t calls = sample.counter->value(), failed = label("result") == "error" ? calls : 0;
+    auto& [of_command, failed_of_command] = figures.calls[label("command")];
+    of_command += calls;
+    failed_of_command += failed;
+    figures.commands += calls;
+    figures.errors += failed;
+  }
+  return figures;
+}
+
+struct InfoSection {
+  std::string_view name;
+  std::string lines;
+  bool by_default = true;
+};
+
+std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string& stale_reads) {
+  constexpr int64_t kDaySeconds = 86'400;
+  constexpr double kMebibyte = 1 << 20;
+  const ServerFigures figures = FiguresOf(client.shard->metrics.all());
+  const auto uptime =
+      std::chrono::duration_cast<std::chrono::seconds>(client.env->clock->Now() - client.shard->started);
+  std::string calls;
+  for (const auto& [name, counts] : figures.calls) {
+    calls += fmt::format("cmdstat_{}:calls={},usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls={}\r\n", name,
+                         counts.first, counts.second);
+  }
+  // dynamoctl import takes a server with a run_id for Redis itself, and compares the node with that of /stats.
+  return {
+      {"Server",
+       fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
+                   "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n"
+                   "dynamo_node_name:{}\r\ndynamo_node_id:{}\r\n",
+                   kRedisVersionText, 8 * sizeof(void*), client.env->redis->TrueTime(), uptime.count(),
+                   uptime.count() / kDaySeconds, client.env->node_name, ToString(client.env->handler->node_id()))},
+      {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:0\r\n", figures.clients)},
+      {"Memory", fmt::format("used_memory:{0}\r\nused_memory_human:{1:.2f}M\r\nused_memory_rss:{0}\r\nmaxmemory:0\r\n"
+                             "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n",
+                             figures.memory, static_cast<double>(figures.memory) / kMebibyte)},
+      {"Persistence", "loading:0\r\nrdb_bgsave_in_progress:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"},
+      {"Stats",
+       fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\nrejected_connections:{}\r\n"
+                   "evicted_keys:0\r\npubsub_channels:0\r\npubsub_patterns:0\r\ntotal_error_replies:{}\r\n",
+                   figures.connections, figures.commands, figures.refused, figures.errors)},
+      {"Replication", "role:master\r\nconnected_slaves:0\r\n" + stale_reads},
+      {"Commandstats", std::move(calls), /*by_default=*/false},
+      {"Cluster", "cluster_enabled:0\r\n"},
+  };
+}
+
+// For dynamoctl import: the databases in which a read may miss an acknowledged write although all nodes are up.
+Async<std::string> LinesOfStaleReads(const RedisClient* client) {
+  std::string lines;
+  for (int database = 0; database < redis::kDatabases; ++database) {
+    const auto quorums = co_await client->keys.QuorumsOf(database);
+    // The others would fail for the same reason, and as slowly.
+    if (!quorums) break;
+    if (quorums->r + quorums->w <= quorums->n) lines += fmt::format("stale_reads_db{}:1\r\n", database);
+  }
+  co_return lines;
+}
+
+// Of the databases that the user may list. INFO also serves as a sign of life, so it succeeds even if counting fails.
+// Tools take only names that begin with "db" for databases.
+Async<std::string> LinesOfKeyspace(RedisClient* client) {
+  const auto counts = co_await client->shard->key_counts.Get(client->env);
+  std::string lines;
+  for (int database = 0; database < redis::kDatabases; ++database) {
+    const uint64_t keys = client->shard->key_counts.last()[static_cast<size_t>(database)];
+    if (keys == 0 || (client->DeniedIn(database) & redis::kMayList) != 0) continue;
+    lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
+  }
+  if (!counts) lines += "keyspace_count_failed:1\r\n";
+  if (std::exchange(client->listed_in_part, false) || client->shard->key_counts.no_majority())
+    lines += "keyspace_no_majority:1\r\n";
+  co_return lines;
+}
+
+}  // namespace
+
+Async<Reply> Info(RedisClient* client, redis::Command command) {
+  const auto names = [&command](std::string_view name) {
+    return std::any_of(command.begin() + 1, command.end(), [&](const Bytes& word) { return SameWord(word, name); });
+  };
+  const bool all = names("all") || names("everything"), usual = all || command.size() == 1 || names("default");
+  std::string stale_reads;
+  if (usual || names("replication")) stale_reads = co_await LinesOfStaleReads(client);
+  std::vector<InfoSection> sections = SectionsOf(*client, stale_reads);
+  if (usual || names("keyspace")) sections.push_back({"Keyspace", co_await LinesOfKeyspace(client)});
+  std::string text;
+  for (const InfoSection& section : sections) {
+    if (!(section.by_default ? usual : all) && !names(section.name)) continue;
+    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section.name, section.lines);
+  }
+  co_return Reply::Verbatim(text);
+}
+
+Reply Config(const redis::Command& command) {
+  constexpr size_t kPatternBytesMax = 4096;
+  size_t bytes = 0;
+  for (const Bytes& word : command) bytes += word.size();
+  if (bytes > kPatternBytesMax) return Reply::Error(fmt::format("ERR the patterns exceed {} bytes", kPatternBytesMax));
+  Reply found = Reply::Map();
+  for (const auto& [name, value] : kRedisSettings) {
+    const auto matches = [&](const Bytes& pattern) { return redis::MatchesGlob(redis::LowerCase(pattern), name); };
+    if (std::any_of(command.begin() + 2, command.end(), matches)) found.AddBulk(name).AddBulk(value);
+  }
+  return found;
+}
+
+Reply ListCommands(const redis::Command& command) {
+  const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
+  if (command.size() == 1 || (is("info") && command.size() == 2)) return ForEachCommand(EntryOf);
+  if (is("count")) return Reply::Integer(ForEachCommand(EntryOf).number());
+  if (is("docs")) return Reply::Map();
+  if (is("list")) {
+    if (command.size() > 2) return Reply::Error("ERR options of COMMAND LIST are not supported here");
+    return ForEachCommand([](const CommandType& type) { return Reply::Bulk(Bytes(type.name)); });
+  }
+  if (is("getkeys")) return KeysOfCommand({command.begin() + 2, command.end()});
+  if (command.size() - 2 > kNamesMax)
+    return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
+  Reply entries = Reply::Array();
+  for (size_t at = 2; at < command.size(); ++at) {
+    const CommandType* type = redis::TypeOf(command[at]);
+    entries.Add(type == nullptr ? Reply::Null() : EntryOf(*type));
+  }
+  return entries;
+}
+
+Async<Reply> Script(RedisClient* client, redis::Command command) {
+  RedisScripts& scripts = client->shard->scripts;
+  const auto is = [&command](std::string_view name) { return SameWord(command[1], name); };
+  if (is("load")) co_return co_await scripts.Load(client->env, std::move(command[2]));
+  if (is("flush")) {
+    if (!HasOnlyModeOfFlush(command, 2)) co_return Reply::Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+    co_return co_await scripts.Flush(client->env);
+  }
+  // Each script ends by itself within its limit.
+  if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");
+  if (command.size() - 2 > kNamesMax)
+    co_return Reply::Error(fmt::format("ERR SCRIPT EXISTS takes {} names at most", kNamesMax));
+  Reply flags = Reply::Array();
+  for (size_t at = 2; at < command.size(); ++at) {
+    Reply exists = co_await scripts.Exists(client->env, command[at]);
+    if (exists.is_error()) co_return exists;
+    flags.Add(exists);
+    // An answer from memory does not suspend.
+    co_await client->env->scope->Yield();
+  }
+  co_return flags;
+}
+
+}  // namespace dynamo::redis_command

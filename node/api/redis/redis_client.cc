@@ -1,0 +1,63 @@
+#include "node/api/redis/redis_client.h"
+
+#include "node/core/redis/key_name.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::pair<redis::Rights, Permission> kPermissionsOfRights[] = {{redis::kMayGet, Permission::kGet},
+                                                                         {redis::kMayPut, Permission::kPut},
+                                                                         {redis::kMayDelete, Permission::kDelete},
+                                                                         {redis::kMayList, Permission::kListKeys}};
+
+}  // namespace
+
+RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end)
+    : env(api),
+      shard(shared),
+      peer(std::move(other_end)),
+      close(api->clock, &peer.has_gone),
+      keys(api),
+      holds(api),
+      replies(api->limits.answers),
+      id(api->random->rng().Next() >> 16) {}
+
+bool RedisClient::authenticated() const { return env->auth == nullptr || (user && env->auth->IsValid(*user)); }
+
+std::optional<redis::Reply> RedisClient::RefuseSharedMemory() const {
+  if (!authenticated()) return redis::Reply::Error("NOAUTH Authentication required.");
+  if (env->auth == nullptr || (user && env->auth->HasGrants(*user))) return std::nullopt;
+  return redis::Reply::Error("NOPERM a user without grants may have 64 KiB of commands or replies waiting");
+}
+
+std::optional<redis::Reply> RedisClient::Refuse(redis::Rights needed, int in_database) const {
+  if (env->auth == nullptr || needed == 0) return std::nullopt;
+  if (!user) return redis::Reply::Error("NOAUTH Authentication required.");
+  const std::string bucket = std::to_string(in_database);
+  for (const auto& [right, permission] : kPermissionsOfRights) {
+    if ((needed & right) == 0) continue;
+    auto denied = env->auth->Deny(ClientAuth::Api::kRedis, *user, permission, {redis::kBucketType, bucket});
+    if (denied) return redis::Reply::Error("NOPERM " + *denied);
+  }
+  return std::nullopt;
+}
+
+redis::Rights RedisClient::DeniedIn(int in_database) const {
+  if (env->auth == nullptr) return 0;
+  const std::string bucket = std::to_string(in_database);
+  redis::Rights denied = 0;
+  for (const auto& [right, permission] : kPermissionsOfRights) {
+    if (!user || !env->auth->Allows(*user, permission, {redis::kBucketType, bucket})) denied |= right;
+  }
+  return denied;
+}
+
+void RedisClient::Reset() {
+  protocol = 2;
+  database = 0;
+  name.clear();
+  user.reset();
+  Unwatch();
+}
+
+}  // namespace dynamo

@@ -1,0 +1,52 @@
+// The HTTP API: the key-value part of Riak's HTTP API on top of the request handler.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/api/api_env.h"
+#include "node/api/http/http_server.h"
+#include "node/api/net/connection.h"
+#include "node/api/riak/http/http_auth.h"
+#include "node/api/riak/http/http_conditions.h"
+#include "node/api/riak/http/http_route.h"
+#include "node/env/async/async.h"
+
+namespace dynamo {
+
+// Must outlive all running requests.
+class HttpApi {
+ public:
+  explicit HttpApi(ApiEnv env) : env_(std::move(env)) {}
+
+  Async<HttpAnswer> Answer(HttpRequest request);
+  // Rejects requests without permission before their body is read.
+  Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, const HttpRequest& head,
+                                            HttpPort port = HttpPort::kClient);
+  // Like Answer. If the node is leaving the cluster, the connection closes after the response, so that the
+  // client connects to another node.
+  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request);
+
+ private:
+  Async<HttpResponse> AnswerObject(HttpRoute route, HttpRequest request);
+  Async<HttpResponse> Get(HttpRoute route, HttpRequest request);
+  Async<HttpResponse> Put(HttpRoute route, HttpRequest request, bool new_key);
+  Async<HttpResponse> Delete(HttpRoute route, HttpRequest request);
+  // kConflict: a condition is not satisfied. `unmodified`: X-Riak-If-Not-Modified.
+  Async<Result<PutCondition>> ConditionOf(ObjectKey key, HttpConditions conditions, Bytes unmodified);
+  Async<HttpResponse> Properties(HttpRoute route, HttpRequest request);
+  Async<HttpResponse> PreferenceList(ObjectKey key);
+  HttpResponse Stats() const;
+
+  ApiEnv env_;
+};
+
+// The response to an error. The first line of the text is that of Riak's HTTP API.
+HttpResponse ErrorResponse(const Error& error);
+// 405. `allow`: the methods that the resource has.
+HttpResponse NotAllowed(std::string_view allow);
+
+}  // namespace dynamo

@@ -1,0 +1,25 @@
+#include "node/api/riak/listing.h"
+
+#include <utility>
+
+namespace dynamo {
+
+Listing::Listing(ListingHandler* handler, ListRequest request) : handler_(handler), request_(std::move(request)) {
+  if (request_.timeout) deadline_ = std::chrono::steady_clock::now() + *request_.timeout;
+}
+
+Async<Result<std::vector<std::string>>> Listing::Next() {
+  if (deadline_) {
+    const auto left = std::chrono::duration_cast<Duration>(*deadline_ - std::chrono::steady_clock::now());
+    if (left <= Duration::zero()) co_return Fail(Errc::kTimeout, "the listing is incomplete; request a longer timeout");
+    request_.timeout = left;
+  }
+  auto page = co_await handler_->List(request_);
+  if (!page) co_return Fail(std::move(page.error()));
+  request_.after = std::move(page->through);
+  ended_ = !page->more;
+  no_majority_ |= page->no_majority;
+  co_return std::move(page->names);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,119 @@
+#include "node/core/topology/type_change.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/bytes.h"
+#include "common/base/hash.h"
+#include "node/core/topology/member_change.h"
+
+namespace dynamo {
+namespace {
+
+constexpr size_t kTypeNameBytesMax = 64;
+constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+
+Status CheckN(const Topology& current, uint32_t n_val) {
+  if (n_val >= 1 && n_val <= current.partitions) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("N is {}, but must be from 1 to {}, the number of partitions", n_val, current.partitions));
+}
+
+Status Check(const Topology& current, const CreateBucketType& wanted) {
+  const std::string& name = wanted.name;
+  if (name.empty() || name.size() > kTypeNameBytesMax || name.find_first_not_of(kNameCharacters) != std::string::npos) {
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("the name of a bucket type must have 1 to {} letters, digits, '-' or '_'", kTypeNameBytesMax));
+  }
+  if (wanted.type.datatype && wanted.type.policy != ConflictPolicy::kSiblings) {
+    return Fail(Errc::kInvalidArgument, "a bucket type with a datatype must have the conflict policy siblings");
+  }
+  return CheckN(current, wanted.type.n_val);
+}
+
+std::string Describe(const std::optional<DataType>& datatype) {
+  return datatype ? fmt::format("the datatype {}", DataTypeName(*datatype)) : "no datatype";
+}
+
+// Compares two types of the same name.
+Status CheckSame(const std::string& name, const BucketType& there, const BucketType& wanted) {
+  if (there.datatype != wanted.datatype) {
+    return Fail(Errc::kUnsupported, fmt::format("bucket type {} exists with {}, which cannot be changed: create "
+                                                "another type",
+                                                name, Describe(there.datatype)));
+  }
+  if (there.n_val != wanted.n_val) {
+    return Fail(Errc::kUnsupported,
+                fmt::format("bucket type {} exists with N = {}: use a change of the type to change N, "
+                            "which moves data",
+                            name, there.n_val));
+  }
+  if (there.policy != wanted.policy) {
+    return Fail(Errc::kUnsupported, fmt::format("bucket type {} exists with another conflict policy, which cannot be "
+                                                "changed: create another type",
+                                                name));
+  }
+  if (there.durability != wanted.durability) {
+    return Fail(Errc::kAlreadyExists,
+                fmt::format("bucket type {} exists with another durability: create another type", name));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<bool> Apply(Topology& next, const CreateBucketType& wanted) {
+  if (Status sound = Check(next, wanted); !sound) return Fail(std::move(sound.error()));
+  const auto there = next.types.find(wanted.name);
+  if (there != next.types.end()) {
+    if (Status same = CheckSame(wanted.name, there->second, wanted.type); !same) return Fail(std::move(same.error()));
+    return false;
+  }
+  if (next.types.size() >= kTypesMax) {
+    return Fail(Errc::kInvalidArgument, fmt::format("there are already {} bucket types, the maximum", kTypesMax));
+  }
+  if (!next.pending.empty() && wanted.type.n_val > next.LargestN()) {
+    return Fail(Errc::kConflict, NameOfChange(next) + " is moving partitions for a smaller N: wait for it");
+  }
+  next.types.emplace(wanted.name, wanted.type);
+  return true;
+}
+
+Result<bool> Apply(Topology& next, const ChangeBucketType& wanted) {
+  const auto there = next.types.find(wanted.name);
+  if (there == next.types.end()) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}'", wanted.name));
+  if (Status sound = CheckN(next, wanted.n_val); !sound) return Fail(std::move(sound.error()));
+  if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
+  BucketType& type = there->second;
+  if (type.n_val == wanted.n_val) return false;
+  type.n_next = wanted.n_val;
+  type.n_since = next.version.epoch + 1;
+  // The owners for both values of N are the first nodes of the same walk, so the map can stay.
+  BeginChange(next, next.current);
+  return true;
+}
+
+uint64_t FingerprintOf(const CreateBucketType& wanted) {
+  Bytes words;
+  ByteWriter out(&words);
+  out.String("create-type");
+  out.String(wanted.name);
+  out.U8(static_cast<uint8_t>(wanted.type.policy));
+  out.Varint(wanted.type.n_val);
+  out.U8(static_cast<uint8_t>(wanted.type.durability));
+  if (wanted.type.datatype) out.U8(static_cast<uint8_t>(*wanted.type.datatype));
+  return Checksum64(words);
+}
+
+uint64_t FingerprintOf(const ChangeBucketType& wanted) {
+  Bytes words;
+  ByteWriter out(&words);
+  out.String("change-type");
+  out.String(wanted.name);
+  out.Varint(wanted.n_val);
+  return Checksum64(words);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,40 @@
+// Topology changes that concern bucket types. Without I/O, like member_change.h.
+//
+// A change of N works like a change of members: partitions move, to the same token map with another N. See
+// docs/dev/protocols.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/base/result.h"
+#include "node/core/topology/topology.h"
+
+namespace dynamo {
+
+// The name has 1 to 64 letters, digits, '-' or '_'. N is at most the number of partitions. The policy of a type with a
+// datatype is kSiblings, since only versions that are kept can be merged.
+struct CreateBucketType {
+  std::string name;
+  BucketType type;
+};
+
+// Changes the N of a type. Other properties cannot be changed.
+struct ChangeBucketType {
+  std::string name;
+  uint32_t n_val = 3;
+};
+
+// Both modify `next` and return true, or return false if nothing has to change.
+//  kInvalidArgument  the request can never succeed;
+//  kNotFound         there is no type of that name to change;
+//  kConflict         another change is in progress (the message names it);
+//  kAlreadyExists, kUnsupported  a type of that name exists with other properties.
+Result<bool> Apply(Topology& next, const CreateBucketType& wanted);
+Result<bool> Apply(Topology& next, const ChangeBucketType& wanted);
+
+// Equal requests have equal fingerprints.
+uint64_t FingerprintOf(const CreateBucketType& wanted);
+uint64_t FingerprintOf(const ChangeBucketType& wanted);
+
+}  // namespace dynamo

@@ -1,9 +1,0 @@
-#include "node/env/async.h"
-
-#include <boost/asio/dispatch.hpp>
-
-namespace dynamo {
-
-void Detach(Executor executor, Async<> work) { asio::dispatch(executor, Resumption(std::move(work))); }
-
-}  // namespace dynamo

@@ -1,0 +1,85 @@
+// The interface through which the admin API makes, checks and restores backups. Each node has one instance, on shard 0.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/base/time.h"
+#include "node/env/async/async.h"
+
+namespace dynamo {
+
+struct BackupJob {
+  enum class Kind : uint8_t { kCreate, kVerify, kRestore, kDelete };
+  Kind kind = Kind::kCreate;
+  std::string url;
+  std::string backup;  // Its id. Empty: a new one by the time, or for kVerify and kRestore the latest.
+  bool full = false;   // kCreate: use no packs of earlier backups.
+  bool share = false;  // kCreate: the folder may have backups of other clusters.
+  // kDelete without `backup`: all backups of this cluster but the latest complete ones, so many, and those in `except`.
+  uint32_t keep = 0;
+  std::vector<std::string> except;
+  // kRestore:
+  bool replace = false;  // Existing objects give way, unless they were written since the restore began.
+  bool dry_run = false;
+  std::string type, bucket, key;  // Only these; empty: all.
+  bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
+
+  bool operator==(const BackupJob&) const = default;
+};
+
+struct BackupProgress {
+  std::string operation_id;
+  BackupJob job;  // With the backup's id.
+  enum class State : uint8_t { kRunning, kDone, kFailed };
+  State state = State::kRunning;
+  std::string error;                   // kRunning: what the job has been waiting for; empty: it advances.
+  uint64_t trees = 0, trees_done = 0;  // Parts of the whole: a partition for one N each.
+  uint64_t objects = 0;
+  uint64_t bytes = 0;             // Of these objects, not compressed.
+  uint64_t bytes_written = 0;     // kCreate: compressed.
+  uint64_t kept = 0;              // kRestore: the cluster had an object under the key.
+  uint64_t expired = 0;           // kRestore: keys of Redis whose time to live has ended.
+  uint64_t younger = 0;           // kRestore: written or deleted since the restore began.
+  std::vector<std::string> gaps;  // What may be missing, or is damaged; empty: nothing.
+  // kDelete: ids of backups. Those in use would have been deleted, but are being restored or verified.
+  std::vector<std::string> deleted, in_use;
+  bool cancelled = false;  // A running job soon fails.
+};
+
+struct BackupSummary {
+  std::string id;
+  WallMicros began_us = 0, ended_us = 0;
+  uint64_t objects = 0, bytes = 0, bytes_written = 0;
+  bool complete = false;
+  bool latest = false;     // Restored if no other is named.
+  std::string unreadable;  // Why its manifest cannot be read; empty: it can.
+};
+
+struct BackupListing {
+  std::vector<BackupSummary> backups;
+  bool of_other_cluster = false;  // The folder is known to belong to another cluster.
+};
+
+class BackupHandler {
+ public:
+  virtual ~BackupHandler() = default;
+
+  // Returns at once. A repeated id refers to the same job. kInvalidArgument: malformed URL; kUnavailable: this node is
+  // not serving; kOverloaded: another job is running here; kAlreadyExists: the id is that of a job with other
+  // arguments.
+  virtual Result<BackupProgress> StartJob(std::string operation_id, BackupJob job) = 0;
+  // Tells the job that is running here to end, after the parts that it is working on. kNotFound: there is none.
+  virtual Result<BackupProgress> CancelJob() = 0;
+  // nullopt: unknown, or too old.
+  virtual std::optional<BackupProgress> Job(const std::string& operation_id) const = 0;
+  // Those that are not too old, oldest first.
+  virtual std::vector<BackupProgress> Jobs() const = 0;
+  // Oldest first.
+  virtual Async<Result<BackupListing>> List(std::string url) = 0;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,53 @@
+// The interface through which the Redis API runs commands. Each shard has an instance; every shard of every node
+// accepts every key.
+#pragma once
+
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/result.h"
+#include "node/core/redis/commands.h"
+#include "node/core/version/object_key.h"
+#include "node/env/async/async.h"
+#include "node/env/handler/long_steps.h"
+#include "node/env/handler/request_handler.h"
+
+namespace dynamo {
+
+// Commands of one key, which run in order and take effect together.
+struct CommandsRequest {
+  ObjectKey key;  // See core/redis/key_name.h.
+  std::vector<redis::Command> commands;
+  int protocol = 2;  // Of the replies.
+  WriteOptions options;
+  redis::Rights denied = 0;  // To the commands of scripts.
+  // The commands change nothing, and have no replies, if these would have more bytes together. 0: no limit.
+  size_t reply_bytes_max = 0;
+};
+
+struct CommandsReply {
+  std::vector<redis::Reply> replies;
+  uint32_t copies = 0;                    // The nodes that have stored the write by now.
+  std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
+  int protocol = 2;  // Of the request. Between nodes replies travel in it, since earlier releases pass them on unread.
+  // Not 0: the replies would have so many bytes, which is above `reply_bytes_max`. There are none, and nothing changed.
+  size_t withheld_bytes = 0;
+  bool at_limit = false;  // As in redis::Results.
+};
+
+class RedisHandler {
+ public:
+  virtual ~RedisHandler() = default;
+
+  // The key's first owner that is up runs what may write, so that a key behaves as in one Redis while the nodes agree
+  // on who is up. The errors are those of RequestHandler; kQuorumUnmet and kTimeout: a write may still take effect.
+  virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
+  // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
+  virtual WallMicros TrueTime() const = 0;
+  // The error that all commands of keys get, if this node was removed from its cluster.
+  virtual Status CheckNotRemoved() const = 0;
+  // Of the shard. Scripts without a key and compilations count there, too.
+  virtual LongSteps& long_steps() = 0;
+};
+
+}  // namespace dynamo

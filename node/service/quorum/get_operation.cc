@@ -1,0 +1,380 @@
+#include "node/service/quorum/get_operation.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/redis/key_name.h"
+#include "node/core/version/object.h"
+#include "node/service/quorum/quorum_errors.h"
+#include "node/service/quorum/read_repair.h"
+#include "node/core/values/encoded_value.h"
+
+namespace dynamo {
+namespace {
+
+Result<ReplicaAnswer> AnswerOf(NodeId node, bool primary, bool whole, peer::Response& response) {
+  if (!response.has_replica_state()) {
+    return Fail(Errc::kInternal, "unexpected response from peer: expected replica_state");
+  }
+  peer::ReplicaState& state = *response.mutable_replica_state();
+  ReplicaAnswer answer{node, primary, state.authoritative(), {}, {}};
+  if (whole) {
+    answer.digest = DigestOf(state.object());
+    answer.object = std::move(*state.mutable_object());
+  } else if (!state.digest().empty()) {
+    ByteReader in(state.digest());
+    answer.digest = in.Hash();
+    if (!in.at_end()) return Fail(Errc::kCorrupt, "a replica's digest is malformed");
+    answer.seen = std::move(*state.mutable_seen());
+  }
+  return answer;
+}
+
+Async<> LearnGeneration(ReapGenerations* generations, PartitionId partition, ReapGeneration reap_generation) {
+  static_cast<void>(co_await generations->Raise(partition, reap_generation));
+}
+
+}  // namespace
+
+GetOperation::GetOperation(DataPath parts, GetPlan plan)
+    : parts_(parts),
+      plan_(std::move(plan)),
+      reconciler_(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum),
+      decided_(*parts.shard->env.scope) {}
+
+Async<Result<ReadState>> GetOperation::CarryOut(DataPath parts, GetPlan plan) {
+  for (;;) {
+    const auto op = std::make_shared<GetOperation>(parts, plan);
+    op->Start();
+    if (!op->decided_.is_set()) co_await WaitUntil(op->decided_, *parts.shard->env.clock, plan.deadline);
+    // Reaping ran between the reads of the replicas: joined, their objects could show a value beside the one that
+    // superseded it.
+    if (!op->IsFromBeforeReaping(op->reap_generation_)) co_return op->Finish();
+  }
+}
+
+void GetOperation::Start() {
+  reap_generation_ = parts_.replica->generations().Of(plan_.key->partition);
+  std::vector<NodeId> owners;
+  for (const ReplicaTarget& target : plan_.roles.plan.targets) {
+    asked_[target.node].fallback_for = target.fallback_for;
+    reconciler_.OnAsked(target.node, !target.fallback_for);
+    if (!target.fallback_for) owners.push_back(target.node);
+  }
+  const NodeId self = parts_.shard->self;
+  data_node_ = DataNode(owners);
+  for (const ReplicaTarget& target : plan_.roles.plan.targets) {
+    if (target.node != self) AskReplica(target.node, target.node == data_node_ ? Ask::kFirst : Ask::kDigest);
+  }
+  if (plan_.roles.self) AskSelf();
+  Advance();
+  if (decided_.is_set() || !data_node_ || asked_[data_node_].answered) return;
+  // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
+  // neither node has counted its memory.
+  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes) return;
+  const TimePoint now = parts_.shard->Now();
+  ArmHedge(now + std::max(parts_.shard->config->hedge_after_min, parts_.peers->latency().P95(data_node_, now)));
+}
+
+NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
+  const Roles& roles = plan_.roles;
+  // A fallback has only hints: the whole object comes from an owner.
+  if (roles.self && (!roles.self_for || owners.empty())) return parts_.shard->self;
+  if (owners.empty()) return roles.plan.targets.front().node;
+  return parts_.peers->latency().Fastest(owners, parts_.shard->Now());
+}
+
+void GetOperation::AskReplica(NodeId node, Ask ask) {
+  SharedBytes& body = ask == Ask::kDigest ? digest_body_ : whole_body_;
+  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest, plan_.limits);
+  ++asked_[node].outstanding;
+  ++outstanding_;
+  if (ask == Ask::kFetch) ++fetching_;
+  // If no other node is left to ask, a slow replica may take until the client's deadline.
+  const bool patient = ask == Ask::kFirst || plan_.roles.plan.fallbacks.empty();
+  const size_t bytes = ask == Ask::kDigest ? 0 : asked_[node].bytes;
+  const TimePoint replica_deadline = patient ? plan_.deadline : parts_.shard->ReplicaDeadline(bytes);
+  parts_.peers->Call(node, body, std::min(plan_.deadline, replica_deadline),
+                     [op = shared_from_this(), node, ask](Result<peer::Response> response) {
+                       op->OnReply(node, ask, std::move(response));
+                     });
+}
+
+void GetOperation::AskSelf() {
+  const NodeId self = parts_.shard->self;
+  asked_[self].read_only = parts_.replica->read_only();
+  auto known = parts_.replica->TryRead(*plan_.key);
+  if (!known) {
+    ++asked_[self].outstanding;
+    ++outstanding_;
+    parts_.shard->env.scope->Spawn(ReadSelf(shared_from_this()));
+    return;
+  }
+  fetches_ = true;
+  if (!*known) return OnFailure(self, Ask::kWhole, known->error().code);
+  OnAnswer(self, true, {self, IsPrimary(self), IsPrimary(self), DigestOf(**known), std::move(**known)});
+}
+
+Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
+  const auto undecided = [decided = &op->decided_] { return !decided->is_set(); };
+  Result<Bytes> state = co_await op->parts_.replica->ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
+  const NodeId self = op->parts_.shard->self;
+  --op->asked_[self].outstanding;
+  --op->outstanding_;
+  op->fetches_ = true;
+  if (state) {
+    const bool primary = op->IsPrimary(self);
+    op->OnAnswer(self, true, {self, primary, primary, DigestOf(*state), std::move(*state)});
+  } else {
+    op->OnFailure(self, Ask::kWhole, state.error().code);
+  }
+  op->Advance();
+}
+
+void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response) {
+  const bool whole = ask != Ask::kDigest;
+  if (ask == Ask::kFetch) --fetching_;
+  const peer::ReplicaState* state = response && response->has_replica_state() ? &response->replica_state() : nullptr;
+  if (state != nullptr) asked_[node].read_only = state->read_only();
+  const bool large = plan_.limits.unless_large && state != nullptr && !state->seen().empty();
+  const bool withheld = state != nullptr && state->withheld();
+  if ((large || withheld) && !decided_.is_set()) withheld_bytes_ = state->object_bytes();
+  if (withheld && !decided_.is_set()) {
+    above_limit_ = true;
+    Decide();
+  }
+  if (large && !decided_.is_set() && IsPrimary(node)) {
+    // That owner cannot catch up, and would read all fields from the others.
+    if (asked_[node].read_only) {
+      large_at_read_only_ = node;
+      --asked_[node].outstanding;
+      --outstanding_;
+      ArmPatience();
+      return Advance();
+    }
+    large_at_ = node;
+    Decide();
+  }
+  if (IsAbandoned()) return;
+  if ((large && whole) || withheld)
+    response = Fail(Errc::kUnavailable, "the replica has sent only the digest of a large key");
+  if (ask == Ask::kFirst) {
+    data_node_ = {};
+    if (awaited_) ask = Ask::kFetch;
+  }
+  --asked_[node].outstanding;
+  --outstanding_;
+  fetches_ = fetches_ || whole;
+  auto answer = response ? AnswerOf(node, IsPrimary(node), whole, *response)
+                         : Result<ReplicaAnswer>(Fail(std::move(response.error())));
+  if (response && response->has_replica_state()) {
+    if (!whole) asked_[node].bytes = response->replica_state().object_bytes();
+    const ReapGeneration reap_generation = response->replica_state().reap_generation();
+    if (IsFromBeforeReaping(reap_generation)) answer = Fail(Errc::kUnavailable, "the replica's volume is stale");
+    if (answer && whole) reap_generation_ = std::min(reap_generation_, reap_generation);
+    // If this node's own volume is the stale one, Raise finds that out.
+    ReapGenerations& generations = parts_.replica->generations();
+    if (reap_generation > generations.Of(plan_.key->partition)) {
+      parts_.shard->env.scope->Spawn(LearnGeneration(&generations, plan_.key->partition, reap_generation));
+    }
+  }
+  if (answer) {
+    OnAnswer(node, whole, std::move(*answer));
+  } else {
+    OnFailure(node, ask, answer.error().code);
+  }
+  Advance();
+}
+
+bool GetOperation::IsFromBeforeReaping(ReapGeneration reap_generation) const {
+  const ReapGeneration here = parts_.replica->generations().Of(plan_.key->partition);
+  return reap_generation < here && Compare(here, reap_generation) == GenerationOrder::kStaleVolume;
+}
+
+void GetOperation::OnAnswer(NodeId node, bool whole, ReplicaAnswer answer) {
+  Asked& asked = asked_[node];
+  // A digest that arrives after the whole object adds nothing.
+  if (asked.whole && !whole) return;
+  asked.has_nothing = answer.digest == Hash128{};
+  const Status taken = reconciler_.OnAnswer(std::move(answer));
+  if (!taken) {
+    if (taken.error().code == Errc::kCorrupt) parts_.shard->metrics->corrupt.Add();
+    return OnFailure(node, Ask::kFetch, taken.error().code);
+  }
+  if (!asked.answered && !decided_.is_set()) took_part_.push_back(node);
+  asked.answered = true;
+  asked.whole = asked.whole || whole;
+}
+
+void GetOperation::OnFailure(NodeId node, Ask ask, Errc code) {
+  Asked& asked = asked_[node];
+  asked.damaged = asked.damaged || code == Errc::kCorrupt;
+  if (asked.answered && ask != Ask::kFetch) return;
+  std::vector<NodeId>& fallbacks = plan_.roles.plan.fallbacks;
+  // Another request to this node may succeed. A fallback does not wait for it if the node sends not even a digest.
+  const bool hangs = ask == Ask::kDigest && !fallbacks.empty();
+  if (asked.outstanding > 0 && !hangs) return;
+  const bool over = decided_.is_set() || parts_.shard->Now() >= plan_.deadline;
+  if (fallbacks.empty() || over || std::exchange(asked.replaced, true)) return reconciler_.OnFailed(node);
+  const NodeId next = fallbacks.front();
+  fallbacks.erase(fallbacks.begin());
+  asked_[next].fallback_for = IsPrimary(node) ? node : asked.fallback_for;
+  reconciler_.OnAsked(next, /*primary=*/false);
+  reconciler_.OnFailed(node);
+  if (next == parts_.shard->self) return AskSelf();
+  AskReplica(next, Ask::kWhole);
+}
+
+void GetOperation::Advance() {
+  if (IsAbandoned()) return;
+  for (const NodeId node : fetches_ ? reconciler_.TakeNodesToFetch() : std::vector<NodeId>()) {
+    if (node == parts_.shard->self) continue;  // It has given the whole object already.
+    if (node == data_node_) {
+      awaited_ = true;
+    } else {
+      AskReplica(node, Ask::kFetch);
+    }
+  }
+  if (!decided_.is_set() && reconciler_.verdict() != Verdict::kUndecided) {
+    const bool awaits_damage = outstanding_ > 0 && !out_of_patience_ && MayBeDamagedOnAllOwners();
+    if (awaits_damage || AwaitsWritableOwner() || AwaitsOwnersOfRedisKey()) {
+      ArmPatience();
+    } else {
+      Decide();
+    }
+  }
+  if (!decided_.is_set() && large_at_read_only_ && (outstanding_ == 0 || out_of_patience_)) {
+    large_at_ = large_at_read_only_;
+    return Decide();
+  }
+  if (outstanding_ == 0 && decided_.is_set()) Repair();
+}
+
+bool GetOperation::AwaitsWritableOwner() const {
+  uint32_t read_only = 0;
+  bool writable_owner = false;
+  for (const auto& [node, asked] : asked_) {
+    if (asked.answered && asked.read_only) ++read_only;
+    writable_owner = writable_owner || (asked.answered && !asked.read_only && !asked.fallback_for);
+  }
+  if (read_only < plan_.quorum.r || outstanding_ == 0 || reconciler_.verdict() != Verdict::kMet) return false;
+  // A digest is of no use until its object is here.
+  if (fetching_ > 0 || (data_node_ && awaited_)) return true;
+  return !out_of_patience_ && (!writable_owner || !fetches_);
+}
+
+bool GetOperation::AwaitsOwnersOfRedisKey() const {
+  if (outstanding_ == 0 || out_of_patience_ || reconciler_.verdict() != Verdict::kMet) return false;
+  if (!redis::IsRedisKey(plan_.key->key)) return false;
+  uint32_t answered = 0;
+  bool may_answer = false;
+  for (const auto& [node, asked] : asked_) {
+    if (asked.fallback_for) continue;
+    answered += asked.answered;
+    may_answer = may_answer || (!asked.answered && !asked.replaced && asked.outstanding > 0);
+  }
+  if (answered < std::max(plan_.quorum.r, plan_.owners_awaited) && may_answer) return true;
+  // The digest that was awaited is of no use until its object is here.
+  return patience_ != 0 && (fetching_ > 0 || (data_node_ && awaited_) || !fetches_);
+}
+
+bool GetOperation::MayBeDamagedOnAllOwners() const {
+  if (reconciler_.verdict() == Verdict::kMet) return false;
+  size_t owners = 0;
+  bool damaged = false;
+  for (const auto& [node, asked] : asked_) {
+    if (asked.fallback_for) continue;
+    owners += asked.damaged || asked.has_nothing || asked.outstanding > 0;
+    damaged = damaged || asked.damaged;
+  }
+  return damaged && owners == parts_.shard->ListOf(*plan_.key).owners.size();
+}
+
+void GetOperation::ArmPatience() {
+  if (patience_ != 0 || out_of_patience_) return;
+  const ShardContext& shard = *parts_.shard;
+  const TimePoint half = shard.Now() + (plan_.deadline - shard.Now()) / 2;
+  patience_ = shard.env.clock->At(std::min(half, shard.ReplicaDeadline()), [op = shared_from_this()] {
+    op->patience_ = 0;
+    op->out_of_patience_ = true;
+    if (!op->decided_.is_set()) op->Advance();
+  });
+}
+
+void GetOperation::Decide() {
+  parts_.shard->env.clock->Cancel(std::exchange(hedge_, 0));
+  parts_.shard->env.clock->Cancel(std::exchange(patience_, 0));
+  decided_.Set();
+}
+
+void GetOperation::ArmHedge(TimePoint at) {
+  hedge_ = parts_.shard->env.clock->At(at, [op = shared_from_this()] { op->Hedge(); });
+}
+
+void GetOperation::Hedge() {
+  const NodeId self = parts_.shard->self;
+  hedge_ = 0;
+  if (decided_.is_set() || !data_node_ || asked_[data_node_].whole) return;
+  if (!std::exchange(late_, true)) {
+    // Its digest counts once another node has given the object, and shows that it does not hang.
+    if (data_node_ != self) AskReplica(data_node_, Ask::kDigest);
+    // A large object takes longer. The other replicas have reported its size.
+    size_t bytes = 0;
+    for (const auto& [node, asked] : asked_) bytes = std::max(bytes, asked.bytes);
+    if (bytes >= kLargeBytes) return ArmHedge(parts_.shard->DeadlineAfter(Duration(0), bytes));
+  }
+  // A node whose digest is known gives the object, else the fastest one.
+  fetches_ = true;
+  const int before = outstanding_;
+  Advance();
+  if (outstanding_ > before) return parts_.shard->metrics->hedged_reads.Add();
+  if (decided_.is_set()) return;
+  std::vector<NodeId> others;
+  for (const auto& [node, asked] : asked_) {
+    if (node != data_node_ && node != self && !asked.fallback_for && !asked.whole) others.push_back(node);
+  }
+  const NodeId second = parts_.peers->latency().Fastest(others, parts_.shard->Now());
+  if (!second) return;
+  parts_.shard->metrics->hedged_reads.Add();
+  AskReplica(second, Ask::kWhole);
+}
+
+// All replicas have answered or failed: outdated ones get the joined object.
+void GetOperation::Repair() {
+  std::vector<ReplicaTarget> behind;
+  for (const NodeId node : reconciler_.Behind()) behind.push_back({node, asked_[node].fallback_for});
+  if (!behind.empty()) {
+    RepairReplicas(parts_, plan_.key, {reconciler_.joined(), reap_generation_}, std::move(behind));
+  }
+}
+
+Result<ReadState> GetOperation::Finish() {
+  parts_.shard->env.clock->Cancel(std::exchange(hedge_, 0));
+  parts_.shard->env.clock->Cancel(std::exchange(patience_, 0));
+  if (!decided_.is_set()) {
+    // The deadline has passed. Late answers are still compared, and outdated replicas repaired.
+    reconciler_.GiveUp();
+    decided_.Set();
+  }
+  if (parts_.shard->rolled_back) return Fail(parts_.shard->WhyNotServing());
+  if (IsAbandoned()) return ReadState{{}, {}, large_at_, withheld_bytes_};
+  if (outstanding_ == 0 && MayBeDamagedOnAllOwners()) return Fail(DamagedOnAllOwners(plan_.key->key));
+  if (reconciler_.verdict() != Verdict::kMet) {
+    const bool late = parts_.shard->Now() >= plan_.deadline;
+    return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));
+  }
+  ReadState state{reconciler_.joined(), {parts_.shard->self, took_part_}};
+  if (outstanding_ > 0) Linger();
+  return state;
+}
+
+void GetOperation::Linger() {
+  lingering_ = parts_.replica->kept_for_answers().TryTake(reconciler_.joined().size());
+  if (lingering_) return;
+  Repair();
+  // An assignment would keep the memory of the object.
+  std::exchange(reconciler_, ReadReconciler(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum));
+  dropped_ = true;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,284 @@
+#include "node/service/quorum/reads.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "node/core/redis/key_name.h"
+#include "node/core/replication/local_state.h"
+#include "node/service/quorum/quorum_errors.h"
+#include "node/service/quorum/step_memory.h"
+#include "node/core/values/encoded_value.h"
+
+namespace dynamo {
+namespace {
+
+// The requirement that the planned nodes cannot meet.
+std::optional<QuorumShortfall> OutOfReach(const GetPlan& plan) {
+  using Which = QuorumShortfall::Which;
+  const std::vector<ReplicaTarget>& targets = plan.roles.plan.targets;
+  const auto nodes = static_cast<uint32_t>(targets.size());
+  const auto owners = static_cast<uint32_t>(std::ranges::count(targets, NodeId{}, &ReplicaTarget::fallback_for));
+  if (nodes < plan.quorum.r) return QuorumShortfall{Which::kR, plan.quorum.r, nodes};
+  if (nodes < plan.quorum.node_confirms) return QuorumShortfall{Which::kNodeConfirms, plan.quorum.node_confirms, nodes};
+  if (owners < plan.quorum.pr) return QuorumShortfall{Which::kPR, plan.quorum.pr, owners};
+  return std::nullopt;
+}
+
+// Owners with full disks miss the writes that another owner and a fallback acknowledge. Once they have space they agree
+// on the old value until their hints arrive, so a read that they could answer alone waits for one owner more.
+uint32_t OwnersAwaited(const ShardContext& shard, const GetPlan& plan) {
+  const std::set<NodeId>& lately = shard.view()->had_full_disks;
+  if (lately.size() < 2) return 0;
+  const auto was_full = [&](const ReplicaTarget& target) {
+    return !target.fallback_for && lately.contains(target.node);
+  };
+  const auto behind = static_cast<uint32_t>(std::ranges::count_if(plan.roles.plan.targets, was_full));
+  return behind >= std::max(plan.quorum.r, 2U) ? behind + 1 : 0;
+}
+
+Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
+                         const ReadOptions& options, TimePoint deadline) {
+  const Result<uint32_t> asked = NForRead(options, properties);
+  if (!asked) return Fail(asked.error());
+  // A request that lowers N gets that N, any other the N that the partition has now.
+  const PreferenceList& list = shard.ListOf(key->partition, *asked < properties.n_val ? *asked : shard.NOf(key->key));
+  Result<ResolvedRead> read = ResolveRead(options, properties, static_cast<uint32_t>(list.owners.size()));
+  if (!read) return Fail(std::move(read.error()));
+  // Of a counter or set, a fallback has only single operations.
+  if (properties.datatype) read->quorum.pr = std::max(read->quorum.pr, 1U);
+  GetPlan plan{
+      key, read->quorum, read->notfound_ok, read->basic_quorum, deadline, PlanRoles(shard, list, read->sloppy, {})};
+  // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
+  const bool owner_is_up = std::ranges::count(plan.roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
+  if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
+  if (redis::IsRedisKey(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
+  if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
+  return plan;
+}
+
+// For comparisons with this node's own state. If this node refuses writes, that state alone proves nothing.
+Result<GetPlan> PlanComparison(const DataPath& parts, const KeyPtr& key, const BucketProperties& properties,
+                               TimePoint deadline) {
+  Result<GetPlan> plan = PlanRead(*parts.shard, key, properties, {}, deadline);
+  if (!plan || !parts.replica->read_only()) return plan;
+  const auto owners = std::ranges::count(plan->roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for);
+  if (owners > 1) plan->quorum.r = std::max(plan->quorum.r, 2U);
+  return plan;
+}
+
+// The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
+Async<std::optional<std::vector<NodeId>>> NodesWith(DataPath parts, const GetPlan* plan, Hash128 digest) {
+  const bool hurries = plan->deadline < parts.shard->ReplicaDeadline();
+  if (!plan->roles.self || plan->roles.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
+  const ReadQuorum& quorum = plan->quorum;
+  const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
+  std::optional<std::vector<NodeId>> others = parts.digest_checks->Choose(plan->roles.plan.targets, needed - 1);
+  if (!others || !co_await parts.digest_checks->AllHave(plan->key, digest, *others)) co_return std::nullopt;
+  if (parts.shard->rolled_back) co_return std::nullopt;
+  others->push_back(parts.shard->self);
+  co_return others;
+}
+
+// The object that this node has in memory, if as many owners have the same as the read needs.
+Async<std::optional<ReadState>> ReadMemory(DataPath parts, const GetPlan* plan) {
+  const std::optional<ObjectCache::Found> own = parts.replica->InMemory(*plan->key);
+  if (!own || (plan->quorum.r == 1 && parts.replica->read_only())) co_return std::nullopt;
+  std::optional<std::vector<NodeId>> nodes = co_await NodesWith(parts, plan, own->digest);
+  if (!nodes) co_return std::nullopt;
+  co_return ReadState{*own->object, {parts.shard->self, std::move(*nodes)}};
+}
+
+// What other owners answer about a large hash or set.
+struct OwnersAsked {
+  Event enough, all;
+  size_t outstanding = 0;
+  size_t missing = 0;       // Answers that the read still needs.
+  std::vector<Bytes> seen;  // Of those that have counted, unless they have nothing.
+};
+
+// The version vectors of the other owners that answer first, as many as the read needs. nullopt: too few have one.
+Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const GetPlan* plan) {
+  ShardContext& shard = *parts.shard;
+  const auto asked =
+      std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), Event(*shard.env.scope), 0, 0, {}});
+  asked->missing = std::max({plan->quorum.r, plan->quorum.pr, plan->quorum.node_confirms, 1U}) - 1;
+  std::vector<NodeId> others;
+  for (const ReplicaTarget& target : plan->roles.plan.targets) {
+    if (target.node != shard.self && !target.fallback_for) others.push_back(target.node);
+  }
+  if (others.size() < asked->missing) co_return std::nullopt;
+  const bool awaits_all = plan->owners_awaited != 0 && !others.empty();
+  if (asked->missing == 0 && !awaits_all) co_return std::vector<Bytes>();
+  asked->outstanding = others.size();
+  const auto on_answer = [asked, parts, awaits_all, partition = plan->key->partition,
+                          notfound_ok = plan->notfound_ok](Result<peer::Response> response) {
+    const Result<peer::ReplicaState> state = ResponseAs<peer::ReplicaState>(std::move(response));
+    --asked->outstanding;
+    // Two nodes with full disks miss the same writes.
+    const bool counts = state && !(state->read_only() && parts.replica->read_only());
+    if (counts && (asked->missing > 0 || awaits_all) &&
+        state->reap_generation() == parts.replica->generations().Of(partition)) {
+      const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
+      // An object without a vector has to be read, which an empty one brings about.
+      if (!state->digest().empty()) asked->seen.push_back(state->seen());
+      if (asked->missing > 0 && (!state->digest().empty() || has_nothing)) --asked->missing;
+    }
+    if (asked->missing == 0 || asked->outstanding < asked->missing) asked->enough.Set();
+    if (asked->outstanding == 0) asked->all.Set();
+  };
+  const SharedBytes body = ReplicaGetBody(shard, *plan->key, /*digest_only=*/true);
+  // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
+  const bool patient = plan->roles.plan.fallbacks.empty();
+  const TimePoint deadline = patient ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
+  for (const NodeId node : others) parts.peers->Call(node, body, deadline, on_answer);
+  const TimePoint until = std::min(shard.ReplicaDeadline(), shard.Now() + (plan->deadline - shard.Now()) / 2);
+  if (awaits_all) co_await WaitUntil(asked->all, *shard.env.clock, until);
+  if (asked->missing > 0) co_await asked->enough.Wait();
+  if (asked->missing > 0) co_return std::nullopt;
+  co_return asked->seen;
+}
+
+// A change that another owner has may be on its way here, or to this node's disk. To wait for it costs less than to
+// read all fields. Each wait is twice as long as the one before.
+constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
+
+// Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
+Async<bool> HasAllOf(DataPath parts, const GetPlan* plan) {
+  ShardContext& shard = *parts.shard;
+  if (!plan->roles.self || plan->roles.self_for) co_return false;
+  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, plan);
+  if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
+  for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
+    const std::optional<CachedState> own = co_await parts.replica->ReadKnown(plan->key);
+    if (!own || shard.rolled_back) co_return false;
+    const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };
+    if (std::ranges::all_of(*others, covered)) co_return true;
+    if (wait > kLastWaitForPatch || parts.replica->read_only()) co_return false;
+    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + wait);
+  }
+}
+
+// kReadOnly: another owner has changes of a large hash or set that this node lacks, and has no space for.
+Async<Status> CheckSpaceToCatchUp(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  const Status space = co_await parts.replica->CheckSpace();
+  if (space || space.error().code != Errc::kReadOnly) co_return Status{};
+  const Result<GetPlan> plan = PlanComparison(parts, key, properties, deadline);
+  if (!plan) co_return Status{};
+  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, &*plan);
+  const Result<Bytes> stored = co_await parts.replica->ReadForDigest(key);
+  if (!others || !stored) co_return Status{};
+  const Result<ObjectHeader> own = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
+  const auto has_more = [&own](const Bytes& theirs) { return !theirs.empty() && !CoversSeen(own->vclock, theirs); };
+  co_return own&& std::ranges::any_of(*others, has_more) ? space : Status{};
+}
+
+}  // namespace
+
+Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketProperties& properties, uint32_t effective_n) {
+  ResolvedRead read;
+  read.quorum.n = std::max(effective_n, options.n_val.value_or(properties.n_val));
+  read.quorum.r = Resolve(options.r, properties.r, effective_n);
+  read.quorum.pr = Resolve(options.pr, properties.pr, effective_n);
+  read.quorum.node_confirms = Resolve(options.node_confirms, properties.node_confirms, effective_n);
+  if (Status valid = Validate(read.quorum); !valid) return Fail(std::move(valid.error()));
+  read.quorum.n = effective_n;
+  read.notfound_ok = options.notfound_ok.value_or(properties.notfound_ok);
+  read.basic_quorum = options.basic_quorum.value_or(properties.basic_quorum);
+  read.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
+  return read;
+}
+
+Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties) {
+  const uint32_t n = options.n_val.value_or(properties.n_val);
+  if (n == 0 || n > properties.n_val) return Fail(NViolation(n));
+  return n;
+}
+
+Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+  if (!own || own->digest == Hash128{}) co_return false;
+  const Result<GetPlan> plan = PlanComparison(parts, key, properties, deadline);
+  if (!plan) co_return false;
+  const TimePoint began = parts.shard->Now();
+  bool current = (co_await NodesWith(parts, &*plan, own->digest)).has_value();
+  if (!current && own->is_large_key()) current = co_await HasAllOf(parts, &*plan);
+  if (current) parts.shard->admission.OnForeground(parts.shard->Now() - began);
+  co_return current;
+}
+
+Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  Replica& replica = *parts.replica;
+  if (replica.read_only() && !properties.datatype) {
+    const Status space = co_await CheckSpaceToCatchUp(parts, key, properties, deadline);
+    if (!space) co_return Fail(space.error());
+  }
+  const std::optional<CachedState> own = co_await replica.ReadKnown(key);
+  if (!own || !own->is_large_key() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+  const Result<KeyLocks::Guard> turn = co_await replica.fetches().Acquire(key->position);
+  if (!turn) co_return Fail(turn.error());
+  // Another request may have fetched it meanwhile.
+  if (parts.shard->Now() < deadline && co_await IsCurrent(parts, key, properties, deadline)) co_return true;
+  if (parts.shard->Now() >= deadline) {
+    co_return Fail(TimeoutBeforeWrite("this node could not catch up with the key's replicas"));
+  }
+  // The key may have grown since this node had it.
+  for (size_t bytes = own->bytes;;) {
+    const Result<ValueRoom::Share> room = co_await replica.fetch_room().Await(kDecodedFieldsFactor * bytes, deadline);
+    if (!room) co_return Fail(room.error());
+    const ReapGeneration reap_generation = replica.generations().Of(key->partition);
+    Result<ReadState> found =
+        co_await ReadReplicas(parts, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2});
+    if (!found) co_return Fail(std::move(found.error()));
+    if (found->withheld_bytes != 0) {
+      bytes = found->withheld_bytes;
+      continue;
+    }
+    if (found->joined.empty() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
+    const auto merged = co_await replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+    co_return merged.has_value();
+  }
+}
+
+Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
+                                                                 BucketProperties properties,
+                                                                 redis::FieldsNeeded needed, TimePoint deadline,
+                                                                 IfLagging if_lagging) {
+  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
+  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+  if (!own || !own->is_large_key()) co_return std::nullopt;
+  LaggingKeys& lagging = parts.replica->lagging();
+  const auto refuses = [&] {
+    return if_lagging == IfLagging::kRefuse && lagging.Has(key->position, parts.shard->Now());
+  };
+  if (refuses() || !co_await IsCurrent(parts, key, properties, deadline)) {
+    if (refuses()) co_return Fail(Errc::kUnavailable, "this node has missed changes of the key: ask another owner");
+    lagging.Add(key->position, parts.shard->Now());
+    const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
+    const bool busy =
+        !caught_up && (caught_up.error().code == Errc::kOverloaded || caught_up.error().code == Errc::kTimeout);
+    if (busy) co_return Fail(caught_up.error());
+    if (!caught_up || !*caught_up) co_return std::nullopt;
+  }
+  co_return co_await parts.replica->ReadSomeFields(key, std::move(needed), deadline);
+}
+
+Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
+                                      TimePoint deadline, ReadLimits limits) {
+  ShardContext& shard = *parts.shard;
+  Result<GetPlan> plan = PlanRead(shard, key, properties, options, deadline);
+  if (!plan) co_return Fail(std::move(plan.error()));
+  plan->limits = limits;
+  plan->limits.unless_large &= !plan->roles.self || plan->roles.self_for || parts.replica->read_only();
+  const TimePoint began = shard.Now();
+  Result<ReadState> state;
+  if (std::optional<ReadState> known = co_await ReadMemory(parts, &*plan)) {
+    state = std::move(*known);
+  } else {
+    state = co_await GetOperation::CarryOut(parts, std::move(*plan));
+  }
+  shard.admission.OnForeground(shard.Now() - began);
+  co_return state;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,41 @@
+// Reads a key from its replicas, as any member may. Dynamo section 4.5.
+#pragma once
+
+#include "node/env/handler/request_handler.h"
+#include "node/service/quorum/get_operation.h"
+
+namespace dynamo {
+
+// The options of a read, completed from the bucket's properties and checked against N.
+struct ResolvedRead {
+  ReadQuorum quorum;
+  bool notfound_ok = true;
+  bool basic_quorum = false;
+  bool sloppy = true;
+};
+// `effective_n`: min(n_val, members), from which "quorum" and "all" are computed. A number may be as high as n_val: if
+// there are fewer members, nodes are missing, and the request is valid. kInvalidArgument, with the messages that
+// clients match.
+Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketProperties& properties, uint32_t effective_n);
+// The N of a read: the type's, or a lower one.
+Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties);
+
+// What R replicas have. The errors are those of RequestHandler. `limits`: see GetPlan.
+Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
+                                      TimePoint deadline, ReadLimits limits = {});
+
+// Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
+Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
+// Merges what R replicas have of a large hash or set into this node's replica. Requests take turns, so that those that
+// wait for the same changes fetch them once. False: it is none, or was not merged. Errors as for ReadReplicas, and
+// kReadOnly: this node is behind and its disk is full, so that nothing was fetched.
+Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
+// Some fields of a large hash or set, if this node owns it. nullopt: read the whole object. The errors are those of
+// Replica::ReadSomeFields, and with kRefuse kUnavailable: the key is one of the LaggingKeys, so ask another owner.
+enum class IfLagging : uint8_t { kFetch, kRefuse };
+Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
+                                                                 BucketProperties properties,
+                                                                 redis::FieldsNeeded needed, TimePoint deadline,
+                                                                 IfLagging if_lagging);
+
+}  // namespace dynamo

@@ -1,0 +1,157 @@
+#include "node/service/topology/topology_voter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/protocol/messages.h"
+#include "node/service/membership/membership_volume.h"
+#include "node/service/membership/peer_call.h"
+
+namespace dynamo {
+namespace {
+
+constexpr char kStateKey[] = "register";
+
+}  // namespace
+
+TopologyVoter::TopologyVoter(ShardEnv env, ConsensusConfig config, NodeId self, Membership* membership,
+                             std::function<void()> on_rolled_back)
+    : env_(std::move(env)),
+      config_(config),
+      self_(self),
+      membership_(membership),
+      on_rolled_back_(std::move(on_rolled_back)) {}
+
+Async<Status> TopologyVoter::Load() {
+  const auto stored = co_await env_.storage->Get(ColumnFamily::kMeta, kStateKey);
+  if (!stored) co_return Fail(stored.error());
+  if (!*stored) co_return Status{};
+  auto decoded = DecodeAcceptorState(**stored);
+  if (!decoded) co_return Fail(std::move(decoded.error()));
+  state_ = std::move(*decoded);
+  co_return Status{};
+}
+
+bool TopologyVoter::IsVoter(const Topology& topology, NodeId node) {
+  return std::ranges::binary_search(topology.voters, node);
+}
+
+void TopologyVoter::CountRefused(const char* reason) const {
+  env_.metrics
+      ->counter("dynamo_register_refused_total", "Votes on the next topology that were refused", {{"reason", reason}})
+      .Add();
+}
+
+Async<> TopologyVoter::ConfirmVolume() {
+  while (!volume_confirmed_ && !disabled_) {
+    const auto topology = this->topology();
+    if (topology && IsVoter(*topology, self_)) {
+      // This node counts as one of the majority.
+      if (confirmed_by_.size() >= topology->voters.size() / 2) {
+        volume_confirmed_ = true;
+        co_return;
+      }
+      for (NodeId voter : topology->voters) {
+        if (voter != self_ && !confirmed_by_.contains(voter)) env_.scope->Spawn(ConfirmWith(voter));
+      }
+    }
+    co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + config_.check_interval);
+  }
+}
+
+Async<> TopologyVoter::ConfirmWith(NodeId voter) {
+  peer::Request request;
+  request.mutable_voter_check();
+  const TimePoint deadline = env_.clock->Now() + config_.check_interval;
+  const auto answer = co_await Ask(env_, voter, EncodeRequest(request), deadline);
+  if (!answer || !answer->has_voter_memory()) co_return;
+  const uint64_t own = membership_->view()->nodes.at(self_).incarnation;
+  if (answer->voter_memory().incarnation() > own) {
+    env_.log.Error("volume_rolled_back incarnation={:x} voter_remembers={:x}", own,
+                   answer->voter_memory().incarnation());
+    on_rolled_back_();
+  } else {
+    confirmed_by_.insert(voter);
+  }
+}
+
+void TopologyVoter::OnCheck(NodeId from, const Responder& respond) const {
+  peer::Response response;
+  response.mutable_voter_memory();
+  const auto& nodes = membership_->view()->nodes;
+  const auto known = nodes.find(from);
+  if (known != nodes.end()) response.mutable_voter_memory()->set_incarnation(known->second.incarnation);
+  respond(EncodeResponse(response));
+}
+
+void TopologyVoter::OnVote(NodeId from, VoteRequest request, Responder respond) {
+  if (waiting_.size() >= config_.votes_waiting_max) {
+    CountRefused("overload");
+    return respond(EncodeFailure({Errc::kOverloaded, "too many votes are queued at node " + ToString(self_)}));
+  }
+  if (request.ballot.node != from) {
+    CountRefused("malformed");
+    return respond(EncodeFailure({Errc::kInvalidArgument, "the ballot belongs to another node than the sender"}));
+  }
+  waiting_.push_back({std::move(request), std::move(respond)});
+  if (!std::exchange(draining_, true)) env_.scope->Spawn(Drain());
+}
+
+Async<> TopologyVoter::Drain() {
+  while (!waiting_.empty()) {
+    Waiting next = std::move(waiting_.front());
+    waiting_.pop_front();
+    co_await Vote(std::move(next));
+  }
+  draining_ = false;
+}
+
+Status TopologyVoter::CheckVote(const Topology* topology, const VoteRequest& request) const {
+  const auto refuse = [this](Errc code, const char* reason, std::string why) -> Status {
+    CountRefused(reason);
+    return Fail(code, "node " + ToString(self_) + " does not vote: " + why);
+  };
+  if (topology == nullptr) return refuse(Errc::kUnavailable, "no_cluster", "it has not joined a cluster");
+  if (disabled_) return refuse(Errc::kUnavailable, "rolled_back", "its volume was restored from an old snapshot");
+  const bool takes_part = request.decision == NextDecision(topology->version);
+  if (takes_part && !IsVoter(*topology, self_)) {
+    return refuse(Errc::kInvalidArgument, "no_voter", "it is not a voter of the current topology");
+  }
+  if (takes_part && !volume_confirmed_) {
+    return refuse(Errc::kUnavailable, "not_sure", "the other voters have not confirmed yet that its volume is current");
+  }
+  if (!takes_part || request.topology.empty()) return {};
+  const auto proposal = DecodeProposal(request.topology, *topology, request.decision);
+  return proposal ? Status{} : refuse(Errc::kInvalidArgument, "malformed", proposal.error().message);
+}
+
+Async<> TopologyVoter::Vote(Waiting vote) {
+  const auto topology = this->topology();
+  if (Status fit = CheckVote(topology.get(), vote.request); !fit) {
+    vote.respond(EncodeFailure(fit.error()));
+    co_return;
+  }
+  const VoteRequest& request = vote.request;
+  VoterStep step = request.topology.empty()
+                       ? OnPrepare(state_, topology->version, request.decision, request.ballot)
+                       : OnAccept(state_, topology->version, request.decision, request.ballot, request.topology);
+  if (step.answer.kind == VoterAnswer::Kind::kDecided) step.answer.value = EncodeTopology(*topology);
+  Status stored;
+  if (step.next) stored = co_await Store(std::move(*step.next));
+  vote.respond(stored ? EncodeResponse(ToProto(step.answer)) : EncodeFailure(stored.error()));
+}
+
+// After an error the disk may hold the new state all the same. That is harmless: it
+// only promises more than the state in memory.
+Async<Status> TopologyVoter::Store(AcceptorState next) {
+  Status stored = co_await StoreMeta(env_, kStateKey, EncodeAcceptorState(next));
+  if (!stored) {
+    failures_.Failed(env_.log, env_.clock->Now(), "error=" + stored.error().message);
+    co_return stored;
+  }
+  failures_.Worked(env_.log);
+  state_ = std::move(next);
+  co_return Status{};
+}
+
+}  // namespace dynamo

@@ -1,0 +1,240 @@
+#include "operator/cluster/objects/objects.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <set>
+
+#include "common/base/hash.h"
+#include "common/base/text.h"
+#include "operator/cluster/objects/merge_template.h"
+#include "operator/cluster/spec/job.h"
+
+namespace dynamo::op {
+namespace {
+
+using kube::Object;
+namespace json = kube::json;
+
+Object Service(const ClusterSpec& spec, const std::string& name, Object body) {
+  return {{"apiVersion", "v1"}, {"kind", "Service"}, {"metadata", Metadata(spec, name)}, {"spec", std::move(body)}};
+}
+
+Object Port(const char* name, int port) {
+  return {{"name", name}, {"port", port}, {"targetPort", name}, {"protocol", "TCP"}};
+}
+
+// A field that is refused could change all other objects.
+bool IsAlwaysKnown(const RenderInput& input, const RenderedObject& rendered) {
+  if (input.encrypted && IsBinding(*input.spec, rendered)) return true;
+  static const std::set<std::string> kinds = {
+      "ServiceAccount", "Role", "RoleBinding", "Service", "NetworkPolicy", "PodDisruptionBudget", "DynamoRestore"};
+  return kinds.contains(rendered.resource.kind);
+}
+
+// The port for Redis stays open as it is until a pod has another one. nullopt: the spec has that port.
+std::optional<ClusterSpec> WithPortInUse(const RenderInput& input) {
+  const int port = input.redis_port.value_or(0);
+  if (port == 0 || port == input.spec->RedisPort()) return std::nullopt;
+  ClusterSpec spec = *input.spec;
+  spec.config["redis-port"] = std::to_string(port);
+  return spec;
+}
+
+bool WantsDisruptionBudget(const ClusterSpec& spec) { return spec.disruption_budget && spec.replicas > 1; }
+
+}  // namespace
+
+Object SelectorLabels(const ClusterSpec& spec) {
+  return {{"app.kubernetes.io/name", "dynamo"},
+          {"app.kubernetes.io/instance", spec.name},
+          {"app.kubernetes.io/component", "node"}};
+}
+
+Object OwnerReference(const ClusterSpec& spec) {
+  return {{"apiVersion", DynamoClusters().api_version()},
+          {"kind", DynamoClusters().kind},
+          {"name", spec.name},
+          {"uid", spec.uid}};
+}
+
+Object Metadata(const ClusterSpec& spec, const std::string& name) {
+  Object labels = SelectorLabels(spec), owner = OwnerReference(spec);
+  labels["app.kubernetes.io/managed-by"] = "dynamo-operator";
+  owner["controller"] = owner["blockOwnerDeletion"] = true;
+  return {{"name", name},
+          {"namespace", spec.namespace_},
+          {"labels", std::move(labels)},
+          {"ownerReferences", json::array{std::move(owner)}}};
+}
+
+Object RenderClientService(const ClusterSpec& spec) {
+  json::array ports{Port("http", kHttpPort), Port("pb", kPbPort)};
+  if (const int redis = spec.RedisPort(); redis != 0) ports.push_back(Port("redis", redis));
+  Object service = Service(
+      spec, spec.name, {{"type", spec.service_type}, {"selector", SelectorLabels(spec)}, {"ports", std::move(ports)}});
+  MergeTemplate(spec.service_template, &service);
+  return service;
+}
+
+bool IsClientService(const ClusterSpec& spec, const Object& object) {
+  return kube::StringAt(object, "kind") == "Service" && kube::NameOf(object) == spec.name;
+}
+
+// Includes nodes that are not ready, because they must find each other to become ready.
+Object RenderHeadlessService(const ClusterSpec& spec) {
+  return Service(spec, spec.HeadlessName(),
+                 {{"type", "ClusterIP"},
+                  {"clusterIP", "None"},
+                  {"publishNotReadyAddresses", true},
+                  {"selector", SelectorLabels(spec)},
+                  {"ports", json::array{Port("peer", kPeerPort), Port("admin", kAdminPort)}}});
+}
+
+Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members,
+                              std::optional<int> fewest_replicas) {
+  const int spare = std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
+                                         (fewest_replicas.value_or(spec.factor) - 1) / 2));
+  // Kubernetes would count the new pod as an unavailable one.
+  const bool one_more = allows_disruption && members;
+  const int number = one_more ? std::max(0, *members - spare) : allows_disruption ? spare : 0;
+  return {{"apiVersion", "policy/v1"},
+          {"kind", "PodDisruptionBudget"},
+          {"metadata", Metadata(spec, spec.name)},
+          {"spec",
+           {{one_more ? "minAvailable" : "maxUnavailable", number},
+            // The eviction of a pod that is not ready costs no availability.
+            {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
+            {"selector", {{"matchLabels", SelectorLabels(spec)}}}}}};
+}
+
+Object RenderConfigMap(const ClusterSpec& spec) {
+  Object data;
+  for (const auto& [name, value] : spec.config) data[name] = value;
+  return {{"apiVersion", "v1"},
+          {"kind", "ConfigMap"},
+          {"metadata", Metadata(spec, spec.HeadlessName())},
+          {"data", std::move(data)}};
+}
+
+std::string UnfilledMarkOf(const FirstRestore& restore) {
+  return restore.IsPending() ? restore.url + " " + restore.backup : "";
+}
+
+FirstRestore ParseUnfilledMark(const std::string& mark) {
+  const size_t blank = mark.rfind(' ');
+  return {"Pending", mark.substr(0, blank), blank == std::string::npos ? "" : mark.substr(blank + 1)};
+}
+
+Object RenderFirstRestore(const RenderInput& input) {
+  const ClusterSpec& spec = *input.spec;
+  Object metadata = Metadata(spec, FirstRestoreName(spec.name));
+  metadata["labels"].get_object()[kClusterIdLabel] = input.cluster_id;
+  return {{"apiVersion", DynamoRestores().api_version()},
+          {"kind", DynamoRestores().kind},
+          {"metadata", std::move(metadata)},
+          {"spec", {{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}}}};
+}
+
+Object RenderBinding(const RenderInput& input) {
+  const ClusterSpec& spec = *input.spec;
+  // Nodes take no password in plaintext.
+  const bool encrypted = input.encrypted.value_or(spec.tls_clients == ClusterSpec::ClientTls::kRequired ||
+                                                  !spec.auth_users_secret.empty());
+  Object data{{"type", "dynamo"},
+              {"host", spec.Endpoint()},
+              {"port", std::to_string(kHttpPort)},
+              {"pbPort", std::to_string(kPbPort)},
+              {"uri", fmt::format("{}://{}:{}", encrypted ? "https" : "http", spec.Endpoint(), kHttpPort)}};
+  if (const int redis = input.redis_port.value_or(spec.RedisPort()); redis != 0)
+    data["redisPort"] = std::to_string(redis);
+  for (const auto& [name, value] :
+       {std::pair("ca.crt", &input.client_authorities), {"username", &input.username}, {"password", &input.password}}) {
+    if (!value->empty()) data[name] = *value;
+  }
+  for (auto& entry : data) entry.value() = Base64Encode(entry.value().get_string());
+  return {{"apiVersion", "v1"},
+          {"kind", "Secret"},
+          {"metadata", Metadata(spec, spec.BindingName())},
+          {"type", "servicebinding.io/dynamo"},
+          {"data", std::move(data)}};
+}
+
+bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered) {
+  return rendered.resource.kind == "Secret" && kube::NameOf(rendered.object) == spec.BindingName();
+}
+
+Object RenderAdminToken(const ClusterSpec& spec, const std::string& token) {
+  return {{"apiVersion", "v1"},
+          {"kind", "Secret"},
+          {"metadata", Metadata(spec, spec.AdminSecretName())},
+          {"type", "Opaque"},
+          {"data", {{"token", Base64Encode(token)}}}};
+}
+
+std::string ObjectHash(const Object& object) {
+  Object copy = object;
+  if (json::value* spec = copy.if_contains("spec"); spec != nullptr && spec->is_object())
+    spec->get_object().erase("replicas");
+  return ToHex(HashOf(json::serialize(copy)));
+}
+
+std::vector<ObjectName> ObsoleteObjects(const ClusterSpec& spec, bool pod_monitors, bool cert_manager) {
+  std::vector<ObjectName> all;
+  if (!spec.network_policy) all.push_back({kube::NetworkPolicies(), spec.name});
+  if (!WantsDisruptionBudget(spec)) all.push_back({kube::PodDisruptionBudgets(), spec.name});
+  if (spec.refused) return all;
+  if (!spec.pod_monitor && pod_monitors) all.push_back({PodMonitors(), spec.name});
+  if (!cert_manager) return all;
+  // Nodes still use the certificate while the cluster changes back to plaintext, and its Secret may
+  // be deleted with it.
+  const bool still_used = spec.tls_peers == ClusterSpec::PeerTls::kDisabled && spec.tls_peer_mode != "off";
+  if (!spec.AsksForPeerCertificate() && !still_used) all.push_back({Certificates(), spec.PeerCertificateName()});
+  if (!spec.AsksForClientCertificate()) all.push_back({Certificates(), spec.ClientCertificateName()});
+  return all;
+}
+
+std::vector<RenderedObject> RenderAll(const RenderInput& input) {
+  const ClusterSpec& spec = *input.spec;
+  const std::optional<ClusterSpec> in_use = WithPortInUse(input);
+  const ClusterSpec& ports = in_use ? *in_use : spec;
+  Object client_service = RenderClientService(ports);
+  if (input.closed) client_service["spec"].get_object()["selector"].get_object()[kClosedLabel] = "true";
+  std::vector<RenderedObject> all = {
+      {kube::ServiceAccounts(), RenderServiceAccount(spec)}, {kube::Roles(), RenderRole(spec)},
+      {kube::RoleBindings(), RenderRoleBinding(spec)},       {kube::ConfigMaps(), RenderConfigMap(spec)},
+      {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), std::move(client_service)}};
+  if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(ports, input.admin_namespaces)});
+  if (WantsDisruptionBudget(spec)) {
+    all.push_back({kube::PodDisruptionBudgets(),
+                   RenderDisruptionBudget(spec, input.allows_disruption, input.members, input.fewest_replicas)});
+  }
+  if (spec.AsksForPeerCertificate() && input.cert_manager)
+    all.push_back({Certificates(), RenderPeerCertificate(spec, input.cluster_id)});
+  if (spec.AsksForClientCertificate() && input.cert_manager)
+    all.push_back({Certificates(), RenderClientCertificate(spec)});
+  if (spec.admin_token || input.token_in_use)
+    all.push_back({kube::Secrets(), RenderAdminToken(spec, input.admin_token)});
+  // A spec may be refused for the memory that these would take.
+  for (size_t rack = 0; rack < spec.racks.size() && !spec.refused; ++rack) {
+    all.push_back({kube::StatefulSets(), RenderStatefulSet(input, rack)});
+  }
+  if (spec.pod_monitor && input.pod_monitors) all.push_back({PodMonitors(), RenderPodMonitor(spec)});
+  if (input.ring_formed) all.push_back({kube::Secrets(), RenderBinding(input)});
+  if (input.ring_formed && input.restore.IsPending()) all.push_back({DynamoRestores(), RenderFirstRestore(input)});
+  if (spec.refused)
+    std::erase_if(all, [&input](const RenderedObject& rendered) { return !IsAlwaysKnown(input, rendered); });
+  if (spec.service_refused) {
+    std::erase_if(all, [&spec](const RenderedObject& rendered) { return IsClientService(spec, rendered.object); });
+  }
+  for (RenderedObject& rendered : all) {
+    const std::string hash = ObjectHash(rendered.object);
+    json::value& annotations = rendered.object["metadata"].get_object()["annotations"];
+    if (!annotations.is_object()) annotations = Object{};
+    annotations.get_object()[kAppliedAnnotation] = hash;
+  }
+  return all;
+}
+
+}  // namespace dynamo::op

@@ -1,0 +1,190 @@
+#include "operator/cluster/spec/user_spec.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "common/base/hash.h"
+#include "common/base/text.h"
+#include "common/users/users.h"
+
+namespace dynamo::op {
+namespace {
+
+using kube::Object;
+using kube::StringAt;
+namespace json = kube::json;
+
+Object GrantIn(const Object& grant) {
+  Object out{{"permissions", kube::ArrayAt(grant, "permissions")}};
+  const std::string type = StringAt(grant, "type"), bucket = StringAt(grant, "bucket");
+  if (type.empty()) {
+    out["on"] = "any";
+    return out;
+  }
+  Object on{{"type", type}};
+  if (!bucket.empty()) on["bucket"] = bucket;
+  out["on"] = std::move(on);
+  return out;
+}
+
+// A Secret holds 1 MiB. The rest is for what surrounds the entries.
+constexpr size_t kUserBytesMax = (size_t{1} << 20) - 256;
+
+json::value LineOf(const UserEntry& user) {
+  return Object{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
+}
+
+// Nodes count brackets in strings towards the depth of the file, too.
+std::string TextOf(const json::value& value) {
+  std::string out;
+  bool quoted = false, escaped = false;
+  for (const char c : json::serialize(value)) {
+    if (quoted && (c == '[' || c == '{')) {
+      out += c == '[' ? "\\u005b" : "\\u007b";
+    } else {
+      out += c;
+    }
+    if (c == '"' && !escaped) quoted = !quoted;
+    escaped = c == '\\' && !escaped;
+  }
+  return out;
+}
+
+std::string SealOf(const UserEntry& user) { return ToHex(HashOf(user.password_hash)).substr(0, 8); }
+
+Object NoteOf(const UserEntry& user) {
+  return {{"version", user.login_version}, {"uid", user.uid}, {"seal", SealOf(user)}};
+}
+
+size_t BytesOf(const UserEntry& user) {
+  constexpr size_t kPunctuationBytes = 5;
+  return TextOf(LineOf(user)).size() + json::serialize(NoteOf(user)).size() + user.name.size() + kPunctuationBytes;
+}
+
+// JSON is YAML.
+std::string FileOf(const json::array& lines) { return TextOf(Object{{"users", lines}}) + "\n"; }
+
+}  // namespace
+
+const kube::Resource& DynamoUsers() {
+  static const kube::Resource resource{"dynamo.internal", "v1alpha1", "DynamoUser", "dynamousers"};
+  return resource;
+}
+
+const kube::Resource& DynamoBucketTypes() {
+  static const kube::Resource resource{"dynamo.internal", "v1alpha1", "DynamoBucketType", "dynamobuckettypes"};
+  return resource;
+}
+
+std::string UsersSecretName(const std::string& cluster) { return cluster + "-users"; }
+std::string LoginSecretName(const std::string& user) { return user + "-dynamo"; }
+
+json::array GrantsForNodes(const json::array& of_resource) {
+  json::array grants;
+  for (const json::value& grant : of_resource) {
+    if (grant.is_object()) grants.push_back(GrantIn(grant.get_object()));
+  }
+  return grants;
+}
+
+std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topology* ring) {
+  constexpr int kRedisDatabases = 16;
+  std::set<std::string> doubts;
+  for (const json::value& each : grants) {
+    if (!each.is_object()) continue;
+    const Object& grant = each.get_object();
+    const std::string type(Trimmed(StringAt(grant, "type"))), bucket = StringAt(grant, "bucket");
+    if (ring != nullptr && !type.empty() && std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
+      doubts.insert(fmt::format("the cluster has no bucket type {}", type));
+    if (bucket.empty()) continue;
+    const int database = IntegerIn<int>(bucket).value_or(-1);
+    if (bucket == "*" || SameWord(bucket, "any")) {
+      doubts.insert(fmt::format("\"{}\" is the name of one bucket: leave bucket out for all", bucket));
+    } else if (Trimmed(bucket) != bucket) {
+      doubts.insert(fmt::format("the blanks in \"{}\" are part of the bucket's name", bucket));
+    } else if (type == "redis" && (database < 0 || database >= kRedisDatabases || std::to_string(database) != bucket)) {
+      doubts.insert(fmt::format("\"{}\" is no database of Redis, which are \"0\" to \"15\"", bucket));
+    }
+    for (const char* name : {"riak_kv.list_buckets", "riak_core.get_bucket_type", "riak_core.set_bucket_type"}) {
+      if (std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
+        doubts.insert(fmt::format("{} needs a grant without bucket", name));
+    }
+  }
+  return doubts;
+}
+
+UserTable::UserTable(std::string_view file, std::string_view notes, const std::vector<Object>& users) {
+  std::map<std::string, std::string> uids;
+  for (const Object& user : users) uids[kube::NameOf(user)] = kube::UidOf(user);
+  const Object written = kube::ParseObject(file).value_or(Object{}),
+               noted = kube::ParseObject(notes).value_or(Object{});
+  for (const json::value& each : kube::ArrayAt(written, "users")) {
+    if (!each.is_object()) continue;
+    const Object& line = each.get_object();
+    const std::string name = StringAt(line, "name");
+    const json::value* note = noted.if_contains(name);
+    const auto uid = uids.find(name);
+    if (uid == uids.end() || note == nullptr || !note->is_object()) continue;
+    UserEntry user{name, StringAt(line, "password_hash"), kube::ArrayAt(line, "grants"),
+                   StringAt(note->get_object(), "uid"), StringAt(note->get_object(), "version")};
+    // A new resource of the same name inherits neither password nor grants.
+    if (!user.uid.empty() && user.uid != uid->second) continue;
+    // A hash that was edited by hand is made again from the user's Secret.
+    if (const std::string seal = StringAt(note->get_object(), "seal"); !seal.empty() && seal != SealOf(user)) continue;
+    bytes_ += BytesOf(user);
+    users_[name] = std::move(user);
+  }
+}
+
+const UserEntry* UserTable::Find(const std::string& name) const {
+  const auto found = users_.find(name);
+  return found == users_.end() ? nullptr : &found->second;
+}
+
+size_t UserTable::BytesWith(const UserEntry& user) const {
+  const UserEntry* before = Find(user.name);
+  return bytes_ + BytesOf(user) - (before == nullptr ? 0 : BytesOf(*before));
+}
+
+Status UserTable::Check(const UserEntry& user) const {
+  const UserEntry* before = Find(user.name);
+  const size_t bytes = BytesWith(user);
+  if (bytes > kUserBytesMax && bytes > bytes_) {
+    return Fail(Errc::kTooLarge,
+                fmt::format("the users of the cluster would take {} bytes together; their Secret holds {}", bytes,
+                            kUserBytesMax));
+  }
+  if (before == nullptr || before->grants != user.grants) {
+    if (const auto parsed = Users::Parse(FileOf(json::array(1, LineOf(user))), "grants"); !parsed)
+      return Fail(parsed.error());
+  }
+  return {};
+}
+
+Status UserTable::Set(UserEntry user) {
+  if (Status allowed = Check(user); !allowed) return allowed;
+  bytes_ = BytesWith(user);
+  UserEntry& entry = users_[user.name];
+  entry = std::move(user);
+  return {};
+}
+
+std::string UserTable::File() const {
+  json::array lines;
+  for (const auto& [name, user] : users_) lines.push_back(LineOf(user));
+  // Nobody knows a password with this hash.
+  const PasswordHash none{1, "nobody", std::string(32, '\0')};
+  if (lines.empty()) lines.push_back(Object{{"name", "nobody"}, {"password_hash", ToText(none)}});
+  return FileOf(lines);
+}
+
+std::string UserTable::Notes() const {
+  Object notes;
+  for (const auto& [name, user] : users_) notes[name] = NoteOf(user);
+  return json::serialize(notes);
+}
+
+}  // namespace dynamo::op

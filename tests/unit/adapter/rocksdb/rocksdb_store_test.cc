@@ -1,0 +1,204 @@
+#include "node/adapter/rocksdb/rocksdb_store.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <rocksdb/table_properties.h>
+
+#include <filesystem>
+#include <string>
+
+#include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
+
+namespace dynamo {
+namespace {
+
+namespace fs = std::filesystem;
+using ::testing::HasSubstr;
+
+TEST(StoreTables, ALargeEntryHasABlockOfItsOwn) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  const std::string large(100'000, 'v');
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "a", large));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "b", "small"));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "c" + large, ""));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "d", "small"));
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "e", large));
+  fixture.Flush();
+  RocksdbStore& store = fixture.store();
+  rocksdb::TablePropertiesCollection tables;
+  ASSERT_TRUE(store.db().GetPropertiesOfAllTables(store.family(ColumnFamily::kObjects), &tables).ok());
+  ASSERT_EQ(tables.size(), 1U);
+  EXPECT_EQ(tables.begin()->second->num_data_blocks, 5U);
+}
+
+// A closed store with data in tables and in the log.
+class DamagedStore : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(fixture_.Open());
+    ASSERT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, "flushed", std::string(10'000, 'v')));
+    fixture_.Flush();
+    ASSERT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, "logged", "v"));
+    fixture_.Close();
+  }
+
+  std::string OneFile(const std::string& part) {
+    for (const std::string& file : FilesIn(fixture_.directory().path() + "/store", "")) {
+      if (fs::path(file).filename().string().find(part) != std::string::npos) return file;
+    }
+    ADD_FAILURE() << "no file with a name like " << part;
+    return {};
+  }
+
+  void ExpectDamage() {
+    const auto before = ContentsOf(fixture_.directory().path());
+    const Status opened = fixture_.Open();
+    ASSERT_FALSE(opened.has_value());
+    EXPECT_EQ(opened.error().code, Errc::kCorrupt) << opened.error().message;
+    EXPECT_THAT(opened.error().message, HasSubstr(fixture_.directory().path()));
+    auto after = ContentsOf(fixture_.directory().path());
+    EXPECT_EQ(after, before);
+  }
+
+  StoreFixture fixture_;
+};
+
+TEST_F(DamagedStore, OpensWithoutDamage) {
+  ASSERT_TRUE(fixture_.Open());
+  EXPECT_EQ(Text(fixture_.shard().Get(ColumnFamily::kObjects, "logged")), "v");
+}
+
+TEST_F(DamagedStore, ReportsAMissingStore) {
+  fs::remove_all(fixture_.directory().path() + "/store");
+  ExpectDamage();
+}
+
+TEST_F(DamagedStore, ReportsAMissingCurrentFile) {
+  fs::remove(OneFile("CURRENT"));
+  ExpectDamage();
+}
+
+TEST_F(DamagedStore, ReportsACurrentFileWithoutManifest) {
+  WriteFile(OneFile("CURRENT"), "MANIFEST-999999\n");
+  ExpectDamage();
+}
+
+TEST_F(DamagedStore, ReportsAFlippedBitInTheManifest) {
+  const std::string manifest = OneFile("MANIFEST");
+  std::string bytes = ReadFile(manifest);
+  bytes[bytes.size() / 2] ^= 0x10;
+  WriteFile(manifest, bytes);
+  ExpectDamage();
+}
+
+TEST_F(DamagedStore, ReportsAMissingTable) {
+  fs::remove(OneFile(".sst"));
+  ExpectDamage();
+}
+
+TEST_F(DamagedStore, ReportsATruncatedTable) {
+  const std::string table = OneFile(".sst");
+  fs::resize_file(table, fs::file_size(table) / 2);
+  ExpectDamage();
+}
+
+TEST(RocksdbStore, OpensWithAFlippedBitInTheOldestLog) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kMeta, "rarely written", "v"));
+  for (int i = 0; i < 400; ++i) {
+    ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "k" + std::to_string(1000 + i), std::string(16'000, 'v')));
+  }
+  fixture.Close();
+  std::string oldest;
+  for (const std::string& log : FilesIn(fixture.directory().path(), ".log")) {
+    if (fs::file_size(log) > 0 && (oldest.empty() || log < oldest)) oldest = log;
+  }
+  std::string bytes = ReadFile(oldest);
+  bytes[bytes.size() / 2] ^= 1;
+  WriteFile(oldest, bytes);
+
+  const Status opened = fixture.Open();
+  ASSERT_TRUE(opened.has_value()) << opened.error().message;
+  EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kMeta, "rarely written")), "v");
+  EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kObjects, "k1000")), std::string(16'000, 'v'));
+  EXPECT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "k", "v"));
+}
+
+TEST(RocksdbStore, RejectsASecondStoreOnTheSameDirectory) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  Metrics metrics;
+  const auto second = RocksdbStore::Open(fixture.settings(), Logger(), &metrics);
+  ASSERT_FALSE(second.has_value());
+  EXPECT_EQ(second.error().code, Errc::kUnavailable);
+}
+
+TEST(RocksdbStore, FinishesAnInterruptedCreation) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  fixture.Close();
+  // The state of a start that ended before MarkReady.
+  WriteFile(fixture.directory().path() + "/FORMAT", "dynamo-data 1 creating\n");
+  fs::remove(fixture.directory().path() + "/store/CURRENT");
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "k", "v"));
+}
+
+TEST(RocksdbStore, ReportsItsSpace) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, "k", std::string(100'000, 'v')));
+  EXPECT_EQ(fixture.store().Space().data_bytes, 0u);
+  ASSERT_TRUE(fixture.store().db().Flush({}, fixture.store().family(ColumnFamily::kObjects)).ok());
+  const StoreSpace space = fixture.store().Space();
+  EXPECT_GT(space.data_bytes, 0u);
+  EXPECT_GT(space.free_bytes, 0u);
+  EXPECT_GT(space.capacity_bytes, space.free_bytes);
+  EXPECT_EQ(space.reserve_bytes, kWriteBuffersMax * fixture.settings().memory.write_buffer_bytes);
+  EXPECT_FALSE(space.read_only);
+}
+
+TEST(RocksdbStore, TryGetNeverMissesAnExistingKey) {
+  StoreFixture fixture;
+  fixture.settings().memory.block_cache_bytes = 64 << 10;  // Too small even for the indexes.
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_EQ(fixture.store().db().GetDBOptions().max_open_files, -1) << "see DatabaseOptions";
+  constexpr int kManyKeys = 20'000;
+  const auto key = [](int i) { return "k" + std::to_string(100'000 + i * 7 % kManyKeys); };
+  for (int i = 0; i < kManyKeys; ++i) {
+    ASSERT_TRUE(fixture.shard().Put(ColumnFamily::kObjects, key(i), key(i) + std::string(200, 'v')));
+  }
+  ASSERT_TRUE(fixture.Open());
+  int left_to_the_disk = 0;
+  for (int i = 0; i < kManyKeys; ++i) {
+    const std::string known = Text(fixture.shard().storage().TryGet(ColumnFamily::kObjects, key(i)));
+    left_to_the_disk += known == "<disk>" ? 1 : 0;
+    ASSERT_TRUE(known == "<disk>" || known.starts_with(key(i))) << key(i) << ": " << known;
+  }
+  EXPECT_GT(left_to_the_disk, kManyKeys / 2);
+  EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kObjects, key(1))), key(1) + std::string(200, 'v'));
+}
+
+TEST(RocksdbStore, EngineWritesNoLogFiles) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  fixture.Close();
+  EXPECT_FALSE(fs::exists(fixture.directory().path() + "/store/LOG"));
+}
+
+TEST(StoreMemory, FitsIntoTheBudget) {
+  const StoreMemory standard;
+  EXPECT_EQ(standard.write_buffer_bytes, 32u << 20);
+  EXPECT_EQ(standard.block_cache_bytes, 32u << 20);
+  const StoreMemory small = StoreMemory::FitInto(128 << 20);
+  EXPECT_LE(kWriteBuffersMax * small.write_buffer_bytes + small.block_cache_bytes, (128u << 20) / 3);
+  const StoreMemory large = StoreMemory::FitInto(uint64_t{16} << 30);
+  EXPECT_EQ(large.write_buffer_bytes, 32u << 20);
+  EXPECT_EQ(large.block_cache_bytes, uint64_t{1} << 30);
+  EXPECT_GT(StoreMemory::FitInto(0).write_buffer_bytes, 0u);
+}
+
+}  // namespace
+}  // namespace dynamo

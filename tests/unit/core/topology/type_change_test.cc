@@ -1,0 +1,133 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <rapidcheck/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+#include "node/core/topology/ns_in_use.h"
+#include "node/core/topology/preference_list.h"
+#include "tests/unit/core/topology/ring_changing.h"
+
+namespace dynamo {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+std::vector<NodeId> OwnersOf(const Topology& topology, PartitionId partition, const char* type = "siblings") {
+  return WalkRing(topology, partition, PlacedBy(topology.types.at(type))).owners;
+}
+
+TEST(ChangeOfN, MovesPartitionsOfThatTypeOnly) {
+  const Topology before = ClusterOf(6);
+  const Topology growing = After(before, ChangeBucketType{"siblings", 5});
+  EXPECT_EQ(growing.version.epoch, before.version.epoch + 1);
+  EXPECT_EQ(growing.change_since, growing.version.epoch);
+  const Topology half = After(growing, FinishTransfer{growing.change_since, {4}});
+  for (PartitionId p = 0; p < before.partitions; ++p) {
+    const uint32_t placed_by = PlacedBy(half.types.at("siblings"));
+    const std::vector<NodeId> first_five = WalkRing(before, p, 5).owners;
+    EXPECT_EQ(OwnersOf(half, p), p == 4 ? first_five : WalkRing(before, p, 3).owners) << p;
+    EXPECT_EQ(WalkTarget(half, p, placed_by).owners, first_five);
+    EXPECT_THAT(PendingOwners(half, p, placed_by), SizeIs(p == 4 ? 0 : 2));
+    EXPECT_EQ(OwnersOf(half, p, "default"), WalkRing(before, p, 3).owners) << "another type with the same N stays";
+    EXPECT_THAT(PendingOwners(half, p, PlacedBy(half.types.at("default"))), IsEmpty());
+  }
+  EXPECT_THAT(PartitionsWithOtherOwners(growing, half), testing::ElementsAre(4));
+  const Topology done = AllTakenOver(half);
+  EXPECT_EQ(done.types.at("siblings").n_val, 5u);
+  EXPECT_EQ(done.types.at("siblings").n_next, 0u);
+  EXPECT_EQ(done.change_since, 0u);
+  EXPECT_EQ(done.current, before.current);
+  EXPECT_THAT(PartitionsWithOtherOwners(half, done), SizeIs(before.partitions - 1));
+}
+
+TEST(ChangeOfN, EndsAtOnceWithoutFurtherMembers) {
+  const Topology done = After(ClusterOf(3), ChangeBucketType{"siblings", 5});
+  EXPECT_EQ(done.types.at("siblings").n_val, 5u);
+  EXPECT_EQ(done.change_since, 0u);
+  EXPECT_EQ(done.types.at("siblings").n_since, done.version.epoch);
+}
+
+TEST(ChangeOfN, RejectsInvalidRequests) {
+  const Topology before = ClusterOf(6, 16);
+  EXPECT_EQ(CodeOf(before, ChangeBucketType{"carts", 5}), Errc::kNotFound);
+  EXPECT_EQ(CodeOf(before, ChangeBucketType{"siblings", 0}), Errc::kInvalidArgument);
+  EXPECT_EQ(CodeOf(before, ChangeBucketType{"siblings", 17}), Errc::kInvalidArgument);
+  EXPECT_FALSE(Ask(before, ChangeBucketType{"siblings", 3})->next.has_value()) << "N is already 3";
+  const Topology growing = After(before, ChangeBucketType{"siblings", 5}, "grow");
+  const auto other = Ask(growing, ChangeBucketType{"default", 5});
+  ASSERT_FALSE(other.has_value());
+  EXPECT_EQ(other.error().code, Errc::kConflict);
+  EXPECT_THAT(other.error().message, HasSubstr("grow"));
+  EXPECT_EQ(CodeOf(growing, ChangeMembers{{}, {NodeId{1}}, {}}), Errc::kConflict);
+  EXPECT_EQ(CodeOf(growing, CreateBucketType{"carts", {.n_val = 5}}), Errc{})
+      << "partitions are already moving for N = 5";
+  EXPECT_EQ(CodeOf(growing, CreateBucketType{"carts", {.n_val = 6}}), Errc::kConflict);
+}
+
+TEST(ChangeOfN, UsesFormat5AfterAChange) {
+  const Topology before = ClusterOf(6);
+  EXPECT_EQ(EncodeTopology(before)[0], 1);
+  const Topology growing = After(before, ChangeBucketType{"siblings", 5});
+  EXPECT_EQ(EncodeTopology(growing)[0], 5);
+  EXPECT_EQ(EncodeTopology(AllTakenOver(growing))[0], 5) << "the epoch of the change must be kept";
+  Topology aimless = growing;
+  aimless.pending = TokenMap();
+  aimless.moved.clear();
+  EXPECT_FALSE(DecodeTopology(EncodeTopology(aimless)).has_value());
+}
+
+// A change of N in progress, whose partitions move in random order.
+struct ChangeOfNUnderWay {
+  Rng rng;
+  Topology before, topology;
+
+  explicit ChangeOfNUnderWay(uint64_t seed)
+      : rng(seed), before(ClusterOf(1 + rng.Below(8), uint32_t{8} << rng.Below(3), 1 + rng.Below(4))) {
+    before = AllTakenOver(After(before, ChangeBucketType{"lww", 1 + static_cast<uint32_t>(rng.Below(7))}));
+    topology = After(before, ChangeBucketType{"siblings", 1 + static_cast<uint32_t>(rng.Below(7))});
+  }
+  void TakeSome() { topology = SomeTakenOver(topology, rng); }
+};
+
+RC_GTEST_PROP(ChangeOfN, ResultDoesNotDependOnTheOrderOfMoves, (uint64_t seed)) {
+  ChangeOfNUnderWay change(seed);
+  const Topology all_at_once = AllTakenOver(change.topology);
+  while (!change.topology.pending.empty()) {
+    PreferenceLists lists(std::make_shared<Topology>(change.topology));
+    const uint32_t placed_by = PlacedBy(change.topology.types.at("siblings"));
+    for (PartitionId p = 0; p < change.before.partitions; ++p) {
+      const Topology& like = change.topology.moved[p] ? all_at_once : change.before;
+      RC_ASSERT(OwnersOf(change.topology, p) == OwnersOf(like, p));
+      RC_ASSERT(lists.For(p, placed_by) == WalkRing(change.topology, p, placed_by));
+      RC_ASSERT(lists.PendingFor(p, placed_by) == PendingOwners(change.topology, p, placed_by));
+    }
+    RC_ASSERT(DecodeTopology(EncodeTopology(change.topology)).value() == change.topology);
+    change.TakeSome();
+  }
+  Topology ended = change.topology;
+  ended.version = all_at_once.version;  // Each step creates an epoch.
+  RC_ASSERT(ended == all_at_once);
+}
+
+RC_GTEST_PROP(ChangeOfN, CancellingRestoresTheOriginalTopology, (uint64_t seed)) {
+  ChangeOfNUnderWay change(seed);
+  for (uint64_t steps = change.rng.Below(12); steps > 0 && !change.topology.pending.empty(); --steps) change.TakeSome();
+  if (change.topology.pending.empty()) return;
+  const Topology at_cancel = change.topology;
+  change.topology = After(change.topology, CancelChange{});
+  for (PartitionId p = 0; p < at_cancel.partitions; ++p) {
+    RC_ASSERT(OwnersOf(at_cancel, p) == OwnersOf(change.topology, p));
+  }
+  RC_ASSERT(DecodeTopology(EncodeTopology(change.topology)).value() == change.topology);
+  while (!change.topology.pending.empty()) change.TakeSome();
+  RC_ASSERT(change.topology.types.at("siblings").n_val == change.before.types.at("siblings").n_val);
+  RC_ASSERT(change.topology.current == change.before.current);
+  RC_ASSERT(change.topology.change_since == 0);
+}
+
+}  // namespace
+}  // namespace dynamo

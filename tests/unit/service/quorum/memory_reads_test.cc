@@ -1,0 +1,103 @@
+// Reads of objects that an owner has in memory: it asks others only for digests.
+#include "node/core/version/object.h"
+#include "tests/unit/service/service_testing.h"
+#include "node/core/values/encoded_value.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class MemoryReads : public testing::Test {
+ protected:
+  static SimClusterConfig Config() {
+    SimClusterConfig config;
+    config.service.anti_entropy_interval = Duration(0);
+    config.service.anti_entropy_rescan = Duration(0);
+    return config;
+  }
+  explicit MemoryReads(const SimClusterConfig& config = Config()) : cluster_(config) {
+    Must(cluster_.Put(0, kKey, "value", {}, WithW(QuorumValue::All())));
+  }
+
+  // Messages of so many reads that arrive at the same time.
+  uint64_t MessagesOf(int reads) {
+    const uint64_t before = cluster_.network().counts().messages;
+    std::vector<Answer<Result<GetReply>>> answers;
+    for (int i = 0; i < reads; ++i) {
+      answers.push_back(cluster_.Begin(cluster_.node(0).service().requests(0).Get({kKey, {}})));
+    }
+    for (const auto& answer : answers) {
+      EXPECT_TRUE(cluster_.RunUntil([&] { return answer->has_value(); }));
+      EXPECT_THAT(ValuesOf(Must(**answer).object), ElementsAre("value"));
+    }
+    return cluster_.network().counts().messages - before;
+  }
+  Replica& ReplicaAt(size_t node) { return *ShardOf(cluster_, node).parts().replica; }
+  KeyPtr Placed() { return Place(kKey, *cluster_.NewestTopology()); }
+
+  TestCluster cluster_;
+};
+
+TEST_F(MemoryReads, AskOneOtherOwnerAndTogether) {
+  uint64_t one_by_one = 0;
+  for (int i = 0; i < 50; ++i) one_by_one += MessagesOf(1);
+  // A question and its answer, and a little gossip. Reads that ask both others for digests need four.
+  EXPECT_LT(one_by_one, 50u * 3);
+  // Some ask one, some the other.
+  EXPECT_LT(MessagesOf(50), 10u);
+}
+
+TEST_F(MemoryReads, RepairAnOwnerThatLacksTheObject) {
+  cluster_.LoseObjects(2);
+  cluster_.StartAll();
+  ASSERT_TRUE(cluster_.AwaitWhole());
+  EXPECT_THAT(Stored(cluster_, 2, kKey), IsEmpty());
+  for (int i = 0; i < 20; ++i) EXPECT_THAT(cluster_.Read(0, kKey), ElementsAre("value"));
+  cluster_.RunFor(1s);
+  EXPECT_THAT(Stored(cluster_, 2, kKey), ElementsAre("value"));
+}
+
+TEST_F(MemoryReads, DoNotWaitForASlowOwner) {
+  cluster_.node(2).SetLag(100ms);
+  for (int i = 0; i < 5; ++i) cluster_.Read(0, kKey);
+  cluster_.RunFor(1s);
+  for (int i = 0; i < 20; ++i) {
+    const TimePoint began = cluster_.now();
+    cluster_.Read(0, kKey);
+    EXPECT_LT(cluster_.now() - began, 20ms);
+  }
+}
+
+TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
+  const Hash128 digest = DigestOf(*cluster_.StoredAt(0, kKey));
+  const auto removed = cluster_.Begin(ReplicaAt(0).RemoveExactly(Placed(), digest, [] { return true; }));
+  cluster_.RunUntil([&] {
+    ReplicaAt(0).TryRead(*Placed());
+    return removed->has_value();
+  });
+  EXPECT_TRUE(Must(**removed));
+  EXPECT_THAT(Must(*ReplicaAt(0).TryRead(*Placed())), IsEmpty());
+}
+
+class MemoryReadsOfABadDisk : public MemoryReads {
+ protected:
+  static SimClusterConfig Scanned() {
+    SimClusterConfig config;
+    config.service.anti_entropy_interval = 1s;
+    config.service.anti_entropy_rescan = 5s;
+    return config;
+  }
+  MemoryReadsOfABadDisk() : MemoryReads(Scanned()) {}
+};
+
+TEST_F(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
+  ASSERT_TRUE(cluster_.node(0).disk().SpoilOne());
+  EXPECT_THAT(cluster_.Read(0, kKey), ElementsAre("value"));
+  EXPECT_TRUE(cluster_.RunUntil([&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); }));
+}
+
+}  // namespace
+}  // namespace dynamo::sim

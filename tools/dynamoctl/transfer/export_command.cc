@@ -1,0 +1,216 @@
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/admin/client.h"
+#include "tools/dynamoctl/commands.h"
+#include "tools/dynamoctl/name_list.h"
+#include "tools/dynamoctl/ordered_work.h"
+#include "tools/dynamoctl/output_file.h"
+#include "tools/dynamoctl/output_text.h"
+#include "tools/dynamoctl/progress.h"
+#include "tools/dynamoctl/redis_keys.h"
+#include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/transfer/export_format.h"
+#include "tools/dynamoctl/transfer/store_reader.h"
+
+namespace dynamo::ctl {
+namespace {
+
+constexpr size_t kReadsAtOnce = 64;
+
+struct ExportArguments {
+  std::string file = "-", type, bucket;
+  int retry_seconds = 60;
+};
+
+// The line of one object, or what became of it.
+struct ReadLine {
+  ObjectName name;
+  std::string line;  // Empty: the object has been deleted.
+  std::optional<Error> error;
+  size_t bytes = 0;
+};
+
+// Another cluster can lack some types, whose objects would be missing in the file.
+Status CheckSameCluster(const Settings& settings, const admin::Topology& topology) {
+  const auto read = ObjectClient(settings.http).Get({"default", "any", "any"});
+  // If the node cannot read, the export tells why.
+  const std::string node = read ? read->coordinator : "";
+  const auto is_node = [&node](const admin::Member& member) { return member.id == node; };
+  if (node.empty() || std::ranges::any_of(topology.members, is_node)) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("--http {} and --admin {} belong to different clusters: name two ports of one cluster, or "
+                          "export one type with --type",
+                          settings.http.url, settings.admin.url));
+}
+
+Result<Selection> SelectionOf(const Settings& settings, const ExportArguments& arguments) {
+  if (Status up = ObjectClient(settings.http).Ping(); !up) return Fail(up.error());
+  if (!arguments.type.empty()) return Selection{{arguments.type}, arguments.bucket};
+  if (!arguments.bucket.empty()) return Selection{{"default"}, arguments.bucket};
+  // The HTTP API does not list types.
+  const auto topology = admin::Client(settings.admin).GetTopology();
+  if (!topology) {
+    return Fail(topology.error().code,
+                fmt::format("the admin port lists the bucket types, but: {}; to export one type, name it with --type",
+                            topology.error().message));
+  }
+  if (Status same = CheckSameCluster(settings, *topology); !same) return Fail(same.error());
+  Selection selection;
+  for (const auto& type : topology->types) selection.types.push_back(type.name);
+  return selection;
+}
+
+// Writes the selected objects to a stream.
+class Exporter {
+ public:
+  Exporter(const Settings& settings, const ExportArguments& arguments, std::ostream& out)
+      : settings_(settings),
+        out_(out),
+        retries_(std::chrono::seconds(arguments.retry_seconds)),
+        progress_(&out == &std::cout && ::isatty(STDOUT_FILENO) != 0 ? nullptr : settings.terminal, "objects"),
+        reads_(
+            kReadsAtOnce, [&settings] { return ObjectClient(settings.http); },
+            [this](ReadLine read) { Take(std::move(read)); }) {}
+
+  // Returns the first error that ends the export. Objects that cannot be read are named on the way.
+  Status Run(const Selection& selection) {
+    ObjectClient client(settings_.http);
+    const bool one_bucket = !selection.bucket.empty();
+    Visitor visitor;
+    visitor.types = [this](std::vector<StoredType> types) -> Status {
+      out_ << ToJson(ExportBegin{std::move(types)}) << '\n';
+      return {};
+    };
+    visitor.bucket = [this](StoredBucket bucket) {
+      // In the order of the objects.
+      reads_.Add("", 0, [line = ToJson(ExportLine(std::move(bucket)))](ObjectClient&) {
+        return ReadLine{{}, line, std::nullopt, line.size()};
+      });
+      return state_;
+    };
+    visitor.key = [this, one_bucket](ObjectName name, const std::string& datatype, double share) {
+      progress_.Step(one_bucket ? share : 0);
+      reads_.Add(name.key, 0, [this, name, datatype](ObjectClient& reader) { return Read(reader, name, datatype); });
+      return state_;
+    };
+    visitor.gap = [this](const std::string& where) {
+      progress_.Clear();
+      *settings_.err << fmt::format("dynamoctl: {}: {}\n", where, kListedInPart);
+      has_gap_ = true;
+      return state_;
+    };
+    Status visited = Visit(client, retries_, selection, visitor);
+    reads_.Finish();
+    if (!state_) return state_;
+    if (!visited) return visited;
+    // Without its last line, the file is known to be incomplete.
+    if (has_gap_ && end_.failed == 0) return Fail(Errc::kQuorumUnmet, kListedInPart);
+    out_ << ToJson(end_) << '\n';
+    return {};
+  }
+
+  const ExportEnd& end() const { return end_; }
+
+ private:
+  ReadLine Read(ObjectClient& reader, const ObjectName& name, const std::string& datatype) {
+    const auto object = retries_.RunForKey([&] { return ReadObject(reader, name, datatype); });
+    if (!object) return {name, "", object.error(), 0};
+    if (!*object) return {name, "", std::nullopt, 0};
+    std::string line = ToJson(**object);
+    const size_t bytes = line.size();
+    return {name, std::move(line), std::nullopt, bytes};
+  }
+
+  void Take(ReadLine read) {
+    if (!state_) return;
+    if (read.error && IsTransient(read.error->code)) {
+      state_ = Fail(*read.error);
+    } else if (read.error) {
+      progress_.Clear();
+      *settings_.err << fmt::format("dynamoctl: {}: {}\n", LineText(read.name), read.error->message);
+      ++end_.failed;
+    } else if (!read.line.empty()) {
+      out_ << read.line << '\n';
+      if (!out_) state_ = Fail(Errc::kStorage, fmt::format("cannot write the output: {}", std::strerror(errno)));
+      // Lines of buckets have no key.
+      if (!read.name.key.empty()) ++end_.objects;
+    }
+  }
+
+  const Settings& settings_;
+  std::ostream& out_;
+  Retries retries_;
+  Progress progress_;
+  Status state_;
+  ExportEnd end_;
+  bool has_gap_ = false;
+  OrderedWork<ObjectClient, ReadLine> reads_;  // Last, since its threads use the others.
+};
+
+Status ExportTo(const Settings& settings, const ExportArguments& arguments, const Selection& selection,
+                std::ostream& out, ExportEnd* end) {
+  Exporter exporter(settings, arguments, out);
+  const Status done = exporter.Run(selection);
+  *end = exporter.end();
+  if (!done) return Fail(done.error().code, fmt::format("the export is incomplete: {}", done.error().message));
+  if (end->failed == 0) return {};
+  return Fail(Errc::kCorrupt, fmt::format("the export is incomplete: {} objects could not be read", end->failed));
+}
+
+Status Export(const Settings& settings, const ExportArguments& arguments) {
+  const auto selection = SelectionOf(settings, arguments);
+  if (!selection) return Fail(selection.error());
+  WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
+  ExportEnd end;
+  if (arguments.file == "-" || IsStandardOutput(arguments.file)) {
+    return ExportTo(settings, arguments, *selection, *settings.out, &end);
+  }
+  OutputFile file(arguments.file);
+  if (Status opened = file.Open(); !opened) return opened;
+  if (Status done = ExportTo(settings, arguments, *selection, file.stream(), &end); !done) {
+    return Fail(done.error().code,
+                fmt::format("{}; what was read is in {}", done.error().message, file.incomplete_path()));
+  }
+  if (Status stored = file.Commit(); !stored) return stored;
+  *settings.out << (settings.json() ? ToJson(end)
+                                    : fmt::format("Exported {} objects to {}", end.objects, arguments.file))
+                << '\n';
+  return {};
+}
+
+}  // namespace
+
+void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
+  const auto arguments = std::make_shared<ExportArguments>();
+  CLI::App* command = app.add_subcommand(
+      "export",
+      "Write objects, counters and sets as JSON lines, which import reads: the whole store, a type or a bucket");
+  command
+      ->add_option("file", arguments->file,
+                   "File to write; until it is complete, its name ends in .incomplete; -: standard output")
+      ->capture_default_str();
+  command->add_option("--type", arguments->type,
+                      "Bucket type; default: all types, or the type default if there is a --bucket");
+  command->add_option("--bucket", arguments->bucket, "Bucket; default: all buckets");
+  for (const char* selection : {"--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
+  command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")
+      ->check(CLI::NonNegativeNumber)
+      ->capture_default_str();
+  command->callback([=] { *chosen = [=] { return Export(*settings, *arguments); }; });
+}
+
+}  // namespace dynamo::ctl
