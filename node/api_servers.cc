@@ -16,7 +16,7 @@ constexpr size_t kAdminBytesMax = 1u << 20;  // Maximum size of a request: lists
 
 }  // namespace
 
-ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShares* shares, Admin admin)
+ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* shares, Admin admin)
     : env_(std::move(env)),
       http_(env_),
       redis_(env_.metrics, env_.clock->Now()),
@@ -26,7 +26,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
             return ServeHttp(
                 connection, env_.limits,
                 [this, connection](HttpRequest request) { return http_.AnswerOn(connection, std::move(request)); },
-                env_.tls, [this, connection](const HttpRequest& head) { return http_.Screen(connection, head); });
+                env_.tls, [this, connection](const HttpRequest& head) { return http_.Authorize(connection, head); });
           })),
       pb_connections_(MakeConnections(
           &shares->pb, shard, executor,
@@ -37,9 +37,9 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
           })) {
   if (admin.handler == nullptr) return;
   const auto pod = kube::InClusterConfig();
-  admin_ = std::make_unique<AdminApi>(
-      AdminApi::Parts{admin.handler, admin.backups, env_.metrics, admin.disk, admin.history, admin.cores, &http_,
-                      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : ""});
+  admin_ = std::make_unique<AdminApi>(AdminApi::Sources{
+      admin.handler, admin.backups, env_.metrics, admin.disk, admin.history, admin.cores, &http_,
+      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : ""});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   admin_connections_ =
       MakeConnections(&shares->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {
@@ -52,13 +52,13 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShare
             },
             admin.tls,
             [connection, auth = admin.auth](const HttpRequest& head) {
-              return AdminApi::Screen(connection, auth, head);
+              return AdminApi::Authorize(connection, auth, head);
             });
       });
 }
 
-std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionShare* share, ShardIndex shard, Executor executor,
-                                                           ConnectionSet::Serve serve) {
+std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* share, ShardIndex shard,
+                                                           Executor executor, ConnectionSet::Serve serve) {
   Labels labels = ApiLabels(share->api());
   labels.emplace_back("shard", std::to_string(shard));
   Gauge& open = env_.metrics->gauge("dynamo_client_connections", "Number of open client connections.", labels);

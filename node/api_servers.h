@@ -17,8 +17,8 @@
 namespace dynamo {
 
 // Limits on the connections of a node, for each API, over all shards.
-struct ApiShares {
-  ConnectionShare http, pb, redis, admin;
+struct ConnectionLimiters {
+  ConnectionLimiter http, pb, redis, admin;
 };
 
 // Make all calls on the thread of the shard. Destroy it after the shard's scope is killed, since
@@ -32,11 +32,11 @@ class ApiServers {
     TlsReloader* tls = nullptr;  // nullptr: plaintext only.
     AdminAuth* auth = nullptr;   // nullptr: authentication is off.
     AdminApi::AskDisk disk = {};
-    const FigureHistory* history = nullptr;
+    const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;  // That the node may use.
   };
   // `shares` outlives this.
-  ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ApiShares* shares, Admin admin);
+  ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* shares, Admin admin);
   ApiServers(const ApiServers&) = delete;
   ApiServers& operator=(const ApiServers&) = delete;
 
@@ -52,7 +52,7 @@ class ApiServers {
   void CloseAll();
 
  private:
-  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionShare* share, ShardIndex shard, Executor executor,
+  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* share, ShardIndex shard, Executor executor,
                                                  ConnectionSet::Serve serve);
 
   ApiEnv env_;

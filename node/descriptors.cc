@@ -39,17 +39,17 @@ void RaiseDescriptorLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-std::unique_ptr<ApiShares> MakeApiShares(size_t shards, const Logger& log) {
+std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Logger& log) {
   const uint64_t limit = DescriptorLimit(), others = DescriptorsInUse();
   const ConnectionBounds clients = BoundsOfClients(limit, others, 0, shards);
   // Allocated once and never moved, since connections point to the shares.
-  return std::unique_ptr<ApiShares>(new ApiShares{{"http", clients, log},
-                                                  {"pb", clients, log},
-                                                  {"redis", clients, log},
-                                                  {"admin", BoundsOfAdmins(limit, others), log}});
+  return std::unique_ptr<ConnectionLimiters>(new ConnectionLimiters{{"http", clients, log},
+                                                                    {"pb", clients, log},
+                                                                    {"redis", clients, log},
+                                                                    {"admin", BoundsOfAdmins(limit, others), log}});
 }
 
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ApiShares* shares, size_t shards, Metrics* metrics) {
+Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* shares, size_t shards, Metrics* metrics) {
   const uint64_t limit = DescriptorLimit();
   metrics->gauge("process_max_fds", "Maximum number of open file descriptors.").Set(static_cast<int64_t>(limit));
   Gauge& open = metrics->gauge("process_open_fds", "Number of open file descriptors.");

@@ -17,10 +17,10 @@ namespace dynamo {
 void RaiseDescriptorLimit();
 
 // Call after the store is open, since its files reduce the descriptors left for clients.
-std::unique_ptr<ApiShares> MakeApiShares(size_t shards, const Logger& log);
+std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Logger& log);
 
 // Adjusts the shares to the number of descriptors that the store and peers use, and updates the
 // metrics process_open_fds and process_max_fds.
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ApiShares* shares, size_t shards, Metrics* metrics);
+Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* shares, size_t shards, Metrics* metrics);
 
 }  // namespace dynamo

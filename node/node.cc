@@ -15,7 +15,7 @@
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/sizing.h"
 #include "node/version.h"
 
@@ -67,10 +67,10 @@ Async<> SampleForever(Scope* scope, Clock* clock, RequestStats* stats) {
   }
 }
 
-Async<> RecordForever(Scope* scope, Clock* clock, FigureHistory* history) {
+Async<> RecordForever(Scope* scope, Clock* clock, StatisticsHistory* history) {
   for (;;) {
     history->Record(clock->WallNow(), ProcessorMicros());
-    co_await SleepUntil(*scope, *clock, clock->Now() + FigureHistory::kInterval);
+    co_await SleepUntil(*scope, *clock, clock->Now() + StatisticsHistory::kInterval);
   }
 }
 
@@ -198,7 +198,7 @@ NodeInfo Node::Self() const {
   self.admin_address = address(listening.admin);
   self.shards = static_cast<uint32_t>(shards_.size());
   self.software_version = kVersion;
-  self.protocol_version = kSpokenVersions.newest;
+  self.protocol_version = kProtocolVersions.newest;
   return self;
 }
 
@@ -214,7 +214,7 @@ void Node::MakeService() {
   std::vector<ShardEnv> envs;
   envs.reserve(shards_.size());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
-    shards_[i]->Equip(i, loops, store_.get(), security_->peer(), config_.backups, &metrics_, log_);
+    shards_[i]->Init(i, loops, store_.get(), security_->peer(), config_.backups, &metrics_, log_);
     envs.push_back(shards_[i]->Env(&metrics_, log_));
   }
   ShardThread& first = *shards_.front();
@@ -224,7 +224,7 @@ void Node::MakeService() {
       std::make_unique<Seeds>(&first.scope(), &first.clock(), config_.seeds, std::move(dns), AskKubernetes(config_));
 
   // After the store has opened its files, which count against the limit of descriptors.
-  shares_ = MakeApiShares(shards_.size(), log_);
+  shares_ = MakeConnectionLimiters(shards_.size(), log_);
   ServiceConfig service = config_.service;
   service.self = Self();
   service.vclock_cache_entries = VclockCacheEntries(config_, shards_.size());
@@ -250,7 +250,7 @@ void Node::MakeService() {
                                   security_->admin(),
                                   security_->auth(),
                                   [store = store_.get()] { return DiskOf(store->Space()); },
-                                  &figure_history_,
+                                  &statistics_history_,
                                   UsableCores()};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, shares_.get(), admin));
   }
@@ -267,7 +267,7 @@ Status Node::StartService() {
     first.scope().Spawn(WatchDescriptors(&first.scope(), &first.clock(), shares_.get(), shards_.size(), &metrics_));
     first.scope().Spawn(RefreshForever(&first.scope(), &first.clock(), &metrics_, store_.get()));
     first.scope().Spawn(SampleForever(&first.scope(), &first.clock(), &request_stats_));
-    first.scope().Spawn(RecordForever(&first.scope(), &first.clock(), &figure_history_));
+    first.scope().Spawn(RecordForever(&first.scope(), &first.clock(), &statistics_history_));
   });
   return outcome->get_future().get();
 }

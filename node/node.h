@@ -74,9 +74,9 @@ class Node {
   Logger log_;
   Metrics metrics_;
   RequestStats request_stats_{&metrics_};
-  FigureHistory figure_history_{&metrics_};
+  StatisticsHistory statistics_history_{&metrics_};
   BodyBudget bodies_, answers_, redis_keys_;
-  std::unique_ptr<ApiShares> shares_;
+  std::unique_ptr<ConnectionLimiters> shares_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;
   std::unique_ptr<RocksdbStore> store_;

@@ -21,8 +21,8 @@ std::optional<std::string> EnvironmentVariable(const std::string& name) {
 // The transport flushes before the storage commits, so that replicas receive a write while this
 // node commits its own. Messages that the commit causes are sent in the next round of the loop,
 // which follows at once.
-void ShardThread::Equip(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
-                        const BackupStorageSettings& backups, Metrics* metrics, const Logger& log) {
+void ShardThread::Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
+                       const BackupStorageSettings& backups, Metrics* metrics, const Logger& log) {
   TcpTransportOptions options;
   options.channel.connection.tls = tls;
   transport_ = std::make_unique<TcpTransport>(loop_.executor(), &clock_, metrics, log, options);

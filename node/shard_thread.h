@@ -33,8 +33,8 @@ class ShardThread {
 
   // Creates transport, storage, link and the storage of backups. Call once, before the loop starts. All
   // pointers outlive the shard. `tls` is for connections between nodes; nullptr: plaintext.
-  void Equip(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
-             const BackupStorageSettings& backups, Metrics* metrics, const Logger& log);
+  void Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
+            const BackupStorageSettings& backups, Metrics* metrics, const Logger& log);
   // Call after Equip.
   ShardEnv Env(Metrics* metrics, const Logger& log);
 

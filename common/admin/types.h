@@ -132,7 +132,7 @@ struct Disk {
 };
 
 // GET /figures?since=MS: what the node does now, and did in each interval of the last hour that ended after `since`
-struct Figures {
+struct Statistics {
   std::string node_id;
   std::string state;  // As in Identity.
   uint32_t cores = 0;

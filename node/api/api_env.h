@@ -8,7 +8,7 @@
 #include "node/api/net/limits.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/listing_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
@@ -29,7 +29,7 @@ struct ApiEnv {
   TlsReloader* tls = nullptr;          // nullptr: plaintext only.
   ClientAuth* auth = nullptr;          // nullptr: authentication is off.
   Scope* scope = nullptr;              // Needed for authentication, and for the Redis API.
-  DataHandler* data = nullptr;         // Needed once a bucket type has a data type.
+  CrdtHandler* data = nullptr;         // Needed once a bucket type has a data type.
   ListingHandler* listings = nullptr;  // Needed for listings.
   RedisHandler* redis = nullptr;       // Needed for the Redis API.
   Clock* clock = nullptr;              // Likewise.

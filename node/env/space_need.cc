@@ -1,7 +1,7 @@
 #include "node/env/space_need.h"
 
-#include "node/core/version/object.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo {
 

@@ -17,8 +17,8 @@ enum class ColumnFamily : uint8_t {
   kObjects = 0,
   kHints = 1,
   kMeta = 2,
-  kElements = 3,  // Elements of large sets; see service/replica/data_records.h.
-  kNames = 4,     // Names of all objects in order; see service/replica/names.h.
+  kElements = 3,  // Elements of large sets; see service/replica/crdt_records.h.
+  kNames = 4,     // Names of all objects in order; see service/replica/key_index.h.
 };
 inline constexpr size_t kColumnFamilies = 5;
 

@@ -43,7 +43,7 @@ Result<size_t> ParseFrameLength(std::string_view length_bytes) {
   return length;
 }
 
-Result<ParsedFrame> ParseFrame(std::string_view frame, SpokenVersions spoken) {
+Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken) {
   ByteReader reader(frame);
   FrameHeader header;
   header.version = reader.U8();

@@ -1,6 +1,6 @@
 // The frame around every message between nodes, and its limits.
 //
-// After the hello of a connection (spoken_versions.h) each frame is
+// After the hello of a connection (protocol_versions.h) each frame is
 // 4 bytes big-endian length of what follows, then
 //   version (1) | kind (1) | call id (8) | from (8) | to (8) | cluster tag (8) |
 //   timeout in ms (4) | checksum (8: XXH3-64 of all other bytes after the length) | body
@@ -12,7 +12,7 @@
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/result.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
@@ -22,7 +22,7 @@ inline constexpr uint64_t kAllCalls = 0;
 enum class FrameKind : uint8_t { kRequest = 1, kResponse = 2, kRefused = 3 };
 
 struct FrameHeader {
-  uint8_t version = kSpokenVersions.newest;  // Negotiated for the connection.
+  uint8_t version = kProtocolVersions.newest;  // Negotiated for the connection.
   FrameKind kind = FrameKind::kRequest;
   uint64_t call_id = 0;  // Chosen by the caller, returned with the answer.
   NodeId from;
@@ -55,6 +55,6 @@ struct ParsedFrame {
 };
 // `frame`: what follows the length. kCorrupt: cut, altered, unknown kind;
 // kUnsupported: of a version that is not spoken.
-Result<ParsedFrame> ParseFrame(std::string_view frame, SpokenVersions spoken = kSpokenVersions);
+Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken = kProtocolVersions);
 
 }  // namespace dynamo

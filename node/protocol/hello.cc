@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
-Result<uint8_t> CommonVersion(SpokenVersions ours, SpokenVersions peers) {
+Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers) {
   const uint8_t common = std::min(ours.newest, peers.newest);
   if (common >= std::max(ours.oldest, peers.oldest)) return common;
   return Fail(Errc::kUnsupported,
@@ -15,7 +15,7 @@ Result<uint8_t> CommonVersion(SpokenVersions ours, SpokenVersions peers) {
                           peers.oldest, peers.newest, ours.oldest, ours.newest));
 }
 
-Bytes EncodeHello(SpokenVersions spoken) {
+Bytes EncodeHello(ProtocolVersions spoken) {
   Bytes hello(kPeerMagic);
   ByteWriter writer(&hello);
   writer.U8(spoken.oldest);
@@ -23,10 +23,10 @@ Bytes EncodeHello(SpokenVersions spoken) {
   return hello;
 }
 
-Result<SpokenVersions> ParseHello(std::string_view hello) {
+Result<ProtocolVersions> ParseHello(std::string_view hello) {
   ByteReader reader(hello);
   const std::string_view magic = reader.Raw(kPeerMagic.size());
-  SpokenVersions spoken;
+  ProtocolVersions spoken;
   spoken.oldest = reader.U8();
   spoken.newest = reader.U8();
   if (!reader.at_end() || magic != kPeerMagic || spoken.oldest < 1 || spoken.newest < spoken.oldest) {

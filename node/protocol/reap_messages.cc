@@ -32,7 +32,7 @@ void ToProto(const ReapItems& items, LeafKeysProto* keys, ReapVectorsProto* vect
     key->set_storage_key(object.storage_key);
     key->set_digest(ToBytes(object.digest));
   }
-  for (const EntriesToCut& cut : items.vectors) {
+  for (const EntriesToPrune& cut : items.vectors) {
     peer::ReapVector* vector = vectors->Add();
     vector->set_storage_key(cut.storage_key);
     ByteWriter writer(vector->mutable_entries());

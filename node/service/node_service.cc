@@ -307,7 +307,7 @@ Async<Status> NodeService::Start() { return state_->Start(); }
 
 RequestHandler& NodeService::requests(ShardIndex shard) { return *state_->api_servers[shard]; }
 
-DataHandler& NodeService::data_requests(ShardIndex shard) { return *state_->api_servers[shard]; }
+CrdtHandler& NodeService::data_requests(ShardIndex shard) { return *state_->api_servers[shard]; }
 
 RedisHandler& NodeService::redis_requests(ShardIndex shard) { return *state_->api_servers[shard]; }
 

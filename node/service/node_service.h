@@ -8,7 +8,7 @@
 
 #include "node/env/handler/admin_handler.h"
 #include "node/env/handler/backup_handler.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/listing_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
@@ -34,7 +34,7 @@ class NodeService {
 
   // Handles the client requests of the shard, on its thread.
   RequestHandler& requests(ShardIndex shard);
-  DataHandler& data_requests(ShardIndex shard);
+  CrdtHandler& data_requests(ShardIndex shard);
   RedisHandler& redis_requests(ShardIndex shard);
   ListingHandler& listings(ShardIndex shard);
   // Call on shard 0, like the functions below.

@@ -447,7 +447,7 @@ NextPass JobReconciler::Close(Subject* subject) {
   const JobRun run = noted ? job.run.value_or(ended) : ended;
   const auto written = WriteRun(subject, job, run);
   if (!written || job.state != "Complete") return After(written, std::nullopt);
-  return job.restores ? CheckData(subject, run) : CheckFiles(subject);
+  return job.restores ? CheckCrdt(subject, run) : CheckFiles(subject);
 }
 
 NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
@@ -468,7 +468,7 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   return Report(subject, {"Failed", "JobFailed", fmt::format("the annotation {} has no valid result", kRunAnnotation)});
 }
 
-NextPass JobReconciler::CheckData(Subject* subject, const JobRun& run) {
+NextPass JobReconciler::CheckCrdt(Subject* subject, const JobRun& run) {
   const Job job = JobOf(*subject);
   const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
   if (!cluster) return tl::unexpected(cluster.error());

@@ -49,19 +49,19 @@ void Model::MakePlans() {
       if (HasBit(unavailable, coordinator)) continue;
       for (const auto& [list, sloppy] : lists) {
         const auto is_up = [unavailable](NodeId node) { return !HasBit(unavailable, static_cast<int>(node.value)); };
-        Plan plan{coordinator, unavailable, RolesOf(PlanReplicas(list, sloppy, is_up), NodeId{coordinator}), {}};
-        ReplicaPlan& replicas = plan.roles.plan;
-        if (!plan.roles.self || replicas.targets.size() + replicas.fallbacks.size() < 2) continue;
+        Plan plan{coordinator, unavailable, WithOwnRole(PlanReplicas(list, sloppy, is_up), NodeId{coordinator}), {}};
+        ReplicaPlan& replicas = plan.replicas.plan;
+        if (!plan.replicas.self || replicas.targets.size() + replicas.fallbacks.size() < 2) continue;
         // An owner that considers another node down behaves as if its messages were lost.
         if (IsOwner(coordinator) && unavailable != 0 && replicas.without_fallback.empty()) continue;
         std::ranges::sort(replicas.targets, ByOwner);
         std::ranges::sort(replicas.without_fallback);
-        plan.local = LocalWriteOf(plan.roles);
+        plan.local = LocalWriteOf(plan.replicas);
         const bool known = std::ranges::any_of(plans_, [&plan](const Plan& other) {
           return other.coordinator == plan.coordinator && other.unavailable == plan.unavailable &&
-                 other.roles.plan.targets == plan.roles.plan.targets &&
-                 other.roles.plan.without_fallback == plan.roles.plan.without_fallback &&
-                 other.roles.plan.fallbacks == plan.roles.plan.fallbacks;
+                 other.replicas.plan.targets == plan.replicas.plan.targets &&
+                 other.replicas.plan.without_fallback == plan.replicas.plan.without_fallback &&
+                 other.replicas.plan.fallbacks == plan.replicas.plan.fallbacks;
         });
         if (!known) plans_.push_back(std::move(plan));
       }
@@ -78,7 +78,7 @@ bool Model::Believable(const Plan& plan, const State& state) const {
 
 std::string Model::PlanText(const Plan& plan) const {
   std::string text = NameOf(plan.coordinator);
-  if (plan.roles.self_for) text += " (for " + NameOf(static_cast<NodeNo>(plan.roles.self_for.value)) + ")";
+  if (plan.replicas.self_for) text += " (for " + NameOf(static_cast<NodeNo>(plan.replicas.self_for.value)) + ")";
   bool took_any = false;
   for (NodeNo node = 1; node <= scope_.nodes; ++node) {
     if (!HasBit(plan.unavailable, node)) continue;

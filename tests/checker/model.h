@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "node/core/replication/chosen_replicas.h"
 #include "node/core/replication/replicated_write.h"
-#include "node/core/replication/roles.h"
 #include "tests/checker/objects.h"
 #include "tests/checker/rules.h"
 #include "tests/checker/state.h"
@@ -36,7 +36,7 @@ class Model {
   struct Plan {
     NodeNo coordinator;
     uint8_t unavailable;
-    Roles roles;
+    ChosenReplicas replicas;
     LocalWrite local;
   };
   using Text = std::function<std::string()>;

@@ -84,13 +84,14 @@ bool Model::ApplyWrite(const Plan& plan, ObjectNo before, ObjectNo context, bool
     if (earlier.actor == write.actor && earlier.counter == write.counter) next->broken = Property::kDot;
   }
   Op op{number, plan.coordinator, 0, 0, 1, {}, 0, new_version};
-  for (size_t i = 0; i < plan.roles.plan.fallbacks.size(); ++i) {
-    op.fallbacks[i] = static_cast<NodeNo>(plan.roles.plan.fallbacks[i].value);
+  for (size_t i = 0; i < plan.replicas.plan.fallbacks.size(); ++i) {
+    op.fallbacks[i] = static_cast<NodeNo>(plan.replicas.plan.fallbacks[i].value);
   }
-  if (!rules_.On(Rule::kDistinctNodesCount)) op.extra = static_cast<uint8_t>(plan.roles.plan.without_fallback.size());
+  if (!rules_.On(Rule::kDistinctNodesCount))
+    op.extra = static_cast<uint8_t>(plan.replicas.plan.without_fallback.size());
   *free = op;
   ReplicatedWrite write_to_all(NodeId{plan.coordinator}, {});
-  Perform(write_to_all.Start(plan.roles.plan, OwnersNow()), &*free, next);
+  Perform(write_to_all.Start(plan.replicas.plan, OwnersNow()), &*free, next);
   if (plan.local.replica) node.memory = new_version;
   for (const NodeId owner : plan.local.hints_for) {
     KeepHint(plan.coordinator, static_cast<NodeNo>(owner.value), new_version, next);
@@ -108,8 +109,8 @@ void Model::Reads(const State& state) {
   for (const Plan& plan : plans_) {
     if (!Believable(plan, state)) continue;
     Reading reading;
-    reading.targets = plan.roles.plan.targets;
-    reading.fallbacks = plan.roles.plan.fallbacks;
+    reading.targets = plan.replicas.plan.targets;
+    reading.fallbacks = plan.replicas.plan.fallbacks;
     ReadOn(plan, state, std::move(reading));
   }
 }

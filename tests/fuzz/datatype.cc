@@ -1,5 +1,5 @@
 // Counters and sets: the encodings are canonical, and the join of two valid ones is valid.
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "tests/fuzz/codec.h"
 
 // The input: a length byte, the first body of that length, the second body; see codec.h.
@@ -12,18 +12,18 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const Bytes& encoded : {a, b}) {
     static_cast<void>(DecodeCanonical(encoded, DecodeState, EncodeState));
     static_cast<void>(DecodeCanonical(encoded, DecodeOperation, EncodeOperation));
-    if (DataPartOf(encoded) == DataPart::kHead) static_cast<void>(DecodeCanonical(encoded, DecodeHead, EncodeHead));
+    if (CrdtPartOf(encoded) == CrdtPart::kHead) static_cast<void>(DecodeCanonical(encoded, DecodeHead, EncodeHead));
   }
   static_cast<void>(DecodeCanonical(AsBytes(data, size), DecodeElementDots, EncodeElementDots));
 
-  const auto joined = JoinEncodedData(a, b);
+  const auto joined = JoinEncodedCrdts(a, b);
   if (!joined) return 0;
   DYNAMO_CHECK(DecodeState(*joined).has_value());
-  DYNAMO_CHECK(*joined == *JoinEncodedData(b, a));
+  DYNAMO_CHECK(*joined == *JoinEncodedCrdts(b, a));
   // Operations of a broken peer may have dots that the state has already.
-  if (DataPartOf(a) != DataPartOf(b)) return 0;
-  DYNAMO_CHECK(*joined == *JoinEncodedData(*joined, a));
-  DYNAMO_CHECK(*joined == *JoinEncodedData(*joined, b));
+  if (CrdtPartOf(a) != CrdtPartOf(b)) return 0;
+  DYNAMO_CHECK(*joined == *JoinEncodedCrdts(*joined, a));
+  DYNAMO_CHECK(*joined == *JoinEncodedCrdts(*joined, b));
   DYNAMO_CHECK(HasSeen(SeenOf(*joined), SeenOf(a)));
   return 0;
 }

@@ -6,7 +6,7 @@
 
 #include "node/api/riak/http/http_api.h"
 #include "tests/fuzz/api_harness.h"
-#include "tests/unit/api/fake_data_handler.h"
+#include "tests/unit/api/fake_crdt_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
 #include "tests/unit/api/fake_redis_handler.h"
 
@@ -19,8 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   limits.object_bytes_max = 1024;
   limits.header_bytes_max = 2048;
   handler.get_reply = GetReply{MakeObject({MakeSibling(1, "milk"), MakeSibling(2, "bread")}), "token", {}};
-  FakeDataHandler data_handler;
-  data_handler.Has({DataType::kSet, 0, {"milk", "\xff"}});
+  FakeCrdtHandler data_handler;
+  data_handler.Has({CrdtType::kSet, 0, {"milk", "\xff"}});
   ApiEnv env{&handler, &random, &metrics, limits, "node-1"};
   env.data = &data_handler;
   FakeListingHandler listings;

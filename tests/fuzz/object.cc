@@ -1,8 +1,8 @@
 // Stored objects: encoding a decoded object returns the same bytes, and its header matches.
 #include "node/core/version/object.h"
 
-#include "tests/fuzz/codec.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/fuzz/codec.h"
 
 // The input is the body, of either version; see codec.h.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

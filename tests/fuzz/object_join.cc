@@ -1,7 +1,7 @@
 // The join of any two valid objects is a valid object.
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "tests/fuzz/codec.h"
-#include "node/core/values/encoded_value.h"
 
 // The input: a length byte, the first body of that length, the second body; see codec.h.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

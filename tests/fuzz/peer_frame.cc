@@ -77,7 +77,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ByteReader in(AsBytes(data, size));
   const size_t piece = size_t{in.U8()} + 1;
   const std::string_view body = in.Raw(in.remaining());
-  const Bytes hello = EncodeHello(kSpokenVersions);
+  const Bytes hello = EncodeHello(kProtocolVersions);
   Stream(body, piece);
   Stream(hello + Bytes(body), piece);
   Bytes stream = hello;

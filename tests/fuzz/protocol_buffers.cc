@@ -7,7 +7,7 @@
 #include "node/api/riak/pb/pb_api.h"
 #include "node/api/riak/pb/pb_codec.h"
 #include "tests/fuzz/api_harness.h"
-#include "tests/unit/api/fake_data_handler.h"
+#include "tests/unit/api/fake_crdt_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -18,8 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   limits.object_bytes_max = 1024;
   handler.get_reply = GetReply{MakeObject({MakeSibling(1, "milk"), MakeSibling(2, "bread")}), "token", {}};
 
-  FakeDataHandler data_handler;
-  data_handler.Has({DataType::kSet, 0, {"milk", "bread"}});
+  FakeCrdtHandler data_handler;
+  data_handler.Has({CrdtType::kSet, 0, {"milk", "bread"}});
   ApiEnv env{&handler, &random, nullptr, limits, "node-1"};
   env.data = &data_handler;
   FakeListingHandler listings;

@@ -4,11 +4,11 @@
 #include <iterator>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
 #include "node/env/space_need.h"
 #include "node/env/tables_dropped.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -40,7 +40,7 @@ Status FrameBuffer::TakeHello() {
   if (start != kPeerMagic.substr(0, start.size()))
     return Fail(Errc::kCorrupt, "unexpected first bytes: the peer is not a dynamo node");
   if (Unread().size() < kHelloBytes) return {};
-  const Result<SpokenVersions> peers = ParseHello(Unread().substr(0, kHelloBytes));
+  const Result<ProtocolVersions> peers = ParseHello(Unread().substr(0, kHelloBytes));
   if (!peers) return Fail(peers.error());
   const Result<uint8_t> common = CommonVersion(spoken_, *peers);
   if (!common) return Fail(common.error());

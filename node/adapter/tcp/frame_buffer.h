@@ -19,7 +19,7 @@ class FrameBuffer {
   static constexpr size_t kMinimum = 64 << 10;
 
   // The stream must begin with the peer's hello.
-  explicit FrameBuffer(SpokenVersions spoken = kSpokenVersions) : spoken_(spoken) {}
+  explicit FrameBuffer(ProtocolVersions spoken = kProtocolVersions) : spoken_(spoken) {}
 
   // Returns the space for the next bytes, which is never empty. Invalidates the views returned by Next.
   std::span<char> Space();
@@ -40,7 +40,7 @@ class FrameBuffer {
   std::string_view Unread() const { return {data_.get() + begin_, end_ - begin_}; }
   void Resize(size_t capacity);
 
-  SpokenVersions spoken_;
+  ProtocolVersions spoken_;
   std::optional<uint8_t> version_;
   std::unique_ptr<char[]> data_;
   size_t capacity_ = 0;

@@ -23,7 +23,7 @@ class TcpConnection;
 using CorkedConnections = std::vector<std::shared_ptr<TcpConnection>>;
 
 struct TcpConnectionOptions {
-  SpokenVersions versions = kSpokenVersions;
+  ProtocolVersions versions = kProtocolVersions;
   // A listener stops reading while more than this is queued for writing, so that a peer that does not read its
   // answers cannot use up memory.
   size_t unread_answers_bytes_max = 64u << 20;

@@ -124,8 +124,8 @@ Status AsForHttpPort(HttpRequest* request) {
 
 }  // namespace
 
-Async<std::optional<HttpResponse>> AdminApi::Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
-                                                    const HttpRequest& head) {
+Async<std::optional<HttpResponse>> AdminApi::Authorize(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                       const HttpRequest& head) {
   auto refusal = auth == nullptr ? std::nullopt : auth->Refuse(head, connection->stream().is_admin());
   if (refusal && head.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
   co_return refusal;
@@ -135,9 +135,9 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Adm
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
     const bool open = auth == nullptr || auth->IsOpen();
-    if (auto refusal = RefuseOtherSite(request, open, for_client)) co_return std::move(*refusal);
+    if (auto refusal = RefuseCrossSiteRequest(request, open, for_client)) co_return std::move(*refusal);
   }
-  if (for_client && parts_.clients != nullptr) {
+  if (for_client && sources_.clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), std::move(request));
   }
   co_return co_await Answer(std::move(request));
@@ -147,13 +147,13 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   HttpAnswer answer = HttpResponse();
   if (const Status valid = AsForHttpPort(&request); !valid) {
     answer = ErrorResponse(valid.error());
-  } else if (auto refusal = co_await parts_.clients->Screen(std::move(connection), request, HttpPort::kAdmin)) {
+  } else if (auto refusal = co_await sources_.clients->Authorize(std::move(connection), request, HttpPort::kAdmin)) {
     answer = std::move(*refusal);
     if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
     // Otherwise browsers would ask for a password themselves, and send it as the administrator's.
     answer.response.erase(http::field::www_authenticate);
   } else {
-    answer = co_await parts_.clients->Answer(std::move(request));
+    answer = co_await sources_.clients->Answer(std::move(request));
   }
   // An object may be a page with scripts, which must not run as part of the console.
   answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
@@ -236,7 +236,7 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   }
   if (IsConsolePath(path)) co_return AnswerConsole(request);
   if (path == "/topology") co_return TopologyUnless(request[http::field::if_none_match]);
-  if (path == "/figures") co_return Figures(ParseTarget(target));
+  if (path == "/figures") co_return Statistics(ParseTarget(target));
   if (path == "/locate") co_return co_await Locate(ParseTarget(target));
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
   if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
@@ -256,12 +256,12 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
                         "not ready: " + handler_->Identity().state + "; see GET /identity");
   }
   if (path == "/metrics") {
-    HttpResponse response = TextResponse(HttpStatus::ok, admin::MetricsText(*parts_.metrics));
+    HttpResponse response = TextResponse(HttpStatus::ok, admin::MetricsText(*sources_.metrics));
     response.set(http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
     return response;
   }
   if (path == "/identity") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity())));
-  if (path == "/disk") return Json(HttpStatus::ok, ToJson(parts_.disk()));
+  if (path == "/disk") return Json(HttpStatus::ok, ToJson(sources_.disk()));
   if (path == "/operations") return ListOperations();
   if (path == "/hints") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Hints())));
   if (path == "/members") {
@@ -291,21 +291,21 @@ HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
   return response;
 }
 
-HttpResponse AdminApi::Figures(const HttpRoute& route) const {
+HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
   const auto since = IntegerIn<uint64_t>(route.Parameter("since").value_or("0"));
   if (!since) return JsonError({Errc::kInvalidArgument, "expected /figures?since=MILLISECONDS"});
   const NodeIdentity identity = handler_->Identity();
-  admin::Figures figures;
+  admin::Statistics figures;
   figures.node_id = ToString(identity.node);
   figures.state = identity.state;
-  figures.cores = parts_.cores;
-  figures.disk = parts_.disk();
+  figures.cores = sources_.cores;
+  figures.disk = sources_.disk();
   figures.hints = ToAdmin(handler_->Hints());
-  if (parts_.history != nullptr) parts_.history->Describe(*since, &figures);
+  if (sources_.history != nullptr) sources_.history->Describe(*since, &figures);
   json::value answer = ToJson(std::move(figures));
   // The console's advice depends on them.
-  answer.as_object()["kubernetes"] = parts_.in_pod;
-  if (!parts_.pod_namespace.empty()) answer.as_object()["namespace"] = parts_.pod_namespace;
+  answer.as_object()["kubernetes"] = sources_.in_pod;
+  if (!sources_.pod_namespace.empty()) answer.as_object()["namespace"] = sources_.pod_namespace;
   return Json(HttpStatus::ok, answer);
 }
 

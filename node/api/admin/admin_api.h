@@ -27,23 +27,24 @@ class AdminApi {
  public:
   using AskDisk = std::function<admin::Disk()>;
   // What the API serves. All outlive it.
-  struct Parts {
+  struct Sources {
     AdminHandler* handler = nullptr;
     BackupHandler* backups = nullptr;
     const Metrics* metrics = nullptr;
     AskDisk disk = {};
-    const FigureHistory* history = nullptr;
+    const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;              // That the node may use.
     HttpApi* clients = nullptr;      // Answers /client/.
     bool in_pod = false;             // Whether the node runs on Kubernetes.
     std::string pod_namespace = {};  // Empty: unknown.
   };
-  explicit AdminApi(Parts parts) : handler_(parts.handler), backups_(parts.backups), parts_(std::move(parts)) {}
+  explicit AdminApi(Sources sources)
+      : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
 
   Async<HttpResponse> Answer(HttpRequest request);
   // Checks the administrator's credentials, before the body is read; `auth`: nullptr if authentication is off.
-  static Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, AdminAuth* auth,
-                                                   const HttpRequest& head);
+  static Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Connection> connection, AdminAuth* auth,
+                                                      const HttpRequest& head);
   // Like Answer, for a request that has passed Screen. Also answers /client/PATH,
   // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
   // /client/by-name/RESOURCE: see TargetByNames.
@@ -60,7 +61,7 @@ class AdminApi {
   Async<HttpResponse> CallMembers(HttpRequest request);
   Async<HttpResponse> CallAllMembers(AdminCall call);
   HttpResponse TopologyUnless(std::string_view known_tags) const;
-  HttpResponse Figures(const HttpRoute& route) const;
+  HttpResponse Statistics(const HttpRoute& route) const;
   HttpResponse ListOperations() const;
   Async<HttpResponse> Locate(HttpRoute route);
   Async<HttpResponse> PutOperation(std::string id, std::string body);
@@ -79,7 +80,7 @@ class AdminApi {
 
   AdminHandler* const handler_;
   BackupHandler* const backups_;
-  const Parts parts_;
+  const Sources sources_;
   bool stopping_ = false;
   std::map<std::string, admin::Operation> operations_;  // The last kOperationsMax operations.
   static constexpr size_t kOperationsMax = 100;

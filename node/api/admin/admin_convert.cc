@@ -96,7 +96,7 @@ admin::Topology ToAdmin(const Topology& topology) {
   for (const auto& [name, type] : topology.types) {
     out.types.push_back({name, type.policy == ConflictPolicy::kSiblings ? "siblings" : "lww", NameOf(type.durability),
                          type.n_val, type.n_next});
-    if (type.datatype) out.types.back().datatype = DataTypeName(*type.datatype);
+    if (type.datatype) out.types.back().datatype = CrdtTypeName(*type.datatype);
   }
   out.losses = LossesOf(topology);
   return out;

@@ -156,7 +156,7 @@ Result<std::set<NodeId>> FindMembers(const std::string& names, const KnownNodes&
 }
 
 // A known risk makes the verdict "unsafe" even if some members did not respond.
-void Judge(const std::set<NodeId>& without, admin::Safety* out) {
+void SetVerdict(const std::set<NodeId>& without, admin::Safety* out) {
   out->verdict = "unsafe";
   for (const admin::Safety::Partition& partition : out->partitions) {
     const uint32_t majority = partition.owners / 2 + 1;
@@ -271,7 +271,7 @@ Result<admin::Safety> SafetyWithout(const std::string& without, const KnownNodes
     out.partitions.push_back({weak.partition, weak.n_val, weak.owners, weak.ready, weak.ready_without});
   }
   CountKept(*known.topology, reports, &out);
-  Judge(*stopped, &out);
+  SetVerdict(*stopped, &out);
   return out;
 }
 

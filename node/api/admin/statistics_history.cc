@@ -24,7 +24,7 @@ uint32_t Micros(Duration duration) { return Fit(static_cast<uint64_t>(duration.c
 
 }  // namespace
 
-FigureHistory::FigureHistory(Metrics* metrics)
+StatisticsHistory::StatisticsHistory(Metrics* metrics)
     : hints_(metrics->gauge("dynamo_hints_pending", "Hints currently stored for other nodes")),
       memory_(metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.")),
       shed_(metrics->counter("dynamo_requests_shed_total", "Requests refused because of overload")) {
@@ -40,7 +40,7 @@ FigureHistory::FigureHistory(Metrics* metrics)
   }
 }
 
-void FigureHistory::Record(WallMicros now, uint64_t processor_us) {
+void StatisticsHistory::Record(WallMicros now, uint64_t processor_us) {
   Interval interval;
   interval.at_ms = now / kMicrosInMilli;
   interval.hints = static_cast<uint64_t>(std::max<int64_t>(hints_.value(), 0));
@@ -65,7 +65,7 @@ void FigureHistory::Record(WallMicros now, uint64_t processor_us) {
   intervals_.push_back(interval);
 }
 
-void FigureHistory::Describe(uint64_t since_ms, admin::Figures* out) const {
+void StatisticsHistory::Describe(uint64_t since_ms, admin::Statistics* out) const {
   out->memory_bytes = static_cast<uint64_t>(memory_.value());
   out->interval_ms = Fit(std::chrono::duration_cast<std::chrono::milliseconds>(kInterval).count());
   for (const char* operation : kHistoryOperations) out->operations.emplace_back().name = operation;
@@ -77,7 +77,7 @@ void FigureHistory::Describe(uint64_t since_ms, admin::Figures* out) const {
     out->shed.push_back(interval.shed);
     for (size_t i = 0; i < kOperations; ++i) {
       const Interval::PerOperation& from = interval.operations[i];
-      admin::Figures::Operation& to = out->operations[i];
+      admin::Statistics::Operation& to = out->operations[i];
       to.requests.push_back(from.requests);
       to.failed.push_back(from.failed);
       to.median_us.push_back(from.median_us);

@@ -13,19 +13,19 @@
 namespace dynamo {
 
 // Use it on the thread of shard 0 only.
-class FigureHistory {
+class StatisticsHistory {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(10);
   static constexpr size_t kIntervals = std::chrono::hours(1) / kInterval;
 
   // `metrics` outlives this.
-  explicit FigureHistory(Metrics* metrics);
+  explicit StatisticsHistory(Metrics* metrics);
 
   // Ends an interval; call it at the start, which begins the first, then every kInterval. `processor_us`: the
   // processor time that the node has used since its start.
   void Record(WallMicros now, uint64_t processor_us);
   // Fills in the lists of `out` with the intervals that ended after `since_ms`, and the memory.
-  void Describe(uint64_t since_ms, admin::Figures* out) const;
+  void Describe(uint64_t since_ms, admin::Statistics* out) const;
 
  private:
   static constexpr size_t kOperations = 3;

@@ -47,7 +47,7 @@ bool IsFromOwnPage(const HttpRequest& request) {
   return site.empty() ? request.count(kConsoleHeader) > 0 : site == "same-origin";
 }
 
-std::optional<HttpResponse> RefuseOtherSite(const HttpRequest& request, bool open, bool from_page) {
+std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request, bool open, bool from_page) {
   namespace http = boost::beast::http;
   const std::string_view fetch_site = request[kFetchSite];
   if (fetch_site == "same-origin") return std::nullopt;

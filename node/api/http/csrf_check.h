@@ -30,6 +30,6 @@ bool IsFromOwnPage(const HttpRequest& request);
 // leads to this port (DNS rebinding), which a certificate rules out for HTTPS. They lack credentials, so it matters
 // only if the port is `open`, and then a browser must use a private host. Programs that are no browsers send no Origin.
 // `from_page`: only the console sends such requests, so Origin may be missing.
-std::optional<HttpResponse> RefuseOtherSite(const HttpRequest& request, bool open, bool from_page);
+std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request, bool open, bool from_page);
 
 }  // namespace dynamo

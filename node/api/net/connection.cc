@@ -127,12 +127,13 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     for (const auto& [deadline, connection] : idle) connection->Close();
   }
 
-  ConnectionShare::Slot SlotFor(int descriptor) const {
-    if (closed) return ConnectionShare::Slot::kNone;
-    return limits.connections == nullptr ? ConnectionShare::Slot::kServed : limits.connections->Take(descriptor);
+  ConnectionLimiter::Slot SlotFor(int descriptor) const {
+    if (closed) return ConnectionLimiter::Slot::kNone;
+    return limits.connections == nullptr ? ConnectionLimiter::Slot::kServed : limits.connections->Take(descriptor);
   }
 
-  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection, ConnectionShare::Slot place) {
+  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection,
+                     ConnectionLimiter::Slot place) {
     co_await self->serve(connection);
     connection->Close();
     if (self->limits.connections != nullptr) self->limits.connections->Return(place);
@@ -172,15 +173,15 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
     ::close(descriptor);
     return;
   }
-  const ConnectionShare::Slot place = state_->SlotFor(descriptor);
-  if (place != ConnectionShare::Slot::kServed) state_->refused->Add();
-  if (place == ConnectionShare::Slot::kNone) return;
+  const ConnectionLimiter::Slot place = state_->SlotFor(descriptor);
+  if (place != ConnectionLimiter::Slot::kServed) state_->refused->Add();
+  if (place == ConnectionLimiter::Slot::kNone) return;
   socket.set_option(asio::ip::tcp::no_delay(true), error);
   SetKeepAlive(descriptor, kKeepAlive);
   auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();
-  if (place == ConnectionShare::Slot::kRefused) connection->Refuse();
+  if (place == ConnectionLimiter::Slot::kRefused) connection->Refuse();
   state_->connections.insert(connection);
   state_->open->Set(static_cast<int64_t>(state_->connections.size()));
   Detach(state_->executor, State::Run(state_, std::move(connection), place));

@@ -1,4 +1,4 @@
-// Client connections of one API on one shard. Their number is limited by ConnectionShare, and each is
+// Client connections of one API on one shard. Their number is limited by ConnectionLimiter, and each is
 // closed when its deadline passes, so that slow and silent clients do not hold resources.
 #pragma once
 

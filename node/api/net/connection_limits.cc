@@ -20,14 +20,14 @@ uint64_t FreeOf(uint64_t limit, uint64_t others) { return limit - std::min(limit
 
 }  // namespace
 
-ConnectionShare::ConnectionShare(std::string api, ConnectionBounds bounds, Logger log)
+ConnectionLimiter::ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log)
     : api_(std::move(api)),
       log_(std::move(log)),
       served_max_(bounds.served_max),
       kept_max_(bounds.kept_max),
       descriptor_end_(bounds.descriptor_end) {}
 
-ConnectionShare::Slot ConnectionShare::Take(int descriptor) {
+ConnectionLimiter::Slot ConnectionLimiter::Take(int descriptor) {
   const size_t max = served_max_.load(std::memory_order_relaxed);
   const int end = descriptor_end_.load(std::memory_order_relaxed);
   if (descriptor < end && TakeOne(&served_, max)) {
@@ -46,18 +46,18 @@ ConnectionShare::Slot ConnectionShare::Take(int descriptor) {
   return TakeOne(&refused_, std::clamp(max / 16, kRefusedMin, kRefusedMax)) ? Slot::kRefused : Slot::kNone;
 }
 
-void ConnectionShare::Return(Slot slot) {
+void ConnectionLimiter::Return(Slot slot) {
   if (slot == Slot::kServed) served_.fetch_sub(1, std::memory_order_relaxed);
   if (slot == Slot::kRefused) refused_.fetch_sub(1, std::memory_order_relaxed);
 }
 
-void ConnectionShare::Bound(ConnectionBounds bounds) {
+void ConnectionLimiter::Bound(ConnectionBounds bounds) {
   served_max_.store(bounds.served_max, std::memory_order_relaxed);
   kept_max_.store(bounds.kept_max, std::memory_order_relaxed);
   descriptor_end_.store(bounds.descriptor_end, std::memory_order_relaxed);
 }
 
-size_t ConnectionShare::ExcessOf(size_t connections) const {
+size_t ConnectionLimiter::ExcessOf(size_t connections) const {
   const size_t now = open(), max = kept_max_.load(std::memory_order_relaxed);
   return now <= max ? 0 : (connections * (now - max) + now - 1) / now;
 }

@@ -26,7 +26,7 @@ struct ConnectionBounds {
 inline Labels ApiLabels(const std::string& api) { return {{"api", api}, {"door", api}}; }
 
 // The connections of one API on all shards of a node. Thread-safe.
-class ConnectionShare {
+class ConnectionLimiter {
  public:
   enum class Slot {
     kServed,
@@ -34,7 +34,7 @@ class ConnectionShare {
     kNone,     // Close at once: too many connections wait for an error response.
   };
 
-  ConnectionShare(std::string api, ConnectionBounds bounds, Logger log);
+  ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log);
 
   // Takes a slot for a new connection. Give it back with Return, unless it is kNone.
   Slot Take(int descriptor);

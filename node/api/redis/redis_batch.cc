@@ -50,14 +50,14 @@ void RedisBatch::AddMoreKeys() {
 }
 
 void RedisBatch::AddPart(std::string key, redis::Command command) {
-  Added& added = requests_.back();
+  QueuedRequest& added = requests_.back();
   const redis::CommandType& type = *added.request->type;
   const auto [found, is_new] = group_of_.try_emplace({added.request->database, std::move(key)}, groups_.size());
   if (is_new) groups_.push_back({found->first});
   Group& group = groups_[found->second];
   // SUNION and its like need each set once. Only the first one has a meaning of its own, in SDIFF.
   if (type.needs == redis::CommandType::Needs::kAll && !added.parts.empty() && group.last == requests_.size()) {
-    const Part& first = added.parts.front();
+    const KeyCommand& first = added.parts.front();
     if (first.group != found->second || first.at + 1 < group.count) return;
   }
   group.writes |= type.writes();
@@ -273,13 +273,13 @@ Async<> RedisBatch::RunAtOnce(std::vector<Group*> groups, RedisTimeAllowance* ti
   }
 }
 
-redis::Reply RedisBatch::ReplyTo(const Added& added) {
+redis::Reply RedisBatch::ReplyTo(const QueuedRequest& added) {
   const redis::CommandType& type = *added.request->type;
-  const Part& first = added.parts.front();
+  const KeyCommand& first = added.parts.front();
   if (added.parts.size() == 1 && type.combine == nullptr) return std::move(groups_[first.group].replies[first.at]);
   std::vector<redis::Reply> replies;
   replies.reserve(added.parts.size());
-  for (const Part& part : added.parts) replies.push_back(std::move(groups_[part.group].replies[part.at]));
+  for (const KeyCommand& part : added.parts) replies.push_back(std::move(groups_[part.group].replies[part.at]));
   // The first error is the reply, and should name the cause.
   if (replies.front() == redis::NotRun()) {
     const auto cause =
@@ -315,7 +315,7 @@ Async<> RedisBatch::Run(RedisTimeAllowance* time, bool* failed) {
     // A step that is answered from memory does not suspend.
     if (begin != left.end()) co_await client_->env->scope->Yield();
   }
-  for (const Added& added : requests_) {
+  for (const QueuedRequest& added : requests_) {
     added.request->reply = ReplyTo(added);
     added.request->step_too_large = groups_[added.parts.front().group].failure == Errc::kTooLarge;
   }

@@ -59,12 +59,12 @@ class RedisBatch {
     bool repeats = false;                        // The replies can be many times as long as the key's value.
   };
   // Where the reply for one key of a request is.
-  struct Part {
+  struct KeyCommand {
     size_t group = 0, at = 0;
   };
-  struct Added {
+  struct QueuedRequest {
     RedisRequest* request = nullptr;
-    std::vector<Part> parts = {};
+    std::vector<KeyCommand> parts = {};
   };
 
   // Those that have not run.
@@ -80,10 +80,10 @@ class RedisBatch {
   Async<size_t> RunGroup(Group* group);
   // `time` has admitted the first groups.
   Async<> RunAtOnce(std::vector<Group*> groups, RedisTimeAllowance* time);
-  redis::Reply ReplyTo(const Added& added);
+  redis::Reply ReplyTo(const QueuedRequest& added);
 
   RedisClient* client_;
-  std::vector<Added> requests_;
+  std::vector<QueuedRequest> requests_;
   std::span<const size_t> keys_left_;  // Of the last request.
   std::vector<Group> groups_;
   std::map<RedisKeyspace::Key, size_t> group_of_;

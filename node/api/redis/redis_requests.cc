@@ -190,10 +190,10 @@ Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
   const Status turn =
       co_await long_steps.Await(client->env->scope, clock, &commands, clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
-  redis::Terms terms{client->env->redis->TrueTime(), client->protocol, client->env->limits.object_bytes_max};
-  terms.thread_time = clock->thread_time();
-  redis::KeyState none({}, terms.now);
-  Result<redis::Results> results = long_steps.Run(*clock, commands, terms, &none);
+  redis::ExecContext context{client->env->redis->TrueTime(), client->protocol, client->env->limits.object_bytes_max};
+  context.thread_time = clock->thread_time();
+  redis::KeyState none({}, context.now);
+  Result<redis::Results> results = long_steps.Run(*clock, commands, context, &none);
   if (!results) co_return RedisErrorOf(results.error());
   for (const std::string& name : results->unknown) client->shard->metrics.OnUnsupported(name);
   co_return std::move(results->replies.front());

@@ -121,7 +121,7 @@ json::object PropertiesOf(const BucketProperties& properties, const ObjectKey& k
   props["bucket_type"] = key.type;
   props["n_val"] = properties.n_val;
   props["allow_mult"] = properties.allow_mult;
-  if (properties.datatype) props["datatype"] = std::string(DataTypeName(*properties.datatype));
+  if (properties.datatype) props["datatype"] = std::string(CrdtTypeName(*properties.datatype));
   // False for the type "default" as in Riak, although the last of concurrent writes wins there, too.
   props["last_write_wins"] = lww && key.type != "default";
   props["r"] = ToJson(properties.r);

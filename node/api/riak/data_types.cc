@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "node/api/riak/riak_values.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 
 namespace dynamo {
 
-Async<Result<DataType>> FindDataType(RequestHandler* handler, ObjectKey key, std::optional<DataType> operation) {
+Async<Result<CrdtType>> FindDataType(RequestHandler* handler, ObjectKey key, std::optional<CrdtType> operation) {
   const Result<BucketProperties> properties = co_await handler->GetProperties(key.type, key.bucket);
   if (!properties && properties.error().code == Errc::kNotFound && key.type == kCountersType) {
     co_return Fail(Errc::kInvalidArgument,
@@ -19,13 +19,13 @@ Async<Result<DataType>> FindDataType(RequestHandler* handler, ObjectKey key, std
   if (!properties) co_return Fail(properties.error());
   if (properties->datatype && operation.value_or(*properties->datatype) != *properties->datatype) {
     co_return Fail(Errc::kInvalidArgument, fmt::format("Operation type is `{}` but bucket type is `{}`.",
-                                                       DataTypeName(*operation), DataTypeName(*properties->datatype)));
+                                                       CrdtTypeName(*operation), CrdtTypeName(*properties->datatype)));
   }
   if (properties->datatype) co_return *properties->datatype;
   co_return Fail(Errc::kInvalidArgument,
                  fmt::format("Bucket datatype 'undefined' is not a supported type. The bucket type '{}' holds objects; "
                              "create another: dynamoctl type create NAME --datatype {}",
-                             key.type, operation ? DataTypeName(*operation) : "TYPE, for example counter or set"));
+                             key.type, operation ? CrdtTypeName(*operation) : "TYPE, for example counter or set"));
 }
 
 Async<Status> DeleteAny(const ApiEnv* env, DeleteRequest request) {

@@ -6,7 +6,7 @@
 
 #include "common/base/result.h"
 #include "node/api/api_env.h"
-#include "node/core/datatype/data_type.h"
+#include "node/core/crdt/crdt_type.h"
 #include "node/core/version/object_key.h"
 #include "node/env/async/async.h"
 #include "node/env/handler/request_handler.h"
@@ -14,13 +14,13 @@
 namespace dynamo {
 
 // Whether clients receive contexts for the data type: only removals need one.
-inline bool HasContext(DataType type) { return type == DataType::kSet; }
+inline bool HasContext(CrdtType type) { return type == CrdtType::kSet; }
 
 // The data type of the key's bucket type. `operation`: the type that the request is for, if it names one.
 // kInvalidArgument: the bucket type has none or another one, or kCountersType does not exist; the message says what to
 // create. kNotFound: no such bucket type.
-Async<Result<DataType>> FindDataType(RequestHandler* handler, ObjectKey key,
-                                     std::optional<DataType> operation = std::nullopt);
+Async<Result<CrdtType>> FindDataType(RequestHandler* handler, ObjectKey key,
+                                     std::optional<CrdtType> operation = std::nullopt);
 
 // Deletes an object, counter or set. `env` outlives the call.
 Async<Status> DeleteAny(const ApiEnv* env, DeleteRequest request);

@@ -16,7 +16,7 @@ bool IsEnd(Proposer::Phase phase) {
 
 Proposer::Proposer(std::vector<NodeId> voters, Ballot ballot, Bytes proposal)
     : voters_(voters.begin(), voters.end()), ballot_(ballot), proposal_(std::move(proposal)), highest_(ballot) {
-  Judge();
+  UpdateState();
 }
 
 Proposer::Phase Proposer::OnAnswer(NodeId from, Phase asked_in, const VoterAnswer& answer) {
@@ -36,18 +36,18 @@ Proposer::Phase Proposer::OnAnswer(NodeId from, Phase asked_in, const VoterAnswe
     value_ = answer.value;
   }
   agreed_.insert(from);
-  Judge();
+  UpdateState();
   return phase_;
 }
 
 Proposer::Phase Proposer::OnFailure(NodeId from, Phase asked_in) {
   if (IsEnd(phase_) || asked_in != phase_ || !voters_.contains(from)) return phase_;
   refused_.insert(from);
-  Judge();
+  UpdateState();
   return phase_;
 }
 
-void Proposer::Judge() {
+void Proposer::UpdateState() {
   if (agreed_.size() >= majority()) {
     if (phase_ == Phase::kAccepting) {
       phase_ = Phase::kChosen;

@@ -52,7 +52,7 @@ class Proposer {
 
  private:
   size_t majority() const { return voters_.size() / 2 + 1; }
-  void Judge();
+  void UpdateState();
 
   std::set<NodeId> voters_;
   Ballot ballot_;

@@ -6,7 +6,7 @@ namespace dynamo {
 
 uint32_t ReapItems::entries() const {
   size_t entries = 0;
-  for (const EntriesToCut& vector : vectors) entries += vector.entries.size();
+  for (const EntriesToPrune& vector : vectors) entries += vector.entries.size();
   return static_cast<uint32_t>(entries);
 }
 
@@ -15,8 +15,8 @@ ReapItems ReapItems::At(const std::vector<uint32_t>& indices) const {
   auto next = indices.begin();
   for (; next != indices.end() && *next < objects.size(); ++next) some.objects.push_back(objects[*next]);
   size_t first = objects.size();
-  for (const EntriesToCut& vector : vectors) {
-    EntriesToCut left{vector.storage_key, {}};
+  for (const EntriesToPrune& vector : vectors) {
+    EntriesToPrune left{vector.storage_key, {}};
     const size_t end = first + vector.entries.size();
     for (; next != indices.end() && *next < end; ++next) left.entries.Add(vector.entries.entries()[*next - first]);
     if (!left.entries.empty()) some.vectors.push_back(std::move(left));

@@ -11,7 +11,7 @@
 
 namespace dynamo {
 
-struct EntriesToCut {
+struct EntriesToPrune {
   Bytes storage_key;
   VersionVector entries;  // Not empty.
 };
@@ -19,7 +19,7 @@ struct EntriesToCut {
 // Both lists are in ascending order of keys.
 struct ReapItems {
   std::vector<LeafEntry> objects;  // Removed where they are stored in exactly this state.
-  std::vector<EntriesToCut> vectors;
+  std::vector<EntriesToPrune> vectors;
 
   bool empty() const { return objects.empty() && vectors.empty(); }
   uint32_t entries() const;

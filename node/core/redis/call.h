@@ -28,7 +28,7 @@ inline constexpr uint64_t kReplyBytesOfAWorkUnit = 32;
 
 // What the commands of one step share.
 struct Step {
-  const Terms& terms;
+  const ExecContext& context;
   KeyState& key;
   uint64_t work = 0;  // In the units of kScriptWorkMax, beyond what the size of the request explains.
   std::vector<std::string> unknown = {};
@@ -54,11 +54,11 @@ struct Step {
 // One command on its way through the function for it.
 struct Call {
   const Command& words;
-  const Terms& terms;
+  const ExecContext& context;
   KeyState& key;
   Step& step;
 
-  int64_t now_ms() const { return static_cast<int64_t>(terms.now / 1000); }
+  int64_t now_ms() const { return static_cast<int64_t>(context.now / 1000); }
   // False: the key has a value of another kind.
   bool Is(Kind kind) const { return !key.exists() || key.kind() == kind; }
   std::optional<int64_t> Integer(size_t at) const { return ParseInteger(words[at]); }
@@ -72,7 +72,7 @@ struct Call {
 
 // Runs a command of the table whose number of words is right, and counts its work. That includes its reply, so a
 // command must find its errors before it copies a value.
-Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step);
+Reply RunOne(const CommandType& type, const Command& command, const ExecContext& context, Step* step);
 
 // Of commands with Needs::kPage and kRandom. nullopt and 0 also if their arguments are wrong.
 std::optional<FieldsNeeded::Page> PageNeededBy(const Command& command);

@@ -160,29 +160,29 @@ bool Step::MayAdd(uint64_t fields, uint64_t bytes) {
                                              kMemoryOfAByte * (key.field_bytes() + bytes)
                                        : kMemoryOfAFieldWritten * added_fields + kMemoryOfAByte * added_bytes;
   memory_bytes = std::max(memory_bytes, needed);
-  return memory_bytes <= terms.memory_bytes_max;
+  return memory_bytes <= context.memory_bytes_max;
 }
 
 bool Step::MayReply(uint64_t bytes) {
-  if (in_script || terms.reply_bytes_max == 0 || reply_bytes + bytes <= terms.reply_bytes_max) return true;
+  if (in_script || context.reply_bytes_max == 0 || reply_bytes + bytes <= context.reply_bytes_max) return true;
   reply_bytes += bytes;
   return false;
 }
 
-Reply RunOne(const CommandType& type, const Command& command, const Terms& terms, Step* step) {
+Reply RunOne(const CommandType& type, const Command& command, const ExecContext& context, Step* step) {
   using Needs = CommandType::Needs;
   step->has_read_all |= type.needs == Needs::kAll;
   const bool searches = (type.needs == Needs::kRandom && !step->key.is_part()) || type.needs == Needs::kPage;
   const bool walks = searches || (type.needs == Needs::kAll && !type.Has(CommandType::kInternal));
   if (walks) step->work += kWorkOfAField * step->key.fields().size();
-  Call call{command, terms, step->key, *step};
+  Call call{command, context, step->key, *step};
   Reply reply = std::get<Reply (*)(Call&)>(type.run)(call);
   step->work += reply.bytes() / kReplyBytesOfAWorkUnit;
   return reply;
 }
 
-Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key) {
-  Step step{terms, *key};
+Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, KeyState* key) {
+  Step step{context, *key};
   std::vector<Reply> replies;
   replies.reserve(commands.size());
   const size_t string_bytes = key->value().size();
@@ -203,7 +203,7 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     step.in_script = type != nullptr && type->Has(CommandType::kRunsScript);
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
-                                                     : RunOne(*type, command, terms, &step));
+                                                     : RunOne(*type, command, context, &step));
     // A script can catch the error of a command.
     const bool at_limit = std::exchange(step.at_limit, false) && replies.back().is_error();
     any_at_limit |= at_limit;
@@ -214,17 +214,17 @@ Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, Ke
     }
     // A string that is too long already can still be renewed, shortened and deleted.
     const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
-    Status fits = CheckMemory(std::max(step.memory_bytes, grown), terms.memory_bytes_max);
+    Status fits = CheckMemory(std::max(step.memory_bytes, grown), context.memory_bytes_max);
     if (!fits) return Fail(std::move(fits.error()));
     step.reply_bytes += replies.back().bytes();
-    if (replies.size() > 1 && step.reply_bytes > ReplyBytesMax(terms.value_bytes_max)) {
+    if (replies.size() > 1 && step.reply_bytes > ReplyBytesMax(context.value_bytes_max)) {
       return Fail(Errc::kTooLarge,
                   fmt::format("the replies to the commands of one key exceed the limit of {} bytes together, which "
                               "follows from object-bytes-max; the commands have changed nothing",
-                              ReplyBytesMax(terms.value_bytes_max)));
+                              ReplyBytesMax(context.value_bytes_max)));
     }
     if (type != nullptr && type->name == kUnchangedCommand && replies.back() != Reply::Ok()) break;
-    if (terms.reply_bytes_max != 0 && step.reply_bytes > terms.reply_bytes_max) std::exchange(replies.back(), {});
+    if (context.reply_bytes_max != 0 && step.reply_bytes > context.reply_bytes_max) std::exchange(replies.back(), {});
   }
   replies.resize(commands.size());
   return Results{std::move(replies), std::move(step.unknown), step.reply_bytes, any_at_limit};

@@ -152,7 +152,7 @@ inline constexpr std::string_view kHoldCommand = "rename.hold", kReleaseCommand 
 // RENAME: see KeyState::Mark and RemoveMarked.
 inline constexpr std::string_view kMarkCommand = "rename.mark", kRemoveMarkedCommand = "rename.remove";
 
-struct Terms {
+struct ExecContext {
   WallMicros now = 0;  // By the wall clock.
   int protocol = 2;    // Of the client.
   size_t value_bytes_max = 0;
@@ -175,7 +175,7 @@ struct Results {
 
 // Runs the commands of one key in order, as one step. Returns the reply to each. kTooLarge: together they ask for too
 // much memory or work; the key must not be written.
-Result<Results> Run(const std::vector<Command>& commands, const Terms& terms, KeyState* key);
+Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, KeyState* key);
 
 // nullopt: all.
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands);

@@ -31,7 +31,7 @@ ReplyView ViewOfField(const Call& call, const Bytes& name) {
 Reply ReplyTooLarge(const Call& call) {
   return call.step.PastLimit(
       fmt::format("ERR the reply would exceed the limit of {} bytes, which follows from object-bytes-max: ask for less",
-                  ReplyBytesMax(call.terms.value_bytes_max)));
+                  ReplyBytesMax(call.context.value_bytes_max)));
 }
 
 // Writes all of the fields or none, and replies how many are new. A key that exceeds the limit already may shrink.
@@ -42,10 +42,10 @@ Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
     bytes += before == nullptr ? name.size() + value.size() : value.size() - before->size();
     created += before == nullptr ? 1 : 0;
   }
-  if (bytes > std::max<uint64_t>(call.terms.value_bytes_max, call.key.field_bytes())) {
+  if (bytes > std::max<uint64_t>(call.context.value_bytes_max, call.key.field_bytes())) {
     return call.step.PastLimit(
         fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max)", bytes,
-                    call.terms.value_bytes_max));
+                    call.context.value_bytes_max));
   }
   const uint64_t more_bytes = bytes - std::min(bytes, call.key.field_bytes());
   if (!call.step.MayAdd(created, more_bytes)) return NoMemoryForFields();
@@ -111,7 +111,7 @@ Reply ScanFields(Call& call, Kind kind) {
   if (!call.Is(kind)) return WrongType();
   if (!call.key.exists()) return std::move(Reply::Array().AddBulk("0").Add(Reply::Array()));
   if (error != nullptr) return std::move(*error);
-  const SomeFields::Page page = call.key.is_part() ? call.terms.some->page.value() : SomeFields::Page();
+  const SomeFields::Page page = call.key.is_part() ? call.context.some->page.value() : SomeFields::Page();
   const Fields& fields = call.key.fields();
   Reply found = Reply::Array();
   GlobMatcher matcher(std::get<ScanOptions>(options).pattern);
@@ -139,7 +139,7 @@ Chosen ChooseDrawn(Call& call, int64_t count) {
   Chosen chosen;
   std::set<std::string_view> names;
   while (std::ssize(chosen) < std::abs(count)) {
-    const auto found = call.key.fields().find(call.terms.some->drawn.at(call.step.draws_used++));
+    const auto found = call.key.fields().find(call.context.some->drawn.at(call.step.draws_used++));
     if (found != call.key.fields().end() && (count < 0 || names.insert(found->first).second)) chosen.push_back(&*found);
   }
   return chosen;
@@ -151,7 +151,7 @@ Chosen ChooseFields(Call& call, int64_t count) {
   Chosen all;
   for (const auto& field : call.key.fields()) all.push_back(&field);
   // The work so far tells the commands of one step apart.
-  Rng chance(call.terms.now + ++call.step.work);
+  Rng chance(call.context.now + ++call.step.work);
   if (all.empty()) return all;
   if (count >= 0) {
     chance.Shuffle(&all);
@@ -179,13 +179,13 @@ Reply RandomFields(Call& call, Kind kind) {
 
   size_t bytes = 0;
   for (const auto* field : chosen) bytes += field->first.size() + (with_values ? field->second.value.size() : 0);
-  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call);
+  if (bytes > ReplyBytesMax(call.context.value_bytes_max)) return ReplyTooLarge(call);
   if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply reply = Reply::Array();
   for (const auto* field : chosen) {
     if (!with_values) {
       reply.AddBulk(field->first);
-    } else if (call.terms.protocol >= 3) {
+    } else if (call.context.protocol >= 3) {
       reply.Add(Reply::Array().AddBulk(field->first).AddBulk(field->second.value));
     } else {
       reply.AddBulk(field->first).AddBulk(field->second.value);
@@ -227,7 +227,7 @@ Reply HMGet(Call& call) {
   for (size_t at = 2; at < call.words.size(); ++at) {
     bytes += found.emplace_back(ViewOfField(call, call.words[at])).text.size();
   }
-  if (bytes > ReplyBytesMax(call.terms.value_bytes_max)) return ReplyTooLarge(call);
+  if (bytes > ReplyBytesMax(call.context.value_bytes_max)) return ReplyTooLarge(call);
   if (!call.step.MayReply(bytes)) return Reply::Null();
   Reply values = Reply::Array();
   for (const ReplyView& value : found) values.Add(value);

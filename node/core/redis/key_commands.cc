@@ -52,11 +52,11 @@ Bytes VersionOfKey(const Call& call) {
   Bytes version;
   ByteWriter out(&version);
   out.U8(call.key.exists() ? 1 : 0);
-  for (const Sibling& sibling : call.terms.object->siblings) {
+  for (const Sibling& sibling : call.context.object->siblings) {
     out.U64(sibling.dot.actor.value);
     out.U64(sibling.dot.counter);
   }
-  if (call.terms.object->siblings.empty() && call.terms.reap_generation != 0) out.U64(call.terms.reap_generation);
+  if (call.context.object->siblings.empty() && call.context.reap_generation != 0) out.U64(call.context.reap_generation);
   return version;
 }
 

@@ -33,7 +33,7 @@ std::optional<Reply> RefuseInScript(const Call& script, const CommandType& type,
   if (type.writes() && (read_only || script.words[0] == kReadOnlyScriptCommand)) {
     return Reply::Error("ERR Write commands are not allowed from read-only scripts.");
   }
-  const auto missing = static_cast<Rights>(RightsNeededBy(type, command) & script.terms.denied);
+  const auto missing = static_cast<Rights>(RightsNeededBy(type, command) & script.context.denied);
   if (missing == 0) return std::nullopt;
   return Reply::Error(fmt::format("NOPERM the script calls '{}', and the user does not have '{}' in this database",
                                   type.name, NameOfRight(missing)));
@@ -58,11 +58,11 @@ Reply RunInScript(Call& script, const Command& command, int protocol, bool read_
         fmt::format("ERR the script has added too many fields or members: the limit is {}, and one for each argument",
                     kNewFieldsMax));
   }
-  Terms terms = script.terms;
-  terms.protocol = protocol;
+  ExecContext context = script.context;
+  context.protocol = protocol;
   std::vector<Reply> replies;
   const size_t before = script.key.fields().size();
-  replies.push_back(RunOne(*type, command, terms, &script.step));
+  replies.push_back(RunOne(*type, command, context, &script.step));
   const size_t after = script.key.fields().size();
   if (after > before) *new_fields += std::min(after - before, command.size());
   if (after < before) *new_fields -= std::min(before - after, *new_fields);
@@ -77,14 +77,14 @@ Reply Script(Call& call) {
   script.text = words[2];
   script.keys = words.subspan(1, words[0] == kKeylessScriptCommand ? 0 : 1);
   script.arguments = words.subspan(3);
-  script.protocol = call.terms.protocol;
+  script.protocol = call.context.protocol;
   size_t new_fields = 0;
   script.command = [&call, &new_fields](const Command& command, int protocol, bool read_only) {
     return RunInScript(call, command, protocol, read_only, &new_fields);
   };
   script.work = &call.step.work;
   script.at_limit = &call.step.at_limit;
-  script.thread_time = call.terms.thread_time;
+  script.thread_time = call.context.thread_time;
   return RunScript(script);
 }
 
@@ -97,7 +97,7 @@ Reply Echo(Call& call) { return Reply::Bulk(call.words[1]); }
 
 Reply Time(Call& call) {
   constexpr WallMicros kMicroseconds = 1'000'000;
-  const WallMicros now = call.terms.now;
+  const WallMicros now = call.context.now;
   return Reply::Array().AddBulk(std::to_string(now / kMicroseconds)).AddBulk(std::to_string(now % kMicroseconds));
 }
 

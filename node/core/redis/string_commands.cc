@@ -56,11 +56,11 @@ std::optional<ValueOptions> ReadOptions(const Call& call, size_t from, bool of_s
 
 Reply StoredString(const Call& call) { return call.key.exists() ? Reply::Bulk(call.key.value()) : Reply::Null(); }
 
-bool StringFits(const Call& call, size_t bytes) { return bytes <= call.terms.value_bytes_max; }
+bool StringFits(const Call& call, size_t bytes) { return bytes <= call.context.value_bytes_max; }
 
 Reply StringTooLong(const Call& call) {
   return call.step.PastLimit(fmt::format("ERR string exceeds maximum allowed size of {} bytes (object-bytes-max)",
-                                         call.terms.value_bytes_max));
+                                         call.context.value_bytes_max));
 }
 
 Reply SetFor(Call& call, Unit unit) {

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
-#include "node/core/version/object.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo {
 namespace {
 
 bool Covers(const Bytes& a, const Bytes& b) {
-  if (IsData(a) && IsData(b)) return IncludesOperation(a, b);
+  if (IsCrdt(a) && IsCrdt(b)) return IncludesOperation(a, b);
   const auto newer = DecodeValueHeader(a);
   const auto older = DecodeValueHeader(b);
   return newer && older && Dominates(*newer, *older);

@@ -1,4 +1,5 @@
 #include "node/core/replication/local_state.h"
+
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo {

@@ -4,10 +4,10 @@
 #include <array>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/replication/local_state.h"
-#include "node/core/version/object.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo {
 
@@ -80,7 +80,7 @@ void ReadReconciler::Settle() {
 }
 
 void ReadReconciler::AddSeenDigests() {
-  if (!IsData(joined_)) {
+  if (!IsCrdt(joined_)) {
     for (const auto& [node, replica] : replicas_) {
       if (replica.seen.empty() || joined_.empty() || IsJoined(replica.digest)) continue;
       const Result<ObjectHeader> header = DecodeValueHeader(joined_);

@@ -66,11 +66,11 @@ ReplicatedWrite::Actions ReplicatedWrite::OnReply(const Send& request, const Rep
     case ReplicaReply::Kind::kWrongEpoch:
       if (to.fallback_for || reply.current <= request.epoch) break;
       return {SendAtEpoch{request, reply.current}};
-    case ReplicaReply::Kind::kStaleGeneration: return {SendFresh{request, reply.current}};
+    case ReplicaReply::Kind::kStaleGeneration: return {ResendCurrent{request, reply.current}};
     case ReplicaReply::Kind::kTimedOut: {
       if (!MayTakeLonger(to.node)) break;
       Send again = SendTo(to);
-      again.patient = true;
+      again.until_deadline = true;
       return {KeepHint{OwnerOf(to)}, again};
     }
     case ReplicaReply::Kind::kFailed: break;

@@ -7,7 +7,7 @@
 //   ----------------------  ---------------------------------------------------  ------------------------------------
 //   stored                  for a hint, or by a node that owns the key           count it
 //   wrong epoch             newer than the request's, and sent to an owner       SendAtEpoch
-//   stale reap generation                                                        SendFresh
+//   stale reap generation                                                        ResendCurrent
 //   ready, after these (3)  before the deadline, if an owner still owns the key  Send, to the same node
 //   timed out               the first time; no quorum yet, no fallback left      KeepHint, and Send to the same node
 //   anything else           a fallback is left and may be asked (1)              Send, a hint to the fallback
@@ -80,8 +80,8 @@ class ReplicatedWrite {
   struct Send {
     ReplicaTarget to;
     uint64_t epoch = 0;
-    bool counted = true;   // Toward the quorum.
-    bool patient = false;  // The node may take until the client's deadline.
+    bool counted = true;          // Toward the quorum.
+    bool until_deadline = false;  // The node may take until the client's deadline.
   };
   // Report to OnReady whether this node has adopted `epoch` in time.
   struct SendAtEpoch {
@@ -90,7 +90,7 @@ class ReplicatedWrite {
   };
   // Adopt the reap generation, read the object again, and report to OnReady whether it includes the write. Then send
   // that object instead.
-  struct SendFresh {
+  struct ResendCurrent {
     Send request;
     uint64_t reap_generation = 0;
   };
@@ -102,7 +102,7 @@ class ReplicatedWrite {
   struct MergeHere {};
   // The verdict is known. Returned once.
   struct Decided {};
-  using Action = std::variant<Send, SendAtEpoch, SendFresh, KeepHint, MergeHere, Decided>;
+  using Action = std::variant<Send, SendAtEpoch, ResendCurrent, KeepHint, MergeHere, Decided>;
   using Actions = std::vector<Action>;
 
   ReplicatedWrite(NodeId self, const WriteQuorum& quorum)

@@ -122,14 +122,14 @@ std::vector<uint32_t> TokensToImprove(const RingLayout& layout, const MoveCost& 
 // they make other improvements possible.
 enum class Try { kUndone, kSame, kBetter };
 
-Try Judge(int64_t penalty_before, int64_t penalty_after, int64_t moves) {
+Try Classify(int64_t penalty_before, int64_t penalty_after, int64_t moves) {
   const std::pair change(penalty_after - penalty_before, moves);
   const std::pair none(int64_t{0}, int64_t{0});
   return change > none ? Try::kUndone : change == none ? Try::kSame : Try::kBetter;
 }
 
 Try TrySwap(RingLayout& layout, const MoveCost& cost, uint32_t a, uint32_t b) {
-  const Try outcome = Judge(layout.penalty(), layout.PenaltyAfterSwap(a, b), CostOfSwap(layout, cost, a, b));
+  const Try outcome = Classify(layout.penalty(), layout.PenaltyAfterSwap(a, b), CostOfSwap(layout, cost, a, b));
   if (outcome != Try::kUndone) layout.Swap(a, b);
   return outcome;
 }
@@ -142,7 +142,7 @@ Try TryGive(RingLayout& layout, const MoveCost& cost, const CountRange& range, s
   }
   const int64_t penalty = layout.penalty();
   layout.Give(token, receiver);
-  const Try outcome = Judge(penalty, layout.penalty(), cost.At(token, receiver) - cost.At(token, giver));
+  const Try outcome = Classify(penalty, layout.penalty(), cost.At(token, receiver) - cost.At(token, giver));
   if (outcome == Try::kUndone) {
     layout.Give(token, giver);
   } else {

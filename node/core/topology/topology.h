@@ -12,7 +12,7 @@
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/result.h"
-#include "node/core/datatype/data_type.h"
+#include "node/core/crdt/crdt_type.h"
 #include "node/core/ring/member.h"
 #include "node/core/ring/token_map.h"
 #include "node/core/version/context.h"
@@ -36,7 +36,7 @@ struct BucketType {
   // been counted by another N.
   uint64_t n_since = 0;
   // The type holds counters or sets instead of objects. Fixed when it is created.
-  std::optional<DataType> datatype = {};
+  std::optional<CrdtType> datatype = {};
 
   // The N of a partition that has or has not moved in the change in progress.
   uint32_t NWhere(bool moved) const { return moved && n_next != 0 ? n_next : n_val; }

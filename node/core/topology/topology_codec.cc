@@ -285,8 +285,8 @@ void ReadChangedNs(ByteReader& in, std::map<std::string, BucketType>* types) {
 void ReadDataTypes(ByteReader& in, std::map<std::string, BucketType>* types) {
   for (auto& [name, type] : *types) {
     const uint8_t value = in.U8();
-    if (value > static_cast<uint8_t>(DataType::kGrowOnlySet)) in.Invalidate();
-    if (value != 0) type.datatype = static_cast<DataType>(value);
+    if (value > static_cast<uint8_t>(CrdtType::kGrowOnlySet)) in.Invalidate();
+    if (value != 0) type.datatype = static_cast<CrdtType>(value);
   }
 }
 

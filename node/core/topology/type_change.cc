@@ -33,8 +33,8 @@ Status Check(const Topology& current, const CreateBucketType& wanted) {
   return CheckN(current, wanted.type.n_val);
 }
 
-std::string Describe(const std::optional<DataType>& datatype) {
-  return datatype ? fmt::format("the datatype {}", DataTypeName(*datatype)) : "no datatype";
+std::string Describe(const std::optional<CrdtType>& datatype) {
+  return datatype ? fmt::format("the datatype {}", CrdtTypeName(*datatype)) : "no datatype";
 }
 
 // Compares two types of the same name.

@@ -99,15 +99,15 @@ Object ApplyWrite(const Object& state, const CausalContext& context, Write write
     // Without a dot of its own, this write would leave the version vector as it is, but not the siblings.
     if (!next.vclock.empty()) next.vclock.Add(dot);
     // A node's timestamps only increase, so a timestamp makes the dot as unique as a counter.
-    const Dot of_register{write.actor, write.timestamp};
-    next.siblings.push_back(MakeSibling(of_register, std::move(write)));
+    const Dot by_timestamp{write.actor, write.timestamp};
+    next.siblings.push_back(MakeSibling(by_timestamp, std::move(write)));
     return next;
   }
   next.vclock.Add(dot);
   next.timestamp = std::max(state.timestamp, context.timestamp);
-  const auto of_register = state.RegisterValue();
+  const auto by_timestamp = state.RegisterValue();
   for (auto at = state.siblings.begin(); at != state.siblings.end(); ++at) {
-    const bool seen = at == of_register ? context.timestamp >= state.timestamp : context.vclock.Covers(at->dot);
+    const bool seen = at == by_timestamp ? context.timestamp >= state.timestamp : context.vclock.Covers(at->dot);
     if (!seen) next.siblings.push_back(*at);
   }
   const auto at = std::ranges::lower_bound(next.siblings, dot, {}, &Sibling::dot);
@@ -116,11 +116,11 @@ Object ApplyWrite(const Object& state, const CausalContext& context, Write write
 }
 
 ObjectHeader HeaderOf(const Object& object) {
-  const auto of_register = object.RegisterValue();
+  const auto by_timestamp = object.RegisterValue();
   ObjectHeader header;
   header.vclock = object.vclock;
   header.timestamp = object.timestamp;
-  if (of_register != object.siblings.end()) header.lww_dot = of_register->dot;
+  if (by_timestamp != object.siblings.end()) header.lww_dot = by_timestamp->dot;
   header.has_value = !std::ranges::all_of(object.siblings, &Sibling::tombstone);
   return header;
 }
@@ -131,8 +131,8 @@ bool Dominates(const ObjectHeader& a, const ObjectHeader& b) {
   return RegisterOf(a) >= RegisterOf(b) && a.vclock.Dominates(b.vclock);
 }
 
-bool Includes(const ObjectHeader& state, const Dot& write, bool of_register) {
-  return of_register ? RegisterOf(state) >= std::tuple(write.counter, false, write) : state.vclock.Covers(write);
+bool Includes(const ObjectHeader& state, const Dot& write, bool by_timestamp) {
+  return by_timestamp ? RegisterOf(state) >= std::tuple(write.counter, false, write) : state.vclock.Covers(write);
 }
 
 }  // namespace dynamo

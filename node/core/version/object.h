@@ -122,7 +122,7 @@ struct ObjectHeader {
   VersionVector vclock;
   uint64_t timestamp = 0;
   Dot lww_dot;  // Of the register's value: breaks ties between timestamps. Zero: none.
-  // A counter or set (core/datatype). Headers do not order their states, so only their digests are compared.
+  // A counter or set (core/crdt). Headers do not order their states, so only their digests are compared.
   bool merges = false;
   bool has_value = false;  // A read finds one: not all siblings are tombstones, and the set is not empty.
 
@@ -138,8 +138,9 @@ Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded);
 // register. (A state that dominates another has seen all of its writes, and which of them were superseded.)
 bool Dominates(const ObjectHeader& a, const ObjectHeader& b);
 // Whether `state` contains the write that created this dot, or superseded it. Unlike Dominates it is still true after
-// other entries of the version vector were reaped. `of_register`: the dot is not in the vector, but counts a timestamp.
-bool Includes(const ObjectHeader& state, const Dot& write, bool of_register = false);
+// other entries of the version vector were reaped. `by_timestamp`: the dot is not in the vector, but counts a
+// timestamp.
+bool Includes(const ObjectHeader& state, const Dot& write, bool by_timestamp = false);
 
 // Returns the join of two encoded objects. If one dominates, it is returned unchanged, without decoding values.
 // kCorrupt: one cannot be decoded.

@@ -23,8 +23,8 @@ bool AreEqual(const Values& a, const Values& b) {
 }
 
 bool IsWrittenBy(ActorId actor, const Object& object) {
-  const auto of_register = object.RegisterValue();
-  return object.vclock.Get(actor) > 0 || (of_register != object.siblings.end() && of_register->dot.actor == actor);
+  const auto by_timestamp = object.RegisterValue();
+  return object.vclock.Get(actor) > 0 || (by_timestamp != object.siblings.end() && by_timestamp->dot.actor == actor);
 }
 
 bool IsYounger(const Object& object, const RestoreTerms& terms) {

@@ -46,12 +46,12 @@ Async<Status> LongSteps::AwaitKind(Scope* scope, Clock* clock, Hash128 kind, Tim
 }
 
 Result<redis::Results> LongSteps::Run(const Clock& clock, const std::vector<redis::Command>& commands,
-                                      const redis::Terms& terms, redis::KeyState* key) {
+                                      const redis::ExecContext& context, redis::KeyState* key) {
   const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
-  if (!kind) return redis::Run(commands, terms, key);
+  if (!kind) return redis::Run(commands, context, key);
   Result<redis::Results> results;
   const size_t fields = key->fields().size();
-  Measure(clock, terms.thread_time, *kind, [&] { results = redis::Run(commands, terms, key); });
+  Measure(clock, context.thread_time, *kind, [&] { results = redis::Run(commands, context, key); });
   // New fields are encoded and stored after the step. That takes its time out of the rest, and earns as much.
   constexpr Duration kOfANewField{4};
   const auto added = static_cast<int64_t>(std::max(key->fields().size(), fields) - fields);

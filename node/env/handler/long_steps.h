@@ -32,8 +32,8 @@ class LongSteps {
   Async<Status> Await(Scope* scope, Clock* clock, const std::vector<redis::Command>* commands,
                       TimePoint deadline) const;
   // As redis::Run. Measures by `terms.thread_time`.
-  Result<redis::Results> Run(const Clock& clock, const std::vector<redis::Command>& commands, const redis::Terms& terms,
-                             redis::KeyState* key);
+  Result<redis::Results> Run(const Clock& clock, const std::vector<redis::Command>& commands,
+                             const redis::ExecContext& context, redis::KeyState* key);
 
   // The same for other work. AwaitKind takes the HashOf a kind.
   Async<Status> AwaitKind(Scope* scope, Clock* clock, Hash128 kind, TimePoint deadline) const;

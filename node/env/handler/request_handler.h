@@ -12,7 +12,7 @@
 #include "common/base/ids.h"
 #include "common/base/result.h"
 #include "common/base/time.h"
-#include "node/core/datatype/data_type.h"
+#include "node/core/crdt/crdt_type.h"
 #include "node/core/replication/quorum.h"
 #include "node/core/ring/token_map.h"
 #include "node/core/version/allow_mult.h"
@@ -98,7 +98,7 @@ struct DeleteRequest {
 struct BucketProperties {
   uint32_t n_val = 3;
   ConflictPolicy policy = ConflictPolicy::kSiblings;
-  std::optional<DataType> datatype;  // Of the bucket type; see data_handler.h.
+  std::optional<CrdtType> datatype;  // Of the bucket type; see crdt_handler.h.
   bool allow_mult = true;
   QuorumValue r = QuorumValue::Quorum();
   QuorumValue w = QuorumValue::Quorum();

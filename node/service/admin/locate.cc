@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "node/env/async/task_group.h"
-#include "node/service/replica/data_path.h"
-#include "node/service/replica/data_records.h"
 #include "node/core/values/encoded_value.h"
+#include "node/env/async/task_group.h"
+#include "node/service/replica/crdt_records.h"
+#include "node/service/replica/data_path.h"
 
 namespace dynamo {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"
 
@@ -161,7 +161,7 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   if (Removed()) co_return Fail(shards_->front()->context().WhyNotServing());
   Shard& here = *shards_->front();
   if (here.context().has_topology() && UsesAllowMult(here.coordinator().buckets())) {
-    const Status speak = CheckSpeak(*here.context().view(), NewcomersOf(change), kAllowMultVersion, "allow_mult");
+    const Status speak = CheckSupport(*here.context().view(), NewcomersOf(change), kAllowMultVersion, "allow_mult");
     if (!speak) co_return Fail(speak.error());
   }
   const Result<uint64_t> epoch = co_await consensus_->Change(std::move(change));

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/core/replication/local_state.h"
-#include "node/core/version/object.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo {
 namespace {
@@ -71,7 +71,7 @@ Async<> AntiEntropy::Run() {
   }
 }
 
-std::vector<AntiEntropy::Step> AntiEntropy::StepsOf(TreeName tree, bool all_owners) {
+std::vector<AntiEntropy::Step> AntiEntropy::StepsOf(ReplicaRange tree, bool all_owners) {
   ShardContext& shard = *parts_.shard;
   // A node with unreadable leaves must compare with all other owners.
   const bool all = all_owners || trees_.HasUnreadable(tree);
@@ -88,7 +88,7 @@ Async<> AntiEntropy::RunSchedule() {
   const Duration rescan_every = shard.config->anti_entropy_rescan;
   const bool rescan = rescan_every > Duration::zero() && shard.Now() >= rescan_;
   if (rescan) rescan_ = shard.Now() + rescan_every;
-  for (const TreeName tree : trees_.Owned()) {
+  for (const ReplicaRange tree : trees_.Owned()) {
     if (!trees_.Owns(tree)) continue;
     if (rescan) {
       trees_.MarkAll(tree);
@@ -149,7 +149,7 @@ Async<bool> AntiEntropy::Exchange(Step step, RepairProgress* progress) {
   co_return true;
 }
 
-Async<uint32_t> AntiEntropy::CompareWithOwners(TreeName tree) {
+Async<uint32_t> AntiEntropy::CompareWithOwners(ReplicaRange tree) {
   uint32_t compared = 0;
   for (const Step step : StepsOf(tree, /*all_owners=*/true)) {
     if (parts_.shard->IsUp(step.peer) && co_await FetchAll(step)) ++compared;
@@ -168,10 +168,10 @@ Async<bool> AntiEntropy::FetchAll(Step step) {
 }
 
 Async<> AntiEntropy::RunRepair(RepairRequest request) {
-  std::map<TreeName, std::vector<Step>> trees;
+  std::map<ReplicaRange, std::vector<Step>> trees;
   RepairProgress progress;
   progress.operation_id = request.operation_id;
-  for (const TreeName tree : trees_.Owned()) {
+  for (const ReplicaRange tree : trees_.Owned()) {
     if (request.partition && *request.partition != tree.partition) continue;
     trees_.MarkAll(tree);
     trees[tree] = StepsOf(tree, /*all_owners=*/true);
@@ -197,7 +197,7 @@ Async<> AntiEntropy::RunRepair(RepairRequest request) {
   if (progress_) progress_(progress);
 }
 
-Async<bool> AntiEntropy::RepairOwn(TreeName tree, RepairProgress* progress) {
+Async<bool> AntiEntropy::RepairOwn(ReplicaRange tree, RepairProgress* progress) {
   for (;;) {
     const Status read = co_await trees_.Refresh(tree, Urgency::kScheduled);
     if (!read) co_return false;
@@ -227,7 +227,7 @@ Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
   const Result<Bytes> own = co_await parts_.replica->Read(key);
   if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
   const bool last_copy = shard.ListOf(*key).owners == std::vector{shard.self};
-  if (co_await parts_.replica->MendRecords(key, last_copy)) co_return true;
+  if (co_await parts_.replica->RepairRecords(key, last_copy)) co_return true;
   ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
   std::optional<Bytes> joined = co_await JoinOfOthers(key, &reap_generation);
   if (!joined || joined->empty()) co_return false;
@@ -260,7 +260,7 @@ Async<std::optional<Bytes>> AntiEntropy::JoinOfOthers(KeyPtr key, ReapGeneration
 
 Async<Result<std::vector<TreeRoot>>> AntiEntropy::Roots(PartitionId partition) {
   std::vector<TreeRoot> roots;
-  for (const TreeName tree : trees_.Owned()) {
+  for (const ReplicaRange tree : trees_.Owned()) {
     if (tree.partition != partition) continue;
     const Status fresh = co_await trees_.Refresh(tree, Urgency::kScheduled);
     if (!fresh) co_return Fail(fresh.error());

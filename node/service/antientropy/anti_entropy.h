@@ -48,19 +48,19 @@ class AntiEntropy {
 
   // Compares the tree with all other owners that are up, at once, and repairs differences. Returns with how many it
   // worked: this node now has all objects that they had when they were asked.
-  Async<uint32_t> CompareWithOwners(TreeName tree);
+  Async<uint32_t> CompareWithOwners(ReplicaRange tree);
 
   // The up-to-date roots of the partition's trees that this node owns.
   Async<Result<std::vector<TreeRoot>>> Roots(PartitionId partition);
 
  private:
   struct Step {
-    TreeName tree;
+    ReplicaRange tree;
     NodeId peer;
   };
 
   TimePoint DrawNext(TimePoint now);
-  std::vector<Step> StepsOf(TreeName tree, bool all_owners);
+  std::vector<Step> StepsOf(ReplicaRange tree, bool all_owners);
   // `progress`: of a repair, which compares all leaves. A scheduled exchange ends at its byte limit, and the next one
   // continues there. False: the comparison did not finish.
   Async<bool> Exchange(Step step, RepairProgress* progress);
@@ -70,7 +70,7 @@ class AntiEntropy {
   Async<> RunSchedule();
   Async<> RunRepair(RepairRequest request);
   // Reads all objects of the tree, and repairs those that this node cannot read. False: some cannot be read.
-  Async<bool> RepairOwn(TreeName tree, RepairProgress* progress);
+  Async<bool> RepairOwn(ReplicaRange tree, RepairProgress* progress);
   // Returns how many can be read again.
   Async<uint64_t> RepairCorrupt();
   // False: try again later.
@@ -85,7 +85,7 @@ class AntiEntropy {
   Event wake_;
   std::deque<RepairRequest> requests_;
   std::set<Bytes> corrupt_;  // Storage keys.
-  std::map<std::pair<TreeName, NodeId>, LeafIndex> continue_at_;
+  std::map<std::pair<ReplicaRange, NodeId>, LeafIndex> continue_at_;
   TimePoint rescan_{};
   std::function<void(const RepairProgress&)> progress_;
 };

@@ -4,10 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/data_records.h"
-#include "node/core/values/encoded_value.h"
+#include "node/service/replica/crdt_records.h"
 
 namespace dynamo {
 namespace {
@@ -39,9 +39,9 @@ struct MerkleTrees::Progress {
 MerkleTrees::MerkleTrees(ShardContext* shard, Throttle* scheduled, Throttle* awaited)
     : shard_(shard), scheduled_(scheduled), awaited_(awaited), refreshing_(shard->env.scope, kRefreshersMax) {}
 
-std::vector<TreeName> MerkleTrees::Owned() const {
+std::vector<ReplicaRange> MerkleTrees::Owned() const {
   const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
-  std::vector<TreeName> owned;
+  std::vector<ReplicaRange> owned;
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
     for (const uint32_t n_val : n_vals) {
@@ -51,7 +51,9 @@ std::vector<TreeName> MerkleTrees::Owned() const {
   return owned;
 }
 
-bool MerkleTrees::Owns(TreeName tree) const { return shard_->ListOf(tree.partition, tree.n_val).Owns(shard_->self); }
+bool MerkleTrees::Owns(ReplicaRange tree) const {
+  return shard_->ListOf(tree.partition, tree.n_val).Owns(shard_->self);
+}
 
 void MerkleTrees::OnTopology() {
   const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
@@ -69,15 +71,15 @@ void MerkleTrees::OnObjectWritten(const PlacedKey& key) {
   if (found != trees_.end()) found->second->Mark(LeafOf(key.position, shard_->topology().partitions));
 }
 
-void MerkleTrees::MarkAll(TreeName tree) { Find(tree)->MarkAll(); }
+void MerkleTrees::MarkAll(ReplicaRange tree) { Find(tree)->MarkAll(); }
 
-MerkleTrees::TreePtr MerkleTrees::Find(TreeName tree) {
+MerkleTrees::TreePtr MerkleTrees::Find(ReplicaRange tree) {
   TreePtr& found = trees_[tree];
   if (found == nullptr) found = std::make_shared<HashTree>();
   return found;
 }
 
-bool MerkleTrees::HasUnreadable(TreeName tree) {
+bool MerkleTrees::HasUnreadable(ReplicaRange tree) {
   const TreePtr found = Find(tree);
   for (LeafIndex leaf = 0; leaf < kTreeLeaves; ++leaf) {
     if (IsUnreadable(found->NodeAt(kTreeLevels - 1, leaf))) return true;
@@ -85,13 +87,13 @@ bool MerkleTrees::HasUnreadable(TreeName tree) {
   return false;
 }
 
-std::shared_ptr<void> MerkleTrees::Hurry(TreeName tree, Urgency urgency) {
+std::shared_ptr<void> MerkleTrees::Hurry(ReplicaRange tree, Urgency urgency) {
   if (urgency == Urgency::kScheduled) return nullptr;
   const auto entry = awaited_trees_.insert(tree);
   return {nullptr, [this, entry](void*) { awaited_trees_.erase(entry); }};
 }
 
-Async<Status> MerkleTrees::Refresh(TreeName name, Urgency urgency, LeafIndex first, LeafIndex last) {
+Async<Status> MerkleTrees::Refresh(ReplicaRange name, Urgency urgency, LeafIndex first, LeafIndex last) {
   const std::shared_ptr<void> hurry = Hurry(name, urgency);
   const HashTree::MarkCount since = Now(name);  // Leaves that others hash meanwhile are not read again.
   // Of two scans of one leaf, the earlier could finish last.
@@ -111,7 +113,7 @@ Async<Status> MerkleTrees::Refresh(TreeName name, Urgency urgency, LeafIndex fir
   co_return Status{};
 }
 
-Async<Status> MerkleTrees::ScanRun(TreeName name, TreePtr tree, LeafIndex first, LeafIndex last) {
+Async<Status> MerkleTrees::ScanRun(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last) {
   const uint32_t partitions = shard_->topology().partitions;
   KeyRange range = LeafKeyRange(name.partition, partitions, first, last);
   HashTree::MarkCount page_began = tree->Now();
@@ -149,7 +151,7 @@ Async<Status> MerkleTrees::ScanRun(TreeName name, TreePtr tree, LeafIndex first,
   co_return Status{};
 }
 
-Async<Result<bool>> MerkleTrees::HasAllElements(TreeName name, Bytes storage_key) {
+Async<Result<bool>> MerkleTrees::HasAllElements(ReplicaRange name, Bytes storage_key) {
   Result<KeyPtr> key = PlaceStorageKey(storage_key, shard_->topology());
   if (!key) co_return Fail(std::move(key.error()));
   const Result<Bytes> set = co_await ReadWithRecords(shard_->env.storage, std::move(*key));
@@ -160,7 +162,7 @@ Async<Result<bool>> MerkleTrees::HasAllElements(TreeName name, Bytes storage_key
 }
 
 // The storage cannot read something in this run of leaves: finds the leaf.
-Async<Status> MerkleTrees::ScanOneByOne(TreeName name, TreePtr tree, LeafIndex first, LeafIndex last) {
+Async<Status> MerkleTrees::ScanOneByOne(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last) {
   for (LeafIndex leaf = first; leaf <= last; ++leaf) {
     const HashTree::MarkCount began = tree->Now();
     const Status scanned = co_await ScanRun(name, tree, leaf, leaf);
@@ -179,7 +181,7 @@ Async<Status> MerkleTrees::ScanOneByOne(TreeName name, TreePtr tree, LeafIndex f
   co_return Status{};
 }
 
-std::optional<LeafEntry> MerkleTrees::EntryOf(TreeName tree, const KeyValue& stored) const {
+std::optional<LeafEntry> MerkleTrees::EntryOf(ReplicaRange tree, const KeyValue& stored) const {
   const Result<ObjectKey> key = ParseStorageKey(stored.key);
   if (!key || shard_->NOf(*key) != tree.n_val) return std::nullopt;
   if (!DecodeValueHeader(stored.value)) {
@@ -189,7 +191,7 @@ std::optional<LeafEntry> MerkleTrees::EntryOf(TreeName tree, const KeyValue& sto
   return LeafEntry{stored.key, DigestOf(stored.value), false};
 }
 
-Async<Result<LeafPage>> MerkleTrees::List(TreeName tree, KeyRange range, Urgency urgency) {
+Async<Result<LeafPage>> MerkleTrees::List(ReplicaRange tree, KeyRange range, Urgency urgency) {
   Throttle* const limit = urgency == Urgency::kAwaited ? awaited_ : scheduled_;
   LeafPage page;
   // A page may hold only objects of another N.

@@ -13,8 +13,8 @@
 #include "node/core/antientropy/hash_tree.h"
 #include "node/protocol/tree_messages.h"
 #include "node/service/background/throttle.h"
+#include "node/service/base/replica_range.h"
 #include "node/service/base/shard_context.h"
-#include "node/service/base/tree_name.h"
 #include "node/service/replica/key_locks.h"
 
 namespace dynamo {
@@ -26,37 +26,37 @@ class MerkleTrees {
 
   // The trees of this shard's partitions that this node owns, in ring order. Needs
   // a topology, as the rest.
-  std::vector<TreeName> Owned() const;
-  bool Owns(TreeName tree) const;
+  std::vector<ReplicaRange> Owned() const;
+  bool Owns(ReplicaRange tree) const;
   // Owns it, or is about to.
-  bool MayHold(TreeName tree) const { return dynamo::MayHold(*shard_, shard_->self, tree); }
+  bool MayHold(ReplicaRange tree) const { return dynamo::MayHold(*shard_, shard_->self, tree); }
 
   // After the write has become visible, or may have.
   void OnObjectWritten(const PlacedKey& key);
   // Bit rot does not mark a leaf: marks all, so that every object is read again, and the elements of large sets.
-  void MarkAll(TreeName tree);
+  void MarkAll(ReplicaRange tree);
   // Drops the trees that this node no longer holds. If N of a bucket type has changed, all leaves are marked.
   void OnTopology();
 
   // Hashes the marked leaves from `first` to `last`. kStorage: the storage failed; kOverloaded: too many requests wait
   // for the same tree. Data that fails the storage's own checksum makes an unreadable leaf, not an error.
-  Async<Status> Refresh(TreeName tree, Urgency urgency, LeafIndex first = 0, LeafIndex last = kTreeLeaves - 1);
+  Async<Status> Refresh(ReplicaRange tree, Urgency urgency, LeafIndex first = 0, LeafIndex last = kTreeLeaves - 1);
   // While the result exists, whoever hashes the tree does so without the limit of scheduled comparisons, if it is
   // awaited.
-  std::shared_ptr<void> Hurry(TreeName tree, Urgency urgency);
-  HashTree::MarkCount Now(TreeName tree) { return Find(tree)->Now(); }
+  std::shared_ptr<void> Hurry(ReplicaRange tree, Urgency urgency);
+  HashTree::MarkCount Now(ReplicaRange tree) { return Find(tree)->Now(); }
   // Whether everything that was marked at `since`, an earlier Now, has been hashed after it.
-  bool IsHashed(TreeName tree, HashTree::MarkCount since) { return !Find(tree)->NextMarked(0, since); }
+  bool IsHashed(ReplicaRange tree, HashTree::MarkCount since) { return !Find(tree)->NextMarked(0, since); }
   // As hashed last.
-  std::vector<Hash128> Nodes(TreeName tree, uint32_t level, const std::vector<uint32_t>& nodes) {
+  std::vector<Hash128> Nodes(ReplicaRange tree, uint32_t level, const std::vector<uint32_t>& nodes) {
     return Find(tree)->NodesAt(level, nodes);
   }
-  bool HasUnreadable(TreeName tree);
-  uint32_t Marked(TreeName tree) { return Find(tree)->marked(); }
+  bool HasUnreadable(ReplicaRange tree);
+  uint32_t Marked(ReplicaRange tree) { return Find(tree)->marked(); }
 
   // The objects in the range that belong to the tree, at most kLeafKeysMax. The range lies within one leaf. kCorrupt:
   // the storage cannot list them.
-  Async<Result<LeafPage>> List(TreeName tree, KeyRange range, Urgency urgency);
+  Async<Result<LeafPage>> List(ReplicaRange tree, KeyRange range, Urgency urgency);
 
   // Called for each stored object that a scan finds to fail its checksum, or to lack elements.
   void OnCorrupt(std::function<void(Bytes storage_key)> listener) { corrupt_ = std::move(listener); }
@@ -65,21 +65,21 @@ class MerkleTrees {
   struct Progress;
   using TreePtr = std::shared_ptr<HashTree>;  // A scan outlives OnTopology.
 
-  TreePtr Find(TreeName tree);
-  Async<Status> ScanRun(TreeName name, TreePtr tree, LeafIndex first, LeafIndex last);
-  Async<Status> ScanOneByOne(TreeName name, TreePtr tree, LeafIndex first, LeafIndex last);
+  TreePtr Find(ReplicaRange tree);
+  Async<Status> ScanRun(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last);
+  Async<Status> ScanOneByOne(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last);
   // False: a large set lacks elements, or they cannot be read.
-  Async<Result<bool>> HasAllElements(TreeName name, Bytes storage_key);
-  Throttle* LimitOf(TreeName tree) const { return awaited_trees_.contains(tree) ? awaited_ : scheduled_; }
+  Async<Result<bool>> HasAllElements(ReplicaRange name, Bytes storage_key);
+  Throttle* LimitOf(ReplicaRange tree) const { return awaited_trees_.contains(tree) ? awaited_ : scheduled_; }
   // nullopt: the entry belongs to another tree.
-  std::optional<LeafEntry> EntryOf(TreeName tree, const KeyValue& stored) const;
+  std::optional<LeafEntry> EntryOf(ReplicaRange tree, const KeyValue& stored) const;
 
   ShardContext* shard_;
   Throttle* scheduled_;
   Throttle* awaited_;
-  std::multiset<TreeName> awaited_trees_;  // Being hashed, perhaps on schedule, while somebody waits.
+  std::multiset<ReplicaRange> awaited_trees_;  // Being hashed, perhaps on schedule, while somebody waits.
   KeyLocks refreshing_;
-  std::map<TreeName, TreePtr> trees_;
+  std::map<ReplicaRange, TreePtr> trees_;
   std::map<std::string, BucketType> types_;
   std::function<void(Bytes)> corrupt_;
 };

@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "node/protocol/tree_messages.h"
 #include "node/core/values/encoded_value.h"
+#include "node/protocol/tree_messages.h"
 
 namespace dynamo {
 namespace {

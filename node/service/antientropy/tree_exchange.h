@@ -29,7 +29,7 @@ struct ExchangeResult {
 class TreeExchange {
  public:
   // All outlive it, and it outlives Run.
-  TreeExchange(DataPath parts, MerkleTrees* trees, Throttle* throttle, Urgency urgency, TreeName tree, NodeId peer)
+  TreeExchange(DataPath parts, MerkleTrees* trees, Throttle* throttle, Urgency urgency, ReplicaRange tree, NodeId peer)
       : parts_(parts), trees_(trees), throttle_(throttle), urgency_(urgency), tree_(tree), peer_(peer) {}
 
   // Repairs the leaves from `first` on. Errors: the peer's or the transport's; kCorrupt: malformed response.
@@ -62,7 +62,7 @@ class TreeExchange {
   MerkleTrees* trees_;
   Throttle* throttle_;  // Of objects that are sent or fetched.
   Urgency urgency_;
-  TreeName tree_;
+  ReplicaRange tree_;
   NodeId peer_;
   std::map<LeafIndex, Hash128> their_leaves_;  // Of all that DifferingLeaves has returned.
   uint64_t bytes_ = 0;

@@ -26,7 +26,7 @@ TreeServer::TreeServer(ShardContext* shard, MerkleTrees* trees, PeerHandlers* ha
 }
 
 Status TreeServer::MayAsk(NodeId from, const peer::TreeId& tree) const {
-  const TreeName name = NameOf(tree);
+  const ReplicaRange name = NameOf(tree);
   if (Status known = CheckTree(*shard_, tree); !known) return known;
   // A node that is about to own the partition compares what it has received.
   if (!trees_->MayHold(name) || !MayHold(*shard_, from, name)) {
@@ -46,7 +46,7 @@ void TreeServer::OnTreeGet(NodeId from, peer::TreeGet get, PeerReply<peer::TreeN
   if (Status may = MayAsk(from, get.tree()); !may) return reply(Fail(Refused(std::move(may.error()))));
   auto nodes = NodesAskedFor(get);
   if (!nodes) return reply(Fail(Refused(std::move(nodes.error()))));
-  const TreeName tree = NameOf(get.tree());
+  const ReplicaRange tree = NameOf(get.tree());
   if (get.level() > 0) return reply(NodesOf(tree, get.level(), *nodes));
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), FreshRoot(tree, get.since(), UrgencyOf(get.awaited()))));
 }
@@ -59,13 +59,13 @@ void TreeServer::OnLeafGet(NodeId from, peer::LeafGet get, PeerReply<peer::LeafK
       ReplyWith(std::move(reply), ListLeaf(NameOf(get.tree()), std::move(*range), UrgencyOf(get.awaited()))));
 }
 
-peer::TreeNodes TreeServer::NodesOf(TreeName tree, uint32_t level, const std::vector<uint32_t>& nodes) const {
+peer::TreeNodes TreeServer::NodesOf(ReplicaRange tree, uint32_t level, const std::vector<uint32_t>& nodes) const {
   peer::TreeNodes message;
   ToProto(trees_->Nodes(tree, level, nodes), &message);
   return message;
 }
 
-Async<> TreeServer::Refresh(TreeName tree) {
+Async<> TreeServer::Refresh(ReplicaRange tree) {
   const Status status = co_await trees_->Refresh(tree, Urgency::kScheduled);
   const auto waiting = std::move(hashing_.extract(tree).mapped());
   for (const auto& hashing : waiting) {
@@ -74,7 +74,7 @@ Async<> TreeServer::Refresh(TreeName tree) {
   }
 }
 
-Async<Result<peer::TreeNodes>> TreeServer::FreshRoot(TreeName tree, HashTree::MarkCount since, Urgency urgency) {
+Async<Result<peer::TreeNodes>> TreeServer::FreshRoot(ReplicaRange tree, HashTree::MarkCount since, Urgency urgency) {
   const HashTree::MarkCount now = trees_->Now(tree);
   since = since == 0 ? now : std::min(since, now);
   const TimePoint deadline = shard_->Now() + shard_->config->anti_entropy_timeout / 2;
@@ -94,7 +94,7 @@ Async<Result<peer::TreeNodes>> TreeServer::FreshRoot(TreeName tree, HashTree::Ma
   co_return NodesOf(tree, 0, {0});
 }
 
-Async<Result<peer::LeafKeys>> TreeServer::ListLeaf(TreeName tree, KeyRange range, Urgency urgency) {
+Async<Result<peer::LeafKeys>> TreeServer::ListLeaf(ReplicaRange tree, KeyRange range, Urgency urgency) {
   const auto page = co_await trees_->List(tree, std::move(range), urgency);
   if (!page) co_return Fail(page.error());
   peer::LeafKeys message;

@@ -24,17 +24,17 @@ class TreeServer {
   // kNotOwner: not both nodes own the partition or are about to.
   Status MayAsk(NodeId from, const peer::TreeId& tree) const;
   Error Refused(Error error) const;
-  peer::TreeNodes NodesOf(TreeName tree, uint32_t level, const std::vector<uint32_t>& nodes) const;
+  peer::TreeNodes NodesOf(ReplicaRange tree, uint32_t level, const std::vector<uint32_t>& nodes) const;
   // Brings the tree up to date first. If that takes longer than a call may last, the response tells the peer to ask
   // again with `since`.
-  Async<Result<peer::TreeNodes>> FreshRoot(TreeName tree, HashTree::MarkCount since, Urgency urgency);
-  Async<Result<peer::LeafKeys>> ListLeaf(TreeName tree, KeyRange range, Urgency urgency);
+  Async<Result<peer::TreeNodes>> FreshRoot(ReplicaRange tree, HashTree::MarkCount since, Urgency urgency);
+  Async<Result<peer::LeafKeys>> ListLeaf(ReplicaRange tree, KeyRange range, Urgency urgency);
   // Hashes the leaves that are marked now, then wakes all requests that wait for the tree.
-  Async<> Refresh(TreeName tree);
+  Async<> Refresh(ReplicaRange tree);
 
   ShardContext* shard_;
   MerkleTrees* trees_;
-  std::map<TreeName, std::vector<std::shared_ptr<Hashing>>> hashing_;  // The requests that wait.
+  std::map<ReplicaRange, std::vector<std::shared_ptr<Hashing>>> hashing_;  // The requests that wait.
 };
 
 }  // namespace dynamo

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/service/backup/tree_backup.h"
+#include "node/service/backup/range_backup.h"
 
 namespace dynamo {
 namespace {
@@ -29,7 +29,7 @@ Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) 
   const uint64_t turn = request.tree().partition() / env().link->count() % kTreesAtOnce;
   const Result<KeyLocks::Guard> guard = co_await turns_.Acquire(Hash128{0, turn});
   if (!guard) co_return Fail(Errc::kOverloaded, "overload: too many parts of backups wait for this node");
-  TreeBackup backup(parts_, anti_entropy_, &throttle_, std::move(request));
+  RangeBackup backup(parts_, anti_entropy_, &throttle_, std::move(request));
   co_return co_await backup.Run();
 }
 

@@ -14,7 +14,7 @@ class BackupSource {
   // All outlive it.
   BackupSource(DataPath parts, AntiEntropy* anti_entropy, PeerHandlers* handlers);
 
-  // As TreeBackup::Run, once fewer than kTreesAtOnce others are being written. kOverloaded: too many wait.
+  // As RangeBackup::Run, once fewer than kTreesAtOnce others are being written. kOverloaded: too many wait.
   Async<Result<peer::BackedUpTree>> Write(peer::BackupTree request);
 
   const ShardEnv& env() const { return parts_.shard->env; }

@@ -1,6 +1,7 @@
 #include "node/service/backup/backup_verification.h"
 
 #include <fmt/format.h>
+
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo {

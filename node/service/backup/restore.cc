@@ -32,12 +32,12 @@ BucketType TypeOf(const peer::BackupType& backed_up) {
   type.policy = static_cast<ConflictPolicy>(backed_up.policy());
   type.n_val = backed_up.n_val();
   type.durability = static_cast<BucketType::Durability>(backed_up.durability());
-  if (backed_up.datatype() != 0) type.datatype = static_cast<DataType>(backed_up.datatype());
+  if (backed_up.datatype() != 0) type.datatype = static_cast<CrdtType>(backed_up.datatype());
   return type;
 }
 
 std::string Describe(const BucketType& type) {
-  if (type.datatype) return fmt::format("the data type {}", DataTypeName(*type.datatype));
+  if (type.datatype) return fmt::format("the data type {}", CrdtTypeName(*type.datatype));
   return type.policy == ConflictPolicy::kSiblings ? "siblings" : "last-writer-wins";
 }
 
@@ -47,7 +47,7 @@ bool IsWanted(const BackupJob& job, const std::string& type) { return job.type.e
 bool IsKnown(const peer::BackupType& type) {
   const bool policy = type.policy() == static_cast<uint32_t>(ConflictPolicy::kSiblings) ||
                       type.policy() == static_cast<uint32_t>(ConflictPolicy::kLastWriterWins);
-  return policy && type.datatype() <= static_cast<uint32_t>(DataType::kGrowOnlySet);
+  return policy && type.datatype() <= static_cast<uint32_t>(CrdtType::kGrowOnlySet);
 }
 
 std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupManifest& manifest,

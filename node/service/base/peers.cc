@@ -13,7 +13,7 @@ void Peers::Call(NodeId to, SharedBytes body, TimePoint deadline, Reply reply) {
   shard_->env.transport->Call(
       to, std::move(body), deadline, [this, to, sent, reply = std::move(reply)](Result<Bytes> answer) {
         Result<peer::Response> response = answer ? ParseResponse(*answer) : Fail(std::move(answer.error()));
-        Judge(to, shard_->Now() - sent, response);
+        Record(to, shard_->Now() - sent, response);
         if (response && response->has_stale_generation() && stale_) {
           stale_(response->stale_generation().partition(), response->stale_generation().reap_generation());
         }
@@ -21,7 +21,7 @@ void Peers::Call(NodeId to, SharedBytes body, TimePoint deadline, Reply reply) {
       });
 }
 
-void Peers::Judge(NodeId peer, Duration latency, const Result<peer::Response>& response) {
+void Peers::Record(NodeId peer, Duration latency, const Result<peer::Response>& response) {
   // Only reads measure the distance to a peer: writes wait for its disk, forwards for a quorum.
   const bool read = response && (response->has_replica_state() || response->has_digests_checked());
   const bool late = !response && response.error().code == Errc::kTimeout;

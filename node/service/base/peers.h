@@ -53,7 +53,7 @@ class Peers {
     Result<peer::Response> response = co_await std::move(asked);
     co_return ResponseAs<Response>(std::move(response));
   }
-  void Judge(NodeId peer, Duration latency, const Result<peer::Response>& response);
+  void Record(NodeId peer, Duration latency, const Result<peer::Response>& response);
 
   ShardContext* shard_;
   PeerLatency latency_;

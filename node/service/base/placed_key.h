@@ -6,9 +6,9 @@
 #include "common/base/bytes.h"
 #include "common/base/hash.h"
 #include "node/core/topology/topology.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/object_key.h"
 #include "node/protocol/peer.pb.h"
-#include "node/core/values/key_text.h"
 
 namespace dynamo {
 

@@ -57,7 +57,7 @@ bool ShardContext::Adopt(ClusterViewPtr view) {
   return true;
 }
 
-bool ShardContext::Speaks(NodeId node, uint32_t version) const {
+bool ShardContext::Supports(NodeId node, uint32_t version) const {
   const auto info = view_->nodes.find(node);
   return info != view_->nodes.end() && info->second.protocol_version >= version;
 }

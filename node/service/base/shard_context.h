@@ -84,7 +84,7 @@ class ShardContext {
     return node == self ? ClockOff() != Duration(0) : view_->wrong_clocks.contains(node);
   }
   // Whether the node's release speaks this version of the protocol between nodes.
-  bool Speaks(NodeId node, uint32_t version) const;
+  bool Supports(NodeId node, uint32_t version) const;
   // nullptr: the type does not exist.
   const BucketType* TypeOf(const ObjectKey& key) const;
   // If the key's bucket type is unknown here, asks other members for a newer topology first: a type

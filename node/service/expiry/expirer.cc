@@ -6,9 +6,9 @@
 
 #include "node/core/redis/commands.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/service/base/value_room.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -128,7 +128,7 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   if (!work || !leads) co_return stored->size();
   // What is left of several siblings at an owner that misses the removal could show a value. And the round moves all
   // clocks past the expiry, so that no later write counts as earlier.
-  const TreeName tree{key->partition, shard.NOf(key->key)};
+  const ReplicaRange tree{key->partition, shard.NOf(key->key)};
   if (work->has_siblings || !reaper_->MayBegin() || now >= due_key->due + kSameWithin ||
       !parts_.replica->Observe(work->latest)) {
     due_key->verdict = Verdict::kNeedsWrite;

@@ -54,7 +54,7 @@ class Expirer {
   DataPath parts_;
   Coordinator* coordinator_;
   Reaper* reaper_;
-  std::map<TreeName, std::map<Bytes, Expired>> expired_;  // By storage key.
+  std::map<ReplicaRange, std::map<Bytes, Expired>> expired_;  // By storage key.
   size_t expired_keys_ = 0;
 };
 

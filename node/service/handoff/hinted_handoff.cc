@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/env/async/task_group.h"
 #include "node/service/replica/object_batches.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

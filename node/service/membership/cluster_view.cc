@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/core/redis/key_name.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 namespace {
@@ -18,12 +18,13 @@ bool HasDataTypes(const Topology& topology) {
 
 }  // namespace
 
-Status CheckMembersSpeak(const ClusterView& view, uint32_t version, std::string_view feature, UnknownRelease unknown) {
-  return CheckSpeak(view, view.topology->members, version, feature, unknown);
+Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
+                           UnknownRelease unknown) {
+  return CheckSupport(view, view.topology->members, version, feature, unknown);
 }
 
-Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version, std::string_view feature,
-                  UnknownRelease unknown) {
+Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version,
+                    std::string_view feature, UnknownRelease unknown) {
   std::string older;
   for (const Member& member : nodes) {
     const auto known = view.nodes.find(member.id);
@@ -46,13 +47,13 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
   // A member that is down may be of an unknown release.
   if (next.types.contains(std::string(redis::kBucketType)) &&
-      CheckMembersSpeak(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
-    Status reads = CheckSpeak(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
+      CheckMembersSupport(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
+    Status reads = CheckSupport(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
   if (!HasDataTypes(next)) return {};
-  return CheckSpeak(view, HasDataTypes(*view.topology) ? newcomers : next.members, kDataTypesVersion,
-                    "a bucket type of counters or sets");
+  return CheckSupport(view, HasDataTypes(*view.topology) ? newcomers : next.members, kCrdtVersion,
+                      "a bucket type of counters or sets");
 }
 
 }  // namespace dynamo

@@ -39,15 +39,15 @@ enum class UnknownRelease { kOlder, kIgnored };
 // Call it before the first use of `feature`, whose data is corrupt to releases that do not speak this version of the
 // protocol between nodes; if they only cannot change it, ignore unknown ones. Requires a topology. kConflict: not all
 // members speak it. The message names the others; a member that is down counts by the release that it ran last.
-Status CheckMembersSpeak(const ClusterView& view, uint32_t version, std::string_view feature,
-                         UnknownRelease unknown = UnknownRelease::kOlder);
-// As CheckMembersSpeak, for nodes that are to become members while the feature is in use.
-Status CheckSpeak(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version, std::string_view feature,
-                  UnknownRelease unknown = UnknownRelease::kOlder);
+Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
+                           UnknownRelease unknown = UnknownRelease::kOlder);
+// As CheckMembersSupport, for nodes that are to become members while the feature is in use.
+Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version,
+                    std::string_view feature, UnknownRelease unknown = UnknownRelease::kOlder);
 
 // Call it before the view's topology is replaced by `next`. With the first bucket type of counters or sets all members
 // must be able to read it, then each new member. Likewise, new members must read the Redis keys that the others
-// write. kConflict: as CheckMembersSpeak.
+// write. kConflict: as CheckMembersSupport.
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next);
 
 }  // namespace dynamo

@@ -22,7 +22,7 @@ struct StoredIdentity {
 // unchanged.
 Async<Result<StoredIdentity>> LoadIdentity(ShardEnv env);
 
-// The boot number of the start that began the directory of names (service/replica/names.h). A new one begins if the
+// The boot number of the start that began the directory of names (service/replica/key_index.h). A new one begins if the
 // last start was of a release without it, which wrote objects without their names, or if damaged tables were dropped.
 Async<Result<uint64_t>> FirstBootOfNames(ShardEnv env);
 

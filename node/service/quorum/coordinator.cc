@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/redis/restored_key.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/command_runner.h"
 #include "node/service/quorum/condition.h"
 #include "node/service/quorum/forward_codec.h"
@@ -42,7 +42,7 @@ Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& propertie
   return Fail(Errc::kInvalidArgument,
               fmt::format("the bucket type '{}' holds the data type {}, not objects: use datatypes/KEY over HTTP, "
                           "DtFetchReq and DtUpdateReq over Protocol Buffers, or dynamoctl counter and set",
-                          key.type, DataTypeName(*properties.datatype)));
+                          key.type, CrdtTypeName(*properties.datatype)));
 }
 
 Status CheckHoldsDatatype(const ObjectKey& key, const BucketProperties& properties) {
@@ -59,7 +59,7 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
                     key.type, PercentEncode(key.bucket)));
   }
   // Older releases keep these objects as they are.
-  return CheckMembersSpeak(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
+  return CheckMembersSupport(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
 }
 
 CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies) {
@@ -73,7 +73,7 @@ CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies
 Result<CommandsReply> ReplyOfRead(const DataPath& parts, PartitionId partition, const CommandsRequest& request,
                                   const Object& object, const redis::SomeFields* some, WallMicros now) {
   redis::KeyState key = some == nullptr ? redis::KeyState(object, now) : redis::KeyState(object, some->fields, now);
-  redis::Terms terms{now, request.protocol, parts.shard->config->object_bytes_max, request.denied, &object, some};
+  redis::ExecContext terms{now, request.protocol, parts.shard->config->object_bytes_max, request.denied, &object, some};
   terms.reap_generation = parts.replica->WatchedGeneration(partition);
   terms.thread_time = parts.shard->env.clock->thread_time();
   terms.reply_bytes_max = request.reply_bytes_max;
@@ -114,7 +114,7 @@ Object ForClient(const DataPath& parts, const PlacedKey& key, const BucketProper
                                     : AsRead(std::move(object), properties.allow_mult);
 }
 
-std::optional<DataValue> ShownValue(const DataState& state) {
+std::optional<CrdtValue> ShownValue(const CrdtState& state) {
   return state.head.absent() ? std::nullopt : std::optional(ValueOf(state));
 }
 
@@ -136,8 +136,9 @@ Async<Result<peer::Response>> ForwardWrite(DataPath parts, NodeId to, const Requ
   }
 }
 
-bool IsOutOfReach(ShardContext& shard, const WritePlan& plan, const std::set<NodeId>& unavailable) {
-  return OutOfReach(PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable).plan, plan.quorum).has_value();
+bool IsOutOfReach(ShardContext& shard, const WriteTask& plan, const std::set<NodeId>& unavailable) {
+  return OutOfReach(ChooseReplicas(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable).plan, plan.quorum)
+      .has_value();
 }
 
 Error CutOffFromOwners() {
@@ -164,7 +165,7 @@ bool MayPassOn(const DataPath& parts) {
 }
 
 // No node can coordinate the write.
-Error NoCoordinator(const WritePlan& plan) {
+Error NoCoordinator(const WriteTask& plan) {
   using Which = QuorumShortfall::Which;
   const QuorumShortfall none =
       plan.needs_owner() ? QuorumShortfall{Which::kPW, 1, 0} : QuorumShortfall{Which::kW, plan.quorum.w, 0};
@@ -257,11 +258,11 @@ Async<Result<FetchReply>> Coordinator::ReadValue(KeyPtr key, ReadOptions options
   if (!found) co_return Fail(std::move(found.error()));
   FetchReply reply{*properties->datatype, std::nullopt, {}, std::move(found->participants)};
   if (found->joined.empty()) co_return reply;
-  const Result<DataState> state = DecodeState(found->joined);
+  const Result<CrdtState> state = DecodeState(found->joined);
   if (!state) co_return Fail(state.error());
   reply.value = ShownValue(*state);
   // Contexts are for removing elements.
-  if (reply.type == DataType::kCounter) co_return reply;
+  if (reply.type == CrdtType::kCounter) co_return reply;
   // The value is shown even if its context is too large to be returned.
   Result<Bytes> context = parts_.shard->signer().SignSeen(state->head.applied, key->storage_key);
   if (context) reply.context = std::move(*context);
@@ -282,7 +283,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
     const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
     const bool by_clock = redis::IsRedisKey(key->key) || properties->conflicts().by_clock();
-    Result<WritePlan> plan = Plan(key, *properties, &request, origin.deadline);
+    Result<WriteTask> plan = Plan(key, *properties, &request, origin.deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
     if (!unavailable) unavailable = UnavailableForWrites(*plan, by_clock, origin);
     const NodeId next = CoordinatorOf(*plan, *unavailable, origin);
@@ -327,7 +328,7 @@ Async<Reply> Coordinator::Write(KeyPtr key, Request request, Origin origin) {
 // Nodes whose storage has failed. A node that cannot write lets others coordinate. So does one whose clock is wrong, if
 // the write needs it. For commands, RunnerOfCommands judges full disks and clocks, so that all nodes choose the same
 // owner.
-std::set<NodeId> Coordinator::UnavailableForWrites(const WritePlan& plan, bool by_clock, const Origin& origin) const {
+std::set<NodeId> Coordinator::UnavailableForWrites(const WriteTask& plan, bool by_clock, const Origin& origin) const {
   const ShardContext& shard = *parts_.shard;
   std::set<NodeId> unavailable = shard.view()->refuse_writes;
   const bool cannot = plan.of_commands() ? !shard.TakesWrites(shard.self)
@@ -336,16 +337,16 @@ std::set<NodeId> Coordinator::UnavailableForWrites(const WritePlan& plan, bool b
   return unavailable;
 }
 
-NodeId Coordinator::CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable,
+NodeId Coordinator::CoordinatorOf(const WriteTask& plan, const std::set<NodeId>& unavailable,
                                   const Origin& origin) const {
   ShardContext& shard = *parts_.shard;
-  const Roles roles = PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable);
+  const ChosenReplicas replicas = ChooseReplicas(shard, shard.ListOf(*plan.key), plan.sloppy, unavailable);
   // Two nodes may disagree on who is up: then the one that was asked goes on.
   const bool first_owner = plan.of_commands() && !origin.forwarded;
-  if (first_owner) return RunnerOfCommands(shard, roles.plan);
-  if (MayCoordinate(roles, plan.needs_owner())) return shard.self;
+  if (first_owner) return RunnerOfCommands(shard, replicas.plan);
+  if (MayCoordinate(replicas, plan.needs_owner())) return shard.self;
   std::vector<NodeId> owners, fallbacks;
-  for (const ReplicaTarget& target : roles.plan.targets) {
+  for (const ReplicaTarget& target : replicas.plan.targets) {
     (target.fallback_for ? fallbacks : owners).push_back(target.node);
   }
   const bool by_fallback = owners.empty() && !plan.needs_owner();
@@ -362,10 +363,10 @@ Async<Result<PutReply>> Coordinator::Put(KeyPtr key, PutRequest request, Origin 
   co_return reply;
 }
 
-Result<WritePlan> Coordinator::PlanObject(const KeyPtr& key, const BucketProperties& properties,
+Result<WriteTask> Coordinator::PlanObject(const KeyPtr& key, const BucketProperties& properties,
                                           const WriteOptions& options, const Bytes& context, TimePoint deadline) const {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) return Fail(std::move(fits.error()));
-  Result<WritePlan> plan = PlanWrite(*parts_.shard, key, properties, options, deadline);
+  Result<WriteTask> plan = MakeWriteTask(*parts_.shard, key, properties, options, deadline);
   if (!plan) return plan;
   Result<CausalContext> seen = parts_.shard->signer().Verify(context, key->storage_key);
   if (!seen) return Fail(std::move(seen.error()));
@@ -373,7 +374,7 @@ Result<WritePlan> Coordinator::PlanObject(const KeyPtr& key, const BucketPropert
   return plan;
 }
 
-Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+Result<WriteTask> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
                                     TimePoint deadline) const {
   if (request->content.value.size() > parts_.shard->config->object_bytes_max) {
     return Fail(Errc::kTooLarge, "the value is larger than object_bytes_max allows");
@@ -381,15 +382,15 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
   return PlanObject(key, properties, request->options, request->context, deadline);
 }
 
-Async<std::optional<Result<PutReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
+Async<std::optional<Result<PutReply>>> Coordinator::Run(WriteTask plan, BucketProperties properties,
                                                         PutRequest* request) {
   const KeyPtr key = plan.key;
   const Status holds = co_await CheckCondition(key, properties, request->condition, plan.deadline);
   if (!holds) co_return Fail(holds.error());
   std::get<ObjectWrite>(plan.value).content = std::move(request->content);
-  PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(plan));
-  if (done.unbegun) {
-    request->content = std::move(std::get<ObjectWrite>(done.unbegun->value).content);
+  PutOperation::Outcome done = co_await PutOperation::Execute(parts_, std::move(plan));
+  if (done.replan) {
+    request->content = std::move(std::get<ObjectWrite>(done.replan->value).content);
     co_return std::nullopt;
   }
   if (!done.written) co_return Fail(done.written.error());
@@ -419,14 +420,14 @@ Async<Status> Coordinator::Delete(KeyPtr key, DeleteRequest request, Origin orig
   return Serve(Operation::kDelete, key, origin, Write<Status>(key, std::move(request), origin));
 }
 
-Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
+Result<WriteTask> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
                                     TimePoint deadline) const {
   if (request->read_options.r.is_default()) request->read_options.r = properties.rw;
   if (request->options.w.is_default()) request->options.w = properties.rw;
   return PlanObject(key, properties, request->options, request->context, deadline);
 }
 
-Async<std::optional<Status>> Coordinator::Run(WritePlan plan, BucketProperties properties, DeleteRequest* request) {
+Async<std::optional<Status>> Coordinator::Run(WriteTask plan, BucketProperties properties, DeleteRequest* request) {
   ObjectWrite& removal = std::get<ObjectWrite>(plan.value);
   if (request->context.empty()) {
     // The deletion covers what a read finds, and no later writes.
@@ -438,8 +439,8 @@ Async<std::optional<Status>> Coordinator::Run(WritePlan plan, BucketProperties p
       removal.content = redis::TombstoneOf(found->object);
   }
   removal.tombstone = true;
-  const PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(plan));
-  if (done.unbegun) co_return std::nullopt;
+  const PutOperation::Outcome done = co_await PutOperation::Execute(parts_, std::move(plan));
+  if (done.replan) co_return std::nullopt;
   co_return done.written ? Status{} : Fail(done.written.error());
 }
 
@@ -449,15 +450,15 @@ Async<Result<UpdateReply>> Coordinator::Update(KeyPtr key, UpdateRequest request
   return Serve(Operation::kPut, key, origin, Write<Result<UpdateReply>>(key, std::move(request), origin));
 }
 
-Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, UpdateRequest* request,
+Result<WriteTask> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, UpdateRequest* request,
                                     TimePoint deadline) const {
   if (Status fits = CheckHoldsDatatype(key->key, properties); !fits) return Fail(std::move(fits.error()));
   if (request->change.type != *properties.datatype) {
     return Fail(Errc::kInvalidArgument,
                 fmt::format("the bucket type '{}' holds the data type {}, not {}", key->key.type,
-                            DataTypeName(*properties.datatype), DataTypeName(request->change.type)));
+                            CrdtTypeName(*properties.datatype), CrdtTypeName(request->change.type)));
   }
-  Result<WritePlan> plan = PlanWrite(*parts_.shard, key, properties, request->options, deadline);
+  Result<WriteTask> plan = MakeWriteTask(*parts_.shard, key, properties, request->options, deadline);
   if (!plan) return plan;
   DatatypeWrite write{request->change, std::nullopt, request->return_value};
   if (!request->context.empty()) {
@@ -469,10 +470,10 @@ Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& p
   return plan;
 }
 
-Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
+Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WriteTask plan, BucketProperties properties,
                                                            UpdateRequest* request) {
   const KeyPtr key = plan.key;
-  const DataChange& change = request->change;
+  const CrdtChange& change = request->change;
   // Without a context a removal covers what a read finds, as for objects. A value is returned as a read would show it,
   // but changes do not wait until one is possible.
   const bool removes_found = request->context.empty() && (change.clear || !change.remove.empty());
@@ -480,22 +481,22 @@ Async<std::optional<Result<UpdateReply>>> Coordinator::Run(WritePlan plan, Bucke
     const Result<CaughtUp> merged = co_await CatchUp(key, properties, plan.deadline);
     if (!merged && removes_found) co_return Fail(merged.error());
   }
-  PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);
+  PutOperation::Outcome done = co_await PutOperation::Execute(parts_, plan);
   if (!done.written && done.written.error().code == Errc::kConflict) {
     const Result<CaughtUp> merged = co_await CatchUp(key, properties, plan.deadline);
     if (!merged) co_return Fail(merged.error());
-    done = co_await PutOperation::CarryOut(parts_, std::move(plan));
+    done = co_await PutOperation::Execute(parts_, std::move(plan));
   }
-  if (done.unbegun) co_return std::nullopt;
+  if (done.replan) co_return std::nullopt;
   if (!done.written && done.written.error().code == Errc::kConflict) {
     co_return Fail(Errc::kBadContext, "causal context: too old; read the key again and use its new context");
   }
   if (!done.written) co_return Fail(done.written.error());
-  const DataState& after = std::get<DataState>((*done.written)->state);
+  const CrdtState& after = std::get<CrdtState>((*done.written)->state);
   UpdateReply reply;
   reply.participants = std::move(done.participants);
   if (request->return_value) reply.value = ShownValue(after);
-  if (after.head.type == DataType::kCounter) co_return reply;
+  if (after.head.type == CrdtType::kCounter) co_return reply;
   // The write is acknowledged even if its context is too large to be returned.
   Result<Bytes> context = parts_.shard->signer().SignSeen(after.head.applied, key->storage_key);
   if (context) reply.context = std::move(*context);
@@ -788,22 +789,23 @@ bool Coordinator::RunsCommandsOf(const PlacedKey& key) const {
 
 NodeId Coordinator::FirstOwnerOf(const PlacedKey& key) const {
   ShardContext& shard = *parts_.shard;
-  const Roles roles = PlanRoles(shard, shard.ListOf(key), /*sloppy=*/false, shard.view()->refuse_writes);
-  return RunnerOfCommands(shard, roles.plan);
+  const ChosenReplicas replicas =
+      ChooseReplicas(shard, shard.ListOf(key), /*sloppy=*/false, shard.view()->refuse_writes);
+  return RunnerOfCommands(shard, replicas.plan);
 }
 
-Result<WritePlan> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
+Result<WriteTask> Coordinator::Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
                                     TimePoint deadline) const {
   if (Status may = CheckRunsCommands(*parts_.shard, key->key, properties); !may) return Fail(std::move(may.error()));
   if (Status fits = CheckWordsOf(*parts_.shard, *request); !fits) return Fail(std::move(fits.error()));
-  Result<WritePlan> plan = PlanWrite(*parts_.shard, key, properties, request->options, deadline);
+  Result<WriteTask> plan = MakeWriteTask(*parts_.shard, key, properties, request->options, deadline);
   if (!plan) return plan;
   plan->value =
       std::make_shared<CommandsRun>(request->commands, request->protocol, request->denied, request->reply_bytes_max);
   return plan;
 }
 
-Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, BucketProperties properties,
+Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WriteTask plan, BucketProperties properties,
                                                              CommandsRequest* /*request*/) {
   const CommandsWrite run = std::get<CommandsWrite>(plan.value);
   if (holds_.TakeRelease(plan.key->position, run->commands)) co_return CommandsReply{.replies = {redis::Reply::Ok()}};
@@ -841,15 +843,15 @@ Async<std::optional<Result<CommandsReply>>> Coordinator::Run(WritePlan plan, Buc
     if (*merged == CaughtUp::kWasCurrent && own && !own->is_large_key() && r >= plan.quorum.w)
       run->on_w_nodes = own->digest;
   }
-  PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, plan);
+  PutOperation::Outcome done = co_await PutOperation::Execute(parts_, plan);
   while (run->room_needed != 0) {
     run->room = {};
     room = co_await AwaitRoomFor(&run->commands, std::exchange(run->room_needed, 0), plan.deadline);
     if (!room) co_return Fail(std::move(room.error()));
     run->room = std::move(*room);
-    done = co_await PutOperation::CarryOut(parts_, plan);
+    done = co_await PutOperation::Execute(parts_, plan);
   }
-  if (done.unbegun) co_return std::nullopt;
+  if (done.replan) co_return std::nullopt;
   if (run->withheld_bytes != 0) co_return CommandsReply{.replies = {}, .withheld_bytes = run->withheld_bytes};
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());
   co_return ReplyOfResults(std::move(run->results), run->protocol, done.participants.replicas.size());

@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
 #include "node/protocol/peer.pb.h"
@@ -14,7 +14,7 @@
 #include "node/service/quorum/bucket_table.h"
 #include "node/service/quorum/get_operation.h"
 #include "node/service/quorum/reads.h"
-#include "node/service/quorum/write_plan.h"
+#include "node/service/quorum/write_task.h"
 #include "node/service/replica/data_path.h"
 
 namespace dynamo {
@@ -30,7 +30,7 @@ class Coordinator {
  public:
   explicit Coordinator(DataPath parts);
 
-  // As RequestHandler, DataHandler and RedisHandler, for keys of this shard. kUnavailable: this node must not
+  // As RequestHandler, CrdtHandler and RedisHandler, for keys of this shard. kUnavailable: this node must not
   // coordinate the forwarded request; nothing was changed.
   Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
   Async<Result<PutReply>> Put(KeyPtr key, PutRequest request, Origin origin);
@@ -88,25 +88,25 @@ class Coordinator {
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
   // If an owner that may run the key's commands is down only for this node: the other owners, then other members.
   std::vector<NodeId> IntermediariesOf(const PlacedKey& key) const;
-  std::set<NodeId> UnavailableForWrites(const WritePlan& plan, bool by_clock, const Origin& origin) const;
+  std::set<NodeId> UnavailableForWrites(const WriteTask& plan, bool by_clock, const Origin& origin) const;
   // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
-  NodeId CoordinatorOf(const WritePlan& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
+  NodeId CoordinatorOf(const WriteTask& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
 
-  Result<WritePlan> PlanObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
+  Result<WriteTask> PlanObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
                                const Bytes& context, TimePoint deadline) const;
-  Result<WritePlan> Plan(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
                          TimePoint deadline) const;
-  Result<WritePlan> Plan(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
+  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
                          TimePoint deadline) const;
-  Result<WritePlan> Plan(const KeyPtr& key, const BucketProperties& properties, UpdateRequest* request,
+  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, UpdateRequest* request,
                          TimePoint deadline) const;
-  Result<WritePlan> Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
+  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
                          TimePoint deadline) const;
   // nullopt: nothing was written, since the owners have changed, or this node was paused after a read.
-  Async<std::optional<Result<PutReply>>> Run(WritePlan plan, BucketProperties properties, PutRequest* request);
-  Async<std::optional<Status>> Run(WritePlan plan, BucketProperties properties, DeleteRequest* request);
-  Async<std::optional<Result<UpdateReply>>> Run(WritePlan plan, BucketProperties properties, UpdateRequest* request);
-  Async<std::optional<Result<CommandsReply>>> Run(WritePlan plan, BucketProperties properties,
+  Async<std::optional<Result<PutReply>>> Run(WriteTask plan, BucketProperties properties, PutRequest* request);
+  Async<std::optional<Status>> Run(WriteTask plan, BucketProperties properties, DeleteRequest* request);
+  Async<std::optional<Result<UpdateReply>>> Run(WriteTask plan, BucketProperties properties, UpdateRequest* request);
+  Async<std::optional<Result<CommandsReply>>> Run(WriteTask plan, BucketProperties properties,
                                                   CommandsRequest* request);
   Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
   // Merges what R replicas have of a counter, set or Redis key into this node's own state. `room`: of a Redis key, as

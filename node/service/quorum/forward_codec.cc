@@ -82,13 +82,13 @@ Participants DecodeParticipants(const Message& message) {
   return participants;
 }
 
-Result<DataType> DecodeType(uint32_t type) {
-  const auto last = static_cast<uint32_t>(DataType::kGrowOnlySet);
+Result<CrdtType> DecodeType(uint32_t type) {
+  const auto last = static_cast<uint32_t>(CrdtType::kGrowOnlySet);
   if (type < 1 || type > last) return Fail(Errc::kCorrupt, "a forwarded request has an unknown data type");
-  return static_cast<DataType>(type);
+  return static_cast<CrdtType>(type);
 }
 
-void EncodeValue(const std::optional<DataValue>& value, peer::ForwardDataReply* out) {
+void EncodeValue(const std::optional<CrdtValue>& value, peer::ForwardDataReply* out) {
   if (!value) return;
   out->set_found(true);
   out->set_datatype(static_cast<uint32_t>(value->type));
@@ -96,9 +96,9 @@ void EncodeValue(const std::optional<DataValue>& value, peer::ForwardDataReply* 
   for (const Bytes& element : value->elements) out->add_elements(element);
 }
 
-std::optional<DataValue> DecodeValue(const peer::ForwardDataReply& message, DataType type) {
+std::optional<CrdtValue> DecodeValue(const peer::ForwardDataReply& message, CrdtType type) {
   if (!message.found()) return std::nullopt;
-  return DataValue{type, message.counter(), {message.elements().begin(), message.elements().end()}};
+  return CrdtValue{type, message.counter(), {message.elements().begin(), message.elements().end()}};
 }
 
 template <class Message>
@@ -223,7 +223,7 @@ Result<FetchRequest> DecodeForward(const peer::ForwardFetch& message) {
 }
 
 Result<UpdateRequest> DecodeForward(const peer::ForwardUpdate& message) {
-  const Result<DataType> type = DecodeType(message.datatype());
+  const Result<CrdtType> type = DecodeType(message.datatype());
   if (!type) return Fail(type.error());
   UpdateRequest request;
   request.key = FromProto(message.key());

@@ -2,7 +2,7 @@
 // one forward them.
 #pragma once
 
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
 #include "node/env/transport.h"

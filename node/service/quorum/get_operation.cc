@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/read_repair.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -42,7 +42,7 @@ GetOperation::GetOperation(DataPath parts, GetPlan plan)
       reconciler_(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum),
       decided_(*parts.shard->env.scope) {}
 
-Async<Result<ReadState>> GetOperation::CarryOut(DataPath parts, GetPlan plan) {
+Async<Result<ReadState>> GetOperation::Execute(DataPath parts, GetPlan plan) {
   for (;;) {
     const auto op = std::make_shared<GetOperation>(parts, plan);
     op->Start();
@@ -56,17 +56,17 @@ Async<Result<ReadState>> GetOperation::CarryOut(DataPath parts, GetPlan plan) {
 void GetOperation::Start() {
   reap_generation_ = parts_.replica->generations().Of(plan_.key->partition);
   std::vector<NodeId> owners;
-  for (const ReplicaTarget& target : plan_.roles.plan.targets) {
+  for (const ReplicaTarget& target : plan_.replicas.plan.targets) {
     asked_[target.node].fallback_for = target.fallback_for;
     reconciler_.OnAsked(target.node, !target.fallback_for);
     if (!target.fallback_for) owners.push_back(target.node);
   }
   const NodeId self = parts_.shard->self;
   data_node_ = DataNode(owners);
-  for (const ReplicaTarget& target : plan_.roles.plan.targets) {
+  for (const ReplicaTarget& target : plan_.replicas.plan.targets) {
     if (target.node != self) AskReplica(target.node, target.node == data_node_ ? Ask::kFirst : Ask::kDigest);
   }
-  if (plan_.roles.self) AskSelf();
+  if (plan_.replicas.self) AskSelf();
   Advance();
   if (decided_.is_set() || !data_node_ || asked_[data_node_].answered) return;
   // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
@@ -77,10 +77,10 @@ void GetOperation::Start() {
 }
 
 NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
-  const Roles& roles = plan_.roles;
+  const ChosenReplicas& replicas = plan_.replicas;
   // A fallback has only hints: the whole object comes from an owner.
-  if (roles.self && (!roles.self_for || owners.empty())) return parts_.shard->self;
-  if (owners.empty()) return roles.plan.targets.front().node;
+  if (replicas.self && (!replicas.self_for || owners.empty())) return parts_.shard->self;
+  if (owners.empty()) return replicas.plan.targets.front().node;
   return parts_.peers->latency().Fastest(owners, parts_.shard->Now());
 }
 
@@ -91,9 +91,9 @@ void GetOperation::AskReplica(NodeId node, Ask ask) {
   ++outstanding_;
   if (ask == Ask::kFetch) ++fetching_;
   // If no other node is left to ask, a slow replica may take until the client's deadline.
-  const bool patient = ask == Ask::kFirst || plan_.roles.plan.fallbacks.empty();
+  const bool until_deadline = ask == Ask::kFirst || plan_.replicas.plan.fallbacks.empty();
   const size_t bytes = ask == Ask::kDigest ? 0 : asked_[node].bytes;
-  const TimePoint replica_deadline = patient ? plan_.deadline : parts_.shard->ReplicaDeadline(bytes);
+  const TimePoint replica_deadline = until_deadline ? plan_.deadline : parts_.shard->ReplicaDeadline(bytes);
   parts_.peers->Call(node, body, std::min(plan_.deadline, replica_deadline),
                      [op = shared_from_this(), node, ask](Result<peer::Response> response) {
                        op->OnReply(node, ask, std::move(response));
@@ -210,7 +210,7 @@ void GetOperation::OnFailure(NodeId node, Ask ask, Errc code) {
   Asked& asked = asked_[node];
   asked.damaged = asked.damaged || code == Errc::kCorrupt;
   if (asked.answered && ask != Ask::kFetch) return;
-  std::vector<NodeId>& fallbacks = plan_.roles.plan.fallbacks;
+  std::vector<NodeId>& fallbacks = plan_.replicas.plan.fallbacks;
   // Another request to this node may succeed. A fallback does not wait for it if the node sends not even a digest.
   const bool hangs = ask == Ask::kDigest && !fallbacks.empty();
   if (asked.outstanding > 0 && !hangs) return;

@@ -24,7 +24,7 @@ struct GetPlan {
   bool notfound_ok = true;
   bool basic_quorum = false;
   TimePoint deadline;
-  Roles roles;
+  ChosenReplicas replicas;
   ReadLimits limits = {};  // The read ends as soon as another node keeps its object back; see ReadState.
   // Of a Redis key: so many owners are awaited for a replica's timeout, if that is more than R. Then R decides.
   uint32_t owners_awaited = 0;
@@ -45,7 +45,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   GetOperation& operator=(const GetOperation&) = delete;
 
   // Resumes when the result is known, or when the deadline has passed.
-  static Async<Result<ReadState>> CarryOut(DataPath parts, GetPlan plan);
+  static Async<Result<ReadState>> Execute(DataPath parts, GetPlan plan);
 
  private:
   static constexpr size_t kLargeBytes = 64u << 10, kUnhedgedBytes = 1u << 20;

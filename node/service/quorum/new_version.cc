@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
@@ -36,8 +36,8 @@ Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const NewV
 }
 
 // The elements that a change names; nullopt: all are needed.
-std::optional<std::vector<Bytes>> ElementsToRead(const WritePlan& plan) {
-  if (const auto* restored = std::get_if<DataOperation>(&plan.value)) return dynamo::ElementsToRead(*restored);
+std::optional<std::vector<Bytes>> ElementsToRead(const WriteTask& plan) {
+  if (const auto* restored = std::get_if<CrdtOperation>(&plan.value)) return dynamo::ElementsToRead(*restored);
   const auto& [change, seen, whole] = std::get<DatatypeWrite>(plan.value);
   if (whole || change.clear) return std::nullopt;
   std::vector<Bytes> elements = change.add;
@@ -47,9 +47,9 @@ std::optional<std::vector<Bytes>> ElementsToRead(const WritePlan& plan) {
   return elements;
 }
 
-Async<Result<StateBefore>> ReadDatatypeBefore(DataPath parts, const WritePlan* plan) {
-  const auto* restored = std::get_if<DataOperation>(&plan->value);
-  const DataType type = restored != nullptr ? restored->type : std::get<DatatypeWrite>(plan->value).change.type;
+Async<Result<StateBefore>> ReadDatatypeBefore(DataPath parts, const WriteTask* plan) {
+  const auto* restored = std::get_if<CrdtOperation>(&plan->value);
+  const CrdtType type = restored != nullptr ? restored->type : std::get<DatatypeWrite>(plan->value).change.type;
   auto data = co_await parts.replica->ReadDataLocked(plan->key, type, ElementsToRead(*plan));
   if (!data) {
     co_return Fail(Errc::kUnavailable, "this node cannot read its own state of the key: " + data.error().message);
@@ -58,26 +58,26 @@ Async<Result<StateBefore>> ReadDatatypeBefore(DataPath parts, const WritePlan* p
   co_return StateBefore{std::move(*data), has_value};
 }
 
-Result<DataOperation> OperationOf(DataPath parts, const WritePlan& plan, const DataState& before) {
-  if (const auto* restored = std::get_if<DataOperation>(&plan.value)) return *restored;
+Result<CrdtOperation> OperationOf(DataPath parts, const WriteTask& plan, const CrdtState& before) {
+  if (const auto* restored = std::get_if<CrdtOperation>(&plan.value)) return *restored;
   const auto& [change, seen, whole] = std::get<DatatypeWrite>(plan.value);
   const PartitionId partition = plan.key->partition;
-  DataLimits limits;
+  CrdtLimits limits;
   limits.bytes_max = parts.shard->config->object_bytes_max;
   return CreateOperation(before.head, before.elements, change, seen, parts.replica->actors().For(partition),
                          parts.replica->OperationFloor(partition), limits);
 }
 
-Result<std::shared_ptr<NewVersion>> CreateDatatypeVersion(DataPath parts, const WritePlan& plan,
-                                                          const StoredData& before) {
-  const Result<DataOperation> operation = OperationOf(parts, plan, before.state);
+Result<std::shared_ptr<NewVersion>> CreateDatatypeVersion(DataPath parts, const WriteTask& plan,
+                                                          const StoredCrdt& before) {
+  const Result<CrdtOperation> operation = OperationOf(parts, plan, before.state);
   if (!operation) return Fail(operation.error());
-  DataState after = before.state;
+  CrdtState after = before.state;
   Apply(*operation, &after.head, &after.elements);
   auto version = std::make_shared<NewVersion>();
   version->dot = {operation->dots.actor, operation->dots.last};
   version->message = std::make_shared<const Bytes>(EncodeOperation(*operation));
-  version->replica_ops = ReplaceData(*plan.key, before, after);
+  version->replica_ops = ReplaceCrdt(*plan.key, before, after);
   version->replica.header.merges = true;
   version->replica.header.has_value = !after.head.absent();
   version->state = std::move(after);
@@ -96,8 +96,8 @@ void StoreParts(const Replica& replica, const PlacedKey& key, StoredParts parts,
 std::shared_ptr<NewVersion> VersionOf(DataPath parts, const PlacedKey& key, ActorId actor, bool had_records,
                                       Object after) {
   auto version = std::make_shared<NewVersion>();
-  version->of_register = after.vclock.empty();
-  version->dot = {actor, version->of_register ? after.timestamp : after.vclock.Get(actor)};
+  version->by_timestamp = after.vclock.empty();
+  version->dot = {actor, version->by_timestamp ? after.timestamp : after.vclock.Get(actor)};
   version->message = std::make_shared<const Bytes>(EncodeObject(after));
   StoreParts(*parts.replica, key, PartsOf(key, version->message), HeaderOf(after), version.get());
   if (!had_records && version->records->empty()) version->records.reset();
@@ -171,7 +171,7 @@ Result<std::shared_ptr<NewVersion>> VersionOfCommands(DataPath parts, const Plac
   const redis::MetadataFormat format = replica.redis_format().Current();
   value.BeginWrite({*time, actor}, format);
 
-  redis::Terms terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
+  redis::ExecContext terms{now, run->protocol, parts.shard->config->object_bytes_max, run->denied, &before};
   if (state.fields) terms.some = &*state.fields;
   terms.reap_generation = replica.WatchedGeneration(key.partition);
   terms.thread_time = parts.shard->env.clock->thread_time();
@@ -235,7 +235,7 @@ Result<bool> StampPutOfRedisKey(DataPath parts, ActorId actor, const Object& bef
 
 }  // namespace
 
-Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
+Async<Result<StateBefore>> ReadBefore(DataPath parts, const WriteTask* plan) {
   if (plan->of_datatype()) co_return co_await ReadDatatypeBefore(parts, plan);
   const KeyPtr key = plan->key;
   const auto* write = std::get_if<ObjectWrite>(&plan->value);
@@ -276,8 +276,8 @@ Async<Result<StateBefore>> ReadBefore(DataPath parts, const WritePlan* plan) {
   co_return StateBefore{std::move(*object), state->replica_has_value, state->has_records, std::move(state->fields)};
 }
 
-Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WritePlan* plan, const StateBefore& state) {
-  if (plan->of_datatype()) return CreateDatatypeVersion(parts, *plan, std::get<StoredData>(state.state));
+Result<std::shared_ptr<NewVersion>> CreateVersion(DataPath parts, WriteTask* plan, const StateBefore& state) {
+  if (plan->of_datatype()) return CreateDatatypeVersion(parts, *plan, std::get<StoredCrdt>(state.state));
   const Object& before = std::get<Object>(state.state);
   ShardContext& shard = *parts.shard;
   Replica& replica = *parts.replica;

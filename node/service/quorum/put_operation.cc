@@ -27,17 +27,17 @@ ReplicaReply ReplyOf(const Result<peer::Response>& response) {
 }
 
 // Whether the write needs space, and too few nodes have any for its quorum.
-bool LacksSpace(ShardContext& shard, const WritePlan& plan, const WriteOps& ops) {
+bool LacksSpace(ShardContext& shard, const WriteTask& plan, const WriteOps& ops) {
   std::set<NodeId> without = shard.view()->full_disks;
   without.insert(plan.full_disks.begin(), plan.full_disks.end());
   if (shard.HasFullDisk(shard.self)) without.insert(shard.self);
   if (without.empty() || SpaceNeedOf(ops) != SpaceNeed::kMore) return false;
   without.insert(plan.unavailable.begin(), plan.unavailable.end());
-  return OutOfReach(PlanRoles(shard, shard.ListOf(*plan.key), plan.sloppy, without).plan, plan.quorum).has_value();
+  return OutOfReach(ChooseReplicas(shard, shard.ListOf(*plan.key), plan.sloppy, without).plan, plan.quorum).has_value();
 }
 
 // Another owner may then have run commands of the key since this node has compared its state.
-bool WasPausedSinceRead(ShardContext& shard, const WritePlan& plan) {
+bool WasPausedSinceRead(ShardContext& shard, const WriteTask& plan) {
   const auto* run = std::get_if<CommandsWrite>(&plan.value);
   if (run == nullptr) return false;
   const std::optional<TimePoint> compared_at = (*run)->compared_at;
@@ -46,17 +46,17 @@ bool WasPausedSinceRead(ShardContext& shard, const WritePlan& plan) {
 
 }  // namespace
 
-bool MayLackSpaceHere(const DataPath& parts, const WritePlan& plan) {
+bool MayLackSpaceHere(const DataPath& parts, const WriteTask& plan) {
   return parts.replica->read_only() || (plan.needs_owner() && parts.shard->HasFullDisk(parts.shard->self));
 }
 
-PutOperation::PutOperation(DataPath parts, WritePlan plan)
+PutOperation::PutOperation(DataPath parts, WriteTask plan)
     : parts_(parts),
       plan_(std::move(plan)),
       write_(parts.shard->self, plan_.quorum),
       decided_(*parts.shard->env.scope) {}
 
-Async<PutOperation::Outcome> PutOperation::CarryOut(DataPath parts, WritePlan plan) {
+Async<PutOperation::Outcome> PutOperation::Execute(DataPath parts, WriteTask plan) {
   ShardContext& shard = *parts.shard;
   const TimePoint began = shard.Now(), deadline = plan.deadline;
   const auto op = std::make_shared<PutOperation>(parts, std::move(plan));
@@ -64,7 +64,7 @@ Async<PutOperation::Outcome> PutOperation::CarryOut(DataPath parts, WritePlan pl
   co_await WaitUntil(op->decided_, *shard.env.clock, deadline);
   if (op->plan_.by_client()) shard.admission.OnForeground(shard.Now() - began);
   Outcome outcome{op->Written(), {shard.self, op->stored_by_}, std::nullopt};
-  if (op->unbegun_) outcome.unbegun = std::move(op->plan_);
+  if (op->replan_) outcome.replan = std::move(op->plan_);
   co_return outcome;
 }
 
@@ -88,7 +88,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (op->plan_.of_commands()) op->write_.PreferOwners();
   // A fallback would need all fields for each change.
   if (op->OwnsLarge()) {
-    SpareFallbacks(op->plan_.quorum, &op->roles_.plan);
+    SpareFallbacks(op->plan_.quorum, &op->replicas_.plan);
     op->write_.SpareFallbacks();
   }
 
@@ -97,7 +97,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (!write_first) op->Start();
   NewVersion& version = *op->new_version_;
   const auto written =
-      co_await replica->WriteLocked(key, LocalWriteOf(op->roles_),
+      co_await replica->WriteLocked(key, LocalWriteOf(op->replicas_),
                                     {version.message, std::move(version.replica_ops), std::move(version.replica),
                                      had_value, std::move(version.stored), std::move(version.records)});
   op->failed_here_ = !written;
@@ -112,7 +112,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   }
   Status stored = written ? Status{} : Fail(written.error());
   if (stored && op->plan_.sync) stored = co_await replica->Sync(*written);
-  op->OnReply({.to = {op->parts_.shard->self, op->roles_.self_for}}, stored ? op->ReplyOfStored() : ReplicaReply{});
+  op->OnReply({.to = {op->parts_.shard->self, op->replicas_.self_for}}, stored ? op->ReplyOfStored() : ReplicaReply{});
 }
 
 Async<Status> PutOperation::SendWholeIfNeeded() {
@@ -131,23 +131,23 @@ Status PutOperation::Begin(const StateBefore& before) {
   ShardContext& shard = *parts_.shard;
   if (shard.Now() >= plan_.deadline) return Fail(BusyUntilDeadline());
   const PreferenceList& list = shard.ListOf(*plan_.key);
-  roles_ = PlanRoles(shard, list, plan_.sloppy, plan_.unavailable);
+  replicas_ = ChooseReplicas(shard, list, plan_.sloppy, plan_.unavailable);
   // W was computed for another number of owners.
-  if (!MayCoordinate(roles_, plan_.needs_owner()) || list.owners.size() != plan_.quorum.n) {
-    unbegun_ = true;
+  if (!MayCoordinate(replicas_, plan_.needs_owner()) || list.owners.size() != plan_.quorum.n) {
+    replan_ = true;
     return Fail(Errc::kUnavailable, "this node can no longer coordinate requests for the key");
   }
   if (WasPausedSinceRead(shard, plan_)) {
-    unbegun_ = true;
+    replan_ = true;
     return Fail(Errc::kUnavailable, "this node was paused after it has read the key");
   }
   const auto* run = std::get_if<CommandsWrite>(&plan_.value);
   if (run != nullptr && !(*run)->holds->Admits(plan_.key->position, (*run)->commands)) {
-    unbegun_ = true;
+    replan_ = true;
     return Fail(Errc::kUnavailable, "the key is being renamed");
   }
   // Rejects a write whose quorum cannot be reached, before it has any effect.
-  if (const auto shortfall = OutOfReach(roles_.plan, plan_.quorum)) {
+  if (const auto shortfall = OutOfReach(replicas_.plan, plan_.quorum)) {
     return Fail(QuorumOutOfReach(*shortfall, plan_.quorum.n, plan_.key->key));
   }
   Result<std::shared_ptr<NewVersion>> created = CreateVersion(parts_, &plan_, before);
@@ -209,7 +209,7 @@ void PutOperation::PerformAll(const ReplicatedWrite::Actions& actions) {
 
 bool PutOperation::SendInBatch(const Send& request) {
   // Pending owners, which are not counted, must be sent the write first.
-  if (alone_ || !request.counted || request.patient || request.to.fallback_for) return false;
+  if (alone_ || !request.counted || request.until_deadline || request.to.fallback_for) return false;
   if (!parts_.write_batches->Takes(request.to.node, *message_, plan_.deadline)) return false;
   auto done = [op = shared_from_this(), request](const Result<bool>& stored) {
     if (!stored) return op->OnResponse(request, Fail(stored.error()));
@@ -229,7 +229,7 @@ void PutOperation::SendPatch(const Send& request) {
        .dot = new_version_->dot,
        .reap_generation = reap_generation_,
        .sync = plan_.sync,
-       .patient_until = request.patient ? plan_.deadline : TimePoint(),
+       .deadline_min = request.until_deadline ? plan_.deadline : TimePoint(),
        // The topology may have changed while the write has waited, and name new pending owners.
        .sending = [op] { op->Update(); },
        .done = [op, request](const Result<peer::Response>& response) { op->OnResponse(request, response); }});
@@ -246,7 +246,7 @@ void PutOperation::Perform(const Send& request) {
     if (!hint_for) owners_body_ = body;
   }
   const TimePoint usual = std::min(plan_.deadline, shard.ReplicaDeadline(message_->size()));
-  parts_.peers->Call(request.to.node, std::move(body), request.patient ? plan_.deadline : usual,
+  parts_.peers->Call(request.to.node, std::move(body), request.until_deadline ? plan_.deadline : usual,
                      [op = shared_from_this(), request](const Result<peer::Response>& response) {
                        op->OnResponse(request, response);
                      });
@@ -259,7 +259,7 @@ Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::Send
   op->OnReady(action.request, adopted);
 }
 
-Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::SendFresh action) {
+Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::ResendCurrent action) {
   const PartitionId partition = op->plan_.key->partition;
   const Status raised = co_await op->parts_.replica->generations().Raise(partition, action.reap_generation);
   bool ready = raised.has_value();
@@ -302,7 +302,7 @@ Async<bool> PutOperation::RefreshMessage(std::shared_ptr<PutOperation> op) {
   const ReapGeneration reap_generation = replica->generations().Of(key->partition);
   Result<Bytes> state = co_await replica->Read(key);
   const NewVersion& version = *op->new_version_;
-  if (!state || !Includes(*state, version.dot, version.of_register)) co_return false;
+  if (!state || !Includes(*state, version.dot, version.by_timestamp)) co_return false;
   op->message_ = std::make_shared<const Bytes>(std::move(*state));
   op->reap_generation_ = reap_generation;
   op->owners_body_ = nullptr;

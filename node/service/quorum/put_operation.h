@@ -12,18 +12,18 @@
 #include "node/core/replication/replicated_write.h"
 #include "node/env/handler/request_handler.h"
 #include "node/service/quorum/new_version.h"
-#include "node/service/quorum/write_plan.h"
+#include "node/service/quorum/write_task.h"
 #include "node/service/replica/data_path.h"
 
 namespace dynamo {
 
 // Whether this node's disk has refused a write. For a write that needs an owner it is enough that the disk is full: if
 // the other owners are full, too, fallbacks alone would acknowledge the write before this node has refused it.
-bool MayLackSpaceHere(const DataPath& parts, const WritePlan& plan);
+bool MayLackSpaceHere(const DataPath& parts, const WriteTask& plan);
 
 class PutOperation : public std::enable_shared_from_this<PutOperation> {
  public:
-  PutOperation(DataPath parts, WritePlan plan);
+  PutOperation(DataPath parts, WriteTask plan);
 
   struct Outcome {
     // kUnavailable, kTooManySiblings, kTooLarge, kReadOnly, kOverloaded: nothing was changed anywhere.
@@ -31,10 +31,10 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
     Participants participants;
     // The plan, if it was not carried out: this node may no longer coordinate the write, the number of owners has
     // changed, or this node was paused after it has read for commands. Nothing was changed; the caller plans again.
-    std::optional<WritePlan> unbegun;
+    std::optional<WriteTask> replan;
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.
-  static Async<Outcome> CarryOut(DataPath parts, WritePlan plan);
+  static Async<Outcome> Execute(DataPath parts, WriteTask plan);
 
  private:
   using Send = ReplicatedWrite::Send;
@@ -47,14 +47,14 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // Replaces the patch by the whole object if that is large no more.
   Async<Status> SendWholeIfNeeded();
   // Whether this node stores the write as an owner of a large hash or set. Its hints then refer to its replica.
-  bool OwnsLarge() const { return new_version_->replica.has_records && !roles_.self_for && !failed_here_; }
+  bool OwnsLarge() const { return new_version_->replica.has_records && !replicas_.self_for && !failed_here_; }
   WriteOwners OwnersNow() const;
   ReplicaReply ReplyOfStored() const {
     return {plan_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
   }
 
   // ---- Events
-  void Start() { PerformAll(write_.Start(roles_.plan, OwnersNow())); }
+  void Start() { PerformAll(write_.Start(replicas_.plan, OwnersNow())); }
   void OnReply(const Send& request, const ReplicaReply& reply);
   void OnResponse(const Send& request, const Result<peer::Response>& response);
   void OnReady(const Send& request, bool ready);
@@ -74,7 +74,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
     parts_.shard->env.scope->Spawn(Do(shared_from_this(), action));
   }
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::SendAtEpoch action);
-  static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::SendFresh action);
+  static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::ResendCurrent action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::KeepHint action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::MergeHere action);
   // Once the partition has another reap generation, the message would be rejected. Replaces it by the stored object.
@@ -82,10 +82,10 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   static Async<bool> RefreshMessage(std::shared_ptr<PutOperation> op);
 
   DataPath parts_;
-  WritePlan plan_;
+  WriteTask plan_;
   ReplicatedWrite write_;
   Event decided_;
-  Roles roles_;
+  ChosenReplicas replicas_;
   std::shared_ptr<NewVersion> new_version_;
   SharedBytes message_;                 // To all replicas.
   ReapGeneration reap_generation_ = 0;  // Before the state was read that the message is based on.
@@ -94,7 +94,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   std::optional<Error> refused_;
   std::optional<Error> no_space_;  // Of a replica that has refused the write for that reason.
   bool alone_ = false;             // No batch has stored it: it was refused, or had no company.
-  bool unbegun_ = false;
+  bool replan_ = false;
   bool failed_here_ = false;
 };
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/replication/local_state.h"
 
@@ -65,7 +65,7 @@ Async<Result<Bytes>> SeenBy(DataPath parts, KeyPtr key, NodeId node) {
 // Whether a replica that has seen this has all of the state. `state`: a counter or set, or the head or the siblings of
 // a large hash.
 bool HasAllChanges(const Bytes& seen, const Bytes& state) {
-  if (IsData(state)) return HasSeen(seen, SeenOf(state));
+  if (IsCrdt(state)) return HasSeen(seen, SeenOf(state));
   ByteReader in(seen);
   const VersionVector theirs = VersionVector::DecodeFrom(in);
   return in.at_end() && CoversSeen(theirs, DigestStateOf(state).seen);
@@ -93,7 +93,7 @@ Async<> RepairLater(DataPath parts, KeyPtr key, Bytes joined, std::optional<Byte
 void RepairReplicas(const DataPath& parts, const KeyPtr& key, const ObjectAtGeneration& state,
                     std::vector<ReplicaTarget> behind) {
   std::optional<Bytes> head = redis::HeadOf(state.object);
-  if (!head && !IsData(state.object) && !redis::HasLargeSiblings(state.object))
+  if (!head && !IsCrdt(state.object) && !redis::HasLargeSiblings(state.object))
     return SendRepair(parts, key, state, behind);
   // One repair at a time is enough for a key.
   if (parts.replica->comparisons().IsHeld(key->position)) return;

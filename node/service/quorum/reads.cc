@@ -6,9 +6,9 @@
 
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/local_state.h"
+#include "node/core/values/encoded_value.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/step_memory.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 // The requirement that the planned nodes cannot meet.
 std::optional<QuorumShortfall> OutOfReach(const GetPlan& plan) {
   using Which = QuorumShortfall::Which;
-  const std::vector<ReplicaTarget>& targets = plan.roles.plan.targets;
+  const std::vector<ReplicaTarget>& targets = plan.replicas.plan.targets;
   const auto nodes = static_cast<uint32_t>(targets.size());
   const auto owners = static_cast<uint32_t>(std::ranges::count(targets, NodeId{}, &ReplicaTarget::fallback_for));
   if (nodes < plan.quorum.r) return QuorumShortfall{Which::kR, plan.quorum.r, nodes};
@@ -33,7 +33,7 @@ uint32_t OwnersAwaited(const ShardContext& shard, const GetPlan& plan) {
   const auto was_full = [&](const ReplicaTarget& target) {
     return !target.fallback_for && lately.contains(target.node);
   };
-  const auto behind = static_cast<uint32_t>(std::ranges::count_if(plan.roles.plan.targets, was_full));
+  const auto behind = static_cast<uint32_t>(std::ranges::count_if(plan.replicas.plan.targets, was_full));
   return behind >= std::max(plan.quorum.r, 2U) ? behind + 1 : 0;
 }
 
@@ -47,10 +47,14 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   if (!read) return Fail(std::move(read.error()));
   // Of a counter or set, a fallback has only single operations.
   if (properties.datatype) read->quorum.pr = std::max(read->quorum.pr, 1U);
-  GetPlan plan{
-      key, read->quorum, read->notfound_ok, read->basic_quorum, deadline, PlanRoles(shard, list, read->sloppy, {})};
+  GetPlan plan{key,
+               read->quorum,
+               read->notfound_ok,
+               read->basic_quorum,
+               deadline,
+               ChooseReplicas(shard, list, read->sloppy, {})};
   // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
-  const bool owner_is_up = std::ranges::count(plan.roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
+  const bool owner_is_up = std::ranges::count(plan.replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
   if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
   if (redis::IsRedisKey(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
   if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
@@ -62,7 +66,7 @@ Result<GetPlan> PlanComparison(const DataPath& parts, const KeyPtr& key, const B
                                TimePoint deadline) {
   Result<GetPlan> plan = PlanRead(*parts.shard, key, properties, {}, deadline);
   if (!plan || !parts.replica->read_only()) return plan;
-  const auto owners = std::ranges::count(plan->roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for);
+  const auto owners = std::ranges::count(plan->replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for);
   if (owners > 1) plan->quorum.r = std::max(plan->quorum.r, 2U);
   return plan;
 }
@@ -70,10 +74,10 @@ Result<GetPlan> PlanComparison(const DataPath& parts, const KeyPtr& key, const B
 // The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
 Async<std::optional<std::vector<NodeId>>> NodesWith(DataPath parts, const GetPlan* plan, Hash128 digest) {
   const bool hurries = plan->deadline < parts.shard->ReplicaDeadline();
-  if (!plan->roles.self || plan->roles.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
+  if (!plan->replicas.self || plan->replicas.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
   const ReadQuorum& quorum = plan->quorum;
   const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
-  std::optional<std::vector<NodeId>> others = parts.digest_checks->Choose(plan->roles.plan.targets, needed - 1);
+  std::optional<std::vector<NodeId>> others = parts.digest_checks->Choose(plan->replicas.plan.targets, needed - 1);
   if (!others || !co_await parts.digest_checks->AllHave(plan->key, digest, *others)) co_return std::nullopt;
   if (parts.shard->rolled_back) co_return std::nullopt;
   others->push_back(parts.shard->self);
@@ -104,7 +108,7 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const G
       std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), Event(*shard.env.scope), 0, 0, {}});
   asked->missing = std::max({plan->quorum.r, plan->quorum.pr, plan->quorum.node_confirms, 1U}) - 1;
   std::vector<NodeId> others;
-  for (const ReplicaTarget& target : plan->roles.plan.targets) {
+  for (const ReplicaTarget& target : plan->replicas.plan.targets) {
     if (target.node != shard.self && !target.fallback_for) others.push_back(target.node);
   }
   if (others.size() < asked->missing) co_return std::nullopt;
@@ -129,8 +133,8 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const G
   };
   const SharedBytes body = ReplicaGetBody(shard, *plan->key, /*digest_only=*/true);
   // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
-  const bool patient = plan->roles.plan.fallbacks.empty();
-  const TimePoint deadline = patient ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
+  const bool until_deadline = plan->replicas.plan.fallbacks.empty();
+  const TimePoint deadline = until_deadline ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
   for (const NodeId node : others) parts.peers->Call(node, body, deadline, on_answer);
   const TimePoint until = std::min(shard.ReplicaDeadline(), shard.Now() + (plan->deadline - shard.Now()) / 2);
   if (awaits_all) co_await WaitUntil(asked->all, *shard.env.clock, until);
@@ -146,7 +150,7 @@ constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
 Async<bool> HasAllOf(DataPath parts, const GetPlan* plan) {
   ShardContext& shard = *parts.shard;
-  if (!plan->roles.self || plan->roles.self_for) co_return false;
+  if (!plan->replicas.self || plan->replicas.self_for) co_return false;
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
@@ -269,13 +273,13 @@ Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperti
   Result<GetPlan> plan = PlanRead(shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
   plan->limits = limits;
-  plan->limits.unless_large &= !plan->roles.self || plan->roles.self_for || parts.replica->read_only();
+  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_for || parts.replica->read_only();
   const TimePoint began = shard.Now();
   Result<ReadState> state;
   if (std::optional<ReadState> known = co_await ReadMemory(parts, &*plan)) {
     state = std::move(*known);
   } else {
-    state = co_await GetOperation::CarryOut(parts, std::move(*plan));
+    state = co_await GetOperation::Execute(parts, std::move(*plan));
   }
   shard.admission.OnForeground(shard.Now() - began);
   co_return state;

@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/core/datatype/data_codec.h"
-#include "node/core/datatype/restored_data.h"
+#include "node/core/crdt/crdt_codec.h"
+#include "node/core/crdt/restored_crdt.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/restored_key.h"
 #include "node/env/async/task_group.h"
@@ -25,7 +25,7 @@ uint32_t MajorityOf(size_t owners) { return static_cast<uint32_t>(owners / 2 + 1
 // What to do about one key, and what is written.
 struct Decision {
   RestoreOutcome outcome = RestoreOutcome::kNoValue;
-  decltype(WritePlan::value) value;  // For kRestored.
+  decltype(WriteTask::value) value;  // For kRestored.
 };
 
 Result<Decision> DecideObject(const DataPath& parts, const ObjectKey& key, const Bytes& there, const Bytes& backed_up,
@@ -41,32 +41,32 @@ Result<Decision> DecideObject(const DataPath& parts, const ObjectKey& key, const
   return Decision{restored.outcome, RestoredWrite{terms.actor, std::move(restored.object)}};
 }
 
-Result<Decision> DecideData(const Bytes& there, const Bytes& backed_up, DataType type, const RestoreTerms& terms) {
-  const Result<DataState> wanted = DecodeState(backed_up);
+Result<Decision> DecideData(const Bytes& there, const Bytes& backed_up, CrdtType type, const RestoreTerms& terms) {
+  const Result<CrdtState> wanted = DecodeState(backed_up);
   if (!wanted) return Fail(wanted.error());
   if (wanted->head.type != type) {
     return Fail(Errc::kInvalidArgument, fmt::format("the backup has a {}, but the bucket type holds the data type {}",
-                                                    DataTypeName(wanted->head.type), DataTypeName(type)));
+                                                    CrdtTypeName(wanted->head.type), CrdtTypeName(type)));
   }
-  Result<DataState> existing = there.empty() ? DataState() : DecodeState(there);
+  Result<CrdtState> existing = there.empty() ? CrdtState() : DecodeState(there);
   if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
   existing->head.type = type;
-  RestoredData restored = RestoreData(*existing, *wanted, terms);
+  RestoredCrdt restored = RestoreCrdt(*existing, *wanted, terms);
   return Decision{restored.outcome, std::move(restored.operation)};
 }
 
 Result<Decision> Decide(const DataPath& parts, const ObjectKey& key, const Bytes& there, const Bytes& backed_up,
                         const BucketProperties& properties, const RestoreTerms& terms) {
-  const std::optional<DataType>& type = properties.datatype;
-  if (type && IsData(backed_up)) return DecideData(there, backed_up, *type, terms);
-  if (!type && !IsData(backed_up)) return DecideObject(parts, key, there, backed_up, properties.conflicts(), terms);
+  const std::optional<CrdtType>& type = properties.datatype;
+  if (type && IsCrdt(backed_up)) return DecideData(there, backed_up, *type, terms);
+  if (!type && !IsCrdt(backed_up)) return DecideObject(parts, key, there, backed_up, properties.conflicts(), terms);
   return Fail(Errc::kInvalidArgument, type ? "the backup has an object, but the bucket type holds counters or sets"
                                            : "the backup has a counter or set, but the bucket type holds objects");
 }
 
 // What replicas merge where nothing was before.
-SharedBytes MessageOf(const decltype(WritePlan::value)& value) {
-  if (const auto* operation = std::get_if<DataOperation>(&value)) {
+SharedBytes MessageOf(const decltype(WriteTask::value)& value) {
+  if (const auto* operation = std::get_if<CrdtOperation>(&value)) {
     return std::make_shared<const Bytes>(EncodeOperation(*operation));
   }
   return std::make_shared<const Bytes>(EncodeObject(std::get<RestoredWrite>(value).object));
@@ -97,15 +97,15 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
     }
     if (decision->outcome != RestoreOutcome::kRestored || dry_run) co_return decision->outcome;
 
-    Result<WritePlan> plan = PlanWrite(shard, key, *properties, {}, deadline);
+    Result<WriteTask> plan = MakeWriteTask(shard, key, *properties, {}, deadline);
     if (!plan) co_return Fail(std::move(plan.error()));
     plan->value = std::move(decision->value);
     // Buckets may ask for less, but the restore says what it has restored.
     plan->quorum.w = std::max(plan->quorum.w, MajorityOf(plan->quorum.n));
     plan->unavailable = shard.view()->refuse_writes;
-    const PutOperation::Outcome done = co_await PutOperation::CarryOut(parts_, std::move(*plan));
+    const PutOperation::Outcome done = co_await PutOperation::Execute(parts_, std::move(*plan));
     if (done.written) co_return RestoreOutcome::kRestored;
-    if (!done.unbegun) co_return Fail(done.written.error());
+    if (!done.replan) co_return Fail(done.written.error());
   }
 }
 
@@ -201,17 +201,19 @@ Async<Status> RestoredKeys::WriteAgain(KeyPtr key, ObjectAtGeneration there, Tim
 Async<Result<Bytes>> RestoredKeys::Look(KeyPtr key, TimePoint deadline) {
   ShardContext& shard = *parts_.shard;
   const auto owners = static_cast<uint32_t>(shard.ListOf(*key).owners.size());
-  Roles roles = PlanRoles(shard, shard.ListOf(*key), /*sloppy=*/true, {});
-  if (!roles.self || roles.self_for) co_return Fail(Errc::kUnavailable, "this node does not own the key: ask an owner");
-  const auto up = static_cast<uint32_t>(std::ranges::count(roles.plan.targets, NodeId{}, &ReplicaTarget::fallback_for));
+  ChosenReplicas replicas = ChooseReplicas(shard, shard.ListOf(*key), /*sloppy=*/true, {});
+  if (!replicas.self || replicas.self_for)
+    co_return Fail(Errc::kUnavailable, "this node does not own the key: ask an owner");
+  const auto up =
+      static_cast<uint32_t>(std::ranges::count(replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for));
   // All that are up: one of them may have missed the removal of a tombstone that the others have reaped.
   const uint32_t majority = MajorityOf(owners);
   const uint32_t most = std::max(up, majority);
   // Not by ReadReplicas, which reports the latency as that of a client.
-  auto found = co_await GetOperation::CarryOut(parts_, {key, {owners, most, most, 0}, true, false, deadline, roles});
+  auto found = co_await GetOperation::Execute(parts_, {key, {owners, most, most, 0}, true, false, deadline, replicas});
   if (!found) {
     const ReadQuorum fewer{owners, majority, majority, 0};
-    found = co_await GetOperation::CarryOut(parts_, {key, fewer, true, false, deadline, std::move(roles)});
+    found = co_await GetOperation::Execute(parts_, {key, fewer, true, false, deadline, std::move(replicas)});
   }
   if (!found) co_return Fail(std::move(found.error()));
   co_return std::move(found->joined);

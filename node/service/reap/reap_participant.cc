@@ -4,9 +4,9 @@
 
 #include "node/core/reap/prune.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 
@@ -21,7 +21,7 @@ template <class Message>
 Result<ReapItems> ReapParticipant::ItemsOf(NodeId from, const Message& message) const {
   ShardContext& shard = *parts_.shard;
   if (Status known = CheckTree(shard, message.tree()); !known) return Fail(std::move(known.error()));
-  const TreeName tree = NameOf(message.tree());
+  const ReplicaRange tree = NameOf(message.tree());
   auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard.topology().partitions);
   if (!items) return items;
   const PreferenceList& list = shard.ListOf(tree.partition, tree.n_val);
@@ -49,7 +49,7 @@ void ReapParticipant::OnRaise(NodeId, peer::ReapRaise raise, Reply reply) {
 void ReapParticipant::OnRemove(NodeId from, peer::ReapRemove remove, Reply reply) {
   Result<ReapItems> items = ItemsOf(from, remove);
   if (!items) return reply(Fail(std::move(items.error())));
-  const TreeName tree = NameOf(remove.tree());
+  const ReplicaRange tree = NameOf(remove.tree());
   if (parts_.replica->generations().Of(tree.partition) < remove.reap_generation()) {
     return reply(Fail(Errc::kUnavailable, "reap: this node has not adopted the reap generation"));
   }
@@ -115,7 +115,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
     }
     ++index;
   }
-  for (const EntriesToCut& vector : items.vectors) {
+  for (const EntriesToPrune& vector : items.vectors) {
     const auto stored = co_await storage->Get(ColumnFamily::kObjects, vector.storage_key);
     const auto object = stored && *stored ? redis::DecodeStored(**stored) : Result<Object>(Object());
     for (const Dot& entry : vector.entries.entries()) {
@@ -141,7 +141,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::Remove(const ReapItems& it
   for (uint32_t index = 0; index < removed->size(); ++index) {
     if (!(*removed)[index]) kept.push_back(index);
   }
-  for (const EntriesToCut& vector : items.vectors) {
+  for (const EntriesToPrune& vector : items.vectors) {
     const Result<KeyPtr> key = PlaceStorageKey(vector.storage_key, parts_.shard->topology());
     const Status cut = key ? co_await parts_.replica->PruneVector(*key, vector.entries) : Status{};
     if (!cut) co_return Fail(cut.error());

@@ -7,7 +7,7 @@
 #include "node/core/reap/items.h"
 #include "node/core/reap/round.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/tree_name.h"
+#include "node/service/base/replica_range.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/replica/data_path.h"
 
@@ -16,7 +16,7 @@ namespace dynamo {
 // What one phase of a round asks of a member.
 struct ReapRequest {
   ReapRound::Phase phase = ReapRound::Phase::kCheck;
-  TreeName tree;
+  ReplicaRange tree;
   ReapGeneration generation = 0;
   ReapItems items;     // Only for owners.
   uint64_t clock = 0;  // At least the timestamp of every object in the round.

@@ -4,16 +4,16 @@
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/shown_value.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -140,7 +140,7 @@ Async<> Reaper::ReapAll() {
   }
 }
 
-Async<> Reaper::ReapTree(TreeName tree) {
+Async<> Reaper::ReapTree(ReplicaRange tree) {
   quiet_.insert(tree);
   Bytes begin = std::exchange(go_on_[tree], {});
   bool all = begin.empty();
@@ -162,7 +162,7 @@ Async<> Reaper::ReapTree(TreeName tree) {
   if (!all) quiet_.erase(tree);
 }
 
-Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
+Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
   ShardContext& shard = *parts_.shard;
   const KeyRange range = LeafKeyRange(tree.partition, shard.topology().partitions, 0, kTreeLeaves - 1);
   const Duration age = shard.config->reap_age_min;
@@ -181,8 +181,8 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
       const Result<ObjectKey> key = ParseStorageKey(item.key);
       if (!key || shard.NOf(*key) != tree.n_val) continue;
       // Corrupt objects are left to anti-entropy.
-      if (IsData(item.value)) {
-        const Result<DataHead> head = DecodeHead(item.value);
+      if (IsCrdt(item.value)) {
+        const Result<CrdtHead> head = DecodeHead(item.value);
         if (head && head->absent()) found.items.objects.push_back({item.key, DigestOf(item.value), false});
         continue;
       }
@@ -212,7 +212,7 @@ Async<Result<Reaper::Found>> Reaper::Find(TreeName tree, Bytes begin) {
   co_return found;
 }
 
-Async<bool> Reaper::RunRound(TreeName tree, ReapItems items) {
+Async<bool> Reaper::RunRound(ReplicaRange tree, ReapItems items) {
   ShardContext& shard = *parts_.shard;
   if (!MayBegin()) co_return false;
   ReapRound round(shard.topology().MemberIds(), shard.OwnersOf(tree.partition, tree.n_val), items.size(),

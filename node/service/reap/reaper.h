@@ -12,7 +12,7 @@
 #include "node/core/reap/items.h"
 #include "node/core/reap/round.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/tree_name.h"
+#include "node/service/base/replica_range.h"
 #include "node/service/reap/reap_participant.h"
 #include "node/service/replica/data_path.h"
 
@@ -31,7 +31,7 @@ class Reaper {
   // Whether rounds are possible: all members are up, and none joins or leaves.
   bool MayBegin() const;
   // Removes these items at all owners where they are the same. The first owner calls it. False: nothing was removed.
-  Async<bool> RunRound(TreeName tree, ReapItems items);
+  Async<bool> RunRound(ReplicaRange tree, ReapItems items);
   void OnObjectWritten(PartitionId partition) {
     quiet_.erase(quiet_.lower_bound({partition, 0}), quiet_.lower_bound({partition + 1, 0}));
   }
@@ -41,13 +41,13 @@ class Reaper {
  private:
   Async<> ReapAll();
   // Runs rounds until the tree has nothing left that is worth reaping.
-  Async<> ReapTree(TreeName tree);
+  Async<> ReapTree(ReplicaRange tree);
   struct Found {
     ReapItems items;
     std::optional<Bytes> next;  // Where the search continues; nullopt: at the end.
     bool young = false;         // Some are too young and left for later.
   };
-  Async<Result<Found>> Find(TreeName tree, Bytes begin);
+  Async<Result<Found>> Find(ReplicaRange tree, Bytes begin);
   Async<Result<ReapAnswer>> Ask(NodeId node, ReapRequest request);
   SharedBytes Encode(const ReapRequest& request) const;
   Async<Result<ReapGeneration>> AskGeneration(PartitionId partition, NodeId* answered);
@@ -56,10 +56,10 @@ class Reaper {
   Throttle throttle_;
   ReapParticipant participant_;
   // Trees that have nothing to reap and were not written to since.
-  std::set<TreeName> quiet_;
-  TopologyVersion quiet_at_;         // With another topology, trees may have other objects.
-  PartitionId next_ = 0;             // Where the next search begins.
-  std::map<TreeName, Bytes> go_on_;  // Where the next search in a tree begins; empty: at its start.
+  std::set<ReplicaRange> quiet_;
+  TopologyVersion quiet_at_;             // With another topology, trees may have other objects.
+  PartitionId next_ = 0;                 // Where the next search begins.
+  std::map<ReplicaRange, Bytes> go_on_;  // Where the next search in a tree begins; empty: at its start.
 };
 
 }  // namespace dynamo

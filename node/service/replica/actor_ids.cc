@@ -19,7 +19,7 @@ void ActorIds::OnReaped(PartitionId partition, const VersionVector& vector) {
 
 uint64_t ActorIds::OperationFloorOf(PartitionId partition) const { return actors_.Of(partition).operation_floor; }
 
-void ActorIds::OnDataReaped(PartitionId partition, const DotSet& applied) {
+void ActorIds::OnOperationsReaped(PartitionId partition, const DotSet& applied) {
   ActorState& state = actors_[partition];
   if (state.actor.value != 0) state.operation_floor = std::max(state.operation_floor, applied.Last(state.actor));
 }

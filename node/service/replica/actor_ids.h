@@ -6,8 +6,8 @@
 #pragma once
 
 #include "common/base/ids.h"
-#include "node/core/version/dot_set.h"
 #include "node/core/ring/by_partition.h"
+#include "node/core/version/dot_set.h"
 #include "node/core/version/version_vector.h"
 #include "node/env/random.h"
 
@@ -27,7 +27,7 @@ class ActorIds {
   void OnReaped(PartitionId partition, const VersionVector& vector);
   // The same for counters and sets, whose dots are much higher.
   uint64_t OperationFloorOf(PartitionId partition) const;
-  void OnDataReaped(PartitionId partition, const DotSet& applied);
+  void OnOperationsReaped(PartitionId partition, const DotSet& applied);
 
   // Invalidates the partition's actor id: this node may no longer store, or cannot read, a version that it created
   // there. The reasons: hints were delivered, a read or a write failed, ownership changed.

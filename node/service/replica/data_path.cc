@@ -7,10 +7,10 @@
 
 namespace dynamo {
 
-Roles PlanRoles(const ShardContext& shard, const PreferenceList& list, bool sloppy,
-                const std::set<NodeId>& unavailable) {
+ChosenReplicas ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
+                              const std::set<NodeId>& unavailable) {
   const auto is_up = [&](NodeId node) { return shard.IsUp(node) && !unavailable.contains(node); };
-  return RolesOf(PlanReplicas(list, sloppy, is_up), shard.self);
+  return WithOwnRole(PlanReplicas(list, sloppy, is_up), shard.self);
 }
 
 SharedBytes ReplicaGetBody(const ShardContext& shard, const PlacedKey& key, bool digest_only, ReadLimits limits) {
@@ -37,14 +37,14 @@ SharedBytes ReplicaPutBody(const ShardContext& shard, const PlacedKey& key, cons
   return EncodeRequest(request);
 }
 
-SharedBytes ReapRaiseBody(const ShardContext& shard, TreeName tree, ReapGeneration generation) {
+SharedBytes ReapRaiseBody(const ShardContext& shard, ReplicaRange tree, ReapGeneration generation) {
   peer::ReapRaise raise;
   ToProto(shard, tree, raise.mutable_tree());
   raise.set_reap_generation(generation);
   return RequestBody(std::move(raise));
 }
 
-Async<> AskToRaise(DataPath parts, NodeId peer, TreeName tree) {
+Async<> AskToRaise(DataPath parts, NodeId peer, ReplicaRange tree) {
   SharedBytes raise = ReapRaiseBody(*parts.shard, tree, parts.replica->generations().Of(tree.partition));
   static_cast<void>(co_await parts.peers->Ask(peer, std::move(raise), parts.shard->ReplicaDeadline()));
 }

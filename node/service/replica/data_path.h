@@ -1,10 +1,10 @@
 // The parts of one shard that a replicated operation works with; all outlive it.
 #pragma once
 
-#include "node/core/replication/roles.h"
+#include "node/core/replication/chosen_replicas.h"
 #include "node/service/base/peers.h"
+#include "node/service/base/replica_range.h"
 #include "node/service/base/shard_context.h"
-#include "node/service/base/tree_name.h"
 #include "node/service/replica/digest_checks.h"
 #include "node/service/replica/patch_queues.h"
 #include "node/service/replica/replica.h"
@@ -28,8 +28,8 @@ struct DataPath {
 };
 
 // As PlanReplicas over the nodes that are up, without those in `unavailable`, which this request found unreachable.
-Roles PlanRoles(const ShardContext& shard, const PreferenceList& list, bool sloppy,
-                const std::set<NodeId>& unavailable);
+ChosenReplicas ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
+                              const std::set<NodeId>& unavailable);
 
 // When a replica sends the digest instead of the object that it is asked for.
 struct ReadLimits {
@@ -44,10 +44,10 @@ SharedBytes ReplicaPutBody(const ShardContext& shard, const PlacedKey& key, cons
                            NodeId hint_for, bool sync);
 
 // Asks a member to adopt a reap generation.
-SharedBytes ReapRaiseBody(const ShardContext& shard, TreeName tree, ReapGeneration generation);
+SharedBytes ReapRaiseBody(const ShardContext& shard, ReplicaRange tree, ReapGeneration generation);
 
 // Asks a peer to adopt this node's reap generation of the tree's partition.
-Async<> AskToRaise(DataPath parts, NodeId peer, TreeName tree);
+Async<> AskToRaise(DataPath parts, NodeId peer, ReplicaRange tree);
 
 // Merges an object that a peer stores, without waiting for stable storage. kConflict: the peer's reap generation is
 // older than this node's. The peer was then asked to adopt the newer one, so that the next attempt succeeds.

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "node/protocol/spoken_versions.h"
-#include "node/service/base/tree_name.h"
+#include "node/protocol/protocol_versions.h"
+#include "node/service/base/replica_range.h"
 
 namespace dynamo {
 
@@ -15,7 +15,7 @@ DigestChecks::DigestChecks(ShardContext* shard, Replica* replica, Peers* peers, 
 std::optional<std::vector<NodeId>> DigestChecks::Choose(const std::vector<ReplicaTarget>& targets, size_t count) {
   std::vector<NodeId> others;
   for (const ReplicaTarget& target : targets) {
-    if (target.node != shard_->self && !target.fallback_for && shard_->Speaks(target.node, kManyObjectsVersion)) {
+    if (target.node != shard_->self && !target.fallback_for && shard_->Supports(target.node, kManyObjectsVersion)) {
       others.push_back(target.node);
     }
   }

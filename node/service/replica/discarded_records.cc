@@ -7,7 +7,7 @@
 
 #include "node/core/ring/token_map.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 #include "node/service/replica/field_records.h"
 #include "node/service/replica/headless_records.h"
 

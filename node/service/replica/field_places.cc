@@ -9,7 +9,7 @@
 
 #include "node/core/redis/large_key.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 
 namespace dynamo {
 namespace {

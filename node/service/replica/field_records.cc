@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 
 namespace dynamo {
 namespace {
@@ -94,8 +94,8 @@ Result<Bytes> WholeOf(const std::vector<KeyValue>& records, const PlacedKey& key
   return redis::Assemble(patch.head, redis::Records(fields.begin(), fields.end()));
 }
 
-Result<WriteOps> MendFields(const std::vector<KeyValue>& records, const PlacedKey& key, const Bytes& stored,
-                            bool last_copy) {
+Result<WriteOps> RepairFields(const std::vector<KeyValue>& records, const PlacedKey& key, const Bytes& stored,
+                              bool last_copy) {
   const redis::Records fields = FieldsOf(records, key);
   if (fields.empty() && last_copy) {
     return WriteOps{{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key.storage_key, {}},

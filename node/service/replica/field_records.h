@@ -1,5 +1,5 @@
 // How hashes and sets of the Redis API are stored: as objects, but a large one in parts (core/redis/large_key.h), with
-// its head in `objects`, and in `elements` the same keys as the elements of a large set (data_records.h).
+// its head in `objects`, and in `elements` the same keys as the elements of a large set (crdt_records.h).
 #pragma once
 
 #include <optional>
@@ -29,9 +29,9 @@ Async<Result<WriteOps>> ReplaceRecords(Storage* storage, KeyPtr key, WriteOps re
 Result<Bytes> WholeOf(const std::vector<KeyValue>& records, const PlacedKey& key);
 // The same once it is changed.
 Result<Bytes> WholeOf(const std::vector<KeyValue>& records, const PlacedKey& key, const redis::Patch& patch);
-// See MendRecords.
-Result<WriteOps> MendFields(const std::vector<KeyValue>& records, const PlacedKey& key, const Bytes& stored,
-                            bool last_copy);
+// See RepairRecords.
+Result<WriteOps> RepairFields(const std::vector<KeyValue>& records, const PlacedKey& key, const Bytes& stored,
+                              bool last_copy);
 
 // Those of the fields that exist. `head`: what `objects` has. nullopt: it has changed since, or some records may be
 // lost.

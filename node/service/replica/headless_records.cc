@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/data_records.h"
-#include "node/core/values/encoded_value.h"
+#include "node/service/replica/crdt_records.h"
 
 namespace dynamo {
 namespace {

@@ -1,5 +1,5 @@
 // A dropped table of `objects` takes the heads of large sets and hashes with it, but not their records
-// (data_records.h). Nothing reads these any more, and no deletion of the key finds them.
+// (crdt_records.h). Nothing reads these any more, and no deletion of the key finds them.
 #pragma once
 
 #include "node/service/base/shard_context.h"

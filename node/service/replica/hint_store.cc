@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

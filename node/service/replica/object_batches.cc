@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "node/env/async/task_group.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/base/sorted_reads.h"
 #include "node/service/replica/replica_server.h"
 
@@ -125,7 +125,7 @@ Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<Sen
     co_return co_await StoreHere(parts, std::move(objects), Replica::Caching::kNone, /*sync=*/true);
   std::vector<Status> results(objects.size());
   Group alone;
-  if (shard.Speaks(owner, kManyObjectsVersion)) {
+  if (shard.Supports(owner, kManyObjectsVersion)) {
     const auto size_of = [](const SentObject& sent) { return std::pair(sent.key->partition, sent.object.size()); };
     TaskGroup sending(shard.env.scope);
     for (Group& group : GroupsFor(shard, owner, objects, size_of)) {
@@ -148,7 +148,7 @@ Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<Sen
 Async<Result<std::vector<bool>>> AreAbsent(DataPath parts, NodeId owner, std::vector<KeyPtr> keys) {
   const ShardContext& shard = *parts.shard;
   if (owner == shard.self) co_return co_await AreAbsentHere(parts, std::move(keys));
-  if (!shard.Speaks(owner, kManyObjectsVersion)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
+  if (!shard.Supports(owner, kManyObjectsVersion)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
   const auto size_of = [](const KeyPtr& key) { return std::pair(key->partition, key->storage_key.size()); };
   std::vector<bool> absent(keys.size());
   for (const Group& group : GroupsFor(shard, owner, keys, size_of)) {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/core/redis/large_key.h"
-#include "node/service/replica/data_path.h"
 #include "node/core/values/encoded_value.h"
+#include "node/service/replica/data_path.h"
 
 namespace dynamo {
 namespace {
@@ -149,7 +149,7 @@ Async<Result<peer::Response>> PatchQueues::Send(const Queue* queue, Bytes object
   bool sync = false;
   for (const Write& write : *writes) {
     if (write.sending) write.sending();
-    deadline = std::max(deadline, write.patient_until);
+    deadline = std::max(deadline, write.deadline_min);
     sync = sync || write.sync;
   }
   SharedBytes body = ReplicaPutBody(*shard_, *queue->key, {object, reap_generation}, queue->to.fallback_for, sync);

@@ -28,7 +28,7 @@ class PatchQueues {
     std::optional<Dot> dot;              // nullopt: the write stands for all that the replica has now.
     ReapGeneration reap_generation = 0;  // Before the state was read that the patch is based on.
     bool sync = false;
-    TimePoint patient_until = {};  // The node may take so long, if that is more than usual.
+    TimePoint deadline_min = {};  // The node may take so long, if that is more than usual.
     // Called before each message with the write, which has the epoch of that moment. May be empty.
     std::function<void()> sending;
     // Called once, with the response to a ReplicaPut, but never with a stale reap generation. kOverloaded: too many

@@ -9,7 +9,7 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/env/synced_write.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/base/tree_name.h"
+#include "node/service/base/replica_range.h"
 
 namespace dynamo {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "node/core/redis/key_name.h"
 #include "node/env/synced_write.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 namespace {
@@ -26,7 +26,7 @@ Async<Status> RedisFormat::Load() {
 void RedisFormat::OnView() {
   const ClusterView& view = *shard_->view();
   const UnknownRelease unknown = agreed_ ? UnknownRelease::kIgnored : UnknownRelease::kOlder;
-  const bool all_read = CheckMembersSpeak(view, kRedisLivesVersion, "", unknown).has_value();
+  const bool all_read = CheckMembersSupport(view, kRedisLivesVersion, "", unknown).has_value();
   current_ = all_read ? redis::MetadataFormat::kLives : redis::MetadataFormat::kFirst;
   // Older releases may still join a cluster that lacks the bucket type.
   if (!all_read || !view.topology->types.contains(std::string(redis::kBucketType))) return;

@@ -6,9 +6,10 @@
 #include <iterator>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/env/space_need.h"
 #include "node/env/synced_write.h"
@@ -16,7 +17,6 @@
 #include "node/service/replica/headless_records.h"
 #include "node/service/replica/shown_value.h"
 #include "node/service/replica/stored_clock.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -90,8 +90,8 @@ StateDigest DigestStateOf(const Bytes& stored) {
   } else if (redis::HasLargeSiblings(stored)) {
     if (const Result<ObjectHeader> header = DecodeValueHeader(stored)) state.seen = Encoded(header->vclock);
   }
-  if (!IsData(stored)) return state;
-  const Result<DataHead> head = DecodeHead(stored);
+  if (!IsCrdt(stored)) return state;
+  const Result<CrdtHead> head = DecodeHead(stored);
   state.bytes += head ? head->bytes : 0;
   state.seen = SeenOf(stored);
   return state;
@@ -135,7 +135,7 @@ Async<std::optional<CachedState>> Replica::ReadKnown(KeyPtr key) {
   // With the lock, what is read is still there afterwards, and the next read finds it in memory.
   const std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key->position);
   Result<Bytes> stored = co_await ReadStored(key);
-  if (!stored || hints_.Has(key->position) || IsData(*stored)) co_return std::nullopt;
+  if (!stored || hints_.Has(key->position) || IsCrdt(*stored)) co_return std::nullopt;
   Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
   if (!header) co_return std::nullopt;
   const CachedState state = CachedStateOf(std::move(*header), *stored);
@@ -285,7 +285,7 @@ Async<Result<std::vector<Hint>>> Replica::HintsToChange(KeyPtr key, NodeId owner
   const BucketType* type = shard_->TypeOf(key->key);
   const bool merges = type != nullptr && type->datatype;
   // A later operation on a counter replaces the hints of earlier ones, so there are few.
-  const bool all = !merges || (adds && *type->datatype == DataType::kCounter);
+  const bool all = !merges || (adds && *type->datatype == CrdtType::kCounter);
   Result<std::vector<Hint>> hints =
       all ? co_await hints_.ReadAll(key->storage_key) : co_await hints_.ReadOne(key->storage_key, owner, digest);
   if (!hints) ReadFailed(*key, hints.error());
@@ -343,7 +343,7 @@ Async<Result<bool>> Replica::Merge(KeyPtr key, Bytes object, ReapGeneration reap
 }
 
 Async<Result<bool>> Replica::MergeLocked(KeyPtr key, Bytes object, bool sync, KeyLocks::Guard guard) {
-  if (IsData(object)) co_return co_await MergeDataLocked(std::move(key), std::move(object), sync, std::move(guard));
+  if (IsCrdt(object)) co_return co_await MergeDataLocked(std::move(key), std::move(object), sync, std::move(guard));
   if (cuts_.Of(key->position, shard_->Now()) != nullptr) {
     Result<Object> incoming = DecodeObject(object);
     if (incoming) object = EncodeObject(WithoutCut(*key, std::move(*incoming)));
@@ -430,39 +430,39 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
 Async<Result<bool>> Replica::MergeDataLocked(KeyPtr key, Bytes incoming, bool sync, KeyLocks::Guard guard) {
   Result<Bytes> stored = co_await ReadStored(key);
   if (!stored) co_return Fail(std::move(stored.error()));
-  const Result<DataPart> part = DataPartOf(incoming);
+  const Result<CrdtPart> part = CrdtPartOf(incoming);
   if (!part) co_return Fail(part.error());
   Storage* storage = shard_->env.storage;
   std::optional<WriteOps> ops;
   ValueChange change;
-  if (*part == DataPart::kOperation) {
-    const Result<DataOperation> operation = DecodeOperation(incoming);
+  if (*part == CrdtPart::kOperation) {
+    const Result<CrdtOperation> operation = DecodeOperation(incoming);
     if (!operation) co_return Fail(operation.error());
     // A repetition reads no elements: a slow owner would never get through the hints for a busy set.
-    const Result<DataHead> head = DecodeHead(*stored);
+    const Result<CrdtHead> head = DecodeHead(*stored);
     if (head && head->applied.Contains(operation->dots)) {
       guard.Release();
       co_return co_await SyncIfAsked(sync);
     }
     const auto before =
-        co_await ReadStoredData(storage, key, std::move(*stored), operation->type, ElementsToRead(*operation));
+        co_await ReadStoredCrdt(storage, key, std::move(*stored), operation->type, ElementsToRead(*operation));
     if (!before) {
       ReadFailed(*key, before.error());
       co_return Fail(before.error());
     }
-    DataState after = before->state;
-    if (Apply(*operation, &after.head, &after.elements)) ops = ReplaceData(*key, *before, after);
+    CrdtState after = before->state;
+    if (Apply(*operation, &after.head, &after.elements)) ops = ReplaceCrdt(*key, *before, after);
     change = {!before->state.head.absent(), !after.head.absent()};
   } else if (DigestOf(*stored) != DigestOf(incoming)) {
-    const Result<DataState> state = DecodeState(incoming);
+    const Result<CrdtState> state = DecodeState(incoming);
     if (!state) co_return Fail(state.error());
-    const auto before = co_await ReadStoredData(storage, key, std::move(*stored), state->head.type, std::nullopt);
+    const auto before = co_await ReadStoredCrdt(storage, key, std::move(*stored), state->head.type, std::nullopt);
     if (!before) {
       ReadFailed(*key, before.error());
       co_return Fail(before.error());
     }
-    const DataState after = Join(before->state, *state);
-    if (after.head != before->state.head) ops = ReplaceData(*key, *before, after);
+    const CrdtState after = Join(before->state, *state);
+    if (after.head != before->state.head) ops = ReplaceCrdt(*key, *before, after);
     change = {!before->state.head.absent(), !after.head.absent()};
   }
   if (ops) {
@@ -508,7 +508,7 @@ Async<Result<bool>> Replica::Replace(KeyPtr key, Bytes object, ReapGeneration re
   }
   // Versions that were created here may be lost with it.
   actors_.Invalidate(key->partition);
-  if (IsData(object))
+  if (IsCrdt(object))
     co_return co_await ReplaceDataLocked(std::move(key), std::move(object), std::move(admitted->guard));
   Observe(header->timestamp);
   const auto written = co_await WriteObject(key, std::move(*header), std::move(object), /*had_value=*/std::nullopt,
@@ -519,14 +519,14 @@ Async<Result<bool>> Replica::Replace(KeyPtr key, Bytes object, ReapGeneration re
 }
 
 Async<Result<bool>> Replica::ReplaceDataLocked(KeyPtr key, Bytes object, KeyLocks::Guard guard) {
-  const Result<DataState> state = DecodeState(object);
+  const Result<CrdtState> state = DecodeState(object);
   if (!state) co_return Fail(state.error());
   // In one batch with the new value, so that no read finds nothing.
   Result<WriteOps> ops = co_await RemoveRecords(shard_->env.storage, key->position);
   if (!ops) co_return Fail(ops.error());
-  StoredData nothing;
+  StoredCrdt nothing;
   nothing.state.head.type = state->head.type;
-  for (WriteOp& op : ReplaceData(*key, nothing, *state)) ops->push_back(std::move(op));
+  for (WriteOp& op : ReplaceCrdt(*key, nothing, *state)) ops->push_back(std::move(op));
   cache_.Forget(key->position);
   const auto written = co_await Write(key, std::move(*ops), ValueChange{std::nullopt, !state->head.absent()});
   if (!written) co_return Fail(written.error());
@@ -534,12 +534,12 @@ Async<Result<bool>> Replica::ReplaceDataLocked(KeyPtr key, Bytes object, KeyLock
   co_return co_await SyncIfAsked(/*sync=*/true);
 }
 
-Async<bool> Replica::MendRecords(KeyPtr key, bool last_copy) {
+Async<bool> Replica::RepairRecords(KeyPtr key, bool last_copy) {
   const Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
   if (!guard) co_return false;
   const Result<Bytes> stored = co_await ReadStored(key);
   if (!stored || !IsHeadOfRecords(*stored)) co_return false;
-  Result<WriteOps> ops = co_await dynamo::MendRecords(shard_->env.storage, key, *stored, last_copy);
+  Result<WriteOps> ops = co_await dynamo::RepairRecords(shard_->env.storage, key, *stored, last_copy);
   if (!ops) co_return false;
   const ValueChange change{HasValue(*stored), HasValue(ops->front().value)};
   cache_.Forget(key->position);
@@ -708,7 +708,7 @@ Async<Result<bool>> Replica::Reap(KeyPtr key, Hash128 digest) {
     shard_->metrics->tombstones_reaped.Add();
     co_return true;
   }
-  if (IsData(*stored)) co_return false;
+  if (IsCrdt(*stored)) co_return false;
   const Result<Object> object = redis::DecodeStored(*stored);
   if (!object) co_return Fail(object.error());
   const Status cut = co_await CutLocked(key, DeadEntriesOf(*object));
@@ -717,11 +717,11 @@ Async<Result<bool>> Replica::Reap(KeyPtr key, Hash128 digest) {
 }
 
 Result<bool> Replica::BeginReap(const PlacedKey& key, const Bytes& stored) {
-  if (IsData(stored)) {
-    const Result<DataHead> head = DecodeHead(stored);
+  if (IsCrdt(stored)) {
+    const Result<CrdtHead> head = DecodeHead(stored);
     if (!head) return Fail(head.error());
     if (!head->absent()) return false;
-    actors_.OnDataReaped(key.partition, head->applied);
+    actors_.OnOperationsReaped(key.partition, head->applied);
     return true;
   }
   const Result<Object> object = redis::DecodeStored(stored);
@@ -741,7 +741,7 @@ Async<Status> Replica::PruneVector(KeyPtr key, VersionVector entries) {
 Async<Status> Replica::CutLocked(KeyPtr key, VersionVector entries) {
   const Result<StoredWhole> stored = co_await ReadWhole(key);
   if (!stored) co_return Fail(stored.error());
-  if (stored->object.empty() || IsData(stored->object)) co_return Status{};
+  if (stored->object.empty() || IsCrdt(stored->object)) co_return Status{};
   Result<Object> object = DecodeObject(stored->object);
   if (!object) co_return Fail(std::move(object.error()));
   actors_.OnReaped(key->partition, entries);
@@ -765,10 +765,10 @@ Object Replica::WithoutCut(const PlacedKey& key, Object object) const {
 
 // ---- The coordinator's critical section
 
-Async<Result<StoredData>> Replica::ReadDataLocked(KeyPtr key, DataType type, std::optional<std::vector<Bytes>> only) {
+Async<Result<StoredCrdt>> Replica::ReadDataLocked(KeyPtr key, CrdtType type, std::optional<std::vector<Bytes>> only) {
   Result<Bytes> stored = co_await ReadStored(key);
   if (!stored) co_return Fail(std::move(stored.error()));
-  auto data = co_await ReadStoredData(shard_->env.storage, key, std::move(*stored), type, std::move(only));
+  auto data = co_await ReadStoredCrdt(shard_->env.storage, key, std::move(*stored), type, std::move(only));
   if (!data) ReadFailed(*key, data.error());
   co_return data;
 }
@@ -927,7 +927,7 @@ Result<WriteSequence> Replica::OnWritten(Result<WriteSequence> written, bool nee
 }
 
 void Replica::Remember(const PlacedKey& key, const Bytes& object) {
-  if (IsData(object)) return;
+  if (IsCrdt(object)) return;
   Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
   if (!header) return;
   cache_.Store(key.position, CachedStateOf(std::move(*header), object),

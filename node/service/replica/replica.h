@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "common/base/failure_log.h"
+#include "node/core/replication/chosen_replicas.h"
 #include "node/core/replication/local_state.h"
-#include "node/core/replication/roles.h"
 #include "node/core/version/hybrid_clock.h"
 #include "node/core/version/object_cache.h"
 #include "node/env/transport.h"
@@ -23,15 +23,15 @@
 #include "node/service/base/shard_context.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/actor_ids.h"
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 #include "node/service/replica/discarded_records.h"
 #include "node/service/replica/field_places.h"
 #include "node/service/replica/field_records.h"
 #include "node/service/replica/hint_store.h"
+#include "node/service/replica/key_index.h"
 #include "node/service/replica/key_locks.h"
 #include "node/service/replica/lagging_keys.h"
-#include "node/service/replica/names.h"
-#include "node/service/replica/reap_cuts.h"
+#include "node/service/replica/pruned_entries.h"
 #include "node/service/replica/reap_generations.h"
 #include "node/service/replica/redis_format.h"
 
@@ -148,7 +148,7 @@ class Replica {
   Async<Result<bool>> Replace(KeyPtr key, Bytes object, ReapGeneration reap_generation);
   // Makes a large set readable whose records are all there, but do not show it. `last_copy`: no other node has the set,
   // so it goes on without the elements that are lost. Returns whether it is readable.
-  Async<bool> MendRecords(KeyPtr key, bool last_copy);
+  Async<bool> RepairRecords(KeyPtr key, bool last_copy);
   Async<Result<bool>> KeepHint(KeyPtr key, NodeId owner, Bytes object, ReapGeneration reap_generation, bool sync);
   // Keeps a hint that refers to the replica (Hint::is_reference), for all writes that have had the key's lock. Resumes
   // at once if another call for the same hint waits for that lock.
@@ -190,7 +190,7 @@ class Replica {
   // On an error the partition's actor id is invalidated: the new state may not be stored.
   Async<Result<WriteSequence>> WriteLocked(KeyPtr key, LocalWrite write, NewState state);
   // As ReadLocked, for counters and sets. `only`: the elements to read; nullopt: all.
-  Async<Result<StoredData>> ReadDataLocked(KeyPtr key, DataType type, std::optional<std::vector<Bytes>> only);
+  Async<Result<StoredCrdt>> ReadDataLocked(KeyPtr key, CrdtType type, std::optional<std::vector<Bytes>> only);
   Async<Status> Sync(WriteSequence sequence) { return shard_->env.storage->Sync(sequence); }
   // Syncs all writes that are visible now.
   Async<Status> SyncAll() { return Sync(last_sequence_); }
@@ -241,9 +241,9 @@ class Replica {
   ActorIds& actors() { return actors_; }
   ReapGenerations& generations() { return generations_; }
   HybridClock& hybrid_clock() { return hybrid_clock_; }
-  Names& names() { return names_; }
+  KeyIndex& names() { return names_; }
   RedisFormat& redis_format() { return redis_format_; }
-  // For redis::Terms. Older releases compute the version of a watched key without it.
+  // For redis::ExecContext. Older releases compute the version of a watched key without it.
   ReapGeneration WatchedGeneration(PartitionId partition) const {
     return redis_format_.Current() == redis::MetadataFormat::kFirst ? 0 : generations_.Of(partition);
   }
@@ -345,8 +345,8 @@ class Replica {
   HintStore hints_;
   ReapGenerations generations_;
   ActorIds actors_;
-  ReapCuts cuts_;
-  Names names_;
+  PrunedEntries cuts_;
+  KeyIndex names_;
   FieldPlaces places_;
   ValueRoom field_reads_;  // For fields of large hashes and sets, while they come from the disk.
   ValueRoom fetch_room_;

@@ -4,13 +4,13 @@
 #include <iterator>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/env/async/task_group.h"
 #include "node/env/space_need.h"
 #include "node/service/base/sorted_reads.h"
 #include "node/service/replica/replica.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -129,7 +129,7 @@ Async<Result<std::vector<Status>>> Replica::FinishBulk(Bulk bulk, std::function<
 
 bool Replica::AddMerged(SentObject* sent, Caching caching, Batch* batch) {
   const PlacedKey& key = *sent->key;
-  if (IsData(sent->object) || cuts_.Of(key.position, shard_->Now()) != nullptr) return false;
+  if (IsCrdt(sent->object) || cuts_.Of(key.position, shard_->Now()) != nullptr) return false;
   std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key.position);
   if (!guard || !generations_.Admits(key.partition, sent->reap_generation)) return false;
   const Result<ObjectHeader> header = DecodeValueHeader(sent->object);

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
-#include "node/protocol/messages.h"
 #include "node/core/values/encoded_value.h"
+#include "node/protocol/messages.h"
 
 namespace dynamo {
 namespace {

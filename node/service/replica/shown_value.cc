@@ -6,8 +6,8 @@
 #include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
-#include "node/core/version/allow_mult.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/allow_mult.h"
 
 namespace dynamo {
 namespace {

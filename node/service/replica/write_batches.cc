@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/replica/object_batches.h"
 
 namespace dynamo {
@@ -18,9 +18,9 @@ constexpr size_t kBatchBytes = 256u << 10;
 
 bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) const {
   // Operations and patches make the owner read what they change.
-  const bool ordinary = object.size() <= kBatchedObjectBytesMax && !IsData(object) && !redis::IsPatch(object);
+  const bool ordinary = object.size() <= kBatchedObjectBytesMax && !IsCrdt(object) && !redis::IsPatch(object);
   return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
-         shard_->Speaks(owner, kManyObjectsVersion);
+         shard_->Supports(owner, kManyObjectsVersion);
 }
 
 void WriteBatches::Add(NodeId owner, Write write) {

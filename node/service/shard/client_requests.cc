@@ -7,7 +7,7 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
 #include "node/env/async/shard_call.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/replica/data_path.h"
 
@@ -33,7 +33,7 @@ Status CheckAllowMult(const ShardContext& here, const BucketType& type, const Bu
   if (type.datatype) {
     return Fail(Errc::kInvalidArgument, "Invalid bucket properties: allow_mult is fixed for types with a datatype");
   }
-  return CheckMembersSpeak(*here.view(), kAllowMultVersion, "allow_mult");
+  return CheckMembersSupport(*here.view(), kAllowMultVersion, "allow_mult");
 }
 
 }  // namespace
@@ -154,7 +154,7 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (!now) co_return Fail(now.error());
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);
   const ShardContext& here = shard_->context();
-  const Status speak = CheckMembersSpeak(*here.view(), kAllowMultVersion, "properties of a bucket type");
+  const Status speak = CheckMembersSupport(*here.view(), kAllowMultVersion, "properties of a bucket type");
   // Older releases would acknowledge writes by other rules.
   if (bucket.empty() && !speak) co_return speak;
   // Clients send back what they have read. Only a change needs the format that older releases cannot read.
@@ -195,7 +195,7 @@ Async<Result<std::vector<PreferredNode>>> ClientRequests::GetPreferenceList(Obje
   co_await here.FindType(key);
   if (here.TypeOf(key) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + key.type + "'");
   const PlacedKey& placed = *admitted->key;
-  const ReplicaPlan plan = PlanRoles(here, here.ListOf(placed), /*sloppy=*/true, {}).plan;
+  const ReplicaPlan plan = ChooseReplicas(here, here.ListOf(placed), /*sloppy=*/true, {}).plan;
   std::vector<PreferredNode> out;
   for (const ReplicaTarget& target : plan.targets) {
     out.push_back({placed.partition, here.topology().Find(target.node)->name, !target.fallback_for});

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/listing_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
@@ -17,7 +17,7 @@ namespace dynamo {
 // Sets the properties of a bucket, or with an empty bucket name those of a type; called on shard 0.
 using SetBucketProperties = std::function<Async<Status>(std::string, std::string, BucketPropertiesChange)>;
 
-class ClientRequests : public RequestHandler, public DataHandler, public RedisHandler, public ListingHandler {
+class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHandler, public ListingHandler {
  public:
   ClientRequests(Shard* shard, SetBucketProperties set_properties)
       : shard_(shard), set_properties_(std::move(set_properties)) {}

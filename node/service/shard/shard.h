@@ -61,7 +61,7 @@ class Shard {
   RestoreServer& restores() { return restores_; }
   const DataPath& parts() const { return parts_; }
   ReapGenerations& generations() { return replica_.generations(); }
-  Names& names() { return replica_.names(); }
+  KeyIndex& names() { return replica_.names(); }
   const std::vector<std::unique_ptr<Shard>>& shards() const { return *shards_; }
 
  private:

@@ -9,12 +9,12 @@
 #include <span>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/object_batches.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {
@@ -148,8 +148,8 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   scanning_ = cleaning_ = partition;
   written_.clear();
   const uint32_t partitions = shard.topology().partitions;
-  const KeyRange range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
-  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, partitions, range);
+  const KeyRange key_range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
+  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, partitions, key_range);
   std::vector<KeyValue> read;
   ReapGeneration last_generation = 0;
   const uint64_t left_before = left->objects;
@@ -187,7 +187,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   // Also if nothing was found: the last process may have ended before the space was free.
   if (left->objects == left_before && scan.unreadable() == 0) {
     for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kElements}) {
-      shard.env.storage->ReleaseSpace(family, range.begin, range.end, owned_bytes);
+      shard.env.storage->ReleaseSpace(family, key_range.begin, key_range.end, owned_bytes);
     }
   }
   co_return true;
@@ -220,14 +220,14 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
   return page;
 }
 
-Async<uint64_t> OwnershipCleanup::CleanUp(TreeName tree, std::vector<Unowned> unowned) {
+Async<uint64_t> OwnershipCleanup::CleanUp(ReplicaRange range, std::vector<Unowned> unowned) {
   ShardContext& shard = *parts_.shard;
-  const std::vector<NodeId> owners = shard.ListOf(tree.partition, tree.n_val).owners;
+  const std::vector<NodeId> owners = shard.ListOf(range.partition, range.n_val).owners;
   // Each owner gets what it lacks, even if another one is silent or rejects it.
   std::vector<Async<Result<std::set<uint32_t>>>> proofs;
   for (const NodeId owner : owners) {
     if (shard.TakesWrites(owner)) {
-      proofs.push_back(Prove(tree, &unowned, owner));
+      proofs.push_back(Prove(range, &unowned, owner));
     } else {
       waits_for_.insert(owner);
     }
@@ -253,8 +253,8 @@ Async<uint64_t> OwnershipCleanup::CleanUp(TreeName tree, std::vector<Unowned> un
   for (uint32_t index = 0; index < unowned.size(); ++index) {
     if (!kept.contains(index)) proved.push_back({unowned[index].key, std::move(unowned[index].object)});
   }
-  const auto may = [this, tree](const PlacedKey& key) {
-    return !written_.contains(key.position) && IsUnowned(tree.partition, tree.n_val);
+  const auto may = [this, range](const PlacedKey& key) {
+    return !written_.contains(key.position) && IsUnowned(range.partition, range.n_val);
   };
   const std::vector<bool> removed = co_await parts_.replica->RemoveAll(std::move(proved), may);
   const auto dropped = static_cast<uint64_t>(std::ranges::count(removed, true));
@@ -262,16 +262,16 @@ Async<uint64_t> OwnershipCleanup::CleanUp(TreeName tree, std::vector<Unowned> un
   co_return unowned.size() - dropped;
 }
 
-Async<Result<std::set<uint32_t>>> OwnershipCleanup::Prove(TreeName tree, const std::vector<Unowned>* unowned,
+Async<Result<std::set<uint32_t>>> OwnershipCleanup::Prove(ReplicaRange range, const std::vector<Unowned>* unowned,
                                                           NodeId owner) {
   // If the owners change meanwhile, the scan starts again.
-  const uint64_t change = last_changes_[tree.partition].change;
-  const auto lacking = co_await AskWhatLacks(tree, *unowned, owner);
-  if (!lacking) co_return Fail(NotProved(tree, owner, lacking.error()));
+  const uint64_t change = last_changes_[range.partition].change;
+  const auto lacking = co_await AskWhatLacks(range, *unowned, owner);
+  if (!lacking) co_return Fail(NotProved(range, owner, lacking.error()));
   std::vector<SentObject> to_send;
   for (const uint32_t index : *lacking) {
     Result<SentObject> whole = co_await WholeOf((*unowned)[index]);
-    if (!whole) co_return Fail(NotProved(tree, owner, whole.error()));
+    if (!whole) co_return Fail(NotProved(range, owner, whole.error()));
     to_send.push_back(std::move(*whole));
   }
   const std::vector<Status> sent = co_await SendAll(parts_, owner, std::move(to_send));
@@ -282,30 +282,30 @@ Async<Result<std::set<uint32_t>>> OwnershipCleanup::Prove(TreeName tree, const s
     } else if (sent[i].error().code == Errc::kCorrupt) {
       refused.insert((*lacking)[i]);  // The owner's own copy is corrupt and must be repaired first.
     } else {
-      co_return Fail(NotProved(tree, owner, sent[i].error()));
+      co_return Fail(NotProved(range, owner, sent[i].error()));
     }
   }
-  if (change != last_changes_[tree.partition].change) {
-    co_return Fail(NotProved(tree, owner, {Errc::kConflict, "the owners have changed"}));
+  if (change != last_changes_[range.partition].change) {
+    co_return Fail(NotProved(range, owner, {Errc::kConflict, "the owners have changed"}));
   }
   if (!refused.empty()) waits_for_.insert(owner);
   co_return refused;
 }
 
-Error OwnershipCleanup::NotProved(TreeName tree, NodeId owner, Error error) {
-  parts_.shard->env.log.Debug("unowned_objects_kept partition={} n={} owner={} error={}", tree.partition, tree.n_val,
+Error OwnershipCleanup::NotProved(ReplicaRange range, NodeId owner, Error error) {
+  parts_.shard->env.log.Debug("unowned_objects_kept partition={} n={} owner={} error={}", range.partition, range.n_val,
                               ToString(owner), error.message);
   waits_for_.insert(owner);
   return error;
 }
 
-Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(TreeName tree, const std::vector<Unowned>& unowned,
-                                                                    NodeId owner) {
+Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(ReplicaRange range,
+                                                                    const std::vector<Unowned>& unowned, NodeId owner) {
   ShardContext& shard = *parts_.shard;
-  const auto asked = co_await AskWhichLeavesDiffer(tree, unowned, owner);
+  const auto asked = co_await AskWhichLeavesDiffer(range, unowned, owner);
   if (!asked || asked->empty()) co_return asked;
   peer::UnownedProof proof;
-  ToProto(shard, tree, proof.mutable_tree());
+  ToProto(shard, range, proof.mutable_tree());
   for (const uint32_t index : *asked) {
     peer::LeafKey* key = proof.add_keys();
     key->set_storage_key(unowned[index].key->storage_key);
@@ -320,16 +320,16 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(TreeName tre
   co_return lacking;
 }
 
-Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(TreeName tree,
+Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(ReplicaRange range,
                                                                             const std::vector<Unowned>& unowned,
                                                                             NodeId owner) {
   ShardContext& shard = *parts_.shard;
   std::map<LeafIndex, LeafHash> leaves;
   for (const Unowned& object : unowned) leaves[object.leaf].Add(object.key->storage_key, object.digest);
   std::set<LeafIndex> differ;
-  if (shard.Speaks(owner, kManyObjectsVersion)) {
+  if (shard.Supports(owner, kManyObjectsVersion)) {
     peer::UnownedProof proof;
-    ToProto(shard, tree, proof.mutable_tree());
+    ToProto(shard, range, proof.mutable_tree());
     std::vector<LeafIndex> asked;
     for (const auto& [leaf, hash] : leaves) {
       asked.push_back(leaf);

@@ -78,13 +78,14 @@ class OwnershipCleanup {
   Async<bool> CleanUpPartition(PartitionId partition, Left* left);
   // Takes the values of unowned objects out of `items`, and adds those that are unreadable to `left`.
   Page TakeUnowned(PartitionId partition, std::span<KeyValue> items, ReapGeneration reap_generation, Left* left);
-  Async<uint64_t> CleanUp(TreeName tree, std::vector<Unowned> unowned);
+  Async<uint64_t> CleanUp(ReplicaRange range, std::vector<Unowned> unowned);
   // Afterwards the owner has the objects on stable storage. Returns the indices of those that it rejected.
-  Async<Result<std::set<uint32_t>>> Prove(TreeName tree, const std::vector<Unowned>* unowned, NodeId owner);
-  Error NotProved(TreeName tree, NodeId owner, Error error);
+  Async<Result<std::set<uint32_t>>> Prove(ReplicaRange range, const std::vector<Unowned>* unowned, NodeId owner);
+  Error NotProved(ReplicaRange range, NodeId owner, Error error);
   // Indices of what the owner may lack: first by whole leaves, whose hashes it has at hand, then by single objects.
-  Async<Result<std::vector<uint32_t>>> AskWhatLacks(TreeName tree, const std::vector<Unowned>& unowned, NodeId owner);
-  Async<Result<std::vector<uint32_t>>> AskWhichLeavesDiffer(TreeName tree, const std::vector<Unowned>& unowned,
+  Async<Result<std::vector<uint32_t>>> AskWhatLacks(ReplicaRange range, const std::vector<Unowned>& unowned,
+                                                    NodeId owner);
+  Async<Result<std::vector<uint32_t>>> AskWhichLeavesDiffer(ReplicaRange range, const std::vector<Unowned>& unowned,
                                                             NodeId owner);
   Async<Result<SentObject>> WholeOf(Unowned unowned);
   bool IsUnowned(PartitionId partition, uint32_t n_val);

@@ -7,7 +7,7 @@
 
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/names_messages.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/antientropy/tree_exchange.h"
 #include "node/service/base/range_scan.h"
 
@@ -83,16 +83,16 @@ bool Transfer::IsMoving(PartitionId partition) const {
   return !topology.pending.empty() && !topology.HasMoved(partition);
 }
 
-OwnersChange Transfer::ChangeOf(TreeName tree) {
-  OwnersChange change{parts_.shard->ListOf(tree.partition, tree.n_val).owners, {}};
-  if (!IsMoving(tree.partition)) return change;
-  change.pending = target_->For(tree.partition, tree.n_val).owners;
-  change.shrinks = NAfter(tree.n_val) < NBefore(tree.n_val);
+OwnersChange Transfer::ChangeOf(ReplicaRange range) {
+  OwnersChange change{parts_.shard->ListOf(range.partition, range.n_val).owners, {}};
+  if (!IsMoving(range.partition)) return change;
+  change.pending = target_->For(range.partition, range.n_val).owners;
+  change.shrinks = NAfter(range.n_val) < NBefore(range.n_val);
   return change;
 }
 
-bool Transfer::IsReceiver(TreeName tree) {
-  const std::vector<NodeId> receivers = ReceiversOf(ChangeOf(tree));
+bool Transfer::IsReceiver(ReplicaRange range) {
+  const std::vector<NodeId> receivers = ReceiversOf(ChangeOf(range));
   return std::find(receivers.begin(), receivers.end(), parts_.shard->self) != receivers.end();
 }
 
@@ -104,13 +104,13 @@ bool Transfer::IsReady(PartitionId partition) {
   return std::all_of(n_vals.begin(), n_vals.end(), [&](uint32_t n_val) { return Covers({partition, n_val}); });
 }
 
-bool Transfer::Covers(TreeName tree) {
+bool Transfer::Covers(ReplicaRange range) {
   ShardContext& shard = *parts_.shard;
   // A node whose storage has failed cannot adopt the change, so that it never confirms it.
   const auto is_up = [&shard](NodeId node) { return shard.TakesWrites(node); };
-  return !IsReceiver(tree) ||
-         IsEveryLeafCovered(ChangeOf(tree), shard.self, receiving_[tree.partition].compared[tree.n_val], is_up,
-                            NotWaitedFor(shard.topology(), tree.partition));
+  return !IsReceiver(range) ||
+         IsEveryLeafCovered(ChangeOf(range), shard.self, receiving_[range.partition].compared[range.n_val], is_up,
+                            NotWaitedFor(shard.topology(), range.partition));
 }
 
 // ---- Proposing changes of ownership
@@ -137,7 +137,7 @@ bool Transfer::Leads(PartitionId partition) {
   ShardContext& shard = *parts_.shard;
   for (const NodeId proposer : proposers_) {
     if (!shard.TakesWrites(proposer)) continue;
-    if (shard.Speaks(proposer, kManyObjectsVersion)) return proposer == shard.self;
+    if (shard.Supports(proposer, kManyObjectsVersion)) return proposer == shard.self;
   }
   // Nodes of earlier releases leave it to the first future owner of each partition.
   for (const NodeId owner : ChangeOf({partition, shard.topology().LargestN()}).pending) {
@@ -156,7 +156,7 @@ void Transfer::ProposeReady(bool ask) {
     for (const NodeId receiver : OtherReceiversOf(partition)) {
       if (receiving.ready_peers.contains(receiver)) continue;
       all = false;
-      const bool tells_of_all = shard.Speaks(receiver, kManyObjectsVersion);
+      const bool tells_of_all = shard.Supports(receiver, kManyObjectsVersion);
       const uint32_t shards = tells_of_all ? std::max(shard.view()->nodes.at(receiver).shards, 1u) : kPartitionsMax;
       // Also nodes that are marked down: the call is cheap, and one that answers is up.
       if (ask && asked.emplace(receiver, partition % shards).second) AskWhetherReady(partition, receiver);
@@ -199,11 +199,11 @@ void Transfer::OnStatus(NodeId, peer::TransferStatus status, PeerReply<peer::Tra
 
 CopyShares Transfer::Copies() {
   CopyShares sum;
-  for (const auto& [tree, share] : copies_) sum[tree.n_val] += share;
+  for (const auto& [range, share] : copies_) sum[range.n_val] += share;
   for (const auto& [partition, receiving] : receiving_) {
     for (const uint32_t n_val : NsInUse(parts_.shard->topology())) {
-      const TreeName tree{partition, n_val};
-      if (!copies_.contains(tree) && IsReceiver(tree)) sum[n_val] += {1, 0, 0};
+      const ReplicaRange range{partition, n_val};
+      if (!copies_.contains(range) && IsReceiver(range)) sum[n_val] += {1, 0, 0};
     }
   }
   return sum;
@@ -270,99 +270,99 @@ Async<> Transfer::ReceivePartition(Transfer* self, PartitionId partition, Round 
   self->wake_.Set();
 }
 
-Async<bool> Transfer::ReceiveTree(TreeName tree, Round round) {
+Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
   ShardContext& shard = *parts_.shard;
   const auto is_up = [&shard](NodeId node) { return shard.IsUp(node); };
-  const auto goes_on = [&] { return round == round_ && receiving_.contains(tree.partition); };
-  if (!goes_on() || !IsReceiver(tree)) co_return true;
-  for (const NodeId donor : DonorsOf(ChangeOf(tree), shard.self, is_up)) {
+  const auto goes_on = [&] { return round == round_ && receiving_.contains(range.partition); };
+  if (!goes_on() || !IsReceiver(range)) co_return true;
+  for (const NodeId donor : DonorsOf(ChangeOf(range), shard.self, is_up)) {
     // The owner that this node replaces is enough, if it can read everything.
-    if (Covers(tree)) co_return true;
-    const ComparedOwners& compared = receiving_[tree.partition].compared[tree.n_val];
+    if (Covers(range)) co_return true;
+    const ComparedOwners& compared = receiving_[range.partition].compared[range.n_val];
     const auto before = compared.find(donor);
     // An owner may have repaired unreadable leaves since.
     if (before != compared.end() && before->second.empty()) continue;
-    auto unreadable = co_await ReceiveFrom(tree, donor, round);
+    auto unreadable = co_await ReceiveFrom(range, donor, round);
     if (!goes_on()) co_return false;
     if (unreadable) {
       if (unreadable->empty()) failures_.Worked(shard.env.log);
-      receiving_[tree.partition].compared[tree.n_val][donor] = std::move(*unreadable);
+      receiving_[range.partition].compared[range.n_val][donor] = std::move(*unreadable);
     } else {
-      OnFailed(tree, donor, unreadable.error().message);
+      OnFailed(range, donor, unreadable.error().message);
     }
     if (!goes_on()) co_return false;
   }
-  if (Covers(tree)) co_return true;
-  for (const auto& [donor, unreadable] : receiving_[tree.partition].compared[tree.n_val]) {
+  if (Covers(range)) co_return true;
+  for (const auto& [donor, unreadable] : receiving_[range.partition].compared[range.n_val]) {
     if (unreadable.empty()) continue;
-    OnFailed(tree, donor,
+    OnFailed(range, donor,
              fmt::format("{} of {} leaves are unreadable there, and no other owner has provided them yet",
                          unreadable.size(), kTreeLeaves));
   }
   co_return false;
 }
 
-void Transfer::OnFailed(TreeName tree, NodeId owner, const std::string& why) {
+void Transfer::OnFailed(ReplicaRange range, NodeId owner, const std::string& why) {
   parts_.shard->metrics->transfer_failures.Add();
   failures_.Failed(
       parts_.shard->env.log, parts_.shard->Now(),
-      fmt::format("partition={} n={} from={} error=\"{}\"", tree.partition, tree.n_val, ToString(owner), why));
+      fmt::format("partition={} n={} from={} error=\"{}\"", range.partition, range.n_val, ToString(owner), why));
 }
 
-Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(TreeName tree, NodeId donor, Round round) {
+Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(ReplicaRange range, NodeId donor, Round round) {
   // Before anything is read: what the owner stores later has been sent to this node as well.
-  const Status confirmed = co_await Confirm(tree, donor);
+  const Status confirmed = co_await Confirm(range, donor);
   if (!confirmed) co_return Fail(confirmed.error());
-  auto receiving = receiving_.find(tree.partition);
+  auto receiving = receiving_.find(range.partition);
   if (round != round_ || receiving == receiving_.end()) co_return Fail(Errc::kConflict, "the topology has changed");
   // One copy is enough: what other owners have in addition is found by comparing.
-  if (!receiving->second.copied.contains(tree.n_val)) {
-    Result<Copied> copied = co_await Copy(tree, donor);
+  if (!receiving->second.copied.contains(range.n_val)) {
+    Result<Copied> copied = co_await Copy(range, donor);
     if (!copied) co_return Fail(copied.error());
-    receiving = receiving_.find(tree.partition);
+    receiving = receiving_.find(range.partition);
     if (round != round_ || receiving == receiving_.end()) co_return Fail(Errc::kConflict, "the topology has changed");
-    receiving->second.copied.insert(tree.n_val);
+    receiving->second.copied.insert(range.n_val);
     if (*copied) co_return std::move(**copied);
   }
-  co_return co_await Compare(tree, donor);
+  co_return co_await Compare(range, donor);
 }
 
-Async<Status> Transfer::Confirm(TreeName tree, NodeId owner) {
+Async<Status> Transfer::Confirm(ReplicaRange range, NodeId owner) {
   ShardContext& shard = *parts_.shard;
   peer::TransferConfirm confirm;
-  ToProto(shard, tree, confirm.mutable_tree());
+  ToProto(shard, range, confirm.mutable_tree());
   const TimePoint deadline = shard.Now() + shard.config->transfer_timeout;
   const auto confirmed = co_await parts_.peers->Call<peer::Done>(owner, std::move(confirm), deadline);
   co_return confirmed ? Status{} : Fail(confirmed.error());
 }
 
-Async<Result<Transfer::Copied>> Transfer::Copy(TreeName tree, NodeId donor) {
+Async<Result<Transfer::Copied>> Transfer::Copy(ReplicaRange range, NodeId donor) {
   std::vector<LeafRun> runs{{0, kTreeLeaves - 1}};
   bool whole = true;
-  const Result<bool> little = co_await HoldsLittle(tree.partition);
+  const Result<bool> little = co_await HoldsLittle(range.partition);
   if (!little) co_return Fail(little.error());
   if (!*little) {
-    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, tree, donor);
+    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, range, donor);
     auto leaves = co_await exchange.DifferingLeaves();
     if (!leaves) co_return Fail(leaves.error());
     // Continues an interrupted copy, which goes from the first leaf to the last. Earlier leaves that differ again,
     // because of new writes, are left to the comparison, which fetches just the objects that differ.
-    const auto receiving = receiving_.find(tree.partition);
-    const LeafIndex begin = receiving == receiving_.end() ? 0 : receiving->second.copied_to[tree.n_val];
+    const auto receiving = receiving_.find(range.partition);
+    const LeafIndex begin = receiving == receiving_.end() ? 0 : receiving->second.copied_to[range.n_val];
     whole = std::erase_if(*leaves, [begin](LeafIndex leaf) { return leaf < begin; }) == 0;
     runs = RunsOf(*leaves);
   }
-  CopyShare& share = copies_[tree];
+  CopyShare& share = copies_[range];
   share.to_copy = share.copied;
   for (const auto& [first, last] : runs) share.to_copy += ShareOf(first, last + 1);
-  const auto stored = [this, tree](LeafIndex begin, LeafIndex end, uint64_t bytes) {
-    copies_[tree] += {0, ShareOf(begin, end), bytes};
-    const auto receiving = receiving_.find(tree.partition);
-    if (receiving != receiving_.end()) receiving->second.copied_to[tree.n_val] = end;
+  const auto stored = [this, range](LeafIndex begin, LeafIndex end, uint64_t bytes) {
+    copies_[range] += {0, ShareOf(begin, end), bytes};
+    const auto receiving = receiving_.find(range.partition);
+    if (receiving != receiving_.end()) receiving->second.copied_to[range.n_val] = end;
     parts_.shard->metrics->transfer_bytes.Add(bytes);
     rate_.Add(parts_.shard->Now(), bytes);
   };
-  TreeCopy copy(parts_, &throttle_, &turns_, tree, donor, stored);
+  RangeCopy copy(parts_, &throttle_, &turns_, range, donor, stored);
   for (const LeafRun& run : runs) {
     const Result<bool> covered = co_await copy.Run(run);
     if (!covered) co_return Fail(covered.error());
@@ -376,19 +376,19 @@ Async<Result<Transfer::Copied>> Transfer::Copy(TreeName tree, NodeId donor) {
 
 Async<Result<bool>> Transfer::HoldsLittle(PartitionId partition) {
   ShardContext& shard = *parts_.shard;
-  KeyRange range = LeafKeyRange(partition, shard.topology().partitions, 0, kTreeLeaves - 1);
+  KeyRange key_range = LeafKeyRange(partition, shard.topology().partitions, 0, kTreeLeaves - 1);
   const size_t bytes = shard.config->transfer_chunk_bytes;
-  const auto page = co_await shard.env.storage->Scan(ColumnFamily::kObjects, std::move(range.begin),
-                                                     std::move(range.end), kChunkObjectsMax, bytes);
+  const auto page = co_await shard.env.storage->Scan(ColumnFamily::kObjects, std::move(key_range.begin),
+                                                     std::move(key_range.end), kChunkObjectsMax, bytes);
   if (!page && page.error().code == Errc::kCorrupt) co_return false;
   if (!page) co_return Fail(page.error());
   co_return !IsFull(*page, kChunkObjectsMax, bytes);
 }
 
-Async<Result<std::set<LeafIndex>>> Transfer::Compare(TreeName tree, NodeId owner) {
+Async<Result<std::set<LeafIndex>>> Transfer::Compare(ReplicaRange range, NodeId owner) {
   std::set<LeafIndex> unreadable;
   for (std::optional<LeafIndex> next = 0; next;) {
-    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, tree, owner);
+    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, range, owner);
     const Result<ExchangeResult> result = co_await exchange.Run(*next);
     if (!result) co_return Fail(result.error());
     // Objects that the owner rejects are left to anti-entropy.

@@ -21,8 +21,8 @@
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
 #include "node/service/replica/data_path.h"
+#include "node/service/transfer/range_copy.h"
 #include "node/service/transfer/transfer_source.h"
-#include "node/service/transfer/tree_copy.h"
 
 namespace dynamo {
 
@@ -53,7 +53,7 @@ class Transfer {
   struct Receiving {
     bool running = false;
     TimePoint retry_at{};
-    std::set<uint32_t> copied;                    // N of the trees that one owner has sent as a whole.
+    std::set<uint32_t> copied;                    // N of the ranges that one owner has sent as a whole.
     std::map<uint32_t, LeafIndex> copied_to;      // By N: where an interrupted copy continues.
     std::map<uint32_t, ComparedOwners> compared;  // By N: the owners whose data is here, since they adopted the change.
     std::set<NodeId> ready_peers;                 // Other receivers that have all their data.
@@ -63,11 +63,11 @@ class Transfer {
   using Round = uint64_t;
 
   bool IsMoving(PartitionId partition) const;
-  OwnersChange ChangeOf(TreeName tree);
-  bool IsReceiver(TreeName tree);
+  OwnersChange ChangeOf(ReplicaRange range);
+  bool IsReceiver(ReplicaRange range);
   // Whether this node has all the data that it needs to own the partition.
   bool IsReady(PartitionId partition);
-  bool Covers(TreeName tree);
+  bool Covers(ReplicaRange range);
   std::set<NodeId> OtherReceiversOf(PartitionId partition);
   bool Leads(PartitionId partition);
   // Finds the partitions that still have to be received.
@@ -80,20 +80,20 @@ class Transfer {
 
   static Async<> ReceivePartition(Transfer* self, PartitionId partition, Round round);
   // False: try again later.
-  Async<bool> ReceiveTree(TreeName tree, Round round);
+  Async<bool> ReceiveTree(ReplicaRange range, Round round);
   // Afterwards everything that the donor has stored since it adopted the change is on this node's stable storage,
   // except under the returned leaves, which the donor cannot read.
-  Async<Result<std::set<LeafIndex>>> ReceiveFrom(TreeName tree, NodeId donor, Round round);
+  Async<Result<std::set<LeafIndex>>> ReceiveFrom(ReplicaRange range, NodeId donor, Round round);
   // Afterwards the owner rejects writes that were sent before the change: all others reach this node, too.
-  Async<Status> Confirm(TreeName tree, NodeId owner);
+  Async<Status> Confirm(ReplicaRange range, NodeId owner);
   // What the donor could not read. nullopt: the copy may lack more, so that a comparison must follow.
   using Copied = std::optional<std::set<LeafIndex>>;
-  Async<Result<Copied>> Copy(TreeName tree, NodeId donor);
+  Async<Result<Copied>> Copy(ReplicaRange range, NodeId donor);
   // Whether a comparison would cost more than to copy all of the partition.
   Async<Result<bool>> HoldsLittle(PartitionId partition);
   // Finds what the owner has and this node lacks.
-  Async<Result<std::set<LeafIndex>>> Compare(TreeName tree, NodeId owner);
-  void OnFailed(TreeName tree, NodeId owner, const std::string& why);
+  Async<Result<std::set<LeafIndex>>> Compare(ReplicaRange range, NodeId owner);
+  void OnFailed(ReplicaRange range, NodeId owner, const std::string& why);
 
   // Another receiver asks whether this node holds all that it needs to own the partition.
   void OnStatus(NodeId from, peer::TransferStatus status, PeerReply<peer::TransferReady> reply);
@@ -108,7 +108,7 @@ class Transfer {
   std::set<PartitionId> waiting_;  // Of these: not complete, and not being received.
   uint32_t running_ = 0;
   Round round_ = 0;
-  std::map<TreeName, CopyShare> copies_;  // Begun in this round; includes partitions that have moved.
+  std::map<ReplicaRange, CopyShare> copies_;  // Begun in this round; includes partitions that have moved.
   RateMeter rate_;
   FailureLog failures_{LogLevel::kWarn, "transfer_failed"};
   std::optional<PreferenceLists> target_;  // Owners after the change under way.

@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
+#include "node/core/values/encoded_value.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/base/tree_name.h"
-#include "node/core/values/encoded_value.h"
+#include "node/service/base/replica_range.h"
 
 namespace dynamo {
 namespace {
@@ -26,17 +26,17 @@ TransferSource::TransferSource(DataPath parts, Throttle* throttle, PeerHandlers*
   handlers->Add(this, &TransferSource::OnConfirm);
 }
 
-Async<Status> TransferSource::MayAsk(NodeId from, const peer::TreeId& tree) const {
+Async<Status> TransferSource::MayAsk(NodeId from, const peer::TreeId& range) const {
   ShardContext& shard = *parts_.shard;
   // Nodes learn of a new topology one after the other.
-  if (VersionOf(tree) > shard.topology().version) {
-    static_cast<void>(co_await shard.WaitForEpoch(tree.epoch(), shard.Now() + kWaitsForTopology));
+  if (VersionOf(range) > shard.topology().version) {
+    static_cast<void>(co_await shard.WaitForEpoch(range.epoch(), shard.Now() + kWaitsForTopology));
   }
-  if (Status owns = CheckOwnsTree(shard, tree); !owns) co_return owns;
+  if (Status owns = CheckOwnsTree(shard, range); !owns) co_return owns;
   // Also a node that owns the partition already: where N shrinks, it gets what only the leaving owners have.
-  if (MayHold(shard, from, NameOf(tree))) co_return Status{};
+  if (MayHold(shard, from, NameOf(range))) co_return Status{};
   co_return Fail(Errc::kNotOwner, fmt::format("the asking node neither owns partition {} with N={} nor is about to",
-                                              tree.partition(), tree.n_val()));
+                                              range.partition(), range.n_val()));
 }
 
 Error TransferSource::Refused(Error error) const {
@@ -66,16 +66,16 @@ void TransferSource::OnGet(NodeId from, peer::TransferGet get, PeerReply<peer::T
 Async<Result<peer::TransferChunk>> TransferSource::Get(NodeId from, peer::TransferGet get) {
   const Status may = co_await MayAsk(from, get.tree());
   if (!may) co_return Fail(Refused(may.error()));
-  auto range = RangeAskedFor(get, parts_.shard->topology().partitions);
-  if (!range) co_return Fail(Refused(std::move(range.error())));
-  co_return co_await ReadChunk(std::move(get), std::move(*range));
+  auto key_range = RangeAskedFor(get, parts_.shard->topology().partitions);
+  if (!key_range) co_return Fail(Refused(std::move(key_range.error())));
+  co_return co_await ReadChunk(std::move(get), std::move(*key_range));
 }
 
-Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet get, KeyRange range) {
+Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet get, KeyRange key_range) {
   ShardContext& shard = *parts_.shard;
   const size_t max_bytes = std::min(BytesAskedFor(get), clients_wait_ ? kBytesAmongClients : SIZE_MAX);
   const ReapGeneration reap_generation = parts_.replica->generations().Of(get.tree().partition());
-  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, shard.topology().partitions, std::move(range));
+  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, shard.topology().partitions, std::move(key_range));
   auto stored = co_await scan.Next(kChunkObjectsMax, max_bytes);
   if (!stored) co_return Fail(std::move(stored.error()));
   // The asking node gets what is left out from the other owners.

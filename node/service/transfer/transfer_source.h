@@ -25,9 +25,9 @@ class TransferSource {
   Async<Result<peer::Done>> Confirm(NodeId from, peer::TransferConfirm confirm);
   // kUnavailable: this node's topology is older than the asking node's, and stays so for a second. kNotOwner: this node
   // does not own the partition, or the asking node neither owns it nor is about to.
-  Async<Status> MayAsk(NodeId from, const peer::TreeId& tree) const;
+  Async<Status> MayAsk(NodeId from, const peer::TreeId& range) const;
   Error Refused(Error error) const;
-  Async<Result<peer::TransferChunk>> ReadChunk(peer::TransferGet get, KeyRange range);
+  Async<Result<peer::TransferChunk>> ReadChunk(peer::TransferGet get, KeyRange key_range);
 
   DataPath parts_;
   Throttle* throttle_;

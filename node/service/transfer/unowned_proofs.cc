@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "node/service/base/sorted_reads.h"
 #include "node/core/values/encoded_value.h"
+#include "node/service/base/sorted_reads.h"
 
 namespace dynamo {
 
@@ -14,10 +14,10 @@ UnownedProofs::UnownedProofs(DataPath parts, MerkleTrees* trees, PeerHandlers* h
   handlers->Add(this, &UnownedProofs::OnProof);
 }
 
-Status UnownedProofs::MayAsk(NodeId from, const peer::TreeId& tree) {
-  if (Status owns = CheckOwnsTree(*parts_.shard, tree); !owns) return owns;
-  if (!MayHold(*parts_.shard, from, NameOf(tree))) return {};
-  return Fail(Errc::kNotOwner, fmt::format("the asking node owns partition {}", tree.partition()));
+Status UnownedProofs::MayAsk(NodeId from, const peer::TreeId& range) {
+  if (Status owns = CheckOwnsTree(*parts_.shard, range); !owns) return owns;
+  if (!MayHold(*parts_.shard, from, NameOf(range))) return {};
+  return Fail(Errc::kNotOwner, fmt::format("the asking node owns partition {}", range.partition()));
 }
 
 void UnownedProofs::OnProof(NodeId from, peer::UnownedProof proof, PeerReply<peer::UnownedProved> reply) {
@@ -58,12 +58,12 @@ Async<Status> UnownedProofs::CompareObjects(std::vector<LeafEntry> entries, peer
 }
 
 // The new owner has to hash the leaves anyway for its first comparison with the others, and these have done so.
-Async<Status> UnownedProofs::CompareLeaves(TreeName tree, LeafHashes leaves, peer::UnownedProved* proved) {
-  const Status hashed = co_await trees_->Refresh(tree, Urgency::kAwaited, leaves.front().first, leaves.back().first);
+Async<Status> UnownedProofs::CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved) {
+  const Status hashed = co_await trees_->Refresh(range, Urgency::kAwaited, leaves.front().first, leaves.back().first);
   if (!hashed) co_return hashed;
   std::vector<LeafIndex> indices;
   for (const auto& [leaf, hash] : leaves) indices.push_back(leaf);
-  const std::vector<Hash128> here = trees_->Nodes(tree, kTreeLevels - 1, indices);
+  const std::vector<Hash128> here = trees_->Nodes(range, kTreeLevels - 1, indices);
   for (uint32_t index = 0; index < leaves.size(); ++index) {
     if (here[index] != leaves[index].second) proved->add_lacking(index);
   }

@@ -45,7 +45,7 @@ bool IsBelow(std::string_view url, std::string_view prefix) {
   return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
 }
 
-std::string FiguresOf(const admin::Backup& job) {
+std::string StatisticsOf(const admin::Backup& job) {
   std::string text = fmt::format("{} objects", job.objects);
   if (job.kept > 0) text += fmt::format("; {} were there already, and keep their values", job.kept);
   if (job.younger > 0) text += fmt::format("; {} stay as clients have written or deleted them meanwhile", job.younger);
@@ -267,7 +267,7 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
         progress.expired == 0 ? "no objects" : fmt::format("only {} expired keys of Redis", progress.expired);
     return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
-  if (progress.gaps.empty()) return {"Complete", "Complete", FiguresOf(progress)};
+  if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress)};
   return {"Partial", "Incomplete", fmt::format("objects may be missing: {}", progress.gaps.front())};
 }
 

@@ -5,7 +5,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo::sim {
 namespace {
@@ -27,10 +27,10 @@ Async<Result<PutReply>> Handle(RequestHandler* handler, PutRequest request) {
 Async<Status> Handle(RequestHandler* handler, DeleteRequest request) {
   co_return co_await handler->Delete(std::move(request));
 }
-Async<Result<FetchReply>> Handle(DataHandler* handler, FetchRequest request) {
+Async<Result<FetchReply>> Handle(CrdtHandler* handler, FetchRequest request) {
   co_return co_await handler->Fetch(std::move(request));
 }
-Async<Result<UpdateReply>> Handle(DataHandler* handler, UpdateRequest request) {
+Async<Result<UpdateReply>> Handle(CrdtHandler* handler, UpdateRequest request) {
   co_return co_await handler->Update(std::move(request));
 }
 Async<Result<CommandsReply>> Handle(RedisHandler* handler, CommandsRequest request) {
@@ -244,7 +244,7 @@ Async<Result<Reply>> SimCluster::Call(size_t node, Handler handler, Request requ
 
 namespace {
 RequestHandler* RequestsOf(SimNode& node, ShardIndex shard) { return &node.service().requests(shard); }
-DataHandler* DataRequestsOf(SimNode& node, ShardIndex shard) { return &node.service().data_requests(shard); }
+CrdtHandler* DataRequestsOf(SimNode& node, ShardIndex shard) { return &node.service().data_requests(shard); }
 RedisHandler* RedisRequestsOf(SimNode& node, ShardIndex shard) { return &node.service().redis_requests(shard); }
 ListingHandler* ListingsOf(SimNode& node, ShardIndex shard) { return &node.service().listings(shard); }
 AdminHandler* AdminOf(SimNode& node, ShardIndex /*shard*/) { return &node.admin(); }

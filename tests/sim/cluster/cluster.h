@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "node/env/handler/backup_handler.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/listing_handler.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/env/handler/request_handler.h"
-#include "node/protocol/spoken_versions.h"
+#include "node/protocol/protocol_versions.h"
 #include "tests/sim/cluster/fault_kind.h"
 #include "tests/sim/cluster/node.h"
 #include "tests/sim/planted_bug.h"
@@ -26,8 +26,8 @@ struct SimClusterConfig {
   ShardIndex shards = 1;
   uint32_t n_val = 3;
   uint32_t partitions = 16;
-  size_t zones = 1;                                    // Nodes are spread over so many zones.
-  uint32_t protocol_version = kSpokenVersions.newest;  // The newest one that the nodes report.
+  size_t zones = 1;                                      // Nodes are spread over so many zones.
+  uint32_t protocol_version = kProtocolVersions.newest;  // The newest one that the nodes report.
   ServiceConfig service;
   SimDiskConfig disk;
   PortBug bug = PortBug::kNone;

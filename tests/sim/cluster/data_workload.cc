@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "tests/sim/cluster/elements.h"
 
 namespace dynamo::sim {
@@ -26,17 +26,17 @@ constexpr int64_t kElementsMax = 6;         // In one change.
 constexpr int kReadTries = 5;
 
 // Mostly counters and sets.
-constexpr std::array kDataTypes{DataType::kCounter, DataType::kSet, DataType::kSet, DataType::kCounter,
-                                DataType::kGrowOnlySet};
+constexpr std::array kDataTypes{CrdtType::kCounter, CrdtType::kSet, CrdtType::kSet, CrdtType::kCounter,
+                                CrdtType::kGrowOnlySet};
 
-std::string NameOf(DataType type) { return std::string(DataTypeName(type)) + "s"; }
+std::string NameOf(CrdtType type) { return std::string(CrdtTypeName(type)) + "s"; }
 
 std::string Padded(std::string name, size_t size) {
   name.resize(std::max(name.size(), size), '.');
   return name;
 }
 
-oracle::DataSeen SeenIn(const std::optional<DataValue>& value) {
+oracle::DataSeen SeenIn(const std::optional<CrdtValue>& value) {
   if (!value) return {};
   return {true, value->counter, {value->elements.begin(), value->elements.end()}};
 }
@@ -70,15 +70,15 @@ DataWorkload::DataWorkload(SimCluster* cluster, const Plan& plan, std::function<
     : cluster_(cluster), requests_(plan.workload), plan_(plan.data), say_(std::move(say)) {
   if (plan_.clients == 0) return;
   for (int i = 0; i < plan_.keys; ++i) {
-    const DataType type = kDataTypes[static_cast<size_t>(i) % kDataTypes.size()];
+    const CrdtType type = kDataTypes[static_cast<size_t>(i) % kDataTypes.size()];
     const ObjectKey key{NameOf(type), "bucket", "data" + std::to_string(i)};
-    keys_.push_back({key, type, History(ToString(key), type == DataType::kCounter)});
+    keys_.push_back({key, type, History(ToString(key), type == CrdtType::kCounter)});
   }
 }
 
 Status DataWorkload::CreateTypes(SimCluster* cluster, const Plan& plan) {
   if (plan.data.clients == 0) return {};
-  for (const DataType type : {DataType::kCounter, DataType::kSet, DataType::kGrowOnlySet}) {
+  for (const CrdtType type : {CrdtType::kCounter, CrdtType::kSet, CrdtType::kGrowOnlySet}) {
     CreateBucketType create;
     create.name = NameOf(type);
     create.type.n_val = cluster->config().n_val;
@@ -108,7 +108,7 @@ Async<> DataWorkload::Operate(int id, Rng stream, std::string* concerned) {
   Rng& rng = client->rng;
   Key* const key = &keys_[rng.Below(keys_.size())];
   *concerned = ToString(key->key);
-  const bool counter = key->type == DataType::kCounter;
+  const bool counter = key->type == CrdtType::kCounter;
   int draw = static_cast<int>(rng.Below(100));
   if ((draw -= kReads) < 0) {
     co_await Read(client, key);
@@ -128,7 +128,7 @@ Async<> DataWorkload::Operate(int id, Rng stream, std::string* concerned) {
     change.increment = rng.Between(kIncrementMin, kIncrementMax);
     co_return co_await Change(client, key, std::move(change), {});
   }
-  const bool removes = key->type == DataType::kSet && draw < kRemovals + kStaleRemovals + kBlindRemovals;
+  const bool removes = key->type == CrdtType::kSet && draw < kRemovals + kStaleRemovals + kBlindRemovals;
   if (!removes) {
     change.add = DrawElements(rng);
     co_return co_await Change(client, key, std::move(change), {});
@@ -218,7 +218,7 @@ Async<> DataWorkload::Change(Client* client, Key* key, History::Change change, B
 }
 
 // Other clients may have changed the value before this change, but not after it.
-void DataWorkload::CheckReply(Key* key, const History::Change& change, const DataValue& value) {
+void DataWorkload::CheckReply(Key* key, const History::Change& change, const CrdtValue& value) {
   const oracle::DataSeen seen = SeenIn(value);
   key->history.AddRead(seen);
   const bool all_added = std::ranges::includes(seen.elements, change.add);
@@ -249,7 +249,7 @@ Async<> DataWorkload::AddWithForgedContext(Client* client, Key* key) {
   const uint64_t bit = rng.Below(token.size() * 8);
   token[bit / 8] = static_cast<char>(token[bit / 8] ^ (1 << (bit % 8)));
   History::Change change;
-  if (key->type == DataType::kCounter) {
+  if (key->type == CrdtType::kCounter) {
     change.increment = 1'000'000;
   } else {
     change.add = {fmt::format("forged{}", ++elements_)};
@@ -393,7 +393,7 @@ Async<std::map<ObjectKey, DataWorkload::Addition>> DataWorkload::ChangeEach(size
     request.change.type = key.type;
     request.return_value = true;
     oracle::DataSeen added{true, 0, {}};
-    if (key.type == DataType::kCounter) {
+    if (key.type == CrdtType::kCounter) {
       request.change.increment = added.counter = 1;
     } else {
       request.change.add.push_back(fmt::format("{}{}", kOnce, ++elements_));

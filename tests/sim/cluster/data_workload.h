@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "tests/oracle/data_history.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/cluster.h"
@@ -68,7 +68,7 @@ class DataWorkload {
   };
   struct Key {
     ObjectKey key;
-    DataType type = DataType::kCounter;
+    CrdtType type = CrdtType::kCounter;
     History history;
   };
   struct Client {
@@ -84,7 +84,7 @@ class DataWorkload {
   Async<> AddWithForgedContext(Client* client, Key* key);
   Async<Result<UpdateReply>> Send(Client* client, const Key* key, History::Change change, Bytes token);
   oracle::Elements DrawElements(Rng& rng);
-  void CheckReply(Key* key, const History::Change& change, const DataValue& value);
+  void CheckReply(Key* key, const History::Change& change, const CrdtValue& value);
   // W disks have what an acknowledged change added.
   void CheckStored(const Key& key, History::ChangeId id, const History::Change& change);
   Async<Result<FetchReply>> ReadOwners(size_t node, ObjectKey key);

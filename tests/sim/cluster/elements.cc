@@ -6,10 +6,10 @@
 #include <map>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/version/object_key.h"
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 #include "node/service/replica/hint_store.h"
 #include "tests/sim/names.h"
 
@@ -41,22 +41,22 @@ bool IsWhole(const Bytes& stored, const Records& records) {
   if (redis::IsHead(stored)) {
     return redis::Assemble(stored, {records.elements.begin(), records.elements.end()}).has_value();
   }
-  const Result<DataHead> head = DecodeHead(stored);
+  const Result<CrdtHead> head = DecodeHead(stored);
   if (!head) return false;
-  DataElements elements;
+  CrdtElements elements;
   for (const auto& [element, dots] : records.elements) {
     elements[element] = DecodeElementDots(dots).value_or(ElementDots());
   }
-  DataHead counted = *head;
+  CrdtHead counted = *head;
   Summarize(elements, &counted);
   return counted == *head;
 }
 
 // In a state or an operation.
 bool HasElement(const Bytes& encoded, const Bytes& element) {
-  const Result<DataState> state = DecodeState(encoded);
+  const Result<CrdtState> state = DecodeState(encoded);
   if (state) return state->elements.contains(element);
-  const Result<DataOperation> operation = DecodeOperation(encoded);
+  const Result<CrdtOperation> operation = DecodeOperation(encoded);
   return operation && std::ranges::any_of(operation->elements, [&](const ElementChange& change) {
            return change.element == element && change.added != 0;
          });

@@ -1,5 +1,5 @@
-// What the disks have besides objects: the elements of sets (node/service/replica/data_records.h), and names
-// (node/service/replica/names.h).
+// What the disks have besides objects: the elements of sets (node/service/replica/crdt_records.h), and names
+// (node/service/replica/key_index.h).
 #pragma once
 
 #include <string>

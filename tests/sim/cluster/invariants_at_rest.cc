@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
@@ -40,7 +40,7 @@ std::string Invariants::LeftByReaping(bool counted) {
   for (size_t i = 0; i < cluster_->size(); ++i) {
     if (cluster_->IsOut(i)) continue;
     for (const auto& [storage_key, stored] : cluster_->node(i).disk().applied(ColumnFamily::kObjects)) {
-      const Result<DataHead> head = DecodeHead(stored);
+      const Result<CrdtHead> head = DecodeHead(stored);
       if (head && head->absent()) {
         return fmt::format("node {} has a deleted counter or set for {}", i,
                            ToString(ParseStorageKey(storage_key).value()));

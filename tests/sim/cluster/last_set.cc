@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/ring/token_map.h"
 
 namespace dynamo::sim {
@@ -17,9 +17,9 @@ constexpr Duration kChangeMax = std::chrono::seconds(11);
 constexpr int kElements = 40;
 constexpr size_t kElementBytes = 50;
 
-DataChange Addition() {
-  DataChange change;
-  change.type = DataType::kSet;
+CrdtChange Addition() {
+  CrdtChange change;
+  change.type = CrdtType::kSet;
   for (int i = 0; i < kElements; ++i) {
     change.add.push_back(fmt::format("element{}", i));
     change.add.back().resize(kElementBytes, '.');
@@ -40,7 +40,7 @@ LastSet::LastSet(SimCluster* cluster) : cluster_(cluster), set_{"sets", "last", 
   }
 }
 
-std::vector<std::string> LastSet::ChangeThroughAll(const ObjectKey& key, DataChange change) {
+std::vector<std::string> LastSet::ChangeThroughAll(const ObjectKey& key, CrdtChange change) {
   std::vector<std::string> failures;
   for (size_t node = 0; node < cluster_->size(); ++node) {
     if (cluster_->IsOut(node)) continue;
@@ -60,7 +60,7 @@ std::vector<std::string> LastSet::ChangeThroughAll(const ObjectKey& key, DataCha
 
 std::vector<std::string> LastSet::DeleteCounterBeside() {
   std::vector<std::string> failures;
-  DataChange increment, removal;
+  CrdtChange increment, removal;
   increment.increment = 1;
   removal.clear = true;
   for (const std::vector<std::string>& more :

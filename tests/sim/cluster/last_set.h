@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace dynamo::sim {
@@ -25,7 +25,7 @@ class LastSet {
   void LoseElements();
 
  private:
-  std::vector<std::string> ChangeThroughAll(const ObjectKey& key, DataChange change);
+  std::vector<std::string> ChangeThroughAll(const ObjectKey& key, CrdtChange change);
   const Bytes* StoredAt(size_t node) const;
   size_t Actors() const;
 

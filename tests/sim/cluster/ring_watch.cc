@@ -7,14 +7,14 @@
 #include <set>
 #include <utility>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_value.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
-#include "node/core/version/object.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo::sim {
 namespace {
@@ -39,7 +39,7 @@ const Bytes* Find(const SimDisk::Family& objects, const Bytes& key) {
 // version vector.
 bool HasAllOf(const SimDisk& disk, const Bytes& key, const Bytes& dropped, bool reaps) {
   const Bytes* stored = Find(disk.durable(ColumnFamily::kObjects), key);
-  if (IsData(dropped)) return !CheckData(dropped) || (stored != nullptr && HasSeen(SeenOf(*stored), SeenOf(dropped)));
+  if (IsCrdt(dropped)) return !CheckCrdt(dropped) || (stored != nullptr && HasSeen(SeenOf(*stored), SeenOf(dropped)));
   const auto theirs = stored == nullptr ? Fail(Errc::kNotOwner, "nothing") : DecodeValueHeader(*stored);
   const Result<Object> ours = redis::DecodeStored(dropped);
   return !ours || (theirs && Dominates(*theirs, HeaderOf(reaps ? PruneVector(*ours, ours->vclock) : *ours)));
@@ -72,7 +72,7 @@ bool MayHaveExpired(SimCluster& cluster, const Bytes& dropped) {
 bool MayBeReaped(SimCluster& cluster, const Bytes& dropped) {
   if (MayHaveExpired(cluster, dropped)) return true;
   if (cluster.config().service.reap_interval == Duration(0)) return false;
-  const Result<DataHead> head = DecodeHead(dropped);
+  const Result<CrdtHead> head = DecodeHead(dropped);
   const Result<Object> object = redis::DecodeStored(dropped);
   return head ? head->absent() : object && object->deleted();
 }

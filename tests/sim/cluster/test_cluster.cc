@@ -62,7 +62,7 @@ Status TestCluster::Delete(size_t at, DeleteRequest request) { return Await(Dele
 
 Result<FetchReply> TestCluster::Fetch(size_t at, const ObjectKey& key) { return Await(Fetch(at, {key, {}}, kCallMax)); }
 
-Result<UpdateReply> TestCluster::Update(size_t at, const ObjectKey& key, DataChange change, const Bytes& context) {
+Result<UpdateReply> TestCluster::Update(size_t at, const ObjectKey& key, CrdtChange change, const Bytes& context) {
   UpdateRequest request;
   request.key = key;
   request.change = std::move(change);

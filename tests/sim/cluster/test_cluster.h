@@ -99,7 +99,7 @@ class TestCluster : private OwnWorld, public SimCluster {
   Status Delete(size_t at, const ObjectKey& key, QuorumValue r = QuorumValue::All());
   Status Delete(size_t at, DeleteRequest request);
   Result<FetchReply> Fetch(size_t at, const ObjectKey& key);
-  Result<UpdateReply> Update(size_t at, const ObjectKey& key, DataChange change, const Bytes& context = {});
+  Result<UpdateReply> Update(size_t at, const ObjectKey& key, CrdtChange change, const Bytes& context = {});
   // The values that a read has to find; empty: none.
   std::vector<std::string> Read(size_t at, const ObjectKey& key, const ReadOptions& options = {}) {
     return ValuesOf(Must(Get(at, key, options)).object);

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "node/core/antientropy/hash_tree.h"
-#include "node/core/version/object.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/version/object.h"
 
 namespace dynamo::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/core/datatype/data_codec.h"
+#include "node/core/crdt/crdt_codec.h"
 #include "tests/lib/test_form.h"
 #include "tests/sim/scenarios/backup_jobs.h"
 #include "tests/sim/scenarios/configs.h"
@@ -101,14 +101,14 @@ TEST(Backup, ANodeWithAWrongClockMakesAndDeletesNone) {
 
 TEST(Backup, HasAllElementsOfLargeSets) {
   TestCluster cluster(SlowlyMoving(4));
-  Must(cluster.Change(1, CreateBucketType{"sets", {.datatype = DataType::kSet}}));
-  DataChange change;
-  change.type = DataType::kSet;
+  Must(cluster.Change(1, CreateBucketType{"sets", {.datatype = CrdtType::kSet}}));
+  CrdtChange change;
+  change.type = CrdtType::kSet;
   for (int i = 0; i < 300; ++i) change.add.push_back("element" + std::to_string(i));
   Must(cluster.Update(1, {"sets", "b", "large"}, change));
   const BackupContent content = ReadBackup(FilesOf(cluster), CreateBackup(cluster).job.backup);
   ASSERT_THAT(content.objects, SizeIs(1));
-  const Result<DataState> state = DecodeState(content.objects.begin()->second);
+  const Result<CrdtState> state = DecodeState(content.objects.begin()->second);
   ASSERT_TRUE(state.has_value()) << state.error().message;
   EXPECT_THAT(state->elements, SizeIs(300));
 }

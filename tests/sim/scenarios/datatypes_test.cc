@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "node/core/datatype/data_codec.h"
-#include "node/service/replica/data_records.h"
+#include "node/core/crdt/crdt_codec.h"
+#include "node/service/replica/crdt_records.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/convergence.h"
 #include "tests/sim/cluster/elements.h"
@@ -48,31 +48,31 @@ class DataCluster : public TestCluster {
  public:
   explicit DataCluster(const SimClusterConfig& config = WithoutRepair(), uint64_t seed = 42)
       : TestCluster(config, seed) {
-    Must(CreateType(this, {"counters", {.n_val = config.n_val, .datatype = DataType::kCounter}}));
-    Must(CreateType(this, {"sets", {.n_val = config.n_val, .datatype = DataType::kSet}}));
+    Must(CreateType(this, {"counters", {.n_val = config.n_val, .datatype = CrdtType::kCounter}}));
+    Must(CreateType(this, {"sets", {.n_val = config.n_val, .datatype = CrdtType::kSet}}));
   }
 
   void Increment(size_t at, int64_t by, const ObjectKey& key = kCounter) {
-    DataChange change;
+    CrdtChange change;
     change.increment = by;
     Must(Update(at, key, std::move(change)));
   }
   void Add(size_t at, std::vector<Bytes> elements) {
-    DataChange change;
-    change.type = DataType::kSet;
+    CrdtChange change;
+    change.type = CrdtType::kSet;
     change.add = std::move(elements);
     Must(Update(at, kSet, std::move(change)));
   }
   // What a read at the same node shows.
   void Remove(size_t at, std::vector<Bytes> elements) {
-    DataChange change;
-    change.type = DataType::kSet;
+    CrdtChange change;
+    change.type = CrdtType::kSet;
     change.remove = std::move(elements);
     Must(Update(at, kSet, std::move(change), Must(Fetch(at, kSet)).context));
   }
   void Clear(size_t at, const ObjectKey& key) {
-    DataChange change;
-    change.type = key.type == kCounter.type ? DataType::kCounter : DataType::kSet;
+    CrdtChange change;
+    change.type = key.type == kCounter.type ? CrdtType::kCounter : CrdtType::kSet;
     change.clear = true;
     Must(Update(at, key, std::move(change)));
   }

@@ -406,13 +406,13 @@ TEST(DiskFaults, TheFirstUpdateAtANodeWhoseDiskHasFilledNeedsOneOwnerWithSpace) 
     SimClusterConfig config;
     config.nodes = 5;
     TestCluster cluster(config);
-    Must(cluster.Change(0, CreateBucketType{"sets", {.datatype = DataType::kSet}}));
+    Must(cluster.Change(0, CreateBucketType{"sets", {.datatype = CrdtType::kSet}}));
     const ObjectKey key{"sets", "b", "k"};
     const std::vector<size_t> walk = cluster.WalkOf(key);
     for (size_t i = 0; i < full; ++i) cluster.node(walk[i]).disk().SetLittleSpace(1u << 20);
     cluster.RunFor(std::chrono::seconds(10));
-    DataChange change;
-    change.type = DataType::kSet;
+    CrdtChange change;
+    change.type = CrdtType::kSet;
     change.add = {"element"};
     EXPECT_EQ(cluster.Update(walk[0], key, change).has_value(), full == 1);
   }

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "tests/sim/cluster/ring_watch.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/sim/cluster/ring_watch.h"
 
 namespace dynamo::sim {
 namespace {

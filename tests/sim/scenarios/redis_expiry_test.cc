@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "node/core/redis/restored_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/redis_cluster.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -12,12 +12,12 @@
 #include "common/base/rng.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/encoded_value.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/reaping.h"
 #include "tests/sim/scenarios/redis_cluster.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

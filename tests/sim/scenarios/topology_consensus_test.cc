@@ -39,7 +39,7 @@ TEST(TopologyConsensus, RejectsDataTypesThatMembersCannotRead) {
   SimClusterConfig config = Voters(3);
   config.protocol_version = 1;
   TestCluster cluster(config);
-  const Error refused = cluster.Change(0, CreateBucketType{"sets", {.datatype = DataType::kSet}}).error();
+  const Error refused = cluster.Change(0, CreateBucketType{"sets", {.datatype = CrdtType::kSet}}).error();
   EXPECT_EQ(refused.code, Errc::kConflict);
   EXPECT_THAT(refused.message, HasSubstr("upgrade first: node"));
   Must(cluster.Change(0, CreateBucketType{"carts", {}}));

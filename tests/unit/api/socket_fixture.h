@@ -107,7 +107,7 @@ class SocketTest : public testing::Test {
   BodyBudget& Budget(size_t bytes, std::chrono::milliseconds wait_max = std::chrono::milliseconds(50)) {
     return budget_.emplace(bytes, &metrics_, wait_max);
   }
-  ConnectionShare& Share(ConnectionBounds bounds) { return share_.emplace("http", bounds, Logger()); }
+  ConnectionLimiter& Share(ConnectionBounds bounds) { return share_.emplace("http", bounds, Logger()); }
   ApiEnv Env() {
     ApiEnv env{&handler_, &random_, nullptr, limits_, "node-1"};
     env.listings = &listings_;
@@ -123,7 +123,7 @@ class SocketTest : public testing::Test {
   ApiLimits limits_;
   Metrics metrics_;
   std::optional<BodyBudget> budget_;
-  std::optional<ConnectionShare> share_;
+  std::optional<ConnectionLimiter> share_;
   FakeHandler handler_;
   FakeListingHandler listings_;
   FixedRandom random_;

@@ -176,7 +176,7 @@ admin::Client::Reply World::AnswerNode(const std::string& pod, const std::string
     return {200,
             json::serialize(admin::ToJson(admin::Identity{volume.node_id, volume.cluster_id, 1, state, volume.empty}))};
   }
-  if (path == "/metrics") return {200, FiguresOf(pod)};
+  if (path == "/metrics") return {200, StatisticsOf(pod)};
   if (path == "/disk") return {200, json::serialize(admin::ToJson(disk_))};
   if (path == "/hints") return {200, "{\"total\": 0}"};
   if (path.starts_with("/safety") && ring_) {

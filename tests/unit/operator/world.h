@@ -156,7 +156,7 @@ class World : private WorldMemory {
   void ActCertificates();
   void CheckCertificates();
   void ActCertManager();
-  std::string FiguresOf(const std::string& pod);
+  std::string StatisticsOf(const std::string& pod);
   void ActVolumes();
   void GrowTo(const kube::Object& claim, const std::string& size);
   void CheckOrphaned(const testing::FakeRequest& request, const std::string& set);

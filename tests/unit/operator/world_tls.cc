@@ -89,7 +89,7 @@ void World::CheckCertificates() {
   }
 }
 
-std::string World::FiguresOf(const std::string& pod) {
+std::string World::StatisticsOf(const std::string& pod) {
   const auto directory = directories_.find(pod);
   if (directory == directories_.end()) return "";
   const auto first = [](const std::string& certificates) {

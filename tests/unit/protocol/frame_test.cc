@@ -8,7 +8,7 @@ namespace {
 
 FrameHeader AnyHeader() {
   FrameHeader header;
-  header.version = *rc::gen::inRange<uint8_t>(kSpokenVersions.oldest, kSpokenVersions.newest + 1);
+  header.version = *rc::gen::inRange<uint8_t>(kProtocolVersions.oldest, kProtocolVersions.newest + 1);
   header.kind = *rc::gen::element(FrameKind::kRequest, FrameKind::kResponse, FrameKind::kRefused);
   header.call_id = *rc::gen::arbitrary<uint64_t>();
   header.from = NodeId{*rc::gen::arbitrary<uint64_t>()};
@@ -63,7 +63,7 @@ TEST(Frame, ReportsUnsupportedVersion) {
   header.version = 5;
   AppendFrame(header, "body", &wire);
   const std::string_view frame = std::string_view(wire).substr(kFrameLengthBytes);
-  for (const SpokenVersions spoken : {SpokenVersions{3, 4}, SpokenVersions{6, 9}}) {
+  for (const ProtocolVersions spoken : {ProtocolVersions{3, 4}, ProtocolVersions{6, 9}}) {
     const auto parsed = ParseFrame(frame, spoken);
     ASSERT_FALSE(parsed.has_value());
     EXPECT_EQ(parsed.error().code, Errc::kUnsupported);

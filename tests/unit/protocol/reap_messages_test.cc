@@ -62,7 +62,7 @@ TEST(ReapMessages, RejectsMisplacedOrMalformedItems) {
   std::vector<LeafEntry> entries = EntriesOf(1, 3);
   EXPECT_FALSE(Read(entries, 2).has_value());
   EXPECT_FALSE(Read(entries, kReapPartitions).has_value());
-  const EntriesToCut first{entries[0].storage_key, Vector({1})}, second{entries[1].storage_key, Vector({1})};
+  const EntriesToPrune first{entries[0].storage_key, Vector({1})}, second{entries[1].storage_key, Vector({1})};
   EXPECT_TRUE(Read(ReapItems{{}, {first, second}}).has_value());
   EXPECT_FALSE(Read(ReapItems{{}, {second, first}}).has_value());
   EXPECT_FALSE(Read(ReapItems{{}, {first, first}}).has_value());

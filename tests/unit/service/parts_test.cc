@@ -6,7 +6,7 @@
 #include "node/service/base/peer_latency.h"
 #include "node/service/quorum/forward_codec.h"
 #include "node/service/replica/actor_ids.h"
-#include "node/service/replica/reap_cuts.h"
+#include "node/service/replica/pruned_entries.h"
 #include "tests/sim/random.h"
 
 namespace dynamo {
@@ -36,7 +36,7 @@ TEST(ActorIds, ContinueAboveReapedDots) {
   EXPECT_EQ(actors.FloorOf(4), 0u);
   DotSet operations;
   operations.Add(Dot{actors.For(3), 1'000'000});
-  actors.OnDataReaped(3, operations);
+  actors.OnOperationsReaped(3, operations);
   EXPECT_EQ(actors.OperationFloorOf(3), 1'000'000u);
   EXPECT_EQ(actors.FloorOf(3), 7u) << "version vectors stay short";
   actors.Invalidate(3);
@@ -44,8 +44,8 @@ TEST(ActorIds, ContinueAboveReapedDots) {
   EXPECT_EQ(actors.FloorOf(3), 0u);
 }
 
-TEST(ReapCuts, ExpireAndForgetTheOldestFirst) {
-  ReapCuts cuts(std::chrono::seconds(10));
+TEST(PrunedEntries, ExpireAndForgetTheOldestFirst) {
+  PrunedEntries cuts(std::chrono::seconds(10));
   VersionVector first, second;
   first.Add({ActorId{1}, 5});
   second.Add({ActorId{2}, 6});
@@ -56,7 +56,7 @@ TEST(ReapCuts, ExpireAndForgetTheOldestFirst) {
   EXPECT_EQ(cuts.Of({0, 1}, start + std::chrono::seconds(14))->size(), 2u);
   EXPECT_EQ(cuts.Of({0, 1}, start + std::chrono::seconds(15)), nullptr);
   EXPECT_EQ(cuts.Of({0, 2}, start), nullptr);
-  for (uint64_t key = 2; key <= ReapCuts::kKeysMax + 1; ++key) {
+  for (uint64_t key = 2; key <= PrunedEntries::kKeysMax + 1; ++key) {
     cuts.Add({0, key}, first, start + std::chrono::seconds(6));
   }
   EXPECT_EQ(cuts.Of({0, 1}, start + std::chrono::seconds(7)), nullptr);

@@ -36,8 +36,8 @@ inline const ObjectKey kCounter{"counters", "b", "k"}, kSet{"sets", "b", "k"};
 
 // Adds their bucket types.
 inline void CreateDataTypes(TestCluster& cluster) {
-  Must(cluster.Change(0, CreateBucketType{"counters", {.datatype = DataType::kCounter}}));
-  Must(cluster.Change(0, CreateBucketType{"sets", {.datatype = DataType::kSet}}));
+  Must(cluster.Change(0, CreateBucketType{"counters", {.datatype = CrdtType::kCounter}}));
+  Must(cluster.Change(0, CreateBucketType{"sets", {.datatype = CrdtType::kSet}}));
   std::vector<size_t> members;
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (!cluster.IsOut(i)) members.push_back(i);

@@ -67,14 +67,14 @@ Reply KeysOfCommand(const redis::Command& command) {
 // ---- INFO
 
 // Of this node, from its metrics.
-struct ServerFigures {
+struct ServerStatistics {
   int64_t memory = 0, clients = 0;
   uint64_t connections = 0, refused = 0, commands = 0, errors = 0;
   std::map<std::string, std::pair<uint64_t, uint64_t>> calls;  // By command: all, and those that failed.
 };
 
-ServerFigures FiguresOf(const Metrics& metrics) {
-  ServerFigures figures;
+ServerStatistics StatisticsOf(const Metrics& metrics) {
+  ServerStatistics figures;
   for (const Metrics::Sample& sample : metrics.Collect()) {
     const auto label = [&](std::string_view name) {
       const auto found = std::ranges::find(sample.labels, name, &Labels::value_type::first);
@@ -106,7 +106,7 @@ struct InfoSection {
 std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string& stale_reads) {
   constexpr int64_t kDaySeconds = 86'400;
   constexpr double kMebibyte = 1 << 20;
-  const ServerFigures figures = FiguresOf(client.shard->metrics.all());
+  const ServerStatistics figures = StatisticsOf(client.shard->metrics.all());
   const auto uptime =
       std::chrono::duration_cast<std::chrono::seconds>(client.env->clock->Now() - client.shard->started);
   std::string calls;

@@ -65,33 +65,33 @@ bool AppendElements(const json::value& value, std::vector<Bytes>* out) {
 }
 
 // False: not an operation of the change's type.
-bool ReadSetOperation(const json::value& operation, DataChange* change) {
+bool ReadSetOperation(const json::value& operation, CrdtChange* change) {
   const json::object* fields = operation.if_object();
   if (fields == nullptr) return false;
   for (const auto& [name, value] : *fields) {
     const bool adds = name == "add" || name == "add_all";
-    const bool removes = (name == "remove" || name == "remove_all") && change->type == DataType::kSet;
+    const bool removes = (name == "remove" || name == "remove_all") && change->type == CrdtType::kSet;
     if (!adds && !removes) return false;
     if (!AppendElements(value, adds ? &change->add : &change->remove)) return false;
   }
   return true;
 }
 
-std::string_view OperationsOf(DataType type) {
+std::string_view OperationsOf(CrdtType type) {
   switch (type) {
-    case DataType::kCounter: return R"(a 64-bit integer, {"increment": 1} or {"decrement": 1})";
-    case DataType::kSet: return R"({"add": "a", "add_all": ["b"], "remove": "c", "remove_all": ["d"]})";
-    case DataType::kGrowOnlySet: break;
+    case CrdtType::kCounter: return R"(a 64-bit integer, {"increment": 1} or {"decrement": 1})";
+    case CrdtType::kSet: return R"({"add": "a", "add_all": ["b"], "remove": "c", "remove_all": ["d"]})";
+    case CrdtType::kGrowOnlySet: break;
   }
   return R"({"add": "a", "add_all": ["b"]})";
 }
 
 }  // namespace
 
-std::string DataToJson(const DataValue& value, std::string_view context) {
+std::string DataToJson(const CrdtValue& value, std::string_view context) {
   json::object out;
-  out["type"] = std::string(DataTypeName(value.type));
-  if (value.type == DataType::kCounter) {
+  out["type"] = std::string(CrdtTypeName(value.type));
+  if (value.type == CrdtType::kCounter) {
     out["value"] = value.counter;
   } else {
     json::array elements;
@@ -103,11 +103,11 @@ std::string DataToJson(const DataValue& value, std::string_view context) {
   return json::serialize(out);
 }
 
-std::string DataNotFoundJson(DataType type) {
-  return fmt::format(R"({{"type":"{}","error":"notfound"}})", DataTypeName(type));
+std::string DataNotFoundJson(CrdtType type) {
+  return fmt::format(R"({{"type":"{}","error":"notfound"}})", CrdtTypeName(type));
 }
 
-Result<DataUpdate> DataUpdateFromJson(std::string_view text, DataType type) {
+Result<DataUpdate> DataUpdateFromJson(std::string_view text, CrdtType type) {
   if (Count(',', text) > kValuesMax) {
     return Fail(Errc::kInvalidArgument, "Couldn't decode JSON: more than 10000 changes in one request");
   }
@@ -127,7 +127,7 @@ Result<DataUpdate> DataUpdateFromJson(std::string_view text, DataType type) {
     fields->erase("context");
   }
   bool valid = false;
-  if (type == DataType::kCounter) {
+  if (type == CrdtType::kCounter) {
     const auto increment = IncrementFrom(operation);
     valid = increment.has_value();
     update.change.increment = increment.value_or(0);
@@ -136,7 +136,7 @@ Result<DataUpdate> DataUpdateFromJson(std::string_view text, DataType type) {
   }
   if (valid && !repeats) return update;
   return Fail(Errc::kInvalidArgument,
-              fmt::format("Invalid operation on datatype '{}': {}expected {}", DataTypeName(type),
+              fmt::format("Invalid operation on datatype '{}': {}expected {}", CrdtTypeName(type),
                           valid ? "a field is given twice; " : "", OperationsOf(type)));
 }
 

@@ -94,8 +94,8 @@ Error ConditionFails() {
 
 }  // namespace
 
-Async<std::optional<HttpResponse>> HttpApi::Screen(std::shared_ptr<Connection> connection, const HttpRequest& head,
-                                                   HttpPort port) {
+Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head,
+                                                      HttpPort port) {
   if (IsCrossSite(head, env_.secure_referer_check)) {
     co_return TextResponse(HttpStatus::forbidden,
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");

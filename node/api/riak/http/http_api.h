@@ -24,8 +24,8 @@ class HttpApi {
 
   Async<HttpAnswer> Answer(HttpRequest request);
   // Rejects requests without permission before their body is read.
-  Async<std::optional<HttpResponse>> Screen(std::shared_ptr<Connection> connection, const HttpRequest& head,
-                                            HttpPort port = HttpPort::kClient);
+  Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head,
+                                               HttpPort port = HttpPort::kClient);
   // Like Answer. If the node is leaving the cluster, the connection closes after the response, so that the
   // client connects to another node.
   Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request);

@@ -13,7 +13,7 @@
 #include "node/api/riak/http/http_conditions.h"
 #include "node/api/riak/http/http_object_responses.h"
 #include "node/api/riak/riak_values.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 
 namespace dynamo {
 namespace {
@@ -22,7 +22,7 @@ using boost::beast::http::verb;
 
 bool IsRead(verb method) { return method == verb::get || method == verb::head; }
 
-HttpResponse ValueResponse(const DataValue& value, std::string_view context) {
+HttpResponse ValueResponse(const CrdtValue& value, std::string_view context) {
   std::string json = DataToJson(value, context);
   // As in Riak, this is an error. Other bytes in their place would name elements that the set does not have.
   if (FindInvalidUtf8(json) != std::string::npos) {
@@ -95,7 +95,7 @@ Async<HttpResponse> FetchJson(const ApiEnv* env, HttpRoute route) {
   co_return response;
 }
 
-Async<HttpResponse> UpdateJson(const ApiEnv* env, HttpRoute route, DataType type, Bytes body) {
+Async<HttpResponse> UpdateJson(const ApiEnv* env, HttpRoute route, CrdtType type, Bytes body) {
   const auto with_context = FlagFrom(route, "include_context");
   if (!with_context) co_return ErrorResponse(with_context.error());
   auto change = DataUpdateFromJson(body, type);
@@ -110,7 +110,7 @@ Async<HttpResponse> UpdateJson(const ApiEnv* env, HttpRoute route, DataType type
   if (return_value) {
     const bool context = HasContext(type) && with_context->value_or(true);
     // An emptied set has no value.
-    response = ValueResponse(reply->value.value_or(DataValue{type, 0, {}}), context ? reply->context : Bytes());
+    response = ValueResponse(reply->value.value_or(CrdtValue{type, 0, {}}), context ? reply->context : Bytes());
     if (new_key && response.result() == HttpStatus::ok) response.result(HttpStatus::created);
   }
   // Riak names the object here, not the data type, and clients take the key from it.
@@ -148,7 +148,7 @@ Async<HttpResponse> AnswerCounter(const ApiEnv* env, HttpRoute route, HttpReques
   const bool read = IsRead(request.method());
   if (!read && request.method() != verb::post) co_return NotAllowed("GET, HEAD, POST");
   if (auto refusal = Refuse(*env, route, request)) co_return std::move(*refusal);
-  const auto type = co_await FindDataType(env->handler, route.key, DataType::kCounter);
+  const auto type = co_await FindDataType(env->handler, route.key, CrdtType::kCounter);
   if (!type) co_return ErrorResponse(type.error());
   if (read) {
     const auto reply = co_await Fetch(env, std::move(route));

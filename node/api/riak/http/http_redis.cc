@@ -131,11 +131,11 @@ Async<Result<ShownRedisKey>> ShowByCommands(const ApiEnv* env, ObjectKey key, si
 // `now` only gives the time to live: a read returns no value that has expired.
 Result<ShownRedisKey> ShowObject(const Object& object, size_t limit, WallMicros now) {
   redis::KeyState key(object, /*now=*/0);
-  redis::Terms terms;
-  terms.now = key.expires_at() != 0 && key.expires_at() <= now / 1000 ? key.expires_at() * 1000 - 1 : now;
-  terms.value_bytes_max = std::numeric_limits<uint32_t>::max();
+  redis::ExecContext context;
+  context.now = key.expires_at() != 0 && key.expires_at() <= now / 1000 ? key.expires_at() * 1000 - 1 : now;
+  context.value_bytes_max = std::numeric_limits<uint32_t>::max();
   const char* kind = key.kind() == redis::Kind::kString ? "string" : key.kind() == redis::Kind::kHash ? "hash" : "set";
-  auto results = redis::Run(CommandsThatShow(kind, limit), terms, &key);
+  auto results = redis::Run(CommandsThatShow(kind, limit), context, &key);
   if (!results) return Fail(results.error());
   return ShownBy(std::move(results->replies), limit);
 }

@@ -14,7 +14,7 @@
 #include "node/api/net/connection.h"
 #include "node/api/riak/listing.h"
 #include "node/api/riak/pb/pb_codec.h"
-#include "node/core/datatype/data_type.h"
+#include "node/core/crdt/crdt_type.h"
 #include "node/core/version/object_key.h"
 #include "node/env/async/async.h"
 
@@ -58,7 +58,7 @@ class PbSession {
 
   // ---- Counters and sets
   // The error response to a request that is not allowed, or does not fit the bucket type.
-  Async<std::optional<Bytes>> RefuseData(ObjectKey key, Permission permission, std::optional<DataType> operation);
+  Async<std::optional<Bytes>> RefuseData(ObjectKey key, Permission permission, std::optional<CrdtType> operation);
   Async<Bytes> FetchData(riak::DtFetchReq request);
   Async<Bytes> UpdateData(riak::DtUpdateReq request);
   Async<Bytes> GetCounter(riak::CounterGetReq request);

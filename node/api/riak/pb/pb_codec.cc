@@ -188,7 +188,7 @@ void PropertiesToPb(const BucketProperties& properties, const ObjectKey& key, ri
   out->set_basic_quorum(properties.basic_quorum);
   out->set_notfound_ok(properties.notfound_ok);
   out->set_search(false);
-  if (properties.datatype) out->set_datatype(std::string(DataTypeName(*properties.datatype)));
+  if (properties.datatype) out->set_datatype(std::string(CrdtTypeName(*properties.datatype)));
   out->set_node_confirms(QuorumToWire(properties.node_confirms));
 }
 

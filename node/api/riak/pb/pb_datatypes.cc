@@ -9,7 +9,7 @@
 #include "node/api/riak/pb/pb_api.h"
 #include "node/api/riak/pb/pb_options.h"
 #include "node/api/riak/riak_values.h"
-#include "node/env/handler/data_handler.h"
+#include "node/env/handler/crdt_handler.h"
 
 namespace dynamo {
 namespace {
@@ -35,33 +35,33 @@ void ElementsToPb(std::vector<Bytes> elements, Elements* out) {
 
 // Sets the value of a riak::DtValue or riak::DtUpdateResp.
 template <class Message>
-void ValueToPb(DataValue value, Message* out) {
+void ValueToPb(CrdtValue value, Message* out) {
   switch (value.type) {
-    case DataType::kCounter: out->set_counter_value(value.counter); break;
-    case DataType::kSet: ElementsToPb(std::move(value.elements), out->mutable_set_value()); break;
-    case DataType::kGrowOnlySet: ElementsToPb(std::move(value.elements), out->mutable_gset_value()); break;
+    case CrdtType::kCounter: out->set_counter_value(value.counter); break;
+    case CrdtType::kSet: ElementsToPb(std::move(value.elements), out->mutable_set_value()); break;
+    case CrdtType::kGrowOnlySet: ElementsToPb(std::move(value.elements), out->mutable_gset_value()); break;
   }
 }
 
-riak::DtFetchResp::DataType TypeToPb(DataType type) {
+riak::DtFetchResp::DataType TypeToPb(CrdtType type) {
   switch (type) {
-    case DataType::kCounter: return riak::DtFetchResp::COUNTER;
-    case DataType::kSet: return riak::DtFetchResp::SET;
-    case DataType::kGrowOnlySet: break;
+    case CrdtType::kCounter: return riak::DtFetchResp::COUNTER;
+    case CrdtType::kSet: return riak::DtFetchResp::SET;
+    case CrdtType::kGrowOnlySet: break;
   }
   return riak::DtFetchResp::GSET;
 }
 
-Result<DataChange> ChangeFromPb(riak::DtOp operation) {
-  DataChange change;
+Result<CrdtChange> ChangeFromPb(riak::DtOp operation) {
+  CrdtChange change;
   if (operation.has_counter_op()) {
     change.increment = operation.counter_op().increment();
   } else if (operation.has_set_op()) {
-    change.type = DataType::kSet;
+    change.type = CrdtType::kSet;
     change.add = TakeElements(operation.mutable_set_op()->mutable_adds());
     change.remove = TakeElements(operation.mutable_set_op()->mutable_removes());
   } else if (operation.has_gset_op()) {
-    change.type = DataType::kGrowOnlySet;
+    change.type = CrdtType::kGrowOnlySet;
     change.add = TakeElements(operation.mutable_gset_op()->mutable_adds());
   } else if (operation.has_map_op() || operation.has_hll_op()) {
     return Fail(Errc::kUnsupported, fmt::format("The data type `{}` is not supported by this server",
@@ -75,7 +75,7 @@ Result<DataChange> ChangeFromPb(riak::DtOp operation) {
 }  // namespace
 
 Async<std::optional<Bytes>> PbSession::RefuseData(ObjectKey key, Permission permission,
-                                                  std::optional<DataType> operation) {
+                                                  std::optional<CrdtType> operation) {
   if (auto valid = ValidateKey(key, env_.limits); !valid) co_return EncodeDataError(valid.error(), key);
   if (auto refusal = Refuse(permission, {key.type, key.bucket})) co_return refusal;
   const auto type = co_await FindDataType(env_.handler, key, operation);
@@ -105,7 +105,7 @@ Async<Bytes> PbSession::UpdateData(riak::DtUpdateReq request) {
                       generate ? GenerateKey(*env_.random) : request.key()};
   auto change = ChangeFromPb(std::move(*request.mutable_op()));
   if (!change) co_return EncodeDataError(change.error(), key);
-  const DataType type = change->type;
+  const CrdtType type = change->type;
   if (auto refusal = co_await RefuseData(key, Permission::kPut, type)) co_return std::move(*refusal);
   UpdateRequest update{key, std::move(*change), request.context(), WriteOptionsOf(request), request.return_body()};
   Result<UpdateReply> reply = co_await env_.data->Update(std::move(update));
@@ -114,7 +114,7 @@ Async<Bytes> PbSession::UpdateData(riak::DtUpdateReq request) {
   if (generate) answer.set_key(key.key);
   if (request.return_body()) {
     // An emptied set has no value.
-    ValueToPb(std::move(reply->value).value_or(DataValue{type, 0, {}}), &answer);
+    ValueToPb(std::move(reply->value).value_or(CrdtValue{type, 0, {}}), &answer);
     if (HasContext(type) && request.include_context()) answer.set_context(reply->context);
   }
   co_return EncodePbFrame(PbCode::kDtUpdateResp, answer);
@@ -122,7 +122,7 @@ Async<Bytes> PbSession::UpdateData(riak::DtUpdateReq request) {
 
 Async<Bytes> PbSession::GetCounter(riak::CounterGetReq request) {
   const ObjectKey key{std::string(kCountersType), request.bucket(), request.key()};
-  if (auto refusal = co_await RefuseData(key, Permission::kGet, DataType::kCounter)) co_return std::move(*refusal);
+  if (auto refusal = co_await RefuseData(key, Permission::kGet, CrdtType::kCounter)) co_return std::move(*refusal);
   FetchRequest fetch{key, ReadOptionsOf(request)};
   const Result<FetchReply> reply = co_await env_.data->Fetch(std::move(fetch));
   if (!reply) co_return EncodeDataError(reply.error(), key);
@@ -134,8 +134,8 @@ Async<Bytes> PbSession::GetCounter(riak::CounterGetReq request) {
 Async<Bytes> PbSession::UpdateCounter(riak::CounterUpdateReq request) {
   const ObjectKey key{std::string(kCountersType), request.bucket(), request.key()};
   if (!request.has_amount()) co_return EncodePbError("RpbCounterUpdateReq has no amount");
-  if (auto refusal = co_await RefuseData(key, Permission::kPut, DataType::kCounter)) co_return std::move(*refusal);
-  DataChange change;
+  if (auto refusal = co_await RefuseData(key, Permission::kPut, CrdtType::kCounter)) co_return std::move(*refusal);
+  CrdtChange change;
   change.increment = request.amount();
   UpdateRequest update{key, std::move(change), Bytes(), WriteOptionsOf(request), request.returnvalue()};
   const Result<UpdateReply> reply = co_await env_.data->Update(std::move(update));

@@ -22,7 +22,7 @@ void Feed(FrameBuffer& buffer, std::string_view bytes) {
   }
 }
 
-const Bytes kHello = EncodeHello(kSpokenVersions);
+const Bytes kHello = EncodeHello(kProtocolVersions);
 
 Bytes Frame(uint64_t call_id, std::string_view body) {
   Bytes out;

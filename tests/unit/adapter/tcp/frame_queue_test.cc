@@ -25,7 +25,7 @@ RC_GTEST_PROP(FrameQueue, WritesWhatWasAppended, ()) {
   FrameQueue queue;
   std::string expected("hello"), written;
   queue.AppendRaw("hello");
-  queue.SetVersion(kSpokenVersions.newest);
+  queue.SetVersion(kProtocolVersions.newest);
   const auto sizes =
       *rc::gen::container<std::vector<int>>(rc::gen::oneOf(rc::gen::inRange(0, 200), rc::gen::inRange(8000, 20'000)));
   for (const int size : sizes) {
@@ -52,7 +52,7 @@ RC_GTEST_PROP(FrameQueue, WritesWhatWasAppended, ()) {
 
 TEST(FrameQueue, SharesLargeBodiesAndCopiesSmallOnes) {
   FrameQueue queue;
-  queue.SetVersion(kSpokenVersions.newest);
+  queue.SetVersion(kProtocolVersions.newest);
   const SharedBytes large = Shared(std::string(100'000, 'x')), small = Shared("x");
   queue.Append({}, large);
   queue.Append({}, small);
@@ -64,7 +64,7 @@ TEST(FrameQueue, SharesLargeBodiesAndCopiesSmallOnes) {
 
 TEST(FrameQueue, JoinsSmallFramesIntoOneBuffer) {
   FrameQueue queue;
-  queue.SetVersion(kSpokenVersions.newest);
+  queue.SetVersion(kProtocolVersions.newest);
   for (int i = 0; i < 100; ++i) queue.Append({}, Shared("small"));
   std::vector<asio::const_buffer> buffers;
   queue.Buffers(&buffers);
@@ -73,7 +73,7 @@ TEST(FrameQueue, JoinsSmallFramesIntoOneBuffer) {
 
 TEST(FrameQueue, FreesWrittenFramesOfABusyQueue) {
   FrameQueue queue;
-  queue.SetVersion(kSpokenVersions.newest);
+  queue.SetVersion(kProtocolVersions.newest);
   const SharedBytes body = Shared(std::string(1000, 'x'));
   queue.Append({}, body);
   const size_t frame = queue.waiting();

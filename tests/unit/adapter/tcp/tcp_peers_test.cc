@@ -18,7 +18,7 @@ using std::chrono::seconds;
 // Two nodes of adjacent releases, and one without a common version.
 class MixedVersionsTest : public TcpTransportTest {
  protected:
-  static TcpTransportOptions Speaks(SpokenVersions versions) {
+  static TcpTransportOptions Supports(ProtocolVersions versions) {
     TcpTransportOptions options;
     options.channel.connection.versions = versions;
     return options;
@@ -36,9 +36,9 @@ class MixedVersionsTest : public TcpTransportTest {
     return node.metrics.counter("dynamo_peer_connections_accepted_total", "", {{"version", std::to_string(version)}})
         .value();
   }
-  Node old_{11, /*listen=*/true, Speaks({1, 2})};
-  Node new_{12, /*listen=*/true, Speaks({2, 3})};
-  Node far_{13, /*listen=*/true, Speaks({3, 4})};
+  Node old_{11, /*listen=*/true, Supports({1, 2})};
+  Node new_{12, /*listen=*/true, Supports({2, 3})};
+  Node far_{13, /*listen=*/true, Supports({3, 4})};
 };
 
 TEST_F(MixedVersionsTest, AdjacentReleasesCommunicate) {
@@ -64,7 +64,7 @@ TEST_F(MixedVersionsTest, RejectsPeersWithoutACommonVersion) {
 }
 
 TEST_F(MixedVersionsTest, UsesTheNewVersionAfterAnUpgrade) {
-  Node both(14, /*listen=*/false, Speaks({2, 3}));
+  Node both(14, /*listen=*/false, Supports({2, 3}));
   EXPECT_TRUE(AskFrom(both, old_).ok());
   EXPECT_TRUE(AskFrom(both, new_).ok());
   EXPECT_EQ(Accepted(old_, 2), 1u);
@@ -138,7 +138,7 @@ TEST_F(UnownedClientTest, IsDisconnectedAtItsFirstBytes) {
 }
 
 TEST_F(UnownedClientTest, IsDisconnectedAtAMalformedFrame) {
-  Bytes frame = EncodeHello(kSpokenVersions);
+  Bytes frame = EncodeHello(kProtocolVersions);
   AppendFrame({}, "body", &frame);
   frame.back() ^= 1;
   Say(frame);
@@ -148,7 +148,7 @@ TEST_F(UnownedClientTest, IsDisconnectedAtAMalformedFrame) {
 }
 
 TEST_F(UnownedClientTest, IsDisconnectedAtAnExcessiveLength) {
-  Say(EncodeHello(kSpokenVersions) + "\x7f\xff\xff\xff");
+  Say(EncodeHello(kProtocolVersions) + "\x7f\xff\xff\xff");
   EXPECT_TRUE(ClosedByPeer());
   EXPECT_EQ(b.count("dynamo_peer_frames_malformed_total"), 1u);
 }
@@ -180,7 +180,7 @@ class SlowPeerTest : public TcpTransportTest {
 };
 
 TEST_F(SlowPeerTest, MaySendAFrameSlowlyAfterTheHello) {
-  Bytes said = EncodeHello(kSpokenVersions);
+  Bytes said = EncodeHello(kProtocolVersions);
   AppendFrame({}, "a long body", &said);
   said.pop_back();
   EXPECT_TRUE(StaysOpen(said));

@@ -19,7 +19,7 @@ namespace dynamo::tcp_testing {
 
 inline SharedBytes Shared(std::string text) { return std::make_shared<const Bytes>(std::move(text)); }
 
-inline void SayHello(asio::ip::tcp::socket& socket, SpokenVersions spoken = kSpokenVersions) {
+inline void SayHello(asio::ip::tcp::socket& socket, ProtocolVersions spoken = kProtocolVersions) {
   asio::write(socket, asio::buffer(EncodeHello(spoken)));
 }
 

@@ -123,9 +123,9 @@ class AdminApiTest : public testing::Test {
   FakeAdmin admin_;
   FakeBackups backups_;
   Metrics metrics_;
-  FigureHistory history_{&metrics_};
-  AdminApi api_{
-      AdminApi::Parts{&admin_, &backups_, &metrics_, [] { return admin::Disk{100, 60, 20, 30, false}; }, &history_, 2}};
+  StatisticsHistory history_{&metrics_};
+  AdminApi api_{AdminApi::Sources{&admin_, &backups_, &metrics_, [] { return admin::Disk{100, 60, 20, 30, false}; },
+                                  &history_, 2}};
 };
 
 TEST_F(AdminApiTest, HealthAndReadinessAreIndependent) {
@@ -382,9 +382,9 @@ TEST_F(AdminApiTest, ABucketTypeCanHoldCountersOrSets) {
   ClusterExists();
   const std::string body = R"({"type":"create-bucket-type","name":"likes","datatype":"counter"})";
   EXPECT_EQ(Ask(verb::put, "/operations/op-1", body).result_int(), 200u);
-  EXPECT_EQ(std::get<CreateBucketType>(admin_.changed.at(0).what).type, BucketType{.datatype = DataType::kCounter});
+  EXPECT_EQ(std::get<CreateBucketType>(admin_.changed.at(0).what).type, BucketType{.datatype = CrdtType::kCounter});
   auto topology = std::make_shared<Topology>(*admin_.topology);
-  topology->types["likes"].datatype = DataType::kCounter;
+  topology->types["likes"].datatype = CrdtType::kCounter;
   admin_.topology = topology;
   const auto shown = admin::FromJson<admin::Topology>(Ask(verb::get, "/topology").body()).value();
   EXPECT_EQ(shown.types.at(0).datatype, "counter");
@@ -440,7 +440,7 @@ TEST_F(AdminApiTest, FiguresAreThoseOfTheNodeNowAndOfTheLastHour) {
   history_.Record(1'000'000, 0);
   gets.Record(Duration(100));
   history_.Record(11'000'000, 250'000);
-  const auto figures = admin::FromJson<admin::Figures>(Ask(verb::get, "/figures").body());
+  const auto figures = admin::FromJson<admin::Statistics>(Ask(verb::get, "/figures").body());
   ASSERT_TRUE(figures) << figures.error().message;
   EXPECT_EQ(figures->node_id, ToString(NodeId{1}));
   EXPECT_EQ(figures->cores, 2u);

@@ -106,7 +106,7 @@ class MemberChangesTest : public testing::Test {
   DecidingAdmin admin_;
   FakeBackups backups_;
   Metrics metrics_;
-  AdminApi api_{AdminApi::Parts{&admin_, &backups_, &metrics_, [] { return admin::Disk{100, 60, 20, 30, false}; }}};
+  AdminApi api_{AdminApi::Sources{&admin_, &backups_, &metrics_, [] { return admin::Disk{100, 60, 20, 30, false}; }}};
 };
 
 TEST_F(MemberChangesTest, JoinRunsUntilAllPartitionsHaveMoved) {

@@ -5,7 +5,7 @@
 namespace dynamo {
 namespace {
 
-constexpr WallMicros kIntervalMicros = static_cast<WallMicros>(FigureHistory::kInterval.count());
+constexpr WallMicros kIntervalMicros = static_cast<WallMicros>(StatisticsHistory::kInterval.count());
 
 class FigureHistoryTest : public testing::Test {
  protected:
@@ -13,15 +13,15 @@ class FigureHistoryTest : public testing::Test {
     ++recorded_;
     history_.Record(recorded_ * kIntervalMicros, recorded_ * 50'000);
   }
-  admin::Figures Since(uint64_t ms) const {
-    admin::Figures out;
+  admin::Statistics Since(uint64_t ms) const {
+    admin::Statistics out;
     history_.Describe(ms, &out);
     return out;
   }
 
   Metrics metrics_;
   Histogram& puts_ = metrics_.histogram("dynamo_coordinator_latency_seconds", "", {{"operation", "put"}});
-  FigureHistory history_{&metrics_};
+  StatisticsHistory history_{&metrics_};
   uint64_t recorded_ = 0;
 };
 
@@ -40,13 +40,13 @@ TEST_F(FigureHistoryTest, CountsOnlyWhatHappenedInTheInterval) {
   metrics_.counter("dynamo_requests_shed_total", "").Add();
   Record();
   Record();
-  const admin::Figures figures = Since(0);
+  const admin::Statistics figures = Since(0);
   EXPECT_EQ(figures.at_ms, (std::vector<uint64_t>{20'000, 30'000}));
   EXPECT_EQ(figures.processor_ms, (std::vector<uint32_t>{50, 50}));
   EXPECT_EQ(figures.hints_stored, (std::vector<uint64_t>{7, 7}));
   EXPECT_EQ(figures.shed, (std::vector<uint32_t>{1, 0}));
   ASSERT_EQ(figures.operations.size(), 3u);
-  const admin::Figures::Operation& puts = figures.operations[1];
+  const admin::Statistics::Operation& puts = figures.operations[1];
   EXPECT_EQ(puts.name, "put");
   EXPECT_EQ(puts.requests, (std::vector<uint32_t>{2, 0}));
   EXPECT_EQ(puts.failed, (std::vector<uint32_t>{1, 0}));
@@ -63,8 +63,8 @@ TEST_F(FigureHistoryTest, ForgetsTheIntervalsOfAClockThatWasAhead) {
 }
 
 TEST_F(FigureHistoryTest, KeepsAnHour) {
-  for (size_t i = 0; i < FigureHistory::kIntervals + 5; ++i) Record();
-  EXPECT_EQ(Since(0).at_ms.size(), FigureHistory::kIntervals);
+  for (size_t i = 0; i < StatisticsHistory::kIntervals + 5; ++i) Record();
+  EXPECT_EQ(Since(0).at_ms.size(), StatisticsHistory::kIntervals);
   const uint64_t last = Since(0).at_ms.back();
   EXPECT_EQ(last - Since(0).at_ms.front(), 3'590'000u);
   EXPECT_EQ(Since(last - 10'000).at_ms, std::vector<uint64_t>{last});

@@ -80,7 +80,7 @@ class UsersApiTest : public ::testing::Test {
       const auto answer = [this, connection](HttpRequest request) {
         return api_->AnswerOn(connection, std::move(request));
       };
-      const auto screen = [this, connection](const HttpRequest& head) { return api_->Screen(connection, head); };
+      const auto screen = [this, connection](const HttpRequest& head) { return api_->Authorize(connection, head); };
       return ServeHttp(connection, limits_, answer, tls_.get(), screen);
     });
   }

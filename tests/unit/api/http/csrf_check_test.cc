@@ -15,7 +15,7 @@ unsigned StatusOf(const std::string& host, const std::string& origin, bool open 
   HttpRequest request(http::verb::put, "/operations/x", kHttp11);
   request.set(http::field::host, host);
   if (!origin.empty()) request.set(http::field::origin, origin);
-  const auto refusal = RefuseOtherSite(request, open, from_page);
+  const auto refusal = RefuseCrossSiteRequest(request, open, from_page);
   return refusal ? refusal->result_int() : 200u;
 }
 
@@ -45,7 +45,7 @@ unsigned StatusBehindProxy(std::initializer_list<std::pair<const char*, const ch
   HttpRequest request(http::verb::put, "/client/ping", kHttp11);
   request.set(http::field::host, "10.0.0.1:8091");
   for (const auto& [name, value] : headers) request.set(name, value);
-  const auto refusal = RefuseOtherSite(request, open, /*from_page=*/true);
+  const auto refusal = RefuseCrossSiteRequest(request, open, /*from_page=*/true);
   return refusal ? refusal->result_int() : 200u;
 }
 

@@ -19,7 +19,7 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
-using Slot = ConnectionShare::Slot;
+using Slot = ConnectionLimiter::Slot;
 
 TEST_F(SocketTest, RejectsExcessConnectionsWithAnError) {
   limits_.connections = &Share({.served_max = 4});
@@ -58,7 +58,7 @@ TEST(ApiLabelsTest, KeepTheFormerNameOfTheLabel) {
 TEST(ConnectionShareTest, LogsTheBeginningAndEndOfRejectionsOnce) {
   std::vector<std::string> lines;
   const Logger log(LogLevel::kInfo, [&lines](LogLevel, std::string_view line) { lines.emplace_back(line); });
-  ConnectionShare share("http", {.served_max = 16, .descriptor_end = 100}, log);
+  ConnectionLimiter share("http", {.served_max = 16, .descriptor_end = 100}, log);
   for (int i = 0; i < 16; ++i) ASSERT_EQ(share.Take(20 + i), Slot::kServed);
   EXPECT_EQ(share.Take(36), Slot::kRefused);
   EXPECT_EQ(share.Take(37), Slot::kNone);
@@ -75,7 +75,7 @@ TEST(ConnectionShareTest, LogsTheBeginningAndEndOfRejectionsOnce) {
 }
 
 TEST(ConnectionShareTest, RejectsClientsAboveTheDescriptorLimit) {
-  ConnectionShare share("http", {.served_max = 1000, .descriptor_end = 100}, Logger());
+  ConnectionLimiter share("http", {.served_max = 1000, .descriptor_end = 100}, Logger());
   EXPECT_EQ(share.Take(99), Slot::kServed);
   EXPECT_EQ(share.Take(100), Slot::kRefused);
 }
@@ -106,7 +106,7 @@ TEST(ConnectionShareTest, EachApiLeavesDescriptorsForTheStoreAndTheOtherApi) {
 }
 
 TEST_F(SocketTest, ClosesTheLongestIdleConnectionsWhenTheStoreGrows) {
-  ConnectionShare& share = Share({.served_max = 4});
+  ConnectionLimiter& share = Share({.served_max = 4});
   limits_.connections = &share;
   const uint16_t port = ServeHttpApi();
   std::vector<std::unique_ptr<RawClient>> clients;

@@ -379,7 +379,7 @@ TEST(RedisStep, CountsRepliesBeyondItsRoomWithoutKeepingThem) {
   redis::KeyCopy copy{.actor = {1}, .value_bytes_max = 2000};
   ASSERT_EQ(copy.Do({{"hset", "", "f", std::string(1000, 'x')}}), ":1\r\n");
   redis::KeyState key(copy.object, /*now=*/0);
-  redis::Terms terms;
+  redis::ExecContext terms;
   terms.reply_bytes_max = 1500;
   const auto results = redis::Run({{"hmget", "", "f", "f"}, {"hget", "", "f"}}, terms, &key);
   ASSERT_TRUE(results);

@@ -6,8 +6,8 @@
 #include <limits>
 
 #include "node/core/reap/items.h"
-#include "tests/unit/core/version/version_generators.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/unit/core/version/version_generators.h"
 
 namespace dynamo {
 namespace {

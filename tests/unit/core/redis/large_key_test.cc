@@ -14,8 +14,8 @@
 #include "common/base/rng.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_state.h"
-#include "tests/unit/core/redis/redis_testing.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/unit/core/redis/redis_testing.h"
 
 namespace dynamo::redis {
 namespace {
@@ -43,7 +43,7 @@ struct Node {
   }
 };
 
-std::vector<Reply> RunOnWhole(const std::vector<Command>& commands, Terms terms, ActorId writer, Object* object) {
+std::vector<Reply> RunOnWhole(const std::vector<Command>& commands, ExecContext terms, ActorId writer, Object* object) {
   terms.object = object;
   KeyState key(*object, terms.now);
   key.BeginWrite({terms.now, writer}, MetadataFormat::kLives);
@@ -78,7 +78,7 @@ std::optional<SomeFields> Read(const FieldsNeeded& needed, const std::map<Bytes,
 }
 
 // nullopt: they need all fields, or leave few.
-std::optional<std::vector<Reply>> RunOnPart(const std::vector<Command>& commands, Terms terms, ActorId writer,
+std::optional<std::vector<Reply>> RunOnPart(const std::vector<Command>& commands, ExecContext terms, ActorId writer,
                                             Node* node) {
   const auto needed = FieldsNeededBy(commands);
   const auto read = needed && IsHead(node->stored) ? Read(*needed, node->records) : std::nullopt;
@@ -141,7 +141,7 @@ Command AnyCommand() {
 RC_GTEST_PROP(RedisLargeKey, CommandsOnSomeFieldsDoWhatTheyDoOnAll, ()) {
   Object object;
   Node node;
-  Terms terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
+  ExecContext terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
   Command fill{"hset", "k"};
   const uint64_t fields = *rc::gen::inRange<uint64_t>(kLimit - 3, kLimit + 6);
   for (uint64_t number = 0; number < fields; ++number) fill.insert(fill.end(), {Name(number), "value"});
@@ -190,7 +190,7 @@ struct ModelledSet {
     return names;
   }
 
-  Terms terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
+  ExecContext terms{kBegin, /*protocol=*/2, /*value_bytes_max=*/1u << 20};
   Node node;
   std::set<Bytes> members;
 };

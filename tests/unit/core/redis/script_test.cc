@@ -115,7 +115,7 @@ Duration SlowThreadTime() {
 }
 
 Result<Results> RunSlowly(const std::string& text, size_t times) {
-  Terms terms;
+  ExecContext terms;
   terms.thread_time = SlowThreadTime;
   KeyState none({}, terms.now);
   return Run(std::vector<Command>(times, {std::string(kKeylessScriptCommand), "", text}), terms, &none);

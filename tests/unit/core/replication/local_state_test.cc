@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "node/core/replication/hint.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "tests/unit/core/nodes.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

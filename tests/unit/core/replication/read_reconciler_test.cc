@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "tests/unit/core/replication/read_model.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/unit/core/replication/read_model.h"
 
 namespace dynamo {
 namespace {

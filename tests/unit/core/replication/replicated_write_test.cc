@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/core/replication/roles.h"
+#include "node/core/replication/chosen_replicas.h"
 #include "tests/unit/core/nodes.h"
 
 namespace dynamo {
@@ -45,12 +45,12 @@ ReplicaPlan PlanOf(const PreferenceList& list, const std::vector<NodeId>& down) 
 
 std::string TextOf(const Send& send) {
   return "send " + Letter(send.to.node) + (send.to.fallback_for ? " for " + Letter(send.to.fallback_for) : "") +
-         (send.counted ? "" : " uncounted") + (send.patient ? " patiently" : "");
+         (send.counted ? "" : " uncounted") + (send.until_deadline ? " patiently" : "");
 }
 std::string TextOf(const ReplicatedWrite::SendAtEpoch& action) {
   return TextOf(action.request) + " at epoch " + std::to_string(action.epoch);
 }
-std::string TextOf(const ReplicatedWrite::SendFresh& action) {
+std::string TextOf(const ReplicatedWrite::ResendCurrent& action) {
   return TextOf(action.request) + " fresh at generation " + std::to_string(action.reap_generation);
 }
 std::string TextOf(const ReplicatedWrite::KeepHint& action) { return "hint for " + Letter(action.owner); }
@@ -110,16 +110,16 @@ class Script {
     const PreferenceList list{NodesOf(plan["write"]), NodesOf(plan["then"])};
     const WriteQuorum quorum{static_cast<uint32_t>(list.owners.size()), number("w"), number("pw"), number("dw"), 0};
     write_.emplace(self, quorum);
-    Roles roles = RolesOf(PlanOf(list, NodesOf(plan["down"])), self);
+    ChosenReplicas replicas = WithOwnRole(PlanOf(list, NodesOf(plan["down"])), self);
     if (plan["fallbacks"] == "spared") {
-      SpareFallbacks(quorum, &roles.plan);
+      SpareFallbacks(quorum, &replicas.plan);
       write_->SpareFallbacks();
     }
     if (plan["owners"] == "preferred") write_->PreferOwners();
-    sent_ = {{self, {.to = {self, roles.self_for}}}};
+    sent_ = {{self, {.to = {self, replicas.self_for}}}};
     plan["epoch"] = "1";
     plan["owners"] = plan["write"];
-    return write_->Start(roles.plan, OwnersOf(plan));
+    return write_->Start(replicas.plan, OwnersOf(plan));
   }
 
   static WriteOwners OwnersOf(std::map<std::string, std::string>& words) {
@@ -466,7 +466,7 @@ class RandomWrite {
     open_.push_back(request);
   }
   void Perform(const ReplicatedWrite::SendAtEpoch& action) { waiting_.push_back(action.request); }
-  void Perform(const ReplicatedWrite::SendFresh& action) { waiting_.push_back(action.request); }
+  void Perform(const ReplicatedWrite::ResendCurrent& action) { waiting_.push_back(action.request); }
   void Perform(const ReplicatedWrite::KeepHint& action) {
     has_.insert(action.owner);
     if (Has(others_, action.owner)) new_owners_.insert(action.owner);

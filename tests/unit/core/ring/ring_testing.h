@@ -58,7 +58,7 @@ inline Topology RandomTopology(Rng& rng) {
     topology.types[name] = {.policy = rng.Chance(0.5) ? ConflictPolicy::kSiblings : ConflictPolicy::kLastWriterWins,
                             .n_val = 1 + static_cast<uint32_t>(rng.Below(5)),
                             .durability = static_cast<BucketType::Durability>(1 + rng.Below(3))};
-    if (rng.Chance(0.2)) topology.types[name].datatype = static_cast<DataType>(1 + rng.Below(3));
+    if (rng.Chance(0.2)) topology.types[name].datatype = static_cast<CrdtType>(1 + rng.Below(3));
     if (topology.pending.empty() || rng.Chance(0.7)) continue;
     topology.types[name].n_next = 1 + static_cast<uint32_t>(rng.Below(5));
     topology.types[name].n_since = topology.change_since;

@@ -65,13 +65,13 @@ TEST(TopologyChange, RejectsAnIdUsedForAnotherRequest) {
   const Topology topology = *ApplyChange(AtEpochSeven(), Create("carts"))->next;
   EXPECT_EQ(CodeOf(topology, Create("orders")), Errc::kInvalidArgument);
   EXPECT_EQ(CodeOf(topology, Create("carts", {ConflictPolicy::kLastWriterWins})), Errc::kInvalidArgument);
-  EXPECT_EQ(CodeOf(topology, Create("carts", {.datatype = DataType::kSet})), Errc::kInvalidArgument);
+  EXPECT_EQ(CodeOf(topology, Create("carts", {.datatype = CrdtType::kSet})), Errc::kInvalidArgument);
 }
 
 // The topology keeps the fingerprints of requests, and a request can be repeated after an upgrade.
 TEST(TopologyChange, FingerprintsAreTheSameInAllReleases) {
   EXPECT_EQ(FingerprintOf(CreateBucketType{"carts", {}}), 0x145053b83253d892);
-  EXPECT_EQ(FingerprintOf(CreateBucketType{"carts", {.datatype = DataType::kSet}}), 0x4ea5e0309eff80a3);
+  EXPECT_EQ(FingerprintOf(CreateBucketType{"carts", {.datatype = CrdtType::kSet}}), 0x4ea5e0309eff80a3);
 }
 
 TEST(TopologyChange, ReportsTheCurrentEpochOnConflict) {
@@ -124,16 +124,16 @@ TEST(TopologyChange, RejectsChangesOfAnExistingType) {
   EXPECT_EQ(CodeOf(topology, Create("carts", type, "2")), Errc::kUnsupported);
   type = {.durability = BucketType::Durability::kMemory};
   EXPECT_EQ(CodeOf(topology, Create("carts", type, "2")), Errc::kAlreadyExists);
-  type = {.datatype = DataType::kSet};
+  type = {.datatype = CrdtType::kSet};
   EXPECT_EQ(CodeOf(topology, Create("carts", type, "2")), Errc::kUnsupported);
 }
 
 TEST(TopologyChange, TheDatatypeOfATypeIsFixed) {
-  const BucketType sets{.datatype = DataType::kSet};
+  const BucketType sets{.datatype = CrdtType::kSet};
   const Topology topology = *ApplyChange(AtEpochSeven(), Create("sets", sets))->next;
   EXPECT_EQ(topology.types.at("sets"), sets);
   EXPECT_FALSE(ApplyChange(topology, Create("sets", sets, "2"))->next.has_value());
-  for (const BucketType& other : {BucketType{}, BucketType{.datatype = DataType::kCounter}}) {
+  for (const BucketType& other : {BucketType{}, BucketType{.datatype = CrdtType::kCounter}}) {
     const auto changed = ApplyChange(topology, Create("sets", other, "2"));
     ASSERT_FALSE(changed.has_value());
     EXPECT_EQ(changed.error().code, Errc::kUnsupported);
@@ -152,7 +152,7 @@ TEST(TopologyChange, RejectsInvalidRequests) {
     type.n_val = n_val;
     EXPECT_EQ(CodeOf(topology, Create("carts", type)), Errc::kInvalidArgument) << n_val;
   }
-  const BucketType lww_sets{.policy = ConflictPolicy::kLastWriterWins, .datatype = DataType::kSet};
+  const BucketType lww_sets{.policy = ConflictPolicy::kLastWriterWins, .datatype = CrdtType::kSet};
   EXPECT_EQ(CodeOf(topology, Create("carts", lww_sets)), Errc::kInvalidArgument);
   EXPECT_EQ(CodeOf(topology, Create("carts", {}, "")), Errc::kInvalidArgument);
   EXPECT_EQ(CodeOf(topology, Create("carts", {}, std::string(101, 'x'))), Errc::kInvalidArgument);

@@ -72,7 +72,7 @@ TEST(TopologyCodec, UsesTheLowestFormatThatFits) {
   topology.members.back().state = MemberState::kLost;
   EXPECT_EQ(EncodeTopology(topology)[0], 4);
   EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
-  topology.types["likes"].datatype = DataType::kCounter;
+  topology.types["likes"].datatype = CrdtType::kCounter;
   EXPECT_EQ(EncodeTopology(topology)[0], 6);
   EXPECT_EQ(DecodeTopology(EncodeTopology(topology)).value(), topology);
 }
@@ -198,7 +198,7 @@ TEST(HashOfTopology, IsTheSameInAllReleases) {
   EXPECT_EQ(ToHex(HashOf(topology)), "4bc0aad83faa07bc785156f83ec78a63");
   topology.types["carts"].n_since = 4;
   EXPECT_EQ(ToHex(HashOf(topology)), "fcd50bdb015feba18e9ad3b6743fd339");
-  topology.types["carts"].datatype = DataType::kSet;
+  topology.types["carts"].datatype = CrdtType::kSet;
   EXPECT_EQ(ToHex(HashOf(topology)), "fc953f4518fc7ce005c6b55370afa09b");
 }
 

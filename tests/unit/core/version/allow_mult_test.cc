@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "tests/unit/core/version/version_generators.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/unit/core/version/version_generators.h"
 
 namespace dynamo::allow_mult {
 namespace {
@@ -121,12 +121,12 @@ class History {
   // All but what a later write has settled, and all but the latest of those that went to the register.
   Seen Unsettled(const Seen& seen) const {
     Seen left = seen;
-    uint64_t of_register = 0;
+    uint64_t by_timestamp = 0;
     for (const WriteId id : seen) {
       for (const WriteId settled : writes_[id].settled) left.erase(settled);
-      if (writes_[id].to_register) of_register = std::max(of_register, writes_[id].timestamp);
+      if (writes_[id].to_register) by_timestamp = std::max(by_timestamp, writes_[id].timestamp);
     }
-    std::erase_if(left, [&](WriteId id) { return writes_[id].to_register && writes_[id].timestamp < of_register; });
+    std::erase_if(left, [&](WriteId id) { return writes_[id].to_register && writes_[id].timestamp < by_timestamp; });
     return left;
   }
   std::set<std::string> VisibleIn(const Seen& seen) const {

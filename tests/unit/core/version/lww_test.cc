@@ -41,13 +41,13 @@ TEST(LwwIncludes, IsTrueForTheWriteAndLaterOnes) {
     return HeaderOf(ApplyWrite(kNeverWritten, {}, write));
   };
   const Dot write{{1}, 7};
-  EXPECT_FALSE(Includes(HeaderOf(kNeverWritten), write, /*of_register=*/true));
-  EXPECT_FALSE(Includes(at(6), write, /*of_register=*/true));
-  EXPECT_TRUE(Includes(at(7), write, /*of_register=*/true));
-  EXPECT_TRUE(Includes(at(8), write, /*of_register=*/true));
+  EXPECT_FALSE(Includes(HeaderOf(kNeverWritten), write, /*by_timestamp=*/true));
+  EXPECT_FALSE(Includes(at(6), write, /*by_timestamp=*/true));
+  EXPECT_TRUE(Includes(at(7), write, /*by_timestamp=*/true));
+  EXPECT_TRUE(Includes(at(8), write, /*by_timestamp=*/true));
   EXPECT_FALSE(Includes(at(8), write)) << "a sibling with this dot";
   const Object replaced = ApplyWrite(ApplyWrite(kNeverWritten, {}, Put({1}, "value", 7)), {{}, 7}, Put({2}, "sibling"));
-  EXPECT_TRUE(Includes(HeaderOf(replaced), write, /*of_register=*/true));
+  EXPECT_TRUE(Includes(HeaderOf(replaced), write, /*by_timestamp=*/true));
   EXPECT_TRUE(Includes(HeaderOf(replaced), {{2}, 1}));
 }
 

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "tests/unit/core/version/version_generators.h"
 #include "node/core/values/encoded_value.h"
+#include "tests/unit/core/version/version_generators.h"
 
 namespace dynamo {
 namespace {

@@ -4,10 +4,10 @@
 
 #include <functional>
 
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/content_codec.h"
 #include "node/core/version/object.h"
 #include "tests/unit/core/version/version_generators.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

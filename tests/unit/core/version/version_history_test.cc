@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "common/base/rng.h"
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "tests/unit/core/version/version_generators.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo {
 namespace {

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "node/api/admin/admin_backups.h"
+#include "node/core/values/encoded_value.h"
 #include "tests/sim/written_backup.h"
 #include "tests/unit/service/service_testing.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {
@@ -19,11 +19,11 @@ using ::testing::IsEmpty;
 
 constexpr const char* kUrl = "file:///backups";
 
-DataChange Add(int64_t increment) { return {DataType::kCounter, increment, {}, {}, false}; }
-DataChange Add(const std::vector<Bytes>& added, const std::vector<Bytes>& removed = {}) {
-  return {DataType::kSet, 0, added, removed, false};
+CrdtChange Add(int64_t increment) { return {CrdtType::kCounter, increment, {}, {}, false}; }
+CrdtChange Add(const std::vector<Bytes>& added, const std::vector<Bytes>& removed = {}) {
+  return {CrdtType::kSet, 0, added, removed, false};
 }
-DataChange Delete(DataType type) { return {type, 0, {}, {}, true}; }
+CrdtChange Delete(CrdtType type) { return {type, 0, {}, {}, true}; }
 
 BackupJob RestoreJob() {
   BackupJob job;
@@ -47,8 +47,8 @@ class RestoreTest : public testing::Test {
     for (const ObjectKey& key : keys_) Must(cluster_.Delete(1, key));
     cluster_.RunFor(1s);
   }
-  std::optional<DataValue> Value(const ObjectKey& key) { return Must(cluster_.Fetch(1, key)).value; }
-  void Change(const ObjectKey& key, DataChange change) { Must(cluster_.Update(1, key, std::move(change))); }
+  std::optional<CrdtValue> Value(const ObjectKey& key) { return Must(cluster_.Fetch(1, key)).value; }
+  void Change(const ObjectKey& key, CrdtChange change) { Must(cluster_.Update(1, key, std::move(change))); }
 
   // What the first owner of each key has.
   std::map<ObjectKey, Bytes> ObjectsOf(const std::vector<ObjectKey>& keys) {
@@ -221,8 +221,8 @@ TEST_F(RestoreTest, RestoresCountersAndSetsOnce) {
   Change(kCounter, Add(5));
   Change(kSet, Add({"a", "b"}));
   BackUp({kCounter, kSet});
-  Change(kCounter, Delete(DataType::kCounter));
-  Change(kSet, Delete(DataType::kSet));
+  Change(kCounter, Delete(CrdtType::kCounter));
+  Change(kSet, Delete(CrdtType::kSet));
   cluster_.RunFor(1s);
   EXPECT_FALSE(Value(kCounter).has_value());
   for (const size_t at : {0, 1}) {
@@ -246,7 +246,7 @@ TEST_F(RestoreTest, TwoAtOnceWriteEachValueOnce) {
   all.push_back(kCounter);
   BackUp(all);
   DeleteAll();
-  Change(kCounter, Delete(DataType::kCounter));
+  Change(kCounter, Delete(CrdtType::kCounter));
   cluster_.RunFor(1s);
   const std::string one = Begin(RestoreJob(), 0), other = Begin(RestoreJob(), 1);
   for (const BackupProgress& ended : {End(one, 0), End(other, 1)}) EXPECT_EQ(ended.error, "");

@@ -37,7 +37,7 @@ class CheckMembersSpeakTest : public ::testing::Test {
 
   Status Check(uint32_t version = 2) {
     view_.topology = std::make_shared<Topology>(topology_);
-    return CheckMembersSpeak(view_, version, "allow_mult");
+    return CheckMembersSupport(view_, version, "allow_mult");
   }
 
   Topology topology_;
@@ -55,8 +55,8 @@ TEST_F(CheckMembersSpeakTest, NamesOlderAndUnknownMembers) {
   EXPECT_THAT(checked.error().message, AllOf(HasSubstr("allow_mult"), HasSubstr("node-2 (release 1.3)"),
                                              HasSubstr("node-3 (an unknown release)"), Not(HasSubstr("node-1"))));
   EXPECT_TRUE(Check(1).error().message.find("node-2") == std::string::npos);
-  EXPECT_TRUE(CheckMembersSpeak(view_, 1, "Redis commands", UnknownRelease::kIgnored).has_value());
-  EXPECT_FALSE(CheckMembersSpeak(view_, 2, "Redis commands", UnknownRelease::kIgnored).has_value());
+  EXPECT_TRUE(CheckMembersSupport(view_, 1, "Redis commands", UnknownRelease::kIgnored).has_value());
+  EXPECT_FALSE(CheckMembersSupport(view_, 2, "Redis commands", UnknownRelease::kIgnored).has_value());
 }
 
 TEST_F(CheckMembersSpeakTest, RefusesANewcomerOfAnOlderRelease) {
@@ -64,7 +64,7 @@ TEST_F(CheckMembersSpeakTest, RefusesANewcomerOfAnOlderRelease) {
   Member newcomer;
   newcomer.id = NodeId{4};
   newcomer.name = "newcomer";
-  const Status checked = CheckSpeak(view_, {newcomer}, 2, "allow_mult");
+  const Status checked = CheckSupport(view_, {newcomer}, 2, "allow_mult");
   ASSERT_FALSE(checked.has_value());
   EXPECT_THAT(checked.error().message, HasSubstr("newcomer (release 1.4)"));
 }
@@ -81,7 +81,7 @@ TEST_F(CheckMembersSpeakTest, AllMembersMustReadTheFirstDataType) {
   Topology next = topology_;
   next.types["carts"] = {};
   EXPECT_TRUE(CheckMembersCanRead(view_, next).has_value());
-  next.types["carts"].datatype = DataType::kSet;
+  next.types["carts"].datatype = CrdtType::kSet;
   const Status checked = CheckMembersCanRead(view_, next);
   ASSERT_FALSE(checked.has_value());
   EXPECT_EQ(checked.error().code, Errc::kConflict);
@@ -91,7 +91,7 @@ TEST_F(CheckMembersSpeakTest, AllMembersMustReadTheFirstDataType) {
 }
 
 TEST_F(CheckMembersSpeakTest, NewMembersMustReadDataTypes) {
-  topology_.types["carts"].datatype = DataType::kSet;
+  topology_.types["carts"].datatype = CrdtType::kSet;
   ASSERT_TRUE(Check().has_value());
   Topology next = topology_;
   next.members.push_back(next.members.back());

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/service/quorum/reads.h"
-#include "node/service/quorum/write_plan.h"
+#include "node/service/quorum/write_task.h"
 
 namespace dynamo {
 namespace {

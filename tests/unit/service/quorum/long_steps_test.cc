@@ -27,11 +27,11 @@ class LongStepsTest : public ::testing::Test {
 
   static Commands ScriptOf(const char* text) { return {{std::string(redis::kScriptCommand), "key", text}}; }
   void Run(const Commands& commands, Clock::ThreadTime thread_time = ThreadTimeThatAdvances<100>) {
-    redis::Terms terms;
-    terms.thread_time = thread_time;
-    terms.value_bytes_max = 1u << 20;
-    redis::KeyState none({}, terms.now);
-    ASSERT_TRUE(steps_.Run(cluster_.client_clock(), commands, terms, &none));
+    redis::ExecContext context;
+    context.thread_time = thread_time;
+    context.value_bytes_max = 1u << 20;
+    redis::KeyState none({}, context.now);
+    ASSERT_TRUE(steps_.Run(cluster_.client_clock(), commands, context, &none));
   }
   bool MustWait(const Commands& commands) { return steps_.MustWait(commands, cluster_.client_clock().Now()); }
   Status Await(const Commands& commands, Duration limit) {

@@ -1,7 +1,7 @@
 // Reads of objects that an owner has in memory: it asks others only for digests.
+#include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "tests/unit/service/service_testing.h"
-#include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {
 namespace {

@@ -114,7 +114,7 @@ TEST_F(ReadRepairs, ReachOwnersOfAnObject) {
 TEST_F(ReadRepairs, ReachOwnersOfACounter) {
   const ObjectKey key{"counters", "b", "visits"};
   const std::vector<size_t> walk = cluster_.WalkOf(key);
-  Miss(key, [&](size_t at) { Must(cluster_.Update(at, key, {DataType::kCounter, 1, {}, {}, false})); });
+  Miss(key, [&](size_t at) { Must(cluster_.Update(at, key, {CrdtType::kCounter, 1, {}, {}, false})); });
   const auto fetch = [&] { return cluster_.Await(cluster_.Fetch(walk[4], {key, kFromAll}, 5s)); };
   EXPECT_EQ(Must(fetch()).value->counter, 1);
   cluster_.RunFor(3s);

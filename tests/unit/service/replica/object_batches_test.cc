@@ -26,7 +26,7 @@ class ObjectBatchesTest : public testing::Test {
     config.service.anti_entropy_interval = Duration(0);
     return config;
   }
-  explicit ObjectBatchesTest(uint32_t protocol_version = kSpokenVersions.newest)
+  explicit ObjectBatchesTest(uint32_t protocol_version = kProtocolVersions.newest)
       : cluster_(ConfigOf(protocol_version)) {
     CreateDataTypes(cluster_);
   }
@@ -45,9 +45,9 @@ class ObjectBatchesTest : public testing::Test {
   void WriteAll(size_t at) {
     for (const ObjectKey& key : AllKeys()) {
       if (key.type == "counters") {
-        Must(cluster_.Update(at, key, {DataType::kCounter, 5, {}, {}, false}));
+        Must(cluster_.Update(at, key, {CrdtType::kCounter, 5, {}, {}, false}));
       } else if (key.type == "sets") {
-        Must(cluster_.Update(at, key, {DataType::kSet, 0, {"a", "b"}, {}, false}));
+        Must(cluster_.Update(at, key, {CrdtType::kSet, 0, {"a", "b"}, {}, false}));
       } else {
         Must(cluster_.Put(at, key, "milk"));
       }

@@ -1,7 +1,7 @@
 // Records of large sets go when their head is lost, and only then.
 #include <set>
 
-#include "node/service/replica/data_records.h"
+#include "node/service/replica/crdt_records.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -21,9 +21,9 @@ class HeadlessRecords : public testing::Test {
     return config;
   }
   HeadlessRecords() : cluster_(OneNode()) {
-    Must(cluster_.Change(0, CreateBucketType{"sets", {.n_val = 1, .datatype = DataType::kSet}}));
-    DataChange change;
-    change.type = DataType::kSet;
+    Must(cluster_.Change(0, CreateBucketType{"sets", {.n_val = 1, .datatype = CrdtType::kSet}}));
+    CrdtChange change;
+    change.type = CrdtType::kSet;
     change.add = {Bytes(600, 'a'), Bytes(600, 'b')};
     for (int i = 0; i < kSets; ++i) {
       const ObjectKey key{"sets", "b", std::to_string(i)};

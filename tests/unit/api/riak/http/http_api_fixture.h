@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/api/riak/http/http_api.h"
-#include "tests/unit/api/fake_data_handler.h"
+#include "tests/unit/api/fake_crdt_handler.h"
 #include "tests/unit/api/fake_handler.h"
 #include "tests/unit/api/fake_listing_handler.h"
 #include "tests/unit/api/fake_redis_handler.h"
@@ -43,7 +43,7 @@ class HttpApiTest : public testing::Test {
   }
 
   FakeHandler handler_;
-  FakeDataHandler data_;
+  FakeCrdtHandler data_;
   FakeListingHandler listings_;
   FakeRedisHandler redis_;
   FixedRandom random_;

@@ -118,7 +118,7 @@ TEST_F(HttpApiTest, RejectsCrossSiteRequests) {
     ApiEnv env{&handler, nullptr, nullptr, {}, "node-1"};
     env.secure_referer_check = check_referer;
     HttpApi api(env);
-    const auto response = RunNow(api.Screen(nullptr, head));
+    const auto response = RunNow(api.Authorize(nullptr, head));
     return response ? response->result_int() : 0;
   };
   for (const char* own : {"http://store:8098", "https://Store:8098/"}) {

@@ -25,14 +25,14 @@ class HttpDataTypesTest : public HttpApiTest {
     return Ask(verb::post, target, {{"Content-Type", "application/json"}}, std::move(json));
   }
   // The change that the update makes.
-  DataChange ChangeOf(const std::string& target, const std::string& json) {
+  CrdtChange ChangeOf(const std::string& target, const std::string& json) {
     EXPECT_EQ(Post(target, json).body(), "") << json;
-    return data_.updates.empty() ? DataChange{} : data_.updates.back().change;
+    return data_.updates.empty() ? CrdtChange{} : data_.updates.back().change;
   }
 };
 
 TEST_F(HttpDataTypesTest, ReturnsValuesAsRiakDoes) {
-  data_.Has({DataType::kCounter, -5, {}});
+  data_.Has({CrdtType::kCounter, -5, {}});
   const HttpResponse counter = Ask(verb::get, kCounter + "?r=1&timeout=90");
   EXPECT_EQ(counter.result_int(), 200u);
   EXPECT_EQ(counter["Content-Type"], "application/json");
@@ -40,24 +40,24 @@ TEST_F(HttpDataTypesTest, ReturnsValuesAsRiakDoes) {
   EXPECT_EQ(data_.fetches.at(0).key, (ObjectKey{"counters", "b", "k"}));
   EXPECT_EQ(data_.fetches.at(0).options.r, QuorumValue::Number(1));
   EXPECT_EQ(data_.fetches.at(0).options.timeout, Duration(90'000));
-  data_.Has({DataType::kSet, 0, {"a\"b", "\xc3\xa9"}});
+  data_.Has({CrdtType::kSet, 0, {"a\"b", "\xc3\xa9"}});
   EXPECT_EQ(Ask(verb::get, kSet).body(), "{\"type\":\"set\",\"value\":[\"a\\\"b\",\"\xc3\xa9\"]," + kTokenJson);
   EXPECT_EQ(Ask(verb::get, kSet + "?include_context=false").body(),
             "{\"type\":\"set\",\"value\":[\"a\\\"b\",\"\xc3\xa9\"]}");
-  data_.Has({DataType::kGrowOnlySet, 0, {"a"}});
+  data_.Has({CrdtType::kGrowOnlySet, 0, {"a"}});
   EXPECT_EQ(Ask(verb::get, "/types/gsets/buckets/b/datatypes/k").body(), R"({"type":"gset","value":["a"]})");
 }
 
 // Clients read the type from it.
 TEST_F(HttpDataTypesTest, NotFoundIsJson) {
-  data_.fetch_reply = FetchReply{DataType::kSet, std::nullopt, "token", {}};
+  data_.fetch_reply = FetchReply{CrdtType::kSet, std::nullopt, "token", {}};
   const HttpResponse missing = Ask(verb::get, kSet);
   EXPECT_EQ(missing.result_int(), 404u);
   EXPECT_EQ(missing.body(), R"({"type":"set","error":"notfound"})");
 }
 
 TEST_F(HttpDataTypesTest, ElementsThatAreNotUtf8AreAnError) {
-  data_.Has({DataType::kSet, 0, {"\xff"}});
+  data_.Has({CrdtType::kSet, 0, {"\xff"}});
   const HttpResponse response = Ask(verb::get, kSet);
   EXPECT_EQ(response.result_int(), 500u);
   EXPECT_THAT(response.body(), HasSubstr("not UTF-8"));
@@ -70,10 +70,10 @@ TEST_F(HttpDataTypesTest, AcceptsTheOperationsOfRiak) {
   EXPECT_EQ(ChangeOf(kCounter, R"("increment")").increment, 1);
   EXPECT_EQ(ChangeOf(kCounter, R"("decrement")").increment, -1);
   EXPECT_TRUE(data_.updates.back().context.empty());
-  const DataChange change =
+  const CrdtChange change =
       ChangeOf(kSet, R"({"add":"a","add_all":["b","c"],"remove":"d","remove_all":["e"],"context":")" +
                          Base64Encode("token") + "\"}");
-  EXPECT_EQ(change.type, DataType::kSet);
+  EXPECT_EQ(change.type, CrdtType::kSet);
   EXPECT_THAT(change.add, ElementsAre("a", "b", "c"));
   EXPECT_THAT(change.remove, ElementsAre("d", "e"));
   EXPECT_EQ(data_.updates.back().context, "token");
@@ -122,7 +122,7 @@ TEST_F(HttpDataTypesTest, LimitsTheChangesOfARequest) {
 }
 
 TEST_F(HttpDataTypesTest, UpdatesReturnTheValueOnRequest) {
-  data_.Has({DataType::kCounter, 7, {}});
+  data_.Has({CrdtType::kCounter, 7, {}});
   EXPECT_EQ(Post(kCounter + "?w=all", "1").result_int(), 204u);
   EXPECT_EQ(data_.updates.back().options.w, QuorumValue::All());
   EXPECT_FALSE(data_.updates.back().return_value);
@@ -138,7 +138,7 @@ TEST_F(HttpDataTypesTest, UpdatesReturnTheValueOnRequest) {
 }
 
 TEST_F(HttpDataTypesTest, PostWithoutAKeyCreatesOne) {
-  data_.Has({DataType::kCounter, 1, {}});
+  data_.Has({CrdtType::kCounter, 1, {}});
   const HttpResponse created = Post("/types/counters/buckets/b/datatypes", "1");
   EXPECT_EQ(created.result_int(), 201u);
   const std::string& key = data_.updates.at(0).key.key;
@@ -166,7 +166,7 @@ TEST_F(HttpDataTypesTest, DeleteRemovesTheWholeValue) {
   EXPECT_TRUE(handler_.deletes.empty());
   const UpdateRequest& update = data_.updates.at(0);
   EXPECT_EQ(update.key, (ObjectKey{"sets", "b", "k"}));
-  EXPECT_EQ(update.change, (DataChange{DataType::kSet, 0, {}, {}, true}));
+  EXPECT_EQ(update.change, (CrdtChange{CrdtType::kSet, 0, {}, {}, true}));
   EXPECT_EQ(update.context, "token");
   EXPECT_EQ(update.options.w, QuorumValue::Number(2));
 }
@@ -186,7 +186,7 @@ TEST_F(HttpDataTypesTest, RejectsOtherMethodsOptionsAndConditions) {
 TEST_F(HttpDataTypesTest, CountersOfRiak14AreThoseOfTheTypeCounters) {
   const std::string path = "/buckets/b/counters/k";
   EXPECT_EQ(Ask(verb::get, path).result_int(), 404u);
-  data_.Has({DataType::kCounter, 7, {}});
+  data_.Has({CrdtType::kCounter, 7, {}});
   EXPECT_EQ(Ask(verb::get, path).body(), "7");
   EXPECT_EQ(data_.fetches.at(0).key, (ObjectKey{"counters", "b", "k"}));
   EXPECT_EQ(Ask(verb::post, path + "?returnvalue=false", {}, "-2").result_int(), 204u);

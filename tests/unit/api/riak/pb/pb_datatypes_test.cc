@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/api/riak/pb/pb_api.h"
-#include "tests/unit/api/fake_data_handler.h"
+#include "tests/unit/api/fake_crdt_handler.h"
 #include "tests/unit/api/fake_handler.h"
 
 namespace dynamo {
@@ -41,20 +41,20 @@ class PbDataTypesTest : public testing::Test {
     request.set_key("k");
     return request;
   }
-  static ApiEnv EnvOf(FakeHandler* handler, Random* random, DataHandler* data) {
+  static ApiEnv EnvOf(FakeHandler* handler, Random* random, CrdtHandler* data) {
     ApiEnv env{handler, random, nullptr, {}, "node-1"};
     env.data = data;
     return env;
   }
 
   FakeHandler handler_;
-  FakeDataHandler data_;
+  FakeCrdtHandler data_;
   FixedRandom random_;
   PbSession session_{EnvOf(&handler_, &random_, &data_), nullptr};
 };
 
 TEST_F(PbDataTypesTest, FetchReturnsValueTypeAndContext) {
-  data_.Has({DataType::kSet, 0, {"a", "\xff"}});
+  data_.Has({CrdtType::kSet, 0, {"a", "\xff"}});
   auto request = At<riak::DtFetchReq>("sets");
   request.set_r(1);
   request.set_notfound_ok(false);
@@ -70,11 +70,11 @@ TEST_F(PbDataTypesTest, FetchReturnsValueTypeAndContext) {
   request.set_include_context(false);
   EXPECT_FALSE(Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, request).has_context());
 
-  data_.Has({DataType::kCounter, -5, {}});
+  data_.Has({CrdtType::kCounter, -5, {}});
   const auto counter = Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, At<riak::DtFetchReq>("counters"));
   EXPECT_EQ(counter.value().counter_value(), -5);
   EXPECT_FALSE(counter.has_context()) << "as in Riak";
-  data_.Has({DataType::kGrowOnlySet, 0, {"a"}});
+  data_.Has({CrdtType::kGrowOnlySet, 0, {"a"}});
   const auto gset = Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, At<riak::DtFetchReq>("gsets"));
   EXPECT_EQ(gset.type(), riak::DtFetchResp::GSET);
   EXPECT_THAT(gset.value().gset_value(), ElementsAre("a"));
@@ -82,7 +82,7 @@ TEST_F(PbDataTypesTest, FetchReturnsValueTypeAndContext) {
 
 // Riak's Go client sends a timeout of 0 unless the program names one.
 TEST_F(PbDataTypesTest, NoTimeoutAndATimeoutOfZeroAreTheDefault) {
-  data_.Has({DataType::kCounter, 1, {}});
+  data_.Has({CrdtType::kCounter, 1, {}});
   auto fetch = At<riak::DtFetchReq>("counters");
   fetch.set_timeout(0);
   Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, fetch);
@@ -95,7 +95,7 @@ TEST_F(PbDataTypesTest, NoTimeoutAndATimeoutOfZeroAreTheDefault) {
 }
 
 TEST_F(PbDataTypesTest, NodeConfirmsIsPassedOn) {
-  data_.Has({DataType::kCounter, 1, {}});
+  data_.Has({CrdtType::kCounter, 1, {}});
   auto fetch = At<riak::DtFetchReq>("counters");
   fetch.set_node_confirms(2);
   Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, fetch);
@@ -108,7 +108,7 @@ TEST_F(PbDataTypesTest, NodeConfirmsIsPassedOn) {
 }
 
 TEST_F(PbDataTypesTest, NotFoundHasATypeAndNoValue) {
-  data_.fetch_reply = FetchReply{DataType::kSet, std::nullopt, {}, {}};
+  data_.fetch_reply = FetchReply{CrdtType::kSet, std::nullopt, {}, {}};
   const auto answer = Ask<riak::DtFetchResp>(PbCode::kDtFetchReq, At<riak::DtFetchReq>("sets"));
   EXPECT_EQ(answer.type(), riak::DtFetchResp::SET);
   EXPECT_FALSE(answer.has_value());
@@ -125,7 +125,7 @@ TEST_F(PbDataTypesTest, UpdatePassesChangeContextAndOptions) {
   EXPECT_EQ(silent.ByteSizeLong(), 0u);
   const UpdateRequest& update = data_.updates.at(0);
   EXPECT_EQ(update.key, (ObjectKey{"sets", "b", "k"}));
-  EXPECT_EQ(update.change, (DataChange{DataType::kSet, 0, {"a"}, {"b"}, false}));
+  EXPECT_EQ(update.change, (CrdtChange{CrdtType::kSet, 0, {"a"}, {"b"}, false}));
   EXPECT_EQ(update.context, "token");
   EXPECT_EQ(update.options.w, QuorumValue::Number(2));
   EXPECT_FALSE(update.return_value);
@@ -140,11 +140,11 @@ TEST_F(PbDataTypesTest, UpdatePassesChangeContextAndOptions) {
   auto gset = At<riak::DtUpdateReq>("gsets");
   gset.mutable_op()->mutable_gset_op()->add_adds("a");
   Ask<riak::DtUpdateResp>(PbCode::kDtUpdateReq, gset);
-  EXPECT_EQ(data_.updates.back().change, (DataChange{DataType::kGrowOnlySet, 0, {"a"}, {}, false}));
+  EXPECT_EQ(data_.updates.back().change, (CrdtChange{CrdtType::kGrowOnlySet, 0, {"a"}, {}, false}));
 }
 
 TEST_F(PbDataTypesTest, UpdateReturnsTheValueAndANewKey) {
-  data_.Has({DataType::kCounter, 0, {}});
+  data_.Has({CrdtType::kCounter, 0, {}});
   auto request = At<riak::DtUpdateReq>("counters");
   request.clear_key();
   request.mutable_op()->mutable_counter_op()->set_increment(1);
@@ -192,7 +192,7 @@ TEST_F(PbDataTypesTest, DeleteRemovesTheWholeValue) {
   request.set_w(2);
   const Bytes frame = RunNow(session_.Answer(static_cast<uint8_t>(PbCode::kDelReq), request.SerializeAsString()));
   EXPECT_EQ(frame, EncodePbFrame(PbCode::kDelResp, ""));
-  EXPECT_EQ(data_.updates.at(0).change, (DataChange{DataType::kCounter, 0, {}, {}, true}));
+  EXPECT_EQ(data_.updates.at(0).change, (CrdtChange{CrdtType::kCounter, 0, {}, {}, true}));
   EXPECT_EQ(data_.updates.at(0).options.w, QuorumValue::Number(2));
   EXPECT_TRUE(handler_.deletes.empty());
 }
@@ -205,7 +205,7 @@ TEST_F(PbDataTypesTest, CountersOfRiak14AreThoseOfTheTypeCounters) {
   EXPECT_FALSE(Ask<riak::CounterResp>(PbCode::kCounterGetReq, get).has_value());
   EXPECT_EQ(data_.fetches.at(0).key, (ObjectKey{"counters", "b", "k"}));
   EXPECT_EQ(data_.fetches.at(0).options.pr, QuorumValue::Number(1));
-  data_.Has({DataType::kCounter, 7, {}});
+  data_.Has({CrdtType::kCounter, 7, {}});
   EXPECT_EQ(Ask<riak::CounterResp>(PbCode::kCounterGetReq, get).value(), 7);
   riak::CounterUpdateReq update;
   update.set_bucket("b");

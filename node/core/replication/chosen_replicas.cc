@@ -1,0 +1,23 @@
+#include "node/core/replication/chosen_replicas.h"
+
+#include <utility>
+
+namespace dynamo {
+
+ChosenReplicas WithOwnRole(ReplicaPlan plan, NodeId self) {
+  ChosenReplicas replicas{std::move(plan), false, {}};
+  for (const ReplicaTarget& target : replicas.plan.targets) {
+    if (target.node != self) continue;
+    replicas.self = true;
+    replicas.self_for = target.fallback_for;
+  }
+  return replicas;
+}
+
+LocalWrite LocalWriteOf(const ChosenReplicas& replicas) {
+  LocalWrite local{!replicas.self_for, replicas.plan.without_fallback};
+  if (replicas.self_for) local.hints_for.push_back(replicas.self_for);
+  return local;
+}
+
+}  // namespace dynamo

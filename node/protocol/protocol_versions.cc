@@ -1,0 +1,7 @@
+#include "node/protocol/protocol_versions.h"
+
+namespace dynamo {
+
+constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 4};
+
+}  // namespace dynamo

@@ -1,0 +1,52 @@
+// The versions of the protocol between nodes that a build supports, and how two builds agree on one.
+//
+// Both sides of a connection begin with a hello: kPeerMagic, the oldest version and the newest version that they
+// support. Both then use the newest common version. A node sends nothing else before it has received the other's hello.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "common/base/bytes.h"
+#include "common/base/result.h"
+
+namespace dynamo {
+
+struct ProtocolVersions {
+  uint8_t oldest = 1;  // 1 to newest.
+  uint8_t newest = 1;
+
+  friend bool operator==(const ProtocolVersions&, const ProtocolVersions&) = default;
+};
+
+// Of this build. A release supports the newest version of the release before it, so that both can run in one cluster
+// during an upgrade. It has a source file of its own, because a test links a node of another version by defining it.
+extern const ProtocolVersions kProtocolVersions;
+
+// The first version whose releases can read what allow_mult stores. See CheckMembersSupport.
+inline constexpr uint8_t kAllowMultVersion = 2;
+// The first version whose releases can read a topology with data types. See CheckMembersCanRead.
+inline constexpr uint8_t kCrdtVersion = 2;
+// The first version whose releases answer DigestCheck, ReplicaPutMany and AbsenceCheck, and say in one TransferReady
+// for which partitions they are ready.
+inline constexpr uint8_t kManyObjectsVersion = 3;
+
+// The first version whose releases run Redis commands, and find the keys of them.
+inline constexpr uint8_t kRedisVersion = 3;
+
+// The first version whose releases read tombstones with metadata, and the second format of a Redis key's metadata.
+inline constexpr uint8_t kRedisLivesVersion = 4;
+
+// kUnsupported: they have none in common.
+Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers);
+
+// Tells a peer from other clients before anything is allocated for it.
+inline constexpr std::string_view kPeerMagic = "DYN\x01";
+inline constexpr size_t kHelloBytes = kPeerMagic.size() + 2;
+
+Bytes EncodeHello(ProtocolVersions spoken);
+// `hello`: exactly kHelloBytes. kCorrupt: it is not a peer's.
+Result<ProtocolVersions> ParseHello(std::string_view hello);
+
+}  // namespace dynamo

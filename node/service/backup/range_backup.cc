@@ -1,0 +1,163 @@
+#include "node/service/backup/range_backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/values/encoded_value.h"
+#include "node/service/base/range_scan.h"
+
+namespace dynamo {
+namespace {
+
+constexpr size_t kPageObjects = 4096;
+
+}  // namespace
+
+RangeBackup::RangeBackup(DataPath parts, AntiEntropy* anti_entropy, Throttle* throttle, peer::BackupTree request)
+    : parts_(parts),
+      anti_entropy_(anti_entropy),
+      throttle_(throttle),
+      request_(std::move(request)),
+      tree_(NameOf(request_.tree())),
+      types_(request_.types().begin(), request_.types().end()) {}
+
+Status RangeBackup::MayWrite() const {
+  ShardContext& shard = *parts_.shard;
+  if (Status owns = CheckOwnsTree(shard, request_.tree()); !owns) return owns;
+  const Topology& topology = shard.topology();
+  for (const std::string& name : types_) {
+    const auto type = topology.types.find(name);
+    if (type != topology.types.end() && PlacedBy(type->second) == range_.n_val) continue;
+    return Fail(Errc::kConflict, fmt::format("the N of bucket type {} has changed", name));
+  }
+  return {};
+}
+
+Async<Status> RangeBackup::Open() {
+  const ShardEnv& env = parts_.shard->env;
+  auto storage = env.backups->Open(request_.url());
+  if (!storage) co_return Fail(std::move(storage.error()));
+  storage_ = std::move(*storage);
+  const auto running = co_await ReadBackupFile<peer::BackupRunning>(storage_, RunningOf(request_.backup()));
+  if (!running && running.error().code == Errc::kNotFound) {
+    co_return Fail(Errc::kNotFound,
+                   "it has another folder there than the node that runs the backup: mount the same one on all nodes");
+  }
+  if (!running) co_return Fail(running.error());
+  peer::BackupIndex earlier;
+  if (!request_.parent().empty()) {
+    auto read = co_await ReadParent();
+    if (read) {
+      earlier = std::move(*read);
+    } else {
+      env.log.Warn("earlier_backup_not_used error={}", read.error().message);
+    }
+  }
+  writer_.emplace(
+      fmt::format("{}/{}-{}-{:016x}", request_.backup(), range_.partition, range_.n_val, env.random->Secret()),
+      std::move(earlier));
+  co_return Status{};
+}
+
+// Packs may have gone without a deletion: rules of a bucket and scheduled jobs remove old files. A new backup that used
+// them would lack their objects.
+Async<Result<peer::BackupIndex>> RangeBackup::ReadParent() {
+  auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, request_.parent());
+  if (!index) co_return index;
+  for (const peer::BackupPack& pack : index->packs()) {
+    const uint64_t last = std::max<uint64_t>(pack.bytes(), 1) - 1;
+    const Result<Bytes> end = co_await storage_->Get(pack.name(), last, 1);
+    if (!end) co_return Fail(end.error().code, pack.name() + ": " + end.error().message);
+    if (end->empty()) co_return Fail(Errc::kCorrupt, pack.name() + ": cut off");
+  }
+  co_return index;
+}
+
+Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
+  const Status may = MayWrite();
+  if (!may) co_return Fail(may.error());
+  const Status opened = co_await Open();
+  if (!opened) co_return Fail(opened.error());
+  result_.set_partition(range_.partition);
+  result_.set_n_val(range_.n_val);
+  result_.set_owners(static_cast<uint32_t>(parts_.shard->OwnersOf(range_.partition, range_.n_val).size()));
+  result_.set_compared(co_await anti_entropy_->CompareWithOwners(range_));
+  const Status written = co_await WriteObjects();
+  if (!written) co_return Fail(written.error());
+  auto files = writer_->Finish(&result_);
+  if (!files) co_return Fail(std::move(files.error()));
+  const Status put = co_await Put(std::move(*files));
+  if (!put) co_return Fail(put.error());
+  co_return std::move(result_);
+}
+
+Async<Status> RangeBackup::WriteObjects() {
+  ShardContext& shard = *parts_.shard;
+  KeyRange key_range = LeafKeyRange(range_.partition, shard.topology().partitions, 0, kTreeLeaves - 1);
+  for (bool more = true; more;) {
+    const TopologyVersion version = shard.topology().version;
+    RangeScan scan(shard.env.storage, ColumnFamily::kObjects, shard.topology().partitions, key_range);
+    auto page = co_await scan.Next(kPageObjects, shard.config->background_page_bytes);
+    if (!page) co_return Fail(std::move(page.error()));
+    const Status may = MayWrite();
+    if (!may) co_return may;
+    // While the page was read, the partition may have moved away, been deleted here, and come back.
+    if (shard.topology().version != version) continue;
+    result_.set_unreadable(result_.unreadable() + scan.unreadable());
+    for (KeyValue& stored : *page) {
+      const bool last = &stored == &page->back();
+      co_await Add(std::move(stored));
+      // A page has only the heads of large objects.
+      if (bytes_read_ < shard.config->background_page_bytes && !last) continue;
+      Status put = MayWrite();
+      if (put) put = co_await Put(writer_->TakePacks());
+      if (!put) co_return put;
+      co_await throttle_->Spend(std::exchange(bytes_read_, 0));
+    }
+    more = !scan.at_end();
+    if (more) key_range.begin = scan.next_begin();
+  }
+  co_return Status{};
+}
+
+Async<> RangeBackup::Add(KeyValue stored) {
+  bytes_read_ += stored.key.size() + stored.value.size();
+  const Result<ObjectKey> key = ParseStorageKey(stored.key);
+  if (!key || !types_.contains(key->type)) co_return;
+  const Result<ObjectHeader> header = DecodeValueHeader(stored.value);
+  if (!header) co_return OnUnreadable(stored.key);
+  const Hash128 position = PositionOfStorageKey(stored.key);
+  if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return;
+  if (IsHeadOfRecords(stored.value)) {
+    const Result<KeyPtr> placed = PlaceStorageKey(stored.key, parts_.shard->topology());
+    Result<Bytes> whole = placed ? co_await parts_.replica->Read(*placed) : Fail(placed.error());
+    // If it was removed meanwhile, this node may have lost the partition: another owner is asked.
+    if (!whole || whole->empty()) co_return OnUnreadable(stored.key);
+    stored.value = std::move(*whole);
+    bytes_read_ += stored.value.size();
+  }
+  const Hash128 digest = DigestOf(stored.value);
+  peer::BackupRecord record;
+  record.set_type(key->type);
+  record.set_bucket(key->bucket);
+  record.set_key(key->key);
+  record.set_object(std::move(stored.value));
+  writer_->Add(position, digest, std::move(record));
+}
+
+void RangeBackup::OnUnreadable(const Bytes& storage_key) {
+  result_.set_unreadable(result_.unreadable() + 1);
+  anti_entropy_->OnCorrupt(storage_key);
+}
+
+Async<Status> RangeBackup::Put(std::vector<BackupTreeWriter::File> files) {
+  for (BackupTreeWriter::File& file : files) {
+    const Status put = co_await storage_->Put(std::move(file.name), std::move(file.content));
+    if (!put) co_return put;
+  }
+  co_return Status{};
+}
+
+}  // namespace dynamo

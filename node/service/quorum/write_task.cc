@@ -1,0 +1,41 @@
+#include "node/service/quorum/write_task.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/service/quorum/quorum_errors.h"
+
+namespace dynamo {
+
+Result<WriteQuorum> ResolveWrite(const WriteOptions& options, const BucketProperties& properties,
+                                 uint32_t effective_n) {
+  if (options.n_val && *options.n_val != properties.n_val) return Fail(NViolation(*options.n_val));
+  WriteQuorum quorum;
+  quorum.n = std::max(effective_n, properties.n_val);
+  quorum.w = Resolve(options.w, properties.w, effective_n);
+  quorum.pw = Resolve(options.pw, properties.pw, effective_n);
+  quorum.dw = Resolve(options.dw, properties.dw, effective_n);
+  quorum.node_confirms = Resolve(options.node_confirms, properties.node_confirms, effective_n);
+  if (Status valid = Validate(quorum); !valid) return Fail(std::move(valid.error()));
+  quorum.n = effective_n;
+  return quorum;
+}
+
+Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
+                                const WriteOptions& options, TimePoint deadline) {
+  const auto effective_n = static_cast<uint32_t>(shard.ListOf(*key).owners.size());
+  const Result<WriteQuorum> quorum = ResolveWrite(options, properties, effective_n);
+  if (!quorum) return Fail(quorum.error());
+  WriteTask plan;
+  plan.key = key;
+  plan.quorum = *quorum;
+  plan.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
+  plan.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
+  plan.deadline = deadline;
+  plan.n_min =
+      std::max({Resolve(options.w, properties.w, 1), Resolve(options.pw, properties.pw, 1),
+                Resolve(options.dw, properties.dw, 1), Resolve(options.node_confirms, properties.node_confirms, 1)});
+  return plan;
+}
+
+}  // namespace dynamo

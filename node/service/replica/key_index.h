@@ -1,0 +1,70 @@
+// The directory of names: an entry for each object that this node stores and that has a value, sorted by bucket type,
+// bucket and key. An entry is written in the batch of its object, and only when the value comes or goes.
+//
+// A start begins a new directory if the last one did not keep it (see FirstBootOfNames), and collects its names in the
+// background. Until a partition is complete, each write of an object writes its name, whatever was there before. So the
+// collection adds only names of objects that are not written meanwhile.
+//
+// The directory also has the notes of expiry (expiry_notes.h), which are collected with the names.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <unordered_set>
+#include <vector>
+
+#include "node/env/storage.h"
+#include "node/service/background/throttle.h"
+#include "node/service/base/shard_context.h"
+
+namespace dynamo {
+
+// Whether an object has a value, before and after a write.
+struct ValueChange {
+  std::optional<bool> before;  // nullopt: not known, because it cannot be read.
+  bool after = false;
+};
+
+// Of one shard's partitions.
+class KeyIndex {
+ public:
+  explicit KeyIndex(ShardContext* shard);
+
+  // Needs a topology, as all below. May be called again after a failure.
+  Async<Status> Load();
+  // Completes the directory, then deletes older ones. No partition is complete until `prepare` has succeeded for it.
+  // Ends with the shard's scope.
+  Async<> Run(std::function<Async<Status>(PartitionId)> prepare);
+
+  // Where the entries begin in ColumnFamily::kNames. What follows is the object's storage key without its position.
+  const Bytes& prefix() const { return prefix_; }
+  // Whether the directory has all names of this partition, which belongs to this shard.
+  bool complete(PartitionId partition) const { return partition < complete_.size() && complete_[partition]; }
+  // Partitions of this shard that are not complete yet.
+  uint32_t incomplete() const { return incomplete_; }
+
+  // Adds what keeps the directory right to the operations that write the object. The caller holds the key's lock, and
+  // passes the operations to the storage in the same step.
+  void OnWrite(const PlacedKey& key, ValueChange change, WriteOps* ops);
+  void OnWriteFailed(PartitionId partition);
+
+ private:
+  bool IsHere(PartitionId partition) const { return shard_->ShardOf(partition) == shard_->env.link->self(); }
+  WriteOp NameOp(std::string_view storage_key, bool has_value) const;
+  void AddCollected(const KeyValue& object, WriteOps* ops) const;
+  Async<> Collect(PartitionId partition);
+  Async<> DeleteOlder();
+
+  ShardContext* shard_;
+  Throttle throttle_;
+  Bytes prefix_;
+  std::vector<bool> complete_;
+  uint32_t incomplete_ = 0;
+  std::optional<PartitionId> collecting_;  // Unless a write in it has failed.
+  // Objects of this partition whose latest write may not be visible to the collection.
+  std::unordered_set<Hash128> written_;  // tidy: lookup only
+};
+
+}  // namespace dynamo
