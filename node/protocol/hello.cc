@@ -2,9 +2,16 @@
 
 #include <algorithm>
 
+#include "node/core/redis/key_name.h"
 #include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
+
+bool HasCrdts(const Topology& topology) {
+  return std::ranges::any_of(topology.types, [](const auto& entry) { return entry.second.datatype.has_value(); });
+}
+
+bool HasRedisKeys(const Topology& topology) { return topology.types.contains(std::string(redis::kBucketType)); }
 
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers) {
   const uint8_t common = std::min(ours.newest, peers.newest);

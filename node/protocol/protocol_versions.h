@@ -10,6 +10,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 
@@ -37,6 +38,10 @@ inline constexpr uint8_t kRedisVersion = 3;
 
 // The first version whose releases read tombstones with metadata, and the second format of a Redis key's metadata.
 inline constexpr uint8_t kRedisLivesVersion = 4;
+
+// Whether the topology has a bucket type that needs one of these versions.
+bool HasCrdts(const Topology& topology);
+bool HasRedisKeys(const Topology& topology);
 
 // kUnsupported: they have none in common.
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers);

@@ -39,7 +39,7 @@ struct NodeService::State {
         }) {
     for (const auto& shard : shards) api_servers.push_back(MakeApi(shard.get()));
     Shard& first = *shards.front();
-    restore = std::make_unique<Restore>(first.parts(), &first.restores(), &admin, api_servers.front().get());
+    restore = std::make_unique<Restore>(&first.context(), &first.restores(), &admin, api_servers.front().get());
   }
 
   std::vector<std::unique_ptr<Shard>> MakeShards();

@@ -6,7 +6,7 @@
 #include "node/core/topology/topology.h"
 #include "node/protocol/frame.h"
 #include "node/protocol/messages.h"
-#include "node/service/quorum/forward_codec.h"
+#include "node/service/values/forward/forward_codec.h"
 #include "tests/fuzz/codec.h"
 
 namespace {

@@ -47,8 +47,9 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/protocol": _PROTOCOL,
     "node/env": _ENV,
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
-    **_rows("node/service", _ENV, "background membership", "topology", "base", "replica", "antientropy handoff listing quorum reap",
-            "backup expiry transfer", "shard", "admin"),
+    **_rows("node/service", _ENV, "background membership", "topology", "base", "values/stored", "replica",
+            "antientropy handoff listing quorum reap", "values/forward", "values/crdt values/object", "values/redis", "values",
+            "backup transfer", "shard", "admin"),
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,

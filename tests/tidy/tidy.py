@@ -18,9 +18,10 @@ import hygiene
 import layers
 import pages
 import reach
+import seam
 from tree import Tree, Violation
 
-RULES = (layers, banned, definitions, dropped, reach, pages, hygiene)
+RULES = (layers, seam, banned, definitions, dropped, reach, pages, hygiene)
 
 
 def violations_of(tree: Tree) -> list[Violation]:

@@ -52,7 +52,19 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(self.found(planted), [])
 
 
+class KindsOfValue(TidyTest):
+    def test_only_the_folder_of_values_may_name_a_kind(self):
+        for code in ("bool b = redis::IsHead(x);\n", "bool b = IsCrdt(x);\n", "bool b = type->datatype.has_value();\n"):
+            self.assert_one("node/service/quorum/a.cc:1: kind of value", {"node/service/quorum/a.cc": code})
+            self.assert_clean({"node/service/values/redis/a.cc": code})
+
+
 class Layers(TidyTest):
+    def test_rejects_a_folder_with_too_many_files(self):
+        files = {f"node/adapter/tcp/{number}.cc": "" for number in range(40)}
+        self.assert_clean(files)
+        self.assert_one("node/adapter/tcp:1: folder", files | {"node/adapter/tcp/40.cc": ""})
+
     def test_a_clean_tree_has_no_violation(self):
         self.assert_clean({})
 

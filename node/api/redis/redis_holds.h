@@ -1,4 +1,4 @@
-// The keys that one client holds, so that writes of other clients wait (service/quorum/key_holds.h). A client
+// The keys that one client holds, so that writes of other clients wait (service/values/redis/key_holds.h). A client
 // takes all its keys before it writes any, in their order, so that no two clients wait for each other.
 #pragma once
 

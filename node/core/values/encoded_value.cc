@@ -5,6 +5,13 @@
 
 namespace dynamo {
 
+Bytes EncodeVector(const VersionVector& vector) {
+  Bytes encoded;
+  ByteWriter out(&encoded);
+  vector.EncodeTo(out);
+  return encoded;
+}
+
 Result<ObjectHeader> DecodeValueHeader(std::string_view encoded) {
   if (redis::IsHead(encoded)) return redis::DecodeHead(encoded).map(HeaderOf);
   if (!IsCrdt(encoded)) return DecodeObjectHeader(encoded);
@@ -38,6 +45,71 @@ Hash128 DigestOf(std::string_view encoded) {
   if (IsCrdt(encoded)) return DigestOfCrdt(encoded);
   const std::optional<Bytes> head = redis::HeadOf(encoded);
   return head ? HashOf(*head) : DigestOfObject(encoded);
+}
+
+MergeMethod MergeMethodOf(std::string_view encoded) {
+  if (IsCrdt(encoded)) return MergeMethod::kByContent;
+  return redis::IsPatch(encoded) ? MergeMethod::kAsPatch : MergeMethod::kByVersion;
+}
+
+bool IsHeadOfRecords(std::string_view stored) {
+  return IsCrdt(stored) ? CrdtPartOf(stored) == CrdtPart::kHead : redis::IsHead(stored);
+}
+
+bool IsPatchableHead(std::string_view stored) { return redis::IsHead(stored); }
+
+bool BecomesPatchableHead(std::string_view whole) { return redis::HeadOf(whole).has_value(); }
+
+bool HasLargeSiblings(std::string_view whole) { return redis::HasLargeSiblings(whole); }
+
+Result<Object> DecodeObjectOrHead(std::string_view stored) { return redis::DecodeStored(stored); }
+
+Bytes EmptyPatchOf(const Bytes& head) { return redis::EncodePatch({DigestOf(head), head, {}}); }
+
+CombinedPatch CombinePatches(const std::vector<std::string_view>& patches) {
+  Result<redis::Patch> all = redis::DecodePatch(patches.front());
+  if (!all) return {Bytes(patches.front())};
+  size_t count = 1;
+  for (; count < patches.size(); ++count) {
+    Result<redis::Patch> next = redis::DecodePatch(patches[count]);
+    if (!next || !redis::Append(*std::move(next), &*all)) break;
+  }
+  return {redis::EncodePatch(*all), count};
+}
+
+StateDigest DigestStateOf(const Bytes& stored) {
+  StateDigest state{DigestOf(stored), stored.size(), {}};
+  if (redis::IsHead(stored)) {
+    const Result<Object> object = redis::DecodeHead(stored);
+    const auto fields = object ? redis::SummaryOf(*object) : std::nullopt;
+    state.bytes += fields ? fields->bytes : 0;
+    if (object) state.seen = EncodeVector(object->vclock);
+  } else if (redis::HasLargeSiblings(stored)) {
+    if (const Result<ObjectHeader> header = DecodeValueHeader(stored)) state.seen = EncodeVector(header->vclock);
+  }
+  if (!IsCrdt(stored)) return state;
+  const Result<CrdtHead> head = DecodeHead(stored);
+  state.bytes += head ? head->bytes : 0;
+  state.seen = SeenOf(stored);
+  return state;
+}
+
+CachedState CachedStateOf(ObjectHeader header, const Bytes& stored) {
+  const StateDigest state = DigestStateOf(stored);
+  return {std::move(header), state.digest, static_cast<uint32_t>(state.bytes), redis::IsHead(stored),
+          redis::HasLargeSiblings(stored)};
+}
+
+bool ChangesInSteps(std::string_view whole) {
+  return IsCrdt(whole) || BecomesPatchableHead(whole) || HasLargeSiblings(whole);
+}
+
+bool HasAllChanges(const Bytes& seen, const Bytes& whole) {
+  if (IsCrdt(whole)) return HasSeen(seen, SeenOf(whole));
+  const Result<ObjectHeader> header = DecodeObjectHeader(whole);
+  ByteReader in(seen);
+  const VersionVector theirs = VersionVector::DecodeFrom(in);
+  return header && in.at_end() && theirs.Dominates(header->vclock);
 }
 
 }  // namespace dynamo

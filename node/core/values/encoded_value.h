@@ -1,9 +1,11 @@
 // What replication may ask of an encoded value, whether that is an object, a counter, a set or a Redis key.
 #pragma once
 
+#include <optional>
 #include <string_view>
+#include <vector>
 
-#include "node/core/version/object.h"
+#include "node/core/version/object_cache.h"
 
 namespace dynamo {
 
@@ -17,5 +19,54 @@ bool Includes(std::string_view encoded, const Dot& write, bool by_timestamp);
 Result<Bytes> JoinEncoded(std::string_view a, std::string_view b);
 // Equal digests mean equal states. A state and its head have the same digest. Zero if nothing was written.
 Hash128 DigestOf(std::string_view encoded);
+
+// How a replica merges the encoding into what it stores.
+enum class MergeMethod : uint8_t {
+  kByVersion,  // A whole state with a version vector. Mostly the two headers show which state is newer.
+  kByContent,  // The replica must read its own state, because headers show no order. Such values are not cached.
+  kAsPatch,    // A change of some records, which applies to exactly one earlier state.
+};
+MergeMethod MergeMethodOf(std::string_view encoded);
+
+// Whether a key has a value, before and after a write.
+struct ValueChange {
+  std::optional<bool> before;  // nullopt: not known, because the key cannot be read.
+  bool after = false;
+};
+
+// ---- Large values are stored as a head in `objects`, and as one record for each element or field in `elements`.
+
+bool IsHeadOfRecords(std::string_view stored);
+// Whether the stored value is a head with a version vector, to which patches apply.
+bool IsPatchableHead(std::string_view stored);
+// Whether a replica stores this whole state as such a head.
+bool BecomesPatchableHead(std::string_view whole);
+// Whether the state has several siblings, of which one is large. It is stored whole until a write merges them.
+bool HasLargeSiblings(std::string_view whole);
+// The siblings and the version vector of a value that merges kByVersion. Of a head, the siblings lack the records.
+Result<Object> DecodeObjectOrHead(std::string_view stored);
+// The patch that changes nothing. A replica accepts it only if it has this head.
+Bytes EmptyPatchOf(const Bytes& head);
+// One patch for as many of the first patches as each changes the result of the one before.
+struct CombinedPatch {
+  Bytes patch;
+  size_t count = 1;
+};
+CombinedPatch CombinePatches(const std::vector<std::string_view>& patches);
+
+// ---- Comparing replicas
+
+struct StateDigest {
+  Hash128 digest;    // Zero: nothing is stored.
+  size_t bytes = 0;  // Size of the value, with its records.
+  Bytes seen;        // If the value ChangesInSteps: the changes that it includes.
+};
+Bytes EncodeVector(const VersionVector& vector);
+StateDigest DigestStateOf(const Bytes& stored);
+CachedState CachedStateOf(ObjectHeader header, const Bytes& stored);
+// Whether writes send less than this whole state, so that the replicas of a busy key seldom have the same digest.
+bool ChangesInSteps(std::string_view whole);
+// Whether a replica that reports `seen` has all changes of the whole state.
+bool HasAllChanges(const Bytes& seen, const Bytes& whole);
 
 }  // namespace dynamo

@@ -8,4 +8,6 @@ namespace dynamo {
 // Returns "type/bucket/key" as the client has named it, with unprintable bytes escaped.
 inline std::string ToString(const ObjectKey& key) { return EscapedName(redis::GivenName(key)); }
 
+using redis::GivenBucketName;
+
 }  // namespace dynamo

@@ -22,7 +22,7 @@ struct CachedState {
   Hash128 digest;               // DigestOf the encoding. Zero: the key is known to be absent.
   uint32_t bytes = 0;           // Size of the encoding.
   bool has_records = false;     // Only the head of a large hash or set is in `objects`.
-  bool large_siblings = false;  // See redis::HasLargeSiblings.
+  bool large_siblings = false;  // See HasLargeSiblings.
 
   // Replicas compare it by its version vector, and fetch it in turns.
   bool is_large_key() const { return has_records || large_siblings; }

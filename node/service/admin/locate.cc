@@ -6,8 +6,7 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
-#include "node/service/replica/crdt_records.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 namespace {
@@ -37,7 +36,7 @@ Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
   KeyLocation::Holder holder;
   holder.node = node;
   if (node == context.self) {
-    const Result<Bytes> own = co_await shard->parts().replica->ReadForDigest(key);
+    const Result<Bytes> own = co_await shard->context().replica.ReadForDigest(key);
     if (own) Fill(*own, context.IsOwner(node, *key), &holder);
   } else {
     const auto state = co_await shard->peers().Call<peer::ReplicaState>(

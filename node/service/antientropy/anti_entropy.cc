@@ -19,19 +19,18 @@ bool InitiatesExchange(NodeId self, NodeId peer, PartitionId partition) {
   return (self < peer) == (partition % 2 == 0);
 }
 
-AntiEntropy::AntiEntropy(DataPath parts, PeerHandlers* handlers)
-    : parts_(parts),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kScheduled,
-                parts.shard->config->anti_entropy_bytes_per_second),
-      awaited_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited, /*bytes_per_second=*/0),
-      trees_(parts.shard, &throttle_, &awaited_),
-      server_(parts.shard, &trees_, handlers),
-      wake_(*parts.shard->env.scope) {
+AntiEntropy::AntiEntropy(LocalShard* shard, PeerHandlers* handlers)
+    : shard_(shard),
+      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->anti_entropy_bytes_per_second),
+      awaited_(&shard->env, &shard->admission, Urgency::kAwaited, /*bytes_per_second=*/0),
+      trees_(shard, &throttle_, &awaited_),
+      server_(shard, &trees_, handlers),
+      wake_(*shard->env.scope) {
   trees_.OnCorrupt([this](const Bytes& storage_key) { OnCorrupt(storage_key); });
 }
 
 void AntiEntropy::OnCorrupt(const Bytes& storage_key) {
-  if (corrupt_.size() >= parts_.shard->config->corrupt_keys_max) return;
+  if (corrupt_.size() >= shard_->config->corrupt_keys_max) return;
   if (corrupt_.insert(storage_key).second) wake_.Set();
 }
 
@@ -41,53 +40,50 @@ void AntiEntropy::StartRepair(RepairRequest request) {
 }
 
 TimePoint AntiEntropy::DrawNext(TimePoint now) {
-  const Duration interval = parts_.shard->config->anti_entropy_interval;
+  const Duration interval = shard_->config->anti_entropy_interval;
   if (interval <= Duration::zero()) return TimePoint::max();
-  return now + interval / 2 + Duration(parts_.shard->env.random->rng().Between(0, interval.count()));
+  return now + interval / 2 + Duration(shard_->env.random->rng().Between(0, interval.count()));
 }
 
 Async<> AntiEntropy::Run() {
-  ShardContext& shard = *parts_.shard;
-  rescan_ = shard.Now() + shard.config->anti_entropy_rescan;
-  TimePoint next = DrawNext(shard.Now());
+  rescan_ = shard_->Now() + shard_->config->anti_entropy_rescan;
+  TimePoint next = DrawNext(shard_->Now());
   for (;;) {
-    const TimePoint retry = corrupt_.empty() ? TimePoint::max() : shard.Now() + kCorruptRetry;
+    const TimePoint retry = corrupt_.empty() ? TimePoint::max() : shard_->Now() + kCorruptRetry;
     const TimePoint until = std::min(next, retry);
     if (until == TimePoint::max()) {
       co_await wake_.Wait();
     } else {
-      co_await WaitUntil(wake_, *shard.env.clock, until);
+      co_await WaitUntil(wake_, *shard_->env.clock, until);
     }
-    wake_ = Event(*shard.env.scope);
+    wake_ = Event(*shard_->env.scope);
     static_cast<void>(co_await RepairCorrupt());
     while (!requests_.empty()) {
       RepairRequest request = std::move(requests_.front());
       requests_.pop_front();
       co_await RunRepair(std::move(request));
     }
-    if (shard.Now() < next) continue;
+    if (shard_->Now() < next) continue;
     co_await RunSchedule();
-    next = DrawNext(shard.Now());
+    next = DrawNext(shard_->Now());
   }
 }
 
 std::vector<AntiEntropy::Step> AntiEntropy::StepsOf(ReplicaRange tree, bool all_owners) {
-  ShardContext& shard = *parts_.shard;
   // A node with unreadable leaves must compare with all other owners.
   const bool all = all_owners || trees_.HasUnreadable(tree);
   std::vector<Step> steps;
-  for (const NodeId owner : shard.ListOf(tree.partition, tree.n_val).owners) {
-    if (owner == shard.self) continue;
-    if (all || InitiatesExchange(shard.self, owner, tree.partition)) steps.push_back({tree, owner});
+  for (const NodeId owner : shard_->ListOf(tree.partition, tree.n_val).owners) {
+    if (owner == shard_->self) continue;
+    if (all || InitiatesExchange(shard_->self, owner, tree.partition)) steps.push_back({tree, owner});
   }
   return steps;
 }
 
 Async<> AntiEntropy::RunSchedule() {
-  ShardContext& shard = *parts_.shard;
-  const Duration rescan_every = shard.config->anti_entropy_rescan;
-  const bool rescan = rescan_every > Duration::zero() && shard.Now() >= rescan_;
-  if (rescan) rescan_ = shard.Now() + rescan_every;
+  const Duration rescan_every = shard_->config->anti_entropy_rescan;
+  const bool rescan = rescan_every > Duration::zero() && shard_->Now() >= rescan_;
+  if (rescan) rescan_ = shard_->Now() + rescan_every;
   for (const ReplicaRange tree : trees_.Owned()) {
     if (!trees_.Owns(tree)) continue;
     if (rescan) {
@@ -96,7 +92,7 @@ Async<> AntiEntropy::RunSchedule() {
       static_cast<void>(co_await trees_.Refresh(tree, Urgency::kScheduled));
     }
     for (const Step step : StepsOf(tree, /*all_owners=*/false)) {
-      if (!shard.IsUp(step.peer)) continue;
+      if (!shard_->IsUp(step.peer)) continue;
       static_cast<void>(co_await Exchange(step, nullptr));
       static_cast<void>(co_await RepairCorrupt());
       // Repairs on demand take precedence over the schedule.
@@ -106,22 +102,21 @@ Async<> AntiEntropy::RunSchedule() {
 }
 
 Async<Result<ExchangeResult>> AntiEntropy::ExchangeFrom(Step step, LeafIndex first) {
-  ShardContext& shard = *parts_.shard;
-  TreeExchange exchange(parts_, &trees_, &throttle_, Urgency::kScheduled, step.tree, step.peer);
+  TreeExchange exchange(shard_, &trees_, &throttle_, Urgency::kScheduled, step.tree, step.peer);
   Result<ExchangeResult> result = co_await exchange.Run(first);
   if (!result) {
-    shard.metrics->tree_exchanges_failed.Add();
-    shard.env.log.Debug("anti_entropy_failed partition={} n={} peer={} error={}", step.tree.partition, step.tree.n_val,
-                        ToString(step.peer), result.error().message);
+    shard_->metrics->tree_exchanges_failed.Add();
+    shard_->env.log.Debug("anti_entropy_failed partition={} n={} peer={} error={}", step.tree.partition,
+                          step.tree.n_val, ToString(step.peer), result.error().message);
     co_return result;
   }
-  shard.metrics->tree_exchanges.Add();
-  shard.metrics->leaves_differing.Add(result->leaves_differing);
-  shard.metrics->keys_repaired.Add(result->keys_repaired);
+  shard_->metrics->tree_exchanges.Add();
+  shard_->metrics->leaves_differing.Add(result->leaves_differing);
+  shard_->metrics->keys_repaired.Add(result->keys_repaired);
   if (result->leaves_differing > 0) {
-    shard.env.log.Info("anti_entropy_repaired partition={} n={} peer={} leaves={} keys={} failed={}",
-                       step.tree.partition, step.tree.n_val, ToString(step.peer), result->leaves_differing,
-                       result->keys_repaired, result->keys_failed);
+    shard_->env.log.Info("anti_entropy_repaired partition={} n={} peer={} leaves={} keys={} failed={}",
+                         step.tree.partition, step.tree.n_val, ToString(step.peer), result->leaves_differing,
+                         result->keys_repaired, result->keys_failed);
   }
   co_return result;
 }
@@ -152,14 +147,14 @@ Async<bool> AntiEntropy::Exchange(Step step, RepairProgress* progress) {
 Async<uint32_t> AntiEntropy::CompareWithOwners(ReplicaRange tree) {
   uint32_t compared = 0;
   for (const Step step : StepsOf(tree, /*all_owners=*/true)) {
-    if (parts_.shard->IsUp(step.peer) && co_await FetchAll(step)) ++compared;
+    if (shard_->IsUp(step.peer) && co_await FetchAll(step)) ++compared;
   }
   co_return compared;
 }
 
 Async<bool> AntiEntropy::FetchAll(Step step) {
   for (std::optional<LeafIndex> next = 0; next;) {
-    TreeExchange exchange(parts_, &trees_, &awaited_, Urgency::kAwaited, step.tree, step.peer);
+    TreeExchange exchange(shard_, &trees_, &awaited_, Urgency::kAwaited, step.tree, step.peer);
     const Result<ExchangeResult> result = co_await exchange.Run(*next);
     if (!result || result->keys_missed > 0 || !result->unreadable.empty()) co_return false;
     next = result->next;
@@ -205,7 +200,7 @@ Async<bool> AntiEntropy::RepairOwn(ReplicaRange tree, RepairProgress* progress) 
     progress->keys_repaired += repaired;
     if (repaired == 0)
       co_return std::ranges::none_of(corrupt_, [&](const Bytes& storage_key) {
-        return PartitionOf(PositionOfStorageKey(storage_key), parts_.shard->topology().partitions) == tree.partition;
+        return PartitionOf(PositionOfStorageKey(storage_key), shard_->topology().partitions) == tree.partition;
       });
   }
 }
@@ -215,7 +210,7 @@ Async<uint64_t> AntiEntropy::RepairCorrupt() {
   const std::vector<Bytes> keys(corrupt_.begin(), corrupt_.end());
   uint64_t repaired = 0;
   for (const Bytes& storage_key : keys) {
-    const Result<KeyPtr> key = PlaceStorageKey(storage_key, parts_.shard->topology());
+    const Result<KeyPtr> key = PlaceStorageKey(storage_key, shard_->topology());
     if (!key || co_await RepairCorruptKey(*key)) repaired += corrupt_.erase(storage_key);
   }
   co_return repaired;
@@ -223,32 +218,30 @@ Async<uint64_t> AntiEntropy::RepairCorrupt() {
 
 // Also for unowned objects, which can be cleaned up only if they are readable.
 Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
-  ShardContext& shard = *parts_.shard;
-  const Result<Bytes> own = co_await parts_.replica->Read(key);
+  const Result<Bytes> own = co_await shard_->replica.Read(key);
   if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
-  const bool last_copy = shard.ListOf(*key).owners == std::vector{shard.self};
-  if (co_await parts_.replica->RepairRecords(key, last_copy)) co_return true;
-  ReapGeneration reap_generation = parts_.replica->generations().Of(key->partition);
+  const bool last_copy = shard_->ListOf(*key).owners == std::vector{shard_->self};
+  if (co_await shard_->replica.RepairRecords(key, last_copy)) co_return true;
+  ReapGeneration reap_generation = shard_->generations.Of(key->partition);
   std::optional<Bytes> joined = co_await JoinOfOthers(key, &reap_generation);
   if (!joined || joined->empty()) co_return false;
-  const auto replaced = co_await parts_.replica->Replace(key, std::move(*joined), reap_generation);
+  const auto replaced = co_await shard_->replica.Replace(key, std::move(*joined), reap_generation);
   if (!replaced) co_return false;
-  shard.metrics->corrupt_repaired.Add();
-  shard.env.log.Info("corrupt_object_repaired key={} partition={}", ToString(key->key), key->partition);
+  shard_->metrics->corrupt_repaired.Add();
+  shard_->env.log.Info("corrupt_object_repaired key={} partition={}", ToString(key->key), key->partition);
   co_return true;
 }
 
 // nullopt: an owner did not answer. Owners whose copy is corrupt, or whose disk was declared lost, are skipped.
 // `reap_generation` is lowered to the lowest of those that answered.
 Async<std::optional<Bytes>> AntiEntropy::JoinOfOthers(KeyPtr key, ReapGeneration* reap_generation) {
-  ShardContext& shard = *parts_.shard;
-  const std::vector<NodeId> owners = shard.ListOf(*key).owners;
+  const std::vector<NodeId> owners = shard_->ListOf(*key).owners;
   Bytes joined;
   for (const NodeId owner : owners) {
-    if (owner == shard.self || shard.topology().StatusOf(owner) == MembershipStatus::kRemoved) continue;
+    if (owner == shard_->self || shard_->topology().StatusOf(owner) == MembershipStatus::kRemoved) continue;
     const auto state =
-        co_await parts_.peers->Call<peer::ReplicaState>(owner, ReplicaGetBody(shard, *key, /*digest_only=*/false),
-                                                        shard.ReplicaDeadline(shard.config->object_bytes_max));
+        co_await shard_->peers.Call<peer::ReplicaState>(owner, ReplicaGetBody(*shard_, *key, /*digest_only=*/false),
+                                                        shard_->ReplicaDeadline(shard_->config->object_bytes_max));
     if (!state && state.error().code == Errc::kCorrupt) continue;
     if (!state || !state->authoritative()) co_return std::nullopt;
     *reap_generation = std::min<ReapGeneration>(*reap_generation, state->reap_generation());

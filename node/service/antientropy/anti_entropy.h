@@ -16,7 +16,7 @@
 #include "node/service/antientropy/tree_exchange.h"
 #include "node/service/antientropy/tree_server.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -31,7 +31,7 @@ struct RepairRequest {
 class AntiEntropy {
  public:
   // Both outlive it.
-  AntiEntropy(DataPath parts, PeerHandlers* handlers);
+  AntiEntropy(LocalShard* shard, PeerHandlers* handlers);
 
   // Ends with the shard's scope. Needs a topology, as all below.
   Async<> Run();
@@ -77,7 +77,7 @@ class AntiEntropy {
   Async<bool> RepairCorruptKey(KeyPtr key);
   Async<std::optional<Bytes>> JoinOfOthers(KeyPtr key, ReapGeneration* reap_generation);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Throttle throttle_;
   Throttle awaited_;  // Of comparisons that somebody waits for.
   MerkleTrees trees_;

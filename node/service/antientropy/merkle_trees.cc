@@ -7,7 +7,6 @@
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/crdt_records.h"
 
 namespace dynamo {
 namespace {

@@ -13,9 +13,9 @@
 #include "node/core/antientropy/hash_tree.h"
 #include "node/protocol/tree_messages.h"
 #include "node/service/background/throttle.h"
+#include "node/service/base/key_locks.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/base/shard_context.h"
-#include "node/service/replica/key_locks.h"
 
 namespace dynamo {
 

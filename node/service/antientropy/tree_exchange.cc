@@ -17,15 +17,13 @@ constexpr int kAskedMax = 120;
 
 }  // namespace
 
-TimePoint TreeExchange::TreeDeadline() const {
-  return parts_.shard->Now() + parts_.shard->config->anti_entropy_timeout;
-}
+TimePoint TreeExchange::TreeDeadline() const { return shard_->Now() + shard_->config->anti_entropy_timeout; }
 
 TimePoint TreeExchange::ObjectDeadline(size_t bytes) const {
-  return parts_.shard->DeadlineAfter(parts_.shard->config->transfer_timeout, bytes);
+  return shard_->DeadlineAfter(shard_->config->transfer_timeout, bytes);
 }
 
-void TreeExchange::Name(peer::TreeId* out) const { ToProto(*parts_.shard, tree_, out); }
+void TreeExchange::Name(peer::TreeId* out) const { ToProto(*shard_, tree_, out); }
 
 Async<Result<ExchangeResult>> TreeExchange::Run(LeafIndex first) {
   const auto leaves = co_await DifferingLeaves();
@@ -33,7 +31,7 @@ Async<Result<ExchangeResult>> TreeExchange::Run(LeafIndex first) {
   for (const LeafIndex leaf : *leaves) {
     if (leaf < first) continue;
     // Between leaves only, so that each exchange gets further.
-    if (bytes_ >= parts_.shard->config->anti_entropy_bytes_max) {
+    if (bytes_ >= shard_->config->anti_entropy_bytes_max) {
       result_.next = leaf;
       break;
     }
@@ -71,7 +69,7 @@ Async<Result<std::vector<Hash128>>> TreeExchange::AskNodes(uint32_t level, std::
   get.set_awaited(urgency_ == Urgency::kAwaited);
   for (int asked = 0; asked < kAskedMax; ++asked) {
     Name(get.mutable_tree());
-    const auto theirs = co_await parts_.peers->Call<peer::TreeNodes>(peer_, get, TreeDeadline());
+    const auto theirs = co_await shard_->peers.Call<peer::TreeNodes>(peer_, get, TreeDeadline());
     if (!theirs) co_return Fail(theirs.error());
     if (theirs->since() == 0) co_return HashesOf(*theirs, nodes.size());
     get.set_since(theirs->since());
@@ -87,9 +85,9 @@ Async<Result<std::vector<LeafEntry>>> TreeExchange::AskLeaf(LeafIndex leaf) {
     get.set_leaf(leaf);
     get.set_awaited(urgency_ == Urgency::kAwaited);
     if (!entries.empty()) get.set_after(entries.back().storage_key);
-    const auto range = RangeAskedFor(get, parts_.shard->topology().partitions);
+    const auto range = RangeAskedFor(get, shard_->topology().partitions);
     if (!range) co_return Fail(range.error());
-    const auto keys = co_await parts_.peers->Call<peer::LeafKeys>(peer_, std::move(get), TreeDeadline());
+    const auto keys = co_await shard_->peers.Call<peer::LeafKeys>(peer_, std::move(get), TreeDeadline());
     if (!keys) co_return Fail(keys.error());
     auto page = PageOf(*keys, *range);
     if (!page) co_return Fail(Errc::kInternal, page.error().message);
@@ -101,16 +99,16 @@ Async<Result<std::vector<LeafEntry>>> TreeExchange::AskLeaf(LeafIndex leaf) {
 }
 
 Async<Result<std::vector<LeafEntry>>> TreeExchange::OwnLeaf(LeafIndex leaf, std::vector<LeafEntry> theirs) {
-  KeyRange range = LeafKeyRange(tree_.partition, parts_.shard->topology().partitions, leaf, leaf);
+  KeyRange range = LeafKeyRange(tree_.partition, shard_->topology().partitions, leaf, leaf);
   std::vector<LeafEntry> entries;
   for (bool more = true; more;) {
     auto page = co_await trees_->List(tree_, range, urgency_);
     if (!page && page.error().code != Errc::kCorrupt) co_return Fail(page.error());
     if (!page) {
       for (LeafEntry& entry : theirs) {
-        Result<KeyPtr> key = PlaceStorageKey(entry.storage_key, parts_.shard->topology());
+        Result<KeyPtr> key = PlaceStorageKey(entry.storage_key, shard_->topology());
         if (!key) co_return Fail(key.error());
-        const Result<Bytes> state = co_await parts_.replica->Read(*key);
+        const Result<Bytes> state = co_await shard_->replica.Read(*key);
         entry.corrupt = !state || (!state->empty() && !DecodeValueHeader(*state));
         entry.digest = entry.corrupt ? Hash128{} : DigestOf(*state);
       }
@@ -166,12 +164,11 @@ void TreeExchange::CountCorrupt(LeafIndex leaf, const std::vector<Bytes>& keys, 
 
 // The peer may have sent a key of another tree.
 bool TreeExchange::BelongsHere(const PlacedKey& key) const {
-  const ShardContext& shard = *parts_.shard;
-  return shard.NOf(key.key) == tree_.n_val && HasValidPosition(key, shard.topology());
+  return shard_->NOf(key.key) == tree_.n_val && HasValidPosition(key, shard_->topology());
 }
 
 Async<bool> TreeExchange::RepairKey(Bytes storage_key, bool fetch) {
-  const Result<KeyPtr> key = PlaceStorageKey(std::move(storage_key), parts_.shard->topology());
+  const Result<KeyPtr> key = PlaceStorageKey(std::move(storage_key), shard_->topology());
   if (!key || !BelongsHere(**key)) {
     result_.keys_missed += fetch ? 1 : 0;
     co_return false;
@@ -180,7 +177,7 @@ Async<bool> TreeExchange::RepairKey(Bytes storage_key, bool fetch) {
   if (fetch) {
     Result<Bytes> fetched = co_await FetchAndMerge(*key);
     if (!fetched && fetched.error().code == Errc::kCorrupt) {
-      result_.unreadable.insert(LeafOf((*key)->position, parts_.shard->topology().partitions));
+      result_.unreadable.insert(LeafOf((*key)->position, shard_->topology().partitions));
       co_return false;
     }
     if (!fetched) {
@@ -189,8 +186,8 @@ Async<bool> TreeExchange::RepairKey(Bytes storage_key, bool fetch) {
     }
     theirs = std::move(*fetched);
   }
-  const ReapGeneration reap_generation = parts_.replica->generations().Of((*key)->partition);
-  Result<Bytes> mine = co_await parts_.replica->Read(*key);
+  const ReapGeneration reap_generation = shard_->generations.Of((*key)->partition);
+  Result<Bytes> mine = co_await shard_->replica.Read(*key);
   if (!mine || mine->empty() || !DecodeValueHeader(*mine)) co_return false;
   if (DigestOf(*mine) == DigestOf(theirs)) co_return true;
   co_return co_await Send(*key, std::move(*mine), reap_generation);
@@ -204,9 +201,8 @@ void TreeExchange::OnFailure(const Error& error) {
 
 // Empty: the peer no longer has the object.
 Async<Result<Bytes>> TreeExchange::FetchAndMerge(KeyPtr key) {
-  auto state =
-      co_await parts_.peers->Call<peer::ReplicaState>(peer_, ReplicaGetBody(*parts_.shard, *key, /*digest_only=*/false),
-                                                      ObjectDeadline(parts_.shard->config->object_bytes_max));
+  auto state = co_await shard_->peers.Call<peer::ReplicaState>(
+      peer_, ReplicaGetBody(*shard_, *key, /*digest_only=*/false), ObjectDeadline(shard_->config->object_bytes_max));
   if (!state) {
     OnFailure(state.error());
     co_return Fail(state.error());
@@ -217,7 +213,7 @@ Async<Result<Bytes>> TreeExchange::FetchAndMerge(KeyPtr key) {
   co_await throttle_->Spend(object.size());
   if (!trees_->MayHold(tree_)) co_return Fail(Errc::kNotOwner, "this node no longer owns the partition");
   if (object.empty()) co_return object;
-  const auto merged = co_await MergeFetched(parts_, peer_, std::move(key), object, reap_generation);
+  const auto merged = co_await MergeFetched(shard_, peer_, std::move(key), object, reap_generation);
   if (!merged) co_return Fail(Errc::kStorage, "not merged here: " + merged.error().message);
   co_return object;
 }
@@ -226,9 +222,9 @@ Async<bool> TreeExchange::Send(KeyPtr key, Bytes object, ReapGeneration reap_gen
   if (peer_is_full_) co_return false;
   bytes_ += object.size();
   co_await throttle_->Spend(object.size());
-  SharedBytes body = ReplicaPutBody(*parts_.shard, *key, {object, reap_generation}, NodeId{}, /*sync=*/false);
+  SharedBytes body = ReplicaPutBody(*shard_, *key, {object, reap_generation}, NodeId{}, /*sync=*/false);
   const auto stored =
-      co_await parts_.peers->Call<peer::ReplicaStored>(peer_, std::move(body), ObjectDeadline(object.size()));
+      co_await shard_->peers.Call<peer::ReplicaStored>(peer_, std::move(body), ObjectDeadline(object.size()));
   if (!stored) OnFailure(stored.error());
   co_return stored.has_value();
 }

@@ -10,7 +10,7 @@
 
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -29,8 +29,9 @@ struct ExchangeResult {
 class TreeExchange {
  public:
   // All outlive it, and it outlives Run.
-  TreeExchange(DataPath parts, MerkleTrees* trees, Throttle* throttle, Urgency urgency, ReplicaRange tree, NodeId peer)
-      : parts_(parts), trees_(trees), throttle_(throttle), urgency_(urgency), tree_(tree), peer_(peer) {}
+  TreeExchange(LocalShard* shard, MerkleTrees* trees, Throttle* throttle, Urgency urgency, ReplicaRange tree,
+               NodeId peer)
+      : shard_(shard), trees_(trees), throttle_(throttle), urgency_(urgency), tree_(tree), peer_(peer) {}
 
   // Repairs the leaves from `first` on. Errors: the peer's or the transport's; kCorrupt: malformed response.
   Async<Result<ExchangeResult>> Run(LeafIndex first);
@@ -58,7 +59,7 @@ class TreeExchange {
   // False: the peer rejected it.
   Async<bool> Send(KeyPtr key, Bytes object, ReapGeneration reap_generation);
 
-  DataPath parts_;
+  LocalShard* shard_;
   MerkleTrees* trees_;
   Throttle* throttle_;  // Of objects that are sent or fetched.
   Urgency urgency_;

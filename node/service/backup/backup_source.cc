@@ -11,17 +11,16 @@ constexpr size_t kWaitingMax = 1024;
 
 }  // namespace
 
-BackupSource::BackupSource(DataPath parts, AntiEntropy* anti_entropy, PeerHandlers* handlers)
-    : parts_(parts),
+BackupSource::BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, PeerHandlers* handlers)
+    : shard_(shard),
       anti_entropy_(anti_entropy),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
-                parts.shard->config->backup_bytes_per_second),
-      turns_(parts.shard->env.scope, kWaitingMax) {
+      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
+      turns_(shard->env.scope, kWaitingMax) {
   handlers->Add(this, &BackupSource::OnBackupTree);
 }
 
 void BackupSource::OnBackupTree(NodeId /*from*/, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply) {
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), Write(std::move(request))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Write(std::move(request))));
 }
 
 Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) {
@@ -29,7 +28,7 @@ Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) 
   const uint64_t turn = request.tree().partition() / env().link->count() % kTreesAtOnce;
   const Result<KeyLocks::Guard> guard = co_await turns_.Acquire(Hash128{0, turn});
   if (!guard) co_return Fail(Errc::kOverloaded, "overload: too many parts of backups wait for this node");
-  RangeBackup backup(parts_, anti_entropy_, &throttle_, std::move(request));
+  RangeBackup backup(shard_, anti_entropy_, &throttle_, std::move(request));
   co_return co_await backup.Run();
 }
 

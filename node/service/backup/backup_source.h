@@ -3,21 +3,21 @@
 
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/background/throttle.h"
+#include "node/service/base/key_locks.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
-#include "node/service/replica/key_locks.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 class BackupSource {
  public:
   // All outlive it.
-  BackupSource(DataPath parts, AntiEntropy* anti_entropy, PeerHandlers* handlers);
+  BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, PeerHandlers* handlers);
 
   // As RangeBackup::Run, once fewer than kTreesAtOnce others are being written. kOverloaded: too many wait.
   Async<Result<peer::BackedUpTree>> Write(peer::BackupTree request);
 
-  const ShardEnv& env() const { return parts_.shard->env; }
+  const ShardEnv& env() const { return shard_->env; }
 
   // While one waits for the storage of the backup, another is read. Each takes the memory of a pack or two.
   static constexpr uint32_t kTreesAtOnce = 2;
@@ -25,7 +25,7 @@ class BackupSource {
  private:
   void OnBackupTree(NodeId from, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply);
 
-  DataPath parts_;
+  LocalShard* shard_;
   AntiEntropy* anti_entropy_;
   Throttle throttle_;
   KeyLocks turns_;

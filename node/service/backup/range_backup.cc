@@ -15,18 +15,17 @@ constexpr size_t kPageObjects = 4096;
 
 }  // namespace
 
-RangeBackup::RangeBackup(DataPath parts, AntiEntropy* anti_entropy, Throttle* throttle, peer::BackupTree request)
-    : parts_(parts),
+RangeBackup::RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, Throttle* throttle, peer::BackupTree request)
+    : shard_(shard),
       anti_entropy_(anti_entropy),
       throttle_(throttle),
       request_(std::move(request)),
-      tree_(NameOf(request_.tree())),
+      range_(NameOf(request_.tree())),
       types_(request_.types().begin(), request_.types().end()) {}
 
 Status RangeBackup::MayWrite() const {
-  ShardContext& shard = *parts_.shard;
-  if (Status owns = CheckOwnsTree(shard, request_.tree()); !owns) return owns;
-  const Topology& topology = shard.topology();
+  if (Status owns = CheckOwnsTree(*shard_, request_.tree()); !owns) return owns;
+  const Topology& topology = shard_->topology();
   for (const std::string& name : types_) {
     const auto type = topology.types.find(name);
     if (type != topology.types.end() && PlacedBy(type->second) == range_.n_val) continue;
@@ -36,7 +35,7 @@ Status RangeBackup::MayWrite() const {
 }
 
 Async<Status> RangeBackup::Open() {
-  const ShardEnv& env = parts_.shard->env;
+  const ShardEnv& env = shard_->env;
   auto storage = env.backups->Open(request_.url());
   if (!storage) co_return Fail(std::move(storage.error()));
   storage_ = std::move(*storage);
@@ -82,7 +81,7 @@ Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
   if (!opened) co_return Fail(opened.error());
   result_.set_partition(range_.partition);
   result_.set_n_val(range_.n_val);
-  result_.set_owners(static_cast<uint32_t>(parts_.shard->OwnersOf(range_.partition, range_.n_val).size()));
+  result_.set_owners(static_cast<uint32_t>(shard_->OwnersOf(range_.partition, range_.n_val).size()));
   result_.set_compared(co_await anti_entropy_->CompareWithOwners(range_));
   const Status written = co_await WriteObjects();
   if (!written) co_return Fail(written.error());
@@ -94,23 +93,22 @@ Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
 }
 
 Async<Status> RangeBackup::WriteObjects() {
-  ShardContext& shard = *parts_.shard;
-  KeyRange key_range = LeafKeyRange(range_.partition, shard.topology().partitions, 0, kTreeLeaves - 1);
+  KeyRange key_range = LeafKeyRange(range_.partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
   for (bool more = true; more;) {
-    const TopologyVersion version = shard.topology().version;
-    RangeScan scan(shard.env.storage, ColumnFamily::kObjects, shard.topology().partitions, key_range);
-    auto page = co_await scan.Next(kPageObjects, shard.config->background_page_bytes);
+    const TopologyVersion version = shard_->topology().version;
+    RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions, key_range);
+    auto page = co_await scan.Next(kPageObjects, shard_->config->background_page_bytes);
     if (!page) co_return Fail(std::move(page.error()));
     const Status may = MayWrite();
     if (!may) co_return may;
     // While the page was read, the partition may have moved away, been deleted here, and come back.
-    if (shard.topology().version != version) continue;
+    if (shard_->topology().version != version) continue;
     result_.set_unreadable(result_.unreadable() + scan.unreadable());
     for (KeyValue& stored : *page) {
       const bool last = &stored == &page->back();
       co_await Add(std::move(stored));
       // A page has only the heads of large objects.
-      if (bytes_read_ < shard.config->background_page_bytes && !last) continue;
+      if (bytes_read_ < shard_->config->background_page_bytes && !last) continue;
       Status put = MayWrite();
       if (put) put = co_await Put(writer_->TakePacks());
       if (!put) co_return put;
@@ -131,8 +129,8 @@ Async<> RangeBackup::Add(KeyValue stored) {
   const Hash128 position = PositionOfStorageKey(stored.key);
   if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return;
   if (IsHeadOfRecords(stored.value)) {
-    const Result<KeyPtr> placed = PlaceStorageKey(stored.key, parts_.shard->topology());
-    Result<Bytes> whole = placed ? co_await parts_.replica->Read(*placed) : Fail(placed.error());
+    const Result<KeyPtr> placed = PlaceStorageKey(stored.key, shard_->topology());
+    Result<Bytes> whole = placed ? co_await shard_->replica.Read(*placed) : Fail(placed.error());
     // If it was removed meanwhile, this node may have lost the partition: another owner is asked.
     if (!whole || whole->empty()) co_return OnUnreadable(stored.key);
     stored.value = std::move(*whole);

@@ -11,14 +11,14 @@
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/background/throttle.h"
 #include "node/service/backup/stored_backups.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 class RangeBackup {
  public:
   // All outlive it, and it outlives Run.
-  RangeBackup(DataPath parts, AntiEntropy* anti_entropy, Throttle* throttle, peer::BackupTree request);
+  RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, Throttle* throttle, peer::BackupTree request);
 
   // Deleted objects are left out. Those that fail their checksum are counted, and soon repaired. kNotOwner; kConflict:
   // a type has another N; kUnavailable: this node's topology is older than the asking node's; kStorage: this node does
@@ -35,7 +35,7 @@ class RangeBackup {
   void OnUnreadable(const Bytes& storage_key);
   Async<Status> Put(std::vector<BackupTreeWriter::File> files);
 
-  DataPath parts_;
+  LocalShard* shard_;
   AntiEntropy* anti_entropy_;
   Throttle* throttle_;
   peer::BackupTree request_;

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "node/core/redis/key_name.h"
 #include "node/env/async/task_group.h"
 #include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/restored_index.h"
@@ -131,11 +130,10 @@ struct Restore::Trees {
 
 Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   const BackupJob& job = progress->job;
-  const ShardContext& shard = *parts_.shard;
-  if (!shard.has_topology() || !shard.serving) co_return Fail(shard.WhyNotServing());
+  if (!shard_->has_topology() || !shard_->serving) co_return Fail(shard_->WhyNotServing());
   peer::RestoreRun run;
   const std::string& id = progress->operation_id;
-  run.set_id(std::max<uint64_t>(id.empty() ? shard.env.random->Secret() : HashOf(id).low, 1));
+  run.set_id(std::max<uint64_t>(id.empty() ? shard_->env.random->Secret() : HashOf(id).low, 1));
   Held earlier;
   if (job.resume_only) earlier = co_await Recall(run.id());
   if (earlier.result) {
@@ -161,7 +159,7 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   }
 
   run.set_replace(job.replace);
-  run.set_same_cluster(manifest->cluster() == ToBytes(shard.topology().cluster.value));
+  run.set_same_cluster(manifest->cluster() == ToBytes(shard_->topology().cluster.value));
   run.set_dry_run(job.dry_run);
   co_await Begin(&run);
   peer::RestoreHold hold;
@@ -169,15 +167,15 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   hold.set_stamp(run.stamp());
   hold.set_wall_us(run.wall_us());
   const auto over = std::make_shared<bool>(false);
-  shard.env.scope->Spawn(KeepHolding(this, hold, over));
+  shard_->env.scope->Spawn(KeepHolding(this, hold, over));
 
-  const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, shard.Now());
+  const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, shard_->Now());
   progress->trees = trees->left.size();
-  shard.env.log.Info("restore_begins backup={} operation={} trees={} replace={} dry_run={}", job.backup, id,
-                     progress->trees, job.replace, job.dry_run);
+  shard_->env.log.Info("restore_begins backup={} operation={} trees={} replace={} dry_run={}", job.backup, id,
+                       progress->trees, job.replace, job.dry_run);
   if (!job.dry_run) co_await AwaitEarlierWrites(node, progress);
-  trees->advanced = shard.Now();
-  TaskGroup workers(shard.env.scope);
+  trees->advanced = shard_->Now();
+  TaskGroup workers(shard_->env.scope);
   const size_t most = kTreesPerMember * MembersUp().size();
   for (size_t i = std::min(most, trees->left.size()); i > 0; --i) workers.Spawn(RestoreTrees(this, trees));
   co_await workers.WaitAll();
@@ -186,15 +184,15 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   hold.set_end(true);
   if (CheckCancelled(*progress)) *hold.mutable_result() = RestoreResultOf(*progress);
   static_cast<void>(co_await HoldAll(hold));
-  shard.env.log.Info("restore_ended backup={} operation={} restored={} kept={} younger={} gaps={}", job.backup, id,
-                     progress->objects, progress->kept, progress->younger, progress->gaps.size());
+  shard_->env.log.Info("restore_ended backup={} operation={} restored={} kept={} younger={} gaps={}", job.backup, id,
+                       progress->objects, progress->kept, progress->younger, progress->gaps.size());
   co_return CheckCancelled(*progress);
 }
 
 // ---- What the backup needs
 
 Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job) {
-  const Result<BackupStoragePtr> storage = parts_.shard->env.backups->Open(job.url);
+  const Result<BackupStoragePtr> storage = shard_->env.backups->Open(job.url);
   if (!storage) co_return Fail(storage.error());
   Result<peer::BackupManifest> read = co_await ReadBackupFile<peer::BackupManifest>(*storage, ManifestOf(job.backup));
   if (!read && read.error().code == Errc::kNotFound) {
@@ -224,7 +222,7 @@ Result<std::vector<CreateBucketType>> Restore::MissingTypes(const BackupJob& job
                                                   backed_up.name()));
     }
     const BucketType type = TypeOf(backed_up);
-    const BucketType* existing = parts_.shard->TypeOf({backed_up.name(), {}, {}});
+    const BucketType* existing = shard_->TypeOf({backed_up.name(), {}, {}});
     if (existing == nullptr) {
       missing.push_back({backed_up.name(), type});
     } else if (existing->policy != type.policy || existing->datatype != type.datatype) {
@@ -254,7 +252,7 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
   std::shared_ptr<const BucketMap> backed_up;
   BucketTable table(std::numeric_limits<size_t>::max() / 2);
   table.OnChange([&backed_up](std::shared_ptr<const BucketMap> map) { backed_up = std::move(map); });
-  const Status merged = table.Merge(encoded, parts_.shard->env.clock->WallNow());
+  const Status merged = table.Merge(encoded, shard_->env.clock->WallNow());
   if (!merged) AddGap(progress.get(), "properties of buckets: " + merged.error().message);
   if (backed_up == nullptr) co_return;
   const BucketMap existing = server_->buckets();
@@ -270,31 +268,29 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
                                       : co_await requests_->SetProperties(type, bucket, entry.set);
     if (set) continue;
     AddGap(progress.get(),
-           fmt::format("properties of {}/{}: {}", type, redis::GivenBucketName(type, bucket), set.error().message));
+           fmt::format("properties of {}/{}: {}", type, GivenBucketName(type, bucket), set.error().message));
   }
 }
 
 // ---- Nothing is reaped meanwhile
 
 std::vector<NodeId> Restore::MembersUp() const {
-  const ShardContext& shard = *parts_.shard;
-  std::vector<NodeId> up = shard.topology().MemberIds();
-  std::erase_if(up, [&shard](NodeId member) { return !shard.IsUp(member); });
-  if (up.empty()) up.push_back(shard.self);
+  std::vector<NodeId> up = shard_->topology().MemberIds();
+  std::erase_if(up, [this](NodeId member) { return !shard_->IsUp(member); });
+  if (up.empty()) up.push_back(shard_->self);
   return up;
 }
 
 Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
-  const ShardContext& shard = *parts_.shard;
   std::vector<Async<Result<peer::RestoreHeld>>> calls;
-  for (const NodeId member : shard.topology().MemberIds()) {
-    calls.push_back(member == shard.self
+  for (const NodeId member : shard_->topology().MemberIds()) {
+    calls.push_back(member == shard_->self
                         ? server_->Hold(hold)
-                        : parts_.peers->Call<peer::RestoreHeld>(member, hold, shard.Now() + kHoldTimeout));
+                        : shard_->peers.Call<peer::RestoreHeld>(member, hold, shard_->Now() + kHoldTimeout));
   }
   Held held;
-  held.wall_us = shard.env.clock->WallNow();
-  const auto answers = co_await AwaitAll(shard.env.scope, std::move(calls));
+  held.wall_us = shard_->env.clock->WallNow();
+  const auto answers = co_await AwaitAll(shard_->env.scope, std::move(calls));
   for (const Result<peer::RestoreHeld>& answer : answers) {
     if (!answer) {
       held.all = false;
@@ -327,7 +323,7 @@ Async<Restore::Held> Restore::Recall(uint64_t run) {
 Async<> Restore::Begin(peer::RestoreRun* run) {
   peer::RestoreHold hold;
   hold.set_run(run->id());
-  const auto apart = static_cast<uint64_t>(parts_.shard->config->membership.clock_ahead_max.count());
+  const auto apart = static_cast<uint64_t>(shard_->config->membership.clock_ahead_max.count());
   const Held before = co_await HoldAll(hold);
   // All writes so far have timestamps up to this one, except those of clocks that are far ahead.
   const uint64_t latest = std::clamp<uint64_t>(before.stamp, before.wall_us, before.wall_us + apart);
@@ -343,7 +339,7 @@ Async<> Restore::Begin(peer::RestoreRun* run) {
 }
 
 Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over) {
-  const ShardContext& shard = *restore->parts_.shard;
+  const ShardContext& shard = *restore->shard_;
   for (;;) {
     co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kHoldAgain);
     if (*over) co_return;
@@ -362,21 +358,20 @@ Async<> Restore::RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees) {
 }
 
 Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> trees) {
-  const ShardContext& shard = *parts_.shard;
   BackupProgress& progress = *trees->progress;
   size_t member = trees->next_member++;
-  TimePoint until = shard.Now() + kTryTreeFor;
+  TimePoint until = shard_->Now() + kTryTreeFor;
   std::string failure;
   uint64_t failed = 0;
   bool here = false;
   while (!progress.cancelled) {
     const std::vector<NodeId> members = MembersUp();
-    const NodeId node = here ? shard.self : members[member % members.size()];
-    const auto counts = node == shard.self
-                            ? co_await server_->Restore(tree)
-                            : co_await parts_.peers->Call<peer::RestoreCounts>(node, tree, shard.Now() + kPieceTimeout);
+    const NodeId node = here ? shard_->self : members[member % members.size()];
+    const auto counts = node == shard_->self ? co_await server_->Restore(tree)
+                                             : co_await shard_->peers.Call<peer::RestoreCounts>(
+                                                   node, tree, shard_->Now() + kPieceTimeout);
     if (counts) {
-      trees->advanced = shard.Now();
+      trees->advanced = shard_->Now();
       progress.error.clear();
       AddRestored(*counts, &progress);
       failed += counts->failed();
@@ -386,27 +381,27 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
         break;
       }
       tree.set_first_block(counts->next_block());
-      until = shard.Now() + kTryTreeFor;
+      until = shard_->Now() + kTryTreeFor;
       continue;
     }
     const Errc code = counts.error().code;
     // A member may lack the folder that the nodes share. This one has read the manifest there.
-    if (code == Errc::kNotFound && node != shard.self) {
+    if (code == Errc::kNotFound && node != shard_->self) {
       here = true;
       continue;
     }
     const TimePoint give_up = std::min(until, trees->advanced + kTryTreeFor);
-    if (code == Errc::kNotFound || code == Errc::kCorrupt || shard.Now() >= give_up) {
+    if (code == Errc::kNotFound || code == Errc::kCorrupt || shard_->Now() >= give_up) {
       AddGap(&progress, fmt::format("not restored: objects of {}: {}", tree.index(), counts.error().message));
       ++progress.trees_done;
       break;
     }
-    if (shard.Now() >= trees->advanced + kReportAfter && progress.error.empty()) {
+    if (shard_->Now() >= trees->advanced + kReportAfter && progress.error.empty()) {
       progress.error = counts.error().message;
-      shard.env.log.Warn("restore_waits operation={} error={}", progress.operation_id, Quoted(progress.error));
+      shard_->env.log.Warn("restore_waits operation={} error={}", progress.operation_id, Quoted(progress.error));
     }
     ++member;
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kTryTreeAgain);
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kTryTreeAgain);
   }
   if (failed > 0) {
     AddGap(&progress, fmt::format("not restored: {} objects of {}: {}", failed, tree.index(), failure));

@@ -13,7 +13,7 @@
 #include "node/protocol/backup.pb.h"
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/restore_server.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -21,8 +21,8 @@ class Restore {
  public:
   // On shard 0. All outlive it. `server`: this node's. `admin` creates bucket types, `requests` sets their properties
   // and those of buckets.
-  Restore(DataPath parts, RestoreServer* server, AdminHandler* admin, RequestHandler* requests)
-      : parts_(parts), server_(server), admin_(admin), requests_(requests) {}
+  Restore(LocalShard* shard, RestoreServer* server, AdminHandler* admin, RequestHandler* requests)
+      : shard_(shard), server_(server), admin_(admin), requests_(requests) {}
 
   // The job names the backup. Everything can be repeated; with the same operation id, a restore that was cut short goes
   // on. What cannot be restored is named in `progress->gaps`. After an error nothing was written, except new bucket
@@ -66,7 +66,7 @@ class Restore {
   Async<> RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> trees);
   std::vector<NodeId> MembersUp() const;
 
-  DataPath parts_;
+  LocalShard* shard_;
   RestoreServer* server_;
   AdminHandler* admin_;
   RequestHandler* requests_;

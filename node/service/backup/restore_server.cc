@@ -53,12 +53,12 @@ struct RestoreServer::Batch {
   std::optional<Error> again;  // Why the message must be repeated.
 };
 
-RestoreServer::RestoreServer(DataPath parts, Coordinator* coordinator, PeerHandlers* handlers, OfShard of_shard)
-    : parts_(parts),
+RestoreServer::RestoreServer(LocalShard* shard, Coordinator* coordinator, const Values* values, PeerHandlers* handlers,
+                             OfShard of_shard)
+    : shard_(shard),
       coordinator_(coordinator),
-      keys_(parts, coordinator),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
-                parts.shard->config->backup_bytes_per_second),
+      keys_(shard, coordinator, values),
+      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
   handlers->Add(this, &RestoreServer::OnHold);
   handlers->Add(this, &RestoreServer::OnTree);
@@ -70,12 +70,11 @@ RestoreServer::RestoreServer(DataPath parts, Coordinator* coordinator, PeerHandl
 template <class Request, class Response>
 void RestoreServer::Answer(NodeId from, Request request, PeerReply<Response> reply,
                            Async<Result<Response>> (RestoreServer::*method)(Request)) {
-  const ShardContext& shard = *parts_.shard;
-  if (!shard.serving) return reply(Fail(shard.WhyNotServing()));
-  if (shard.topology().StatusOf(from) != MembershipStatus::kMember) {
+  if (!shard_->serving) return reply(Fail(shard_->WhyNotServing()));
+  if (shard_->topology().StatusOf(from) != MembershipStatus::kMember) {
     return reply(Fail(Errc::kWrongCluster, "only members may restore objects"));
   }
-  shard.env.scope->Spawn(ReplyWith(std::move(reply), (this->*method)(std::move(request))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), (this->*method)(std::move(request))));
 }
 
 void RestoreServer::OnHold(NodeId from, peer::RestoreHold hold, PeerReply<peer::RestoreHeld> reply) {
@@ -94,13 +93,13 @@ void RestoreServer::OnObjects(NodeId from, peer::RestoreObjects objects, PeerRep
 
 Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
   if (hold.stamp() > kCounterMax / 2) co_return Fail(Errc::kInvalidArgument, "restore: invalid time");
-  const ShardEnv& here = parts_.shard->env;
+  const ShardEnv& here = shard_->env;
   const bool begins = hold.stamp() != 0 && !hold.end() && !begun_.contains(hold.run());
   peer::RestoreHeld held;
   for (ShardIndex index = 0; index < here.link->count(); ++index) {
     RestoreServer* there = of_shard_(index);
     ShardWork<Result<uint64_t>> work = [there, hold, begins] { return there->HoldHere(hold, begins); };
-    const auto known = co_await CallShard<Result<uint64_t>>(here, there->parts_.shard->env, index,
+    const auto known = co_await CallShard<Result<uint64_t>>(here, there->shard_->env, index,
                                                             here.clock->Now() + kKeyTimeout, std::move(work));
     if (!known) co_return Fail(known.error());
     held.set_stamp(std::max(held.stamp(), *known));
@@ -127,35 +126,33 @@ Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
 }
 
 Async<Result<uint64_t>> RestoreServer::HoldHere(peer::RestoreHold hold, bool begins) {
-  const ShardContext& shard = *parts_.shard;
-  if (!shard.serving) co_return Fail(shard.WhyNotServing());
-  ReapGenerations& generations = parts_.replica->generations();
+  if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
+  ReapGenerations& generations = shard_->generations;
   if (hold.end()) {
     generations.Release(hold.run());
   } else {
-    generations.Hold(hold.run(), shard.Now() + kHeldFor);
+    generations.Hold(hold.run(), shard_->Now() + kHeldFor);
   }
-  const Status observed = co_await parts_.replica->ObserveClock(hold.stamp() + 1);
+  const Status observed = co_await shard_->hybrid_clock.ObserveDurably(hold.stamp() + 1);
   // With a clock that is so far behind, this node assigns no timestamps.
   if (!observed && observed.error().code != Errc::kInvalidArgument) co_return Fail(observed.error());
-  if (begins) parts_.replica->actors().InvalidateAll();
-  co_return parts_.replica->LatestTime();
+  if (begins) shard_->actors.InvalidateAll();
+  co_return shard_->hybrid_clock.Latest();
 }
 
 // ---- Objects
 
 Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreTree tree) {
-  return RestoreIndex(parts_, std::move(tree),
+  return RestoreIndex(shard_, std::move(tree),
                       [this](peer::RestoreObjects objects) { return Restore(std::move(objects)); });
 }
 
 Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects objects) {
-  const ShardContext& shard = *parts_.shard;
-  const ShardEnv& here = shard.env;
+  const ShardEnv& here = shard_->env;
   std::map<ShardIndex, std::shared_ptr<Batch>> batches;
   for (peer::BackupRecord& record : *objects.mutable_records()) {
-    KeyPtr key = Place({record.type(), record.bucket(), record.key()}, shard.topology());
-    std::shared_ptr<Batch>& batch = batches[shard.ShardOf(key->partition)];
+    KeyPtr key = Place({record.type(), record.bucket(), record.key()}, shard_->topology());
+    std::shared_ptr<Batch>& batch = batches[shard_->ShardOf(key->partition)];
     if (batch == nullptr) batch = std::make_shared<Batch>(TermsOf(objects.run()), objects.run().dry_run());
     batch->items->push_back({std::move(key), std::move(*record.mutable_object())});
   }
@@ -169,7 +166,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
     RestoreServer* there = of_shard_(index);
     ShardWork<Result<peer::RestoreCounts>> work = [there, part = batch] { return RestoreHere(there, part); };
     const auto some = co_await CallShard<Result<peer::RestoreCounts>>(
-        here, there->parts_.shard->env, index, here.clock->Now() + kShardTimeout, std::move(work));
+        here, there->shard_->env, index, here.clock->Now() + kShardTimeout, std::move(work));
     if (!some) co_return Fail(some.error());
     AddCounts(*some, &counts);
   }
@@ -185,7 +182,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::RestoreHere(RestoreServer* ser
     bytes += (*batch->items)[i].object.size();
   }
   if (!batch->dry_run) co_await server->throttle_.SpendForPeer(bytes);
-  TaskGroup keys(server->parts_.shard->env.scope);
+  TaskGroup keys(server->shard_->env.scope);
   for (size_t i = 0; i < std::min(kKeysAtOnce, batch->items->size()); ++i) keys.Spawn(RestoreNext(server, batch));
   co_await keys.WaitAll();
   if (batch->again) co_return Fail(*batch->again);
@@ -198,7 +195,7 @@ Async<> RestoreServer::RestoreNext(RestoreServer* server, std::shared_ptr<Batch>
     if (batch->done[index]) continue;
     BackedUpObject item = std::move((*batch->items)[index]);
     const uint64_t bytes = item.object.size();
-    const TimePoint deadline = server->parts_.shard->Now() + kKeyTimeout;
+    const TimePoint deadline = server->shard_->Now() + kKeyTimeout;
     const auto outcome =
         co_await server->keys_.Restore(item.key, std::move(item.object), batch->terms, batch->dry_run, deadline);
     if (outcome) {

@@ -9,9 +9,9 @@
 
 #include "node/protocol/backup.pb.h"
 #include "node/service/background/throttle.h"
+#include "node/service/backup/restored_keys.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/quorum/restored_keys.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -21,7 +21,8 @@ class RestoreServer {
   using OfShard = std::function<RestoreServer*(ShardIndex)>;
 
   // All outlive it.
-  RestoreServer(DataPath parts, Coordinator* coordinator, PeerHandlers* handlers, OfShard of_shard);
+  RestoreServer(LocalShard* shard, Coordinator* coordinator, const Values* values, PeerHandlers* handlers,
+                OfShard of_shard);
 
   // The answers to the messages of the same names, also for restores that this node leads. On shard 0.
   Async<Result<peer::RestoreHeld>> Hold(peer::RestoreHold hold);
@@ -57,7 +58,7 @@ class RestoreServer {
   static Async<Result<peer::RestoreCounts>> RestoreHere(RestoreServer* server, std::shared_ptr<Batch> batch);
   static Async<> RestoreNext(RestoreServer* server, std::shared_ptr<Batch> batch);
 
-  DataPath parts_;
+  LocalShard* shard_;
   const Coordinator* coordinator_;
   RestoredKeys keys_;
   Throttle throttle_;

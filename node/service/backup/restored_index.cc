@@ -28,7 +28,7 @@ constexpr Duration kTryOwnersFor = std::chrono::seconds(20);
 constexpr Duration kTryOwnerAgain{500'000};
 
 struct Work {
-  DataPath parts;
+  LocalShard* shard;
   peer::RestoreTree tree;
   RestoreAsOwner as_owner;
   BackupStoragePtr storage;
@@ -57,7 +57,7 @@ struct Sending {
 
 // In each attempt the objects go to another of their owners.
 std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecord> records, size_t attempt) {
-  ShardContext& shard = *work.parts.shard;
+  ShardContext& shard = *work.shard;
   std::vector<Sending> messages;
   std::map<NodeId, size_t> last_of;  // Indices of messages.
   for (peer::BackupRecord& record : records) {
@@ -83,10 +83,10 @@ std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecor
 // Appends to `left` what must be sent again.
 Async<> SendToOwner(WorkPtr work, Sending message, std::vector<peer::BackupRecord>* left, Error* error) {
   if (message.owner) {
-    const ShardContext& shard = *work->parts.shard;
+    const ShardContext& shard = *work->shard;
     const auto counts = message.owner == shard.self
                             ? co_await work->as_owner(message.objects)
-                            : co_await work->parts.peers->Call<peer::RestoreCounts>(
+                            : co_await work->shard->peers.Call<peer::RestoreCounts>(
                                   message.owner, RequestBody(message.objects), shard.Now() + kOwnerTimeout);
     if (counts) co_return AddCounts(*counts, &work->counts);
     *error = counts.error();
@@ -95,7 +95,7 @@ Async<> SendToOwner(WorkPtr work, Sending message, std::vector<peer::BackupRecor
 }
 
 Async<> SendAll(WorkPtr work, std::vector<peer::BackupRecord> records) {
-  const ShardContext& shard = *work->parts.shard;
+  const ShardContext& shard = *work->shard;
   const TimePoint until = shard.Now() + kTryOwnersFor;
   Error error{Errc::kUnavailable, "no owner is up"};
   for (size_t attempt = 0; !work->again; ++attempt) {
@@ -211,22 +211,21 @@ void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all) {
   if (all->failure().empty()) all->set_failure(some.failure());
 }
 
-Async<Result<peer::RestoreCounts>> RestoreIndex(DataPath parts, peer::RestoreTree tree, RestoreAsOwner as_owner) {
-  const ShardContext& shard = *parts.shard;
-  Result<BackupStoragePtr> storage = shard.env.backups->Open(tree.url());
+Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner) {
+  Result<BackupStoragePtr> storage = shard->env.backups->Open(tree.url());
   if (!storage) co_return Fail(std::move(storage.error()));
   const auto work = std::make_shared<Work>();
-  work->parts = parts;
+  work->shard = shard;
   work->tree = std::move(tree);
   work->as_owner = std::move(as_owner);
   work->storage = std::move(*storage);
   const Status read = co_await ReadIndex(work);
   if (!read) co_return Fail(read.error());
 
-  const TimePoint until = shard.Now() + kWorksFor;
-  TaskGroup reading(shard.env.scope);
+  const TimePoint until = shard->Now() + kWorksFor;
+  TaskGroup reading(shard->env.scope);
   auto next = static_cast<int>(std::min<int64_t>(work->tree.first_block(), work->index.blocks_size()));
-  while (next < work->index.blocks_size() && shard.Now() < until && !work->again) {
+  while (next < work->index.blocks_size() && shard->Now() < until && !work->again) {
     if (work->entries[static_cast<size_t>(next)].empty()) {
       ++next;
       continue;

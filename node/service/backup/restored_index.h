@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "node/protocol/backup.pb.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -15,7 +15,7 @@ using RestoreAsOwner = std::function<Async<Result<peer::RestoreCounts>>(peer::Re
 // On shard 0. Works for some seconds; then `next_block` says where to go on. Damaged blocks are counted as failed.
 // kNotFound, kCorrupt: the index cannot be read. After any other error the same can be tried again, here or at another
 // member. `as_owner`: for keys of this node.
-Async<Result<peer::RestoreCounts>> RestoreIndex(DataPath parts, peer::RestoreTree tree, RestoreAsOwner as_owner);
+Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner);
 
 void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all);
 

@@ -6,6 +6,8 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/check.h"
+
 namespace dynamo {
 
 Error ShardContext::WhyNotServing() const {
@@ -51,6 +53,8 @@ bool ShardContext::Adopt(ClusterViewPtr view) {
   view_ = std::move(view);
   const std::shared_ptr<const Topology>& now = view_->topology;
   if (now == nullptr || now == before || (before != nullptr && *before == *now)) return false;
+  // Each check of the epoch of a message relies on this.
+  DYNAMO_CHECK(before == nullptr || before->version <= now->version);
   lists_.emplace(now);
   signer_.emplace(now->context_keys);
   for (const auto& waiting : std::exchange(wait_for_topology_, {})) waiting->Set();

@@ -11,7 +11,6 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/version/context.h"
-#include "node/env/handler/long_steps.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
 #include "node/service/base/pause_watch.h"
@@ -37,7 +36,6 @@ class ShardContext {
   ServiceMetrics* const metrics;
   AdmissionController admission;
   PauseWatch pauses;
-  LongSteps long_steps;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.
   // Another node knows a later start of this node than its volume: the volume is stale (restored
@@ -125,12 +123,6 @@ class ShardContext {
   Async<bool> WaitForEpoch(uint64_t epoch, TimePoint deadline);
 
   const ContextSigner& signer() const { return *signer_; }
-
-  // See LongSteps. MustRest spares most commands the cost of a coroutine.
-  bool MustRest(const std::vector<redis::Command>& commands) const { return long_steps.MustWait(commands, Now()); }
-  Async<Status> AwaitEndOfRest(const std::vector<redis::Command>* commands, TimePoint deadline) const {
-    return long_steps.Await(env.scope, env.clock, commands, deadline);
-  }
 
   TimePoint Now() const { return env.clock->Now(); }
   // Deadline of a request sent to a replica now. It allows extra time to send and store `bytes`.

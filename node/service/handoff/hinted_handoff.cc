@@ -7,7 +7,6 @@
 #include <memory>
 #include <utility>
 
-#include "node/core/redis/large_key.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/env/async/task_group.h"
@@ -21,22 +20,22 @@ constexpr size_t kReferencesAtOnce = 16;
 
 // Whether the node has all that this node's replica has, on stable storage. `head`: of the replica; empty if that is no
 // large hash or set. A patch without changes costs nothing if the node has it already.
-Async<bool> SendReplica(DataPath parts, KeyPtr key, ReplicaTarget to, Bytes head, ReapGeneration reap_generation) {
-  if (to.node == parts.shard->self) co_return true;
+Async<bool> SendReplica(LocalShard* shard, KeyPtr key, ReplicaTarget to, Bytes head, ReapGeneration reap_generation) {
+  if (to.node == shard->self) co_return true;
   struct Outcome {
     Event known;
     bool durable = false;
   };
-  const auto outcome = std::make_shared<Outcome>(Outcome{Event(*parts.shard->env.scope)});
+  const auto outcome = std::make_shared<Outcome>(Outcome{Event(*shard->env.scope)});
   PatchQueues::Write write;
-  if (!head.empty()) write.patch = std::make_shared<const Bytes>(redis::EncodePatch({DigestOf(head), head, {}}));
+  if (!head.empty()) write.patch = std::make_shared<const Bytes>(EmptyPatchOf(head));
   write.reap_generation = reap_generation;
   write.sync = true;
   write.done = [outcome](const Result<peer::Response>& response) {
     outcome->durable = response && response->replica_stored().durable();
     outcome->known.Set();
   };
-  parts.patch_queues->Add(key, to, std::move(write));
+  shard->patch_queues.Add(key, to, std::move(write));
   co_await outcome->known.Wait();
   co_return outcome->durable;
 }
@@ -74,8 +73,8 @@ void HintedHandoff::ReloadAll() {
 Async<> HintedHandoff::Run() {
   int back_off = 1;
   // A stale volume must not send anything to other nodes.
-  while (parts_.shard->serving) {
-    wake_ = Event(*parts_.shard->env.scope);
+  while (shard_->serving) {
+    wake_ = Event(*shard_->env.scope);
     if (!AnyDeliverable()) {
       idle_ = true;
       co_await wake_.Wait();
@@ -89,34 +88,31 @@ Async<> HintedHandoff::Run() {
       continue;
     }
     look_again_ = look_again_ || all_looked_at;
-    const TimePoint next = parts_.shard->Now() + parts_.shard->config->hint_retry * back_off;
-    back_off = co_await WaitUntil(wake_, *parts_.shard->env.clock, next) ? 1 : std::min(2 * back_off, kBackOffMax);
+    const TimePoint next = shard_->Now() + shard_->config->hint_retry * back_off;
+    back_off = co_await WaitUntil(wake_, *shard_->env.clock, next) ? 1 : std::min(2 * back_off, kBackOffMax);
   }
 }
 
 bool HintedHandoff::AnyDeliverable() const {
-  const std::vector<NodeId> owners = parts_.replica->hints().OwnersWithHints();
+  const std::vector<NodeId> owners = shard_->hints.OwnersWithHints();
   if (owners.empty()) return false;
-  if (look_again_ || parts_.shard->departing()) return true;
+  if (look_again_ || shard_->departing()) return true;
   return std::any_of(owners.begin(), owners.end(), [this](NodeId owner) { return MayDeliver(owner); });
 }
 
-bool HintedHandoff::MayDeliver(NodeId owner) const {
-  return parts_.shard->TakesWrites(owner) || parts_.shard->departing();
-}
+bool HintedHandoff::MayDeliver(NodeId owner) const { return shard_->TakesWrites(owner) || shard_->departing(); }
 
 bool HintedHandoff::IsTried(NodeId owner) const { return MayDeliver(owner) && !refusing_.contains(owner); }
 
 HintRoute HintedHandoff::RouteOf(const PlacedKey& key, NodeId owner) const {
-  ShardContext& shard = *parts_.shard;
-  const BucketType* type = shard.TypeOf(key.key);
-  const HintedKey owners{shard.ListOf(key), shard.PendingOwnersOf(key), type != nullptr && type->n_since != 0};
-  const auto takes_writes = [&shard](NodeId node) { return shard.TakesWrites(node); };
-  return RouteHint(owner, owners, takes_writes, shard.departing() ? shard.self : NodeId{});
+  const BucketType* type = shard_->TypeOf(key.key);
+  const HintedKey owners{shard_->ListOf(key), shard_->PendingOwnersOf(key), type != nullptr && type->n_since != 0};
+  const auto takes_writes = [this](NodeId node) { return shard_->TakesWrites(node); };
+  return RouteHint(owner, owners, takes_writes, shard_->departing() ? shard_->self : NodeId{});
 }
 
 Async<bool> HintedHandoff::DeliverAll() {
-  const std::vector<PartitionId> partitions = parts_.replica->hints().PartitionsWithHints();
+  const std::vector<PartitionId> partitions = shard_->hints.PartitionsWithHints();
   bool all = !partitions.empty();
   refusing_.clear();
   for (const PartitionId partition : partitions) {
@@ -126,15 +122,15 @@ Async<bool> HintedHandoff::DeliverAll() {
 }
 
 Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
-  const ServiceConfig& config = *parts_.shard->config;
+  const ServiceConfig& config = *shard_->config;
   bool all = true;
   Bytes after;
   do {
-    const ReapGeneration reap_generation = parts_.replica->generations().Of(partition);
-    auto page = co_await parts_.replica->hints().ReadPage(partition, after, config.hint_batch, config.hint_batch_bytes);
+    const ReapGeneration reap_generation = shard_->generations.Of(partition);
+    auto page = co_await shard_->hints.ReadPage(partition, after, config.hint_batch, config.hint_batch_bytes);
     if (!page) {
-      parts_.replica->actors().Invalidate(partition);
-      failures_.Failed(parts_.shard->env.log, parts_.shard->Now(),
+      shard_->actors.Invalidate(partition);
+      failures_.Failed(shard_->env.log, shard_->Now(),
                        fmt::format("partition={} error={}", partition, page.error().message));
       co_return false;
     }
@@ -142,15 +138,15 @@ Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
     after = std::move(page->last);
     if (page->unreadable > 0) {
       all = false;
-      failures_.Failed(parts_.shard->env.log, parts_.shard->Now(),
+      failures_.Failed(shard_->env.log, shard_->Now(),
                        fmt::format("partition={} error=\"some hints cannot be read\"", partition));
     }
     uint64_t bytes = 0;
     for (const Hint& hint : page->hints) bytes += IsTried(hint.owner) ? hint.object.size() : 0;
     if (!co_await DeliverBatch(std::move(page->hints), reap_generation)) all = false;
-    co_await parts_.shard->admission.Spend(bytes);
+    co_await shard_->admission.Spend(bytes);
   } while (!after.empty());
-  parts_.replica->hints().ReleaseSpace(partition);
+  shard_->hints.ReleaseSpace(partition);
   co_return all;
 }
 
@@ -159,7 +155,7 @@ Async<bool> HintedHandoff::DeliverBatch(std::vector<Hint> hints, ReapGeneration 
   std::vector<Async<bool>> references;
   bool all = true;
   for (const Hint& hint : hints) {
-    Result<KeyPtr> key = PlaceStorageKey(hint.storage_key, parts_.shard->topology());
+    Result<KeyPtr> key = PlaceStorageKey(hint.storage_key, shard_->topology());
     if (key && !hint.is_reference() && !DecodeValueHeader(hint.object)) {
       if (!co_await DropCorrupt(*key, &hint)) all = false;
       continue;
@@ -186,10 +182,10 @@ Async<bool> HintedHandoff::DeliverBatch(std::vector<Hint> hints, ReapGeneration 
       all = false;
     }
   }
-  const std::vector<bool> dropped = co_await parts_.replica->DropHints(std::move(delivered));
-  const auto gone = static_cast<size_t>(std::ranges::count(dropped, true));
-  parts_.shard->metrics->hints_delivered.Add(gone);
-  if (!co_await AllSucceed(parts_.shard->env.scope, std::move(references))) all = false;
+  const std::vector<Removal> dropped = co_await shard_->hint_writer.DropHints(std::move(delivered));
+  const auto gone = static_cast<size_t>(std::ranges::count(dropped, Removal::kRemoved));
+  shard_->metrics->hints_delivered.Add(gone);
+  if (!co_await AllSucceed(shard_->env.scope, std::move(references))) all = false;
   co_return all&& gone == dropped.size();
 }
 
@@ -208,8 +204,8 @@ Async<> HintedHandoff::SendToOwners(std::vector<Delivery>* deliveries, ReapGener
     }
   }
   std::vector<Async<std::vector<Status>>> calls;
-  for (auto& [node, owner] : owners) calls.push_back(SendAll(parts_, node, std::move(owner.objects)));
-  const auto answers = co_await AwaitAll(parts_.shard->env.scope, std::move(calls));
+  for (auto& [node, owner] : owners) calls.push_back(SendAll(shard_, node, std::move(owner.objects)));
+  const auto answers = co_await AwaitAll(shard_->env.scope, std::move(calls));
   auto stored = answers.begin();
   for (const auto& [node, owner] : owners) {
     for (size_t i = 0; i < owner.deliveries.size(); ++i) {
@@ -229,54 +225,52 @@ Async<> HintedHandoff::SendToFallbacks(std::vector<Delivery>* deliveries, ReapGe
       targets.emplace_back(&delivery, target.node);
     }
   }
-  const std::vector<bool> stored = co_await AwaitAll(parts_.shard->env.scope, std::move(calls));
+  const std::vector<bool> stored = co_await AwaitAll(shard_->env.scope, std::move(calls));
   for (size_t i = 0; i < targets.size(); ++i) {
     if (!stored[i]) targets[i].first->failed.push_back(targets[i].second);
   }
 }
 
 Async<bool> HintedHandoff::Send(KeyPtr key, const Hint* hint, ReplicaTarget to, ReapGeneration reap_generation) {
-  ShardContext& shard = *parts_.shard;
-  SharedBytes body = ReplicaPutBody(shard, *key, {hint->object, reap_generation}, to.fallback_for, /*sync=*/true);
+  SharedBytes body = ReplicaPutBody(*shard_, *key, {hint->object, reap_generation}, to.fallback_for, /*sync=*/true);
   const auto stored =
-      co_await parts_.peers->Call<peer::ReplicaStored>(to.node, body, shard.ReplicaDeadline(hint->object.size()));
+      co_await shard_->peers.Call<peer::ReplicaStored>(to.node, body, shard_->ReplicaDeadline(hint->object.size()));
   co_return stored && stored->durable();
 }
 
 Async<bool> HintedHandoff::DeliverReference(KeyPtr key, NodeId owner, HintRoute route) {
-  Replica& replica = *parts_.replica;
   // Under the lock, so that the replica has each write that has renewed the hint.
-  Result<KeyLocks::Guard> guard = co_await replica.Lock(key);
+  Result<KeyLocks::Guard> guard = co_await shard_->store.Lock(key);
   if (!guard) co_return false;
-  const uint64_t renewal = replica.hints().RenewalOf(key->position, owner);
-  const ReapGeneration reap_generation = replica.generations().Of(key->partition);
-  const Result<Bytes> stored = co_await replica.ReadForDigest(key);
+  const uint64_t renewal = shard_->hints.RenewalOf(key->position, owner);
+  const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
+  const Result<Bytes> stored = co_await shard_->replica.ReadForDigest(key);
   guard->Release();
   if (!stored) co_return false;
   // If this node no longer stores the object, all its owners have it.
   if (stored->empty()) route = {};
-  const Bytes head = redis::IsHead(*stored) ? *stored : Bytes();
+  const Bytes head = IsPatchableHead(*stored) ? *stored : Bytes();
   for (const ReplicaTarget& target : route.to) {
-    if (co_await SendReplica(parts_, key, target, head, reap_generation)) continue;
+    if (co_await SendReplica(shard_, key, target, head, reap_generation)) continue;
     // As in Conclude.
-    if (target.node == owner || parts_.shard->departing()) co_return false;
+    if (target.node == owner || shard_->departing()) co_return false;
     route.keep_for.push_back(target.node);
   }
   for (const NodeId node : route.keep_for) {
-    if (!co_await replica.KeepReference(key, node)) co_return false;
+    if (!co_await shard_->hint_writer.KeepReference(key, node)) co_return false;
   }
-  const Result<bool> dropped = co_await replica.DropReference(key, owner, renewal);
-  co_await parts_.shard->admission.Spend(DigestStateOf(*stored).bytes);
-  if (!dropped || !*dropped) co_return false;
-  parts_.shard->metrics->hints_delivered.Add();
+  const Result<Removal> dropped = co_await shard_->hint_writer.DropReference(key, owner, renewal);
+  co_await shard_->admission.Spend(DigestStateOf(*stored).bytes);
+  if (dropped != Removal::kRemoved) co_return false;
+  shard_->metrics->hints_delivered.Add();
   co_return true;
 }
 
 // It cannot be delivered, and while it exists this node cannot read the key.
 Async<bool> HintedHandoff::DropCorrupt(KeyPtr key, const Hint* hint) {
-  parts_.shard->metrics->corrupt.Add();
-  parts_.shard->env.log.Error("corrupt_hint_dropped key={} owner={}", ToString(key->key), ToString(hint->owner));
-  const Status dropped = co_await parts_.replica->DropHint(key, hint->owner, hint->digest);
+  shard_->metrics->corrupt.Add();
+  shard_->env.log.Error("corrupt_hint_dropped key={} owner={}", ToString(key->key), ToString(hint->owner));
+  const Status dropped = co_await shard_->hint_writer.DropHint(key, hint->owner, hint->digest);
   co_return dropped.has_value();
 }
 
@@ -300,15 +294,15 @@ Async<bool> HintedHandoff::Conclude(const Delivery* delivery, ReapGeneration rea
   std::vector<NodeId> keep_for = delivery->route.keep_for;
   for (const NodeId node : delivery->failed) {
     // This hint stays for its owner, and a leaving member stores no new hints.
-    if (node == hint.owner || parts_.shard->departing()) co_return false;
+    if (node == hint.owner || shard_->departing()) co_return false;
     keep_for.push_back(node);
   }
   for (const NodeId node : keep_for) {
-    if (!co_await parts_.replica->KeepHint(delivery->key, node, hint.object, reap_generation, /*sync=*/true))
+    if (!co_await shard_->hint_writer.KeepHint(delivery->key, node, hint.object, reap_generation, /*sync=*/true))
       co_return false;
   }
-  const Status dropped = co_await parts_.replica->DropHint(delivery->key, hint.owner, hint.digest);
-  if (dropped) parts_.shard->metrics->hints_delivered.Add();
+  const Status dropped = co_await shard_->hint_writer.DropHint(delivery->key, hint.owner, hint.digest);
+  if (dropped) shard_->metrics->hints_delivered.Add();
   co_return dropped.has_value();
 }
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/failure_log.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -16,7 +16,7 @@ namespace dynamo {
 // RouteHint (core/replication/hint.h) decides where a hint goes.
 class HintedHandoff {
  public:
-  explicit HintedHandoff(DataPath parts) : parts_(parts), wake_(*parts.shard->env.scope) {}
+  explicit HintedHandoff(LocalShard* shard) : shard_(shard), wake_(*shard->env.scope) {}
 
   // Ends with the shard's scope.
   Async<> Run();
@@ -47,7 +47,7 @@ class HintedHandoff {
   void LookForRefusals(const std::vector<Delivery>& deliveries);
   Async<bool> Conclude(const Delivery* delivery, ReapGeneration reap_generation);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Event wake_;
   bool idle_ = false;          // Waiting, with nothing to deliver.
   bool look_again_ = true;     // All hints must be checked: ownership may have changed.

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/redis/key_name.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/names_messages.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -51,18 +51,17 @@ struct ListingCoordinator::Progress {
   std::string without_listings = {}, failure = {};
 };
 
-ListingCoordinator::ListingCoordinator(DataPath parts, NamesServer* own)
-    : parts_(parts), own_(own), pages_(parts.shard->env.scope, parts.shard->env.clock, ValueRoom::kBytesMin) {}
+ListingCoordinator::ListingCoordinator(LocalShard* shard, NamesServer* own)
+    : shard_(shard), own_(own), pages_(shard->env.scope, shard->env.clock, ValueRoom::kBytesMin) {}
 
 CoveragePlan ListingCoordinator::NextNodes(const std::string& type, CoverageRound* round) const {
-  ShardContext& shard = *parts_.shard;
-  const uint32_t n = shard.NOf({type, {}, {}});
+  const uint32_t n = shard_->NOf({type, {}, {}});
   const auto owners_up = [&](PartitionId partition) {
-    std::vector<NodeId> owners = shard.OwnersOf(partition, n);
-    std::erase_if(owners, [&](NodeId node) { return !shard.IsUp(node); });
+    std::vector<NodeId> owners = shard_->OwnersOf(partition, n);
+    std::erase_if(owners, [&](NodeId node) { return !shard_->IsUp(node); });
     // A full disk keeps the names of keys that were deleted since. A majority has each name that a majority has stored.
     std::vector<NodeId> with_space = owners;
-    std::erase_if(with_space, [&](NodeId node) { return shard.HasFullDisk(node); });
+    std::erase_if(with_space, [&](NodeId node) { return shard_->HasFullDisk(node); });
     return 2 * with_space.size() > n ? with_space : owners;
   };
   return round->Next(owners_up);
@@ -70,19 +69,18 @@ CoveragePlan ListingCoordinator::NextNodes(const std::string& type, CoverageRoun
 
 Async<std::vector<Result<peer::NamesPage>>> ListingCoordinator::Ask(const CoveragePlan& plan, peer::NamesGet get,
                                                                     TimePoint deadline) const {
-  const ShardContext& shard = *parts_.shard;
-  get.set_epoch(shard.epoch());
+  get.set_epoch(shard_->epoch());
   std::vector<Async<Result<peer::NamesPage>>> calls;
   for (const auto& [node, partitions] : plan) {
     get.set_partitions(EncodePartitions(partitions));
-    calls.push_back(node == shard.self ? own_->Read(get) : parts_.peers->Call<peer::NamesPage>(node, get, deadline));
+    calls.push_back(node == shard_->self ? own_->Read(get) : shard_->peers.Call<peer::NamesPage>(node, get, deadline));
   }
-  return AwaitAll(shard.env.scope, std::move(calls));
+  return AwaitAll(shard_->env.scope, std::move(calls));
 }
 
 void ListingCoordinator::OnAnswer(NodeId node, const std::vector<PartitionId>& asked,
                                   const Result<peer::NamesPage>& answer, Progress* progress) const {
-  const Topology& topology = parts_.shard->topology();
+  const Topology& topology = shard_->topology();
   Result<NamesPage> page = answer ? PageOf(*answer, progress->after) : Fail(answer.error());
   const auto refused = page ? DecodePartitions(answer->refused(), topology.partitions) : Fail(page.error());
   if (refused) {
@@ -103,14 +101,13 @@ void ListingCoordinator::OnAnswer(NodeId node, const std::vector<PartitionId>& a
 }
 
 Async<bool> ListingCoordinator::CatchUp() {
-  ShardContext& shard = *parts_.shard;
-  const TopologyVersion before = shard.topology().version;
-  if (shard.catch_up) static_cast<void>(co_await shard.catch_up());
-  co_return shard.topology().version != before;
+  const TopologyVersion before = shard_->topology().version;
+  if (shard_->catch_up) static_cast<void>(co_await shard_->catch_up());
+  co_return shard_->topology().version != before;
 }
 
 Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
-  if (parts_.shard->Now() >= progress.deadline) {
+  if (shard_->Now() >= progress.deadline) {
     return {Errc::kTimeout, "timeout: not all names were read in time" + progress.failure};
   }
   if (!progress.without_listings.empty()) {
@@ -118,7 +115,7 @@ Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
             "listings need a newer release at all members; upgrade first: " + progress.without_listings};
   }
   const std::string partitions =
-      fmt::format("{} of {} partitions", progress.round.uncovered(), parts_.shard->topology().partitions);
+      fmt::format("{} of {} partitions", progress.round.uncovered(), shard_->topology().partitions);
   if (progress.incomplete) {
     return {Errc::kUnavailable, "the names in " + partitions + " are still being collected: try again later"};
   }
@@ -126,10 +123,9 @@ Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
 }
 
 Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint deadline) {
-  ShardContext& shard = *parts_.shard;
   const ObjectKey type{request.type, {}, {}};
-  co_await shard.FindType(type);
-  if (shard.TypeOf(type) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + request.type + "'");
+  co_await shard_->FindType(type);
+  if (shard_->TypeOf(type) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + request.type + "'");
   const Result<ValueRoom::Share> room = co_await pages_.Await(kMemoryOfAPageBytes, deadline);
   if (!room) co_return Fail(Errc::kOverloaded, "overload: too many listings at once; try again later");
   const bool buckets = request.bucket.empty();
@@ -137,12 +133,12 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   get.set_type(request.type);
   get.set_bucket(request.bucket);
   get.set_after(SortedName(request.after, buckets));
-  Progress progress{get.after(), deadline, CoverageRound(shard.topology().partitions)};
+  Progress progress{get.after(), deadline, CoverageRound(shard_->topology().partitions)};
   for (;;) {
     // All owners that are up: an acknowledged name may be on one of them only, until hints are delivered.
     const CoveragePlan plan = NextNodes(request.type, &progress.round);
     if (plan.empty() && progress.round.uncovered() == 0) break;
-    const TimePoint now = shard.Now();
+    const TimePoint now = shard_->Now();
     if (now >= deadline) co_return Fail(WhyNotDone(progress));
     if (plan.empty()) {
       // A node that has refused may know of owners that this one does not.
@@ -156,14 +152,12 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
     for (const auto& [node, partitions] : plan) OnAnswer(node, partitions, *answer++, &progress);
   }
   NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
-  const uint32_t n = shard.NOf(type);
-  const auto is_full = [&](NodeId node) { return shard.HasFullDisk(node); };
-  const BucketType* of_names = shard.TypeOf(type);
-  const bool needs_owner =
-      (of_names != nullptr && of_names->datatype) || redis::DatabaseIn(request.type, request.bucket);
-  const bool may_hint = !needs_owner && !std::ranges::all_of(shard.topology().MemberIds(), is_full);
-  page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard.OwnersOf(partition, n); },
-                                                  [&](NodeId node) { return shard.IsUp(node); }, is_full, may_hint);
+  const uint32_t n = shard_->NOf(type);
+  const auto is_full = [&](NodeId node) { return shard_->HasFullDisk(node); };
+  const bool may_hint = !WritesReachAnOwner(*shard_, request.type, request.bucket) &&
+                        !std::ranges::all_of(shard_->topology().MemberIds(), is_full);
+  page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard_->OwnersOf(partition, n); },
+                                                  [&](NodeId node) { return shard_->IsUp(node); }, is_full, may_hint);
   co_return page;
 }
 

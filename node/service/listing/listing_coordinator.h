@@ -8,14 +8,14 @@
 #include "node/env/handler/listing_handler.h"
 #include "node/service/base/value_room.h"
 #include "node/service/listing/names_server.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 class ListingCoordinator {
  public:
   // All outlive it. `own`: answers for this node.
-  ListingCoordinator(DataPath parts, NamesServer* own);
+  ListingCoordinator(LocalShard* shard, NamesServer* own);
 
   // One page, as ListingHandler::List. Needs a topology.
   Async<Result<NamePage>> List(ListRequest request, TimePoint deadline);
@@ -33,7 +33,7 @@ class ListingCoordinator {
   Async<bool> CatchUp();
   Error WhyNotDone(const Progress& progress) const;
 
-  DataPath parts_;
+  LocalShard* shard_;
   NamesServer* own_;
   ValueRoom pages_;  // For those that are being collected.
 };

@@ -9,7 +9,7 @@
 #include "node/protocol/names_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/base/sorted_reads.h"
-#include "node/service/replica/shown_value.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -74,21 +74,20 @@ class NamesServer::InPartitions {
   std::vector<bool> partitions_;
 };
 
-NamesServer::NamesServer(DataPath parts, PeerHandlers* handlers, OfShard of_shard)
-    : parts_(parts),
+NamesServer::NamesServer(LocalShard* shard, PeerHandlers* handlers, OfShard of_shard)
+    : shard_(shard),
       of_shard_(std::move(of_shard)),
-      looking_(parts.shard->env.scope, parts.shard->env.clock, kLookingAtOnce * kLookedAtBytesMax) {
+      looking_(shard->env.scope, shard->env.clock, kLookingAtOnce * kLookedAtBytesMax) {
   handlers->Add(this, &NamesServer::OnGet);
 }
 
 void NamesServer::OnGet(NodeId /*from*/, peer::NamesGet get, PeerReply<peer::NamesPage> reply) {
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), Read(std::move(get))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Read(std::move(get))));
 }
 
 Async<Result<peer::NamesPage>> NamesServer::Read(peer::NamesGet get) {
-  ShardContext& shard = *parts_.shard;
-  static_cast<void>(co_await shard.WaitForEpoch(get.epoch(), shard.Now() + kTopologyWait));
-  auto partitions = DecodePartitions(get.partitions(), shard.topology().partitions);
+  static_cast<void>(co_await shard_->WaitForEpoch(get.epoch(), shard_->Now() + kTopologyWait));
+  auto partitions = DecodePartitions(get.partitions(), shard_->topology().partitions);
   if (!partitions) co_return Fail(std::move(partitions.error()));
   const auto asked = std::make_shared<const Asked>(Asked{std::move(get), std::move(*partitions)});
   for (int attempt = 0; attempt < kPageAttempts; ++attempt) {
@@ -96,7 +95,7 @@ Async<Result<peer::NamesPage>> NamesServer::Read(peer::NamesGet get) {
     if (!before) co_return Fail(before.error());
     peer::NamesPage answer;
     std::vector<PartitionId> refused;
-    InPartitions answered(shard.topology(), parts_.replica->names().prefix().size());
+    InPartitions answered(shard_->topology(), shard_->key_index.prefix().size());
     for (const PartitionId partition : asked->partitions) answered.Set(partition, true);
     for (const Holding& holding : *before) {
       for (const PartitionId partition : holding.refused) answered.Set(partition, false);
@@ -120,13 +119,13 @@ Async<Result<peer::NamesPage>> NamesServer::Read(peer::NamesGet get) {
 }
 
 Async<Result<std::vector<NamesServer::Holding>>> NamesServer::AskShards(std::shared_ptr<const Asked> asked) {
-  const ShardContext& here = *parts_.shard;
+  const ShardContext& here = *shard_;
   std::vector<Async<Result<Holding>>> calls;
   for (ShardIndex index = 0; index < here.env.link->count(); ++index) {
     NamesServer* there = of_shard_(index);
     ShardWork<Result<Holding>> work = [there, asked] { return LookAt(there, asked); };
     calls.push_back(
-        CallShard<Result<Holding>>(here.env, there->parts_.shard->env, index, here.ReplicaDeadline(), std::move(work)));
+        CallShard<Result<Holding>>(here.env, there->shard_->env, index, here.ReplicaDeadline(), std::move(work)));
   }
   std::vector<Holding> holdings;
   std::vector<Result<Holding>> answers = co_await AwaitAll(here.env.scope, std::move(calls));
@@ -138,14 +137,14 @@ Async<Result<std::vector<NamesServer::Holding>>> NamesServer::AskShards(std::sha
 }
 
 Async<Result<NamesServer::Holding>> NamesServer::LookAt(NamesServer* here, std::shared_ptr<const Asked> asked) {
-  ShardContext& shard = *here->parts_.shard;
+  ShardContext& shard = *here->shard_;
   if (!shard.serving) co_return Fail(shard.WhyNotServing());
   const BucketType* type = shard.TypeOf({asked->get.type(), {}, {}});
   Holding holding{shard.topology().version, {}, 0};
   for (const PartitionId partition : asked->partitions) {
     if (shard.ShardOf(partition) != shard.env.link->self()) continue;
     const bool owned = type != nullptr && shard.ListOf(partition, PlacedBy(*type)).Owns(shard.self);
-    if (owned && here->parts_.replica->names().complete(partition)) continue;
+    if (owned && here->shard_->key_index.complete(partition)) continue;
     holding.refused.push_back(partition);
     if (owned) ++holding.incomplete;
   }
@@ -155,17 +154,17 @@ Async<Result<NamesServer::Holding>> NamesServer::LookAt(NamesServer* here, std::
 // ---- The directory: the prefix, then type and bucket with their lengths, then the key
 
 Async<Result<std::vector<KeyValue>>> NamesServer::Scan(Bytes begin, Bytes end, size_t max_names, bool gives_way) {
-  const ShardEnv& env = parts_.shard->env;
+  const ShardEnv& env = shard_->env;
   auto entries =
       co_await env.storage->Scan(ColumnFamily::kNames, std::move(begin), std::move(end), max_names, kNamesPageBytes);
-  if (entries && gives_way) co_await GiveWay(*parts_.shard, BytesOf(*entries));
+  if (entries && gives_way) co_await GiveWay(*shard_, BytesOf(*entries));
   co_return entries;
 }
 
 Async<Result<NamesPage>> NamesServer::ReadKeys(std::shared_ptr<const Asked> asked, InPartitions answered) {
   const peer::NamesGet& get = asked->get;
-  const size_t names_max = parts_.shard->config->listing_page_names;
-  Bytes bucket = parts_.replica->names().prefix();
+  const size_t names_max = shard_->config->listing_page_names;
+  Bytes bucket = shard_->key_index.prefix();
   ByteWriter writer(&bucket);
   writer.String(get.type());
   writer.String(get.bucket());
@@ -178,7 +177,7 @@ Async<Result<NamesPage>> NamesServer::ReadKeys(std::shared_ptr<const Asked> aske
   }
   if (IsFull(*entries, names_max, kNamesPageBytes)) page.through = entries->back().key.substr(bucket.size());
   const ObjectKey in{get.type(), get.bucket(), {}};
-  if (!MayHideValue(*parts_.shard, in)) co_return page;
+  if (!MayHideValue(*shard_, in)) co_return page;
   co_return co_await WithoutHidden(in, std::move(page), !get.after().empty());
 }
 
@@ -198,16 +197,15 @@ Async<Result<NamesPage>> NamesServer::WithoutHidden(ObjectKey bucket, NamesPage 
   }
   if (done < names.size()) shown.through = names[done - 1];
   std::ranges::sort(shown.names);
-  if (gives_way) co_await GiveWay(*parts_.shard, bytes);
+  if (gives_way) co_await GiveWay(*shard_, bytes);
   co_return shown;
 }
 
 Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const Bytes> names, std::vector<Bytes>* shown) {
-  const ShardContext& shard = *parts_.shard;
   std::vector<std::pair<Bytes, const Bytes*>> objects;  // Storage keys with their names.
   for (const Bytes& name : names) {
     bucket.key = name;
-    objects.emplace_back(StorageKeyOf(bucket, shard.topology().ring_seed), &name);
+    objects.emplace_back(StorageKeyOf(bucket, shard_->topology().ring_seed), &name);
   }
   std::ranges::sort(objects, {}, &std::pair<Bytes, const Bytes*>::first);
   std::vector<Bytes> keys;
@@ -218,12 +216,12 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
     bucket.key = *objects[index].second;
     if (stored && *stored) bytes += (*stored)->size();
     // A damaged object may have a value.
-    if (!stored || (*stored && ShowsValue(shard, bucket, **stored))) shown->push_back(bucket.key);
+    if (!stored || (*stored && ShowsValue(*shard_, bucket, **stored))) shown->push_back(bucket.key);
   };
-  const auto turn = co_await looking_.Await(kLookedAtBytesMax, shard.Now() + shard.config->request_timeout);
+  const auto turn = co_await looking_.Await(kLookedAtBytesMax, shard_->Now() + shard_->config->request_timeout);
   if (!turn) co_return Fail(turn.error());
-  const Status read = co_await ReadSorted(shard.env.storage, ColumnFamily::kObjects, std::move(keys),
-                                          shard.config->background_page_bytes, look);
+  const Status read = co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
+                                          shard_->config->background_page_bytes, look);
   if (!read) co_return Fail(read.error());
   co_return bytes;
 }
@@ -231,7 +229,7 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
 // `entry`: the directory's, without the prefix.
 Async<Result<bool>> NamesServer::IsShown(Bytes entry) {
   const Result<ObjectKey> key = ParseStorageKey(Bytes(kHash128Bytes, '\0') + entry);
-  if (!key || !MayHideValue(*parts_.shard, *key)) co_return true;
+  if (!key || !MayHideValue(*shard_, *key)) co_return true;
   std::vector<Bytes> shown;
   const Result<size_t> read = co_await AddShown(*key, {&key->key, 1}, &shown);
   if (!read) co_return Fail(read.error());
@@ -240,12 +238,11 @@ Async<Result<bool>> NamesServer::IsShown(Bytes entry) {
 
 // Reads of each bucket only as many names as it takes to find one in these partitions.
 Async<Result<NamesPage>> NamesServer::ReadBuckets(std::shared_ptr<const Asked> asked, InPartitions answered) {
-  const ShardContext& shard = *parts_.shard;
   const peer::NamesGet& get = asked->get;
-  const size_t names_max = shard.config->listing_page_names;
+  const size_t names_max = shard_->config->listing_page_names;
   const size_t step = std::max<size_t>(1, names_max / kReadsPerPage);
-  const TimePoint enough = shard.Now() + kReadingMax;
-  Bytes type = parts_.replica->names().prefix();
+  const TimePoint enough = shard_->Now() + kReadingMax;
+  Bytes type = shard_->key_index.prefix();
   ByteWriter(&type).String(get.type());
   Bytes begin = get.after().empty() ? type : EndOfPrefix(type + get.after());
   NamesPage page;
@@ -256,7 +253,7 @@ Async<Result<NamesPage>> NamesServer::ReadBuckets(std::shared_ptr<const Asked> a
     for (const KeyValue& entry : *entries) {
       Bytes bucket = BucketOf(std::string_view(entry.key).substr(type.size()));
       if ((!page.names.empty() && page.names.back() == bucket) || !answered.Has(entry.key)) continue;
-      const Result<bool> shown = co_await IsShown(entry.key.substr(parts_.replica->names().prefix().size()));
+      const Result<bool> shown = co_await IsShown(entry.key.substr(shard_->key_index.prefix().size()));
       if (!shown) co_return Fail(shown.error());
       if (!*shown) continue;
       bytes += bucket.size();
@@ -268,7 +265,7 @@ Async<Result<NamesPage>> NamesServer::ReadBuckets(std::shared_ptr<const Asked> a
         !page.names.empty() && last.compare(type.size(), page.names.back().size(), page.names.back()) == 0;
     begin = found ? EndOfPrefix(type + page.names.back()) : last + '\0';
     // A page ends with a bucket that was found, so that the next one need not know about the keys of a bucket.
-    if (found && (page.names.size() >= names_max || bytes >= kNamesPageBytes || shard.Now() >= enough)) {
+    if (found && (page.names.size() >= names_max || bytes >= kNamesPageBytes || shard_->Now() >= enough)) {
       page.through = page.names.back();
       co_return page;
     }

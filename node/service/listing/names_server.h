@@ -11,7 +11,7 @@
 #include "node/core/topology/topology.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/base/value_room.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -22,7 +22,7 @@ class NamesServer {
   using OfShard = std::function<NamesServer*(ShardIndex)>;
 
   // All outlive it.
-  NamesServer(DataPath parts, PeerHandlers* handlers, OfShard of_shard);
+  NamesServer(LocalShard* shard, PeerHandlers* handlers, OfShard of_shard);
 
   // A page has nothing of the partitions that it refuses: those that this node does not own, before and after reading
   // and in one topology, and those whose names are not complete. Needs a topology. kCorrupt: no such partition.
@@ -50,7 +50,7 @@ class NamesServer {
   Async<Result<size_t>> AddShown(ObjectKey bucket, std::span<const Bytes> names, std::vector<Bytes>* shown);
   Async<Result<bool>> IsShown(Bytes entry);
 
-  DataPath parts_;
+  LocalShard* shard_;
   OfShard of_shard_;
   ValueRoom looking_;  // For the objects that listings read.
 };

@@ -6,17 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "node/core/redis/key_name.h"
 #include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
-namespace {
-
-bool HasDataTypes(const Topology& topology) {
-  return std::ranges::any_of(topology.types, [](const auto& entry) { return entry.second.datatype.has_value(); });
-}
-
-}  // namespace
 
 Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
                            UnknownRelease unknown) {
@@ -46,13 +38,12 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::vector<Member> newcomers = next.members;
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
   // A member that is down may be of an unknown release.
-  if (next.types.contains(std::string(redis::kBucketType)) &&
-      CheckMembersSupport(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
+  if (HasRedisKeys(next) && CheckMembersSupport(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
     Status reads = CheckSupport(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
-  if (!HasDataTypes(next)) return {};
-  return CheckSupport(view, HasDataTypes(*view.topology) ? newcomers : next.members, kCrdtVersion,
+  if (!HasCrdts(next)) return {};
+  return CheckSupport(view, HasCrdts(*view.topology) ? newcomers : next.members, kCrdtVersion,
                       "a bucket type of counters or sets");
 }
 

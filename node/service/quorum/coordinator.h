@@ -1,21 +1,15 @@
-// Coordinates the requests of clients for one shard's keys. Any node reads; a write needs one of the key's first N
-// healthy nodes, and is forwarded to one of them if this node is none. Dynamo sections 4.5 and 6.4.
+// Admits the requests of clients for one shard's keys, and chooses the node that coordinates a write. Any node reads. A
+// write needs one of the key's first N healthy nodes, and is forwarded to one of them if this node is none. Dynamo
+// sections 4.5 and 6.4. What a request does is the business of its kind of value, in service/values.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <set>
 
-#include "node/env/handler/crdt_handler.h"
-#include "node/env/handler/redis_handler.h"
-#include "node/env/handler/request_handler.h"
-#include "node/protocol/peer.pb.h"
-#include "node/service/base/service_metrics.h"
 #include "node/service/quorum/bucket_table.h"
-#include "node/service/quorum/get_operation.h"
-#include "node/service/quorum/reads.h"
+#include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/write_task.h"
-#include "node/service/replica/data_path.h"
 
 namespace dynamo {
 
@@ -26,116 +20,130 @@ struct Origin {
   peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
 };
 
+// One attempt to forward a request.
+struct Forwarding {
+  uint64_t request_id = 0;  // 0: the request may run twice.
+  WallMicros sent_at = 0;   // 0: the request may run late.
+  peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
+  bool by_receivers_clock = false;  // Of `sent_at`.
+};
+
+// With these errors a write had no effect at that node: another one may coordinate it.
+bool MayTryAnother(const Error& error);
+
 class Coordinator {
  public:
-  explicit Coordinator(DataPath parts);
-
-  // As RequestHandler, CrdtHandler and RedisHandler, for keys of this shard. kUnavailable: this node must not
-  // coordinate the forwarded request; nothing was changed.
-  Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
-  Async<Result<PutReply>> Put(KeyPtr key, PutRequest request, Origin origin);
-  Async<Status> Delete(KeyPtr key, DeleteRequest request, Origin origin);
-  Async<Result<FetchReply>> Fetch(KeyPtr key, FetchRequest request, Origin origin);
-  Async<Result<UpdateReply>> Update(KeyPtr key, UpdateRequest request, Origin origin);
-  Async<Result<CommandsReply>> Execute(KeyPtr key, CommandsRequest request, Origin origin);
-  // Whether this node runs the Redis commands of the key, as its first owner that is up.
-  bool RunsCommandsOf(const PlacedKey& key) const;
+  explicit Coordinator(LocalShard* shard) : shard_(shard) {}
 
   void SetBuckets(std::shared_ptr<const BucketMap> buckets) { buckets_ = std::move(buckets); }
   const BucketMap& buckets() const { return *buckets_; }
   // kNotFound: no such bucket type. Needs a topology.
   Result<BucketProperties> PropertiesOf(const std::string& type, const std::string& bucket) const;
 
- private:
   // Does the work, unless too many requests are in flight, and counts it.
   template <class Reply>
   Async<Reply> Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work);
 
-  // ---- Reads
-  Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
-  Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
-  Async<Result<FetchReply>> ReadValue(KeyPtr key, ReadOptions options, TimePoint deadline);
-  Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
-  // Reads only the `needed` fields of this owner's copy, or passes the read to another owner. nullopt: the key is to be
-  // read whole. `request` outlives the call.
-  Async<std::optional<Result<CommandsReply>>> ReadLargeCopy(KeyPtr key, BucketProperties properties,
-                                                            const CommandsRequest* request,
-                                                            std::optional<redis::FieldsNeeded> needed, Origin origin,
-                                                            WallMicros now);
-  // Lets an owner run commands that only read. nullopt: it has not. Half of the time is then left, unless they
-  // read all fields. `key_bytes`: the size of the key; 0: unknown.
-  Async<std::optional<Result<CommandsReply>>> PassRead(
-      NodeId owner, CommandsRequest request, size_t key_bytes, TimePoint deadline,
-      peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
-  // As ReadSomeFields, but large siblings are merged first.
-  Async<Result<std::optional<Replica::SomeFields>>> ReadMergedFields(KeyPtr key, BucketProperties properties,
-                                                                     redis::FieldsNeeded needed, TimePoint deadline,
-                                                                     IfLagging if_lagging);
-  // If this node has large siblings of the key, asks for a write that merges them. kOverloaded, kTimeout: too many
-  // wait.
-  Async<Status> MergeLargeSiblings(KeyPtr key, TimePoint deadline);
-  // As ReadReplicas. If a replica has a larger object than `room` holds, waits for more room and reads again.
-  Async<Result<ReadState>> ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
-                                      ValueRoom::Share* room, TimePoint deadline);
-  // Of those that are up and can write; none: there is none.
-  NodeId FirstOwnerOf(const PlacedKey& key) const;
+  // Runs a write here, or forwards it once. kUnavailable: this node must not coordinate the forwarded request; nothing
+  // was changed. The request needs EncodeForward and DecodeForwardReply, and `kind` has these two methods:
+  //   Result<WriteTask> Prepare(const KeyPtr&, const BucketProperties&, Request*, TimePoint deadline);
+  //   Async<std::optional<Reply>> RunHere(WriteTask, BucketProperties, Request*);  // nullopt: prepare it again.
+  template <class Reply, class Kind, class Request>
+  Async<Reply> Write(Kind* kind, KeyPtr key, Request request, Origin origin);
+  template <class Request>
+  Async<Result<peer::Response>> Forward(NodeId to, const Request* request, TimePoint deadline,
+                                        peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN);
 
-  // ---- Writes
-  // Plans the write and runs it here, or forwards it once. Repeated if the owners change before it begins.
-  template <class Reply, class Request>
-  Async<Reply> Write(KeyPtr key, Request request, Origin origin);
-  // As Write, but through the intermediary, if there is one.
-  Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
-  // If an owner that may run the key's commands is down only for this node: the other owners, then other members.
-  std::vector<NodeId> IntermediariesOf(const PlacedKey& key) const;
-  std::set<NodeId> UnavailableForWrites(const WriteTask& plan, bool by_clock, const Origin& origin) const;
-  // This node if possible, else the fastest that can; none: no node can. Of Redis commands, the first owner.
-  NodeId CoordinatorOf(const WriteTask& plan, const std::set<NodeId>& unavailable, const Origin& origin) const;
+ private:
+  Status CheckAdmission() const;
+  std::set<NodeId> UnavailableForWrites(const WriteTask& task, const Origin& origin) const;
+  // This node if possible, else the fastest node that can coordinate the write; none: no node can.
+  NodeId CoordinatorOf(const WriteTask& task, const std::set<NodeId>& unavailable, const Origin& origin) const;
+  bool IsOutOfReach(const WriteTask& task) const;
+  static Error NoCoordinator(const WriteTask& task);
 
-  Result<WriteTask> PlanObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
-                               const Bytes& context, TimePoint deadline) const;
-  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
-                         TimePoint deadline) const;
-  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
-                         TimePoint deadline) const;
-  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, UpdateRequest* request,
-                         TimePoint deadline) const;
-  Result<WriteTask> Plan(const KeyPtr& key, const BucketProperties& properties, CommandsRequest* request,
-                         TimePoint deadline) const;
-  // nullopt: nothing was written, since the owners have changed, or this node was paused after a read.
-  Async<std::optional<Result<PutReply>>> Run(WriteTask plan, BucketProperties properties, PutRequest* request);
-  Async<std::optional<Status>> Run(WriteTask plan, BucketProperties properties, DeleteRequest* request);
-  Async<std::optional<Result<UpdateReply>>> Run(WriteTask plan, BucketProperties properties, UpdateRequest* request);
-  Async<std::optional<Result<CommandsReply>>> Run(WriteTask plan, BucketProperties properties,
-                                                  CommandsRequest* request);
-  Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
-  // Merges what R replicas have of a counter, set or Redis key into this node's own state. `room`: of a Redis key, as
-  // for ReadInRoom.
-  enum class CaughtUp : uint8_t { kWasCurrent, kMerged };
-  Async<Result<CaughtUp>> CatchUp(KeyPtr key, BucketProperties properties, TimePoint deadline,
-                                  ValueRoom::Share* room = nullptr);
-
-  // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.
-  Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
-                                            TimePoint deadline);
-  Async<Result<ValueRoom::Share>> MeasureAndAwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
-                                                      TimePoint deadline);
-  Async<Result<ValueRoom::Share>> AwaitRoomOfLongStep(size_t bytes, TimePoint deadline);
-  Async<Result<ValueRoom::Share>> AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
-                                               TimePoint deadline);
-
-  DataPath parts_;
-  ValueRoom room_;
-  // How much of it those steps may have that can wait for the end of a rest (LongSteps).
-  ValueRoom part_of_long_steps_;
-  // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
-  ValueRoom answer_room_;
-  // For reads of some fields, until their commands have run. It is not held while another node runs the read.
-  ValueRoom fields_room_;
-  KeyLocks merges_;  // Held by the read that waits for siblings to be merged.
-  KeyHolds holds_;
+  LocalShard* shard_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
   uint32_t in_flight_ = 0;
 };
+
+template <class Reply>
+Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
+  const ScopedCount request_in_flight(&in_flight_);
+  if (Status admitted = CheckAdmission(); !admitted) co_return Fail(std::move(admitted.error()));
+  const TimePoint began = shard_->Now();
+  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FindType(key->key);
+  Reply reply = co_await std::move(work);
+  // Only the node that the client asked counts a request.
+  if (!origin.forwarded)
+    shard_->metrics->OnCoordinated(operation, reply ? nullptr : &reply.error(), shard_->Now() - began);
+  co_return reply;
+}
+
+template <class Reply, class Kind, class Request>
+Async<Reply> Coordinator::Write(Kind* kind, KeyPtr key, Request request, Origin origin) {
+  std::optional<std::set<NodeId>> unavailable;
+  bool failed_here = false;
+  std::optional<Error> no_space;  // Of a node that has refused the write for that reason.
+  std::set<NodeId> full_disks;    // Those nodes.
+  std::optional<Error> too_few;   // Of a node that has reached too few replicas to read the key.
+  for (;;) {
+    const Result<BucketProperties> properties = PropertiesOf(key->key.type, key->key.bucket);
+    if (!properties) co_return Fail(properties.error());
+    Result<WriteTask> task = kind->Prepare(key, *properties, &request, origin.deadline);
+    if (!task) co_return Fail(std::move(task.error()));
+    if (!unavailable) unavailable = UnavailableForWrites(*task, origin);
+    const NodeId next = CoordinatorOf(*task, *unavailable, origin);
+    if (next == shard_->self) {
+      task->unavailable = *unavailable;
+      const bool at_first_owner = task->traits().at_first_owner;
+      if (at_first_owner) {
+        // An owner that has no space to make the new version still stores it if it is a deletion.
+        for (const NodeId node : full_disks) task->unavailable.erase(node);
+        task->full_disks = full_disks;
+      }
+      if (no_space && IsOutOfReach(*task)) co_return Fail(*no_space);
+      std::optional<Reply> reply = co_await kind->RunHere(std::move(*task), *properties, &request);
+      if (!reply) continue;
+      // If the first owner's copy is damaged or cannot catch up, another owner runs the write.
+      const bool unavailable_here = !*reply && MayTryAnother(reply->error());
+      if (!at_first_owner || !unavailable_here || origin.forwarded || std::exchange(failed_here, true)) {
+        co_return std::move(*reply);
+      }
+      if (reply->error().code == Errc::kReadOnly) no_space = reply->error();
+      unavailable->insert(shard_->self);
+      continue;
+    }
+    // No other node is left: this node's own disk decides.
+    if (!next && unavailable->erase(shard_->self) > 0) continue;
+    if (origin.forwarded) {
+      co_return Fail(Errc::kUnavailable, "this node cannot coordinate requests for the key: ask another node");
+    }
+    if (!next) co_return Fail(no_space.value_or(too_few.value_or(NoCoordinator(*task))));
+    Result<peer::Response> response = co_await Forward(next, &request, origin.deadline);
+    if (response) co_return DecodeForwardReply(request, std::move(*response));
+    if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
+    if (response.error().code == Errc::kReadOnly) {
+      no_space = response.error();
+      full_disks.insert(next);
+    }
+    if (ParseRiakTerm(response.error().message)) too_few = response.error();
+    unavailable->insert(next);
+  }
+}
+
+// A node that finds the write late has been held up, or its clock is ahead. So while the client waits, the write is
+// sent again by that node's clock. `request` outlives the call.
+template <class Request>
+Async<Result<peer::Response>> Coordinator::Forward(NodeId to, const Request* request, TimePoint deadline,
+                                                   peer::ForwardCommands::Purpose purpose) {
+  shard_->metrics->forwards.Add();
+  for (Forwarding attempt{.sent_at = shard_->TrueTime(), .purpose = purpose};; attempt.by_receivers_clock = true) {
+    attempt.request_id = shard_->env.random->rng().Next();
+    Result<peer::Response> response = co_await shard_->peers.Ask(to, EncodeForward(*request, attempt), deadline);
+    if (!response || !response->has_forward_late()) co_return response;
+    attempt.sent_at = response->forward_late().now_us();
+  }
+}
 
 }  // namespace dynamo

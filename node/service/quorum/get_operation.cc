@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/redis/key_name.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/read_repair.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -36,17 +36,17 @@ Async<> LearnGeneration(ReapGenerations* generations, PartitionId partition, Rea
 
 }  // namespace
 
-GetOperation::GetOperation(DataPath parts, GetPlan plan)
-    : parts_(parts),
+GetOperation::GetOperation(LocalShard* shard, GetPlan plan)
+    : shard_(shard),
       plan_(std::move(plan)),
       reconciler_(plan_.quorum, plan_.notfound_ok, plan_.basic_quorum),
-      decided_(*parts.shard->env.scope) {}
+      decided_(*shard->env.scope) {}
 
-Async<Result<ReadState>> GetOperation::Execute(DataPath parts, GetPlan plan) {
+Async<Result<ReadState>> GetOperation::Execute(LocalShard* shard, GetPlan plan) {
   for (;;) {
-    const auto op = std::make_shared<GetOperation>(parts, plan);
+    const auto op = std::make_shared<GetOperation>(shard, plan);
     op->Start();
-    if (!op->decided_.is_set()) co_await WaitUntil(op->decided_, *parts.shard->env.clock, plan.deadline);
+    if (!op->decided_.is_set()) co_await WaitUntil(op->decided_, *shard->env.clock, plan.deadline);
     // Reaping ran between the reads of the replicas: joined, their objects could show a value beside the one that
     // superseded it.
     if (!op->IsFromBeforeReaping(op->reap_generation_)) co_return op->Finish();
@@ -54,14 +54,14 @@ Async<Result<ReadState>> GetOperation::Execute(DataPath parts, GetPlan plan) {
 }
 
 void GetOperation::Start() {
-  reap_generation_ = parts_.replica->generations().Of(plan_.key->partition);
+  reap_generation_ = shard_->generations.Of(plan_.key->partition);
   std::vector<NodeId> owners;
   for (const ReplicaTarget& target : plan_.replicas.plan.targets) {
     asked_[target.node].fallback_for = target.fallback_for;
     reconciler_.OnAsked(target.node, !target.fallback_for);
     if (!target.fallback_for) owners.push_back(target.node);
   }
-  const NodeId self = parts_.shard->self;
+  const NodeId self = shard_->self;
   data_node_ = DataNode(owners);
   for (const ReplicaTarget& target : plan_.replicas.plan.targets) {
     if (target.node != self) AskReplica(target.node, target.node == data_node_ ? Ask::kFirst : Ask::kDigest);
@@ -72,42 +72,42 @@ void GetOperation::Start() {
   // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
   // neither node has counted its memory.
   if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes) return;
-  const TimePoint now = parts_.shard->Now();
-  ArmHedge(now + std::max(parts_.shard->config->hedge_after_min, parts_.peers->latency().P95(data_node_, now)));
+  const TimePoint now = shard_->Now();
+  ArmHedge(now + std::max(shard_->config->hedge_after_min, shard_->peers.latency().P95(data_node_, now)));
 }
 
 NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
   const ChosenReplicas& replicas = plan_.replicas;
   // A fallback has only hints: the whole object comes from an owner.
-  if (replicas.self && (!replicas.self_for || owners.empty())) return parts_.shard->self;
+  if (replicas.self && (!replicas.self_for || owners.empty())) return shard_->self;
   if (owners.empty()) return replicas.plan.targets.front().node;
-  return parts_.peers->latency().Fastest(owners, parts_.shard->Now());
+  return shard_->peers.latency().Fastest(owners, shard_->Now());
 }
 
 void GetOperation::AskReplica(NodeId node, Ask ask) {
   SharedBytes& body = ask == Ask::kDigest ? digest_body_ : whole_body_;
-  if (body == nullptr) body = ReplicaGetBody(*parts_.shard, *plan_.key, ask == Ask::kDigest, plan_.limits);
+  if (body == nullptr) body = ReplicaGetBody(*shard_, *plan_.key, ask == Ask::kDigest, plan_.limits);
   ++asked_[node].outstanding;
   ++outstanding_;
   if (ask == Ask::kFetch) ++fetching_;
   // If no other node is left to ask, a slow replica may take until the client's deadline.
   const bool until_deadline = ask == Ask::kFirst || plan_.replicas.plan.fallbacks.empty();
   const size_t bytes = ask == Ask::kDigest ? 0 : asked_[node].bytes;
-  const TimePoint replica_deadline = until_deadline ? plan_.deadline : parts_.shard->ReplicaDeadline(bytes);
-  parts_.peers->Call(node, body, std::min(plan_.deadline, replica_deadline),
+  const TimePoint replica_deadline = until_deadline ? plan_.deadline : shard_->ReplicaDeadline(bytes);
+  shard_->peers.Call(node, body, std::min(plan_.deadline, replica_deadline),
                      [op = shared_from_this(), node, ask](Result<peer::Response> response) {
                        op->OnReply(node, ask, std::move(response));
                      });
 }
 
 void GetOperation::AskSelf() {
-  const NodeId self = parts_.shard->self;
-  asked_[self].read_only = parts_.replica->read_only();
-  auto known = parts_.replica->TryRead(*plan_.key);
+  const NodeId self = shard_->self;
+  asked_[self].read_only = shard_->store.read_only();
+  auto known = shard_->replica.TryRead(*plan_.key);
   if (!known) {
     ++asked_[self].outstanding;
     ++outstanding_;
-    parts_.shard->env.scope->Spawn(ReadSelf(shared_from_this()));
+    shard_->env.scope->Spawn(ReadSelf(shared_from_this()));
     return;
   }
   fetches_ = true;
@@ -117,8 +117,8 @@ void GetOperation::AskSelf() {
 
 Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
   const auto undecided = [decided = &op->decided_] { return !decided->is_set(); };
-  Result<Bytes> state = co_await op->parts_.replica->ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
-  const NodeId self = op->parts_.shard->self;
+  Result<Bytes> state = co_await op->shard_->replica.ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
+  const NodeId self = op->shard_->self;
   --op->asked_[self].outstanding;
   --op->outstanding_;
   op->fetches_ = true;
@@ -173,9 +173,9 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
     if (IsFromBeforeReaping(reap_generation)) answer = Fail(Errc::kUnavailable, "the replica's volume is stale");
     if (answer && whole) reap_generation_ = std::min(reap_generation_, reap_generation);
     // If this node's own volume is the stale one, Raise finds that out.
-    ReapGenerations& generations = parts_.replica->generations();
+    ReapGenerations& generations = shard_->generations;
     if (reap_generation > generations.Of(plan_.key->partition)) {
-      parts_.shard->env.scope->Spawn(LearnGeneration(&generations, plan_.key->partition, reap_generation));
+      shard_->env.scope->Spawn(LearnGeneration(&generations, plan_.key->partition, reap_generation));
     }
   }
   if (answer) {
@@ -187,7 +187,7 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
 }
 
 bool GetOperation::IsFromBeforeReaping(ReapGeneration reap_generation) const {
-  const ReapGeneration here = parts_.replica->generations().Of(plan_.key->partition);
+  const ReapGeneration here = shard_->generations.Of(plan_.key->partition);
   return reap_generation < here && Compare(here, reap_generation) == GenerationOrder::kStaleVolume;
 }
 
@@ -198,7 +198,7 @@ void GetOperation::OnAnswer(NodeId node, bool whole, ReplicaAnswer answer) {
   asked.has_nothing = answer.digest == Hash128{};
   const Status taken = reconciler_.OnAnswer(std::move(answer));
   if (!taken) {
-    if (taken.error().code == Errc::kCorrupt) parts_.shard->metrics->corrupt.Add();
+    if (taken.error().code == Errc::kCorrupt) shard_->metrics->corrupt.Add();
     return OnFailure(node, Ask::kFetch, taken.error().code);
   }
   if (!asked.answered && !decided_.is_set()) took_part_.push_back(node);
@@ -214,21 +214,21 @@ void GetOperation::OnFailure(NodeId node, Ask ask, Errc code) {
   // Another request to this node may succeed. A fallback does not wait for it if the node sends not even a digest.
   const bool hangs = ask == Ask::kDigest && !fallbacks.empty();
   if (asked.outstanding > 0 && !hangs) return;
-  const bool over = decided_.is_set() || parts_.shard->Now() >= plan_.deadline;
+  const bool over = decided_.is_set() || shard_->Now() >= plan_.deadline;
   if (fallbacks.empty() || over || std::exchange(asked.replaced, true)) return reconciler_.OnFailed(node);
   const NodeId next = fallbacks.front();
   fallbacks.erase(fallbacks.begin());
   asked_[next].fallback_for = IsPrimary(node) ? node : asked.fallback_for;
   reconciler_.OnAsked(next, /*primary=*/false);
   reconciler_.OnFailed(node);
-  if (next == parts_.shard->self) return AskSelf();
+  if (next == shard_->self) return AskSelf();
   AskReplica(next, Ask::kWhole);
 }
 
 void GetOperation::Advance() {
   if (IsAbandoned()) return;
   for (const NodeId node : fetches_ ? reconciler_.TakeNodesToFetch() : std::vector<NodeId>()) {
-    if (node == parts_.shard->self) continue;  // It has given the whole object already.
+    if (node == shard_->self) continue;  // It has given the whole object already.
     if (node == data_node_) {
       awaited_ = true;
     } else {
@@ -237,7 +237,7 @@ void GetOperation::Advance() {
   }
   if (!decided_.is_set() && reconciler_.verdict() != Verdict::kUndecided) {
     const bool awaits_damage = outstanding_ > 0 && !out_of_patience_ && MayBeDamagedOnAllOwners();
-    if (awaits_damage || AwaitsWritableOwner() || AwaitsOwnersOfRedisKey()) {
+    if (awaits_damage || AwaitsWritableOwner() || AwaitsOwnersOfPatchedKey()) {
       ArmPatience();
     } else {
       Decide();
@@ -263,9 +263,9 @@ bool GetOperation::AwaitsWritableOwner() const {
   return !out_of_patience_ && (!writable_owner || !fetches_);
 }
 
-bool GetOperation::AwaitsOwnersOfRedisKey() const {
+bool GetOperation::AwaitsOwnersOfPatchedKey() const {
   if (outstanding_ == 0 || out_of_patience_ || reconciler_.verdict() != Verdict::kMet) return false;
-  if (!redis::IsRedisKey(plan_.key->key)) return false;
+  if (!MayBePatched(plan_.key->key)) return false;
   uint32_t answered = 0;
   bool may_answer = false;
   for (const auto& [node, asked] : asked_) {
@@ -287,14 +287,13 @@ bool GetOperation::MayBeDamagedOnAllOwners() const {
     owners += asked.damaged || asked.has_nothing || asked.outstanding > 0;
     damaged = damaged || asked.damaged;
   }
-  return damaged && owners == parts_.shard->ListOf(*plan_.key).owners.size();
+  return damaged && owners == shard_->ListOf(*plan_.key).owners.size();
 }
 
 void GetOperation::ArmPatience() {
   if (patience_ != 0 || out_of_patience_) return;
-  const ShardContext& shard = *parts_.shard;
-  const TimePoint half = shard.Now() + (plan_.deadline - shard.Now()) / 2;
-  patience_ = shard.env.clock->At(std::min(half, shard.ReplicaDeadline()), [op = shared_from_this()] {
+  const TimePoint half = shard_->Now() + (plan_.deadline - shard_->Now()) / 2;
+  patience_ = shard_->env.clock->At(std::min(half, shard_->ReplicaDeadline()), [op = shared_from_this()] {
     op->patience_ = 0;
     op->out_of_patience_ = true;
     if (!op->decided_.is_set()) op->Advance();
@@ -302,17 +301,17 @@ void GetOperation::ArmPatience() {
 }
 
 void GetOperation::Decide() {
-  parts_.shard->env.clock->Cancel(std::exchange(hedge_, 0));
-  parts_.shard->env.clock->Cancel(std::exchange(patience_, 0));
+  shard_->env.clock->Cancel(std::exchange(hedge_, 0));
+  shard_->env.clock->Cancel(std::exchange(patience_, 0));
   decided_.Set();
 }
 
 void GetOperation::ArmHedge(TimePoint at) {
-  hedge_ = parts_.shard->env.clock->At(at, [op = shared_from_this()] { op->Hedge(); });
+  hedge_ = shard_->env.clock->At(at, [op = shared_from_this()] { op->Hedge(); });
 }
 
 void GetOperation::Hedge() {
-  const NodeId self = parts_.shard->self;
+  const NodeId self = shard_->self;
   hedge_ = 0;
   if (decided_.is_set() || !data_node_ || asked_[data_node_].whole) return;
   if (!std::exchange(late_, true)) {
@@ -321,21 +320,21 @@ void GetOperation::Hedge() {
     // A large object takes longer. The other replicas have reported its size.
     size_t bytes = 0;
     for (const auto& [node, asked] : asked_) bytes = std::max(bytes, asked.bytes);
-    if (bytes >= kLargeBytes) return ArmHedge(parts_.shard->DeadlineAfter(Duration(0), bytes));
+    if (bytes >= kLargeBytes) return ArmHedge(shard_->DeadlineAfter(Duration(0), bytes));
   }
   // A node whose digest is known gives the object, else the fastest one.
   fetches_ = true;
   const int before = outstanding_;
   Advance();
-  if (outstanding_ > before) return parts_.shard->metrics->hedged_reads.Add();
+  if (outstanding_ > before) return shard_->metrics->hedged_reads.Add();
   if (decided_.is_set()) return;
   std::vector<NodeId> others;
   for (const auto& [node, asked] : asked_) {
     if (node != data_node_ && node != self && !asked.fallback_for && !asked.whole) others.push_back(node);
   }
-  const NodeId second = parts_.peers->latency().Fastest(others, parts_.shard->Now());
+  const NodeId second = shard_->peers.latency().Fastest(others, shard_->Now());
   if (!second) return;
-  parts_.shard->metrics->hedged_reads.Add();
+  shard_->metrics->hedged_reads.Add();
   AskReplica(second, Ask::kWhole);
 }
 
@@ -344,32 +343,32 @@ void GetOperation::Repair() {
   std::vector<ReplicaTarget> behind;
   for (const NodeId node : reconciler_.Behind()) behind.push_back({node, asked_[node].fallback_for});
   if (!behind.empty()) {
-    RepairReplicas(parts_, plan_.key, {reconciler_.joined(), reap_generation_}, std::move(behind));
+    RepairReplicas(shard_, plan_.key, {reconciler_.joined(), reap_generation_}, std::move(behind));
   }
 }
 
 Result<ReadState> GetOperation::Finish() {
-  parts_.shard->env.clock->Cancel(std::exchange(hedge_, 0));
-  parts_.shard->env.clock->Cancel(std::exchange(patience_, 0));
+  shard_->env.clock->Cancel(std::exchange(hedge_, 0));
+  shard_->env.clock->Cancel(std::exchange(patience_, 0));
   if (!decided_.is_set()) {
     // The deadline has passed. Late answers are still compared, and outdated replicas repaired.
     reconciler_.GiveUp();
     decided_.Set();
   }
-  if (parts_.shard->rolled_back) return Fail(parts_.shard->WhyNotServing());
+  if (shard_->rolled_back) return Fail(shard_->WhyNotServing());
   if (IsAbandoned()) return ReadState{{}, {}, large_at_, withheld_bytes_};
   if (outstanding_ == 0 && MayBeDamagedOnAllOwners()) return Fail(DamagedOnAllOwners(plan_.key->key));
   if (reconciler_.verdict() != Verdict::kMet) {
-    const bool late = parts_.shard->Now() >= plan_.deadline;
+    const bool late = shard_->Now() >= plan_.deadline;
     return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));
   }
-  ReadState state{reconciler_.joined(), {parts_.shard->self, took_part_}};
+  ReadState state{reconciler_.joined(), {shard_->self, took_part_}};
   if (outstanding_ > 0) Linger();
   return state;
 }
 
 void GetOperation::Linger() {
-  lingering_ = parts_.replica->kept_for_answers().TryTake(reconciler_.joined().size());
+  lingering_ = shard_->kept_for_answers.TryTake(reconciler_.joined().size());
   if (lingering_) return;
   Repair();
   // An assignment would keep the memory of the object.

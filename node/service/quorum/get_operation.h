@@ -14,7 +14,7 @@
 
 #include "node/core/replication/read_reconciler.h"
 #include "node/env/handler/request_handler.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -26,7 +26,8 @@ struct GetPlan {
   TimePoint deadline;
   ChosenReplicas replicas;
   ReadLimits limits = {};  // The read ends as soon as another node keeps its object back; see ReadState.
-  // Of a Redis key: so many owners are awaited for a replica's timeout, if that is more than R. Then R decides.
+  // Of a key that MayBePatched: so many owners are awaited for a replica's timeout, if that is more than R. Then R
+  // decides.
   uint32_t owners_awaited = 0;
 };
 
@@ -34,18 +35,18 @@ struct GetPlan {
 struct ReadState {
   Bytes joined;  // Encoded; empty: not found.
   Participants participants;
-  NodeId large_at = {};       // Nothing was read: this owner has a large hash or set.
-  size_t withheld_bytes = 0;  // Not 0: nothing was read; that hash or set, or an object above the limit, has this size.
+  NodeId large_at = {};       // Nothing was read: this owner has a large value.
+  size_t withheld_bytes = 0;  // Not 0: nothing was read; that value, or an object above the limit, has this size.
 };
 
 class GetOperation : public std::enable_shared_from_this<GetOperation> {
  public:
-  GetOperation(DataPath parts, GetPlan plan);
+  GetOperation(LocalShard* shard, GetPlan plan);
   GetOperation(const GetOperation&) = delete;
   GetOperation& operator=(const GetOperation&) = delete;
 
   // Resumes when the result is known, or when the deadline has passed.
-  static Async<Result<ReadState>> Execute(DataPath parts, GetPlan plan);
+  static Async<Result<ReadState>> Execute(LocalShard* shard, GetPlan plan);
 
  private:
   static constexpr size_t kLargeBytes = 64u << 10, kUnhedgedBytes = 1u << 20;
@@ -81,7 +82,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   bool AwaitsWritableOwner() const;
   // A fallback's hint may be older than what W owners have acknowledged. So it stands for an owner only once that is
   // late.
-  bool AwaitsOwnersOfRedisKey() const;
+  bool AwaitsOwnersOfPatchedKey() const;
   // Whether an owner has a damaged copy, and no owner is known to have a whole one or has failed for another reason.
   // The answer is final once nothing is outstanding.
   bool MayBeDamagedOnAllOwners() const;
@@ -97,7 +98,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   bool IsAbandoned() const { return large_at_ || above_limit_ || dropped_; }
   bool IsPrimary(NodeId node) const { return !asked_.at(node).fallback_for; }
 
-  DataPath parts_;
+  LocalShard* shard_;
   GetPlan plan_;
   ReadReconciler reconciler_;
   Event decided_;

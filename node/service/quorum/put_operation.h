@@ -1,6 +1,6 @@
 // Carries out one write (or delete) at its coordinator. Dynamo sections 4.5 and 4.6.
 //
-// In the key's critical section it reads the object, creates the new version, sends that to the other replicas and
+// In the key's critical section it lets the mutation create the new version, sends that to the other replicas and
 // writes it here. ReplicatedWrite decides what each node is sent; this class reports the events to it and performs its
 // actions, also after the client has its answer.
 #pragma once
@@ -11,46 +11,43 @@
 
 #include "node/core/replication/replicated_write.h"
 #include "node/env/handler/request_handler.h"
-#include "node/service/quorum/new_version.h"
 #include "node/service/quorum/write_task.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 // Whether this node's disk has refused a write. For a write that needs an owner it is enough that the disk is full: if
 // the other owners are full, too, fallbacks alone would acknowledge the write before this node has refused it.
-bool MayLackSpaceHere(const DataPath& parts, const WriteTask& plan);
+bool MayLackSpaceHere(LocalShard* shard, const WriteTask& task);
 
 class PutOperation : public std::enable_shared_from_this<PutOperation> {
  public:
-  PutOperation(DataPath parts, WriteTask plan);
+  PutOperation(LocalShard* shard, WriteTask task);
 
   struct Outcome {
     // kUnavailable, kTooManySiblings, kTooLarge, kReadOnly, kOverloaded: nothing was changed anywhere.
-    Result<std::shared_ptr<const NewVersion>> written;
+    Status written;
     Participants participants;
-    // The plan, if it was not carried out: this node may no longer coordinate the write, the number of owners has
-    // changed, or this node was paused after it has read for commands. Nothing was changed; the caller plans again.
-    std::optional<WriteTask> replan;
+    // The write has not begun and must be planned again: this node may no longer coordinate it, the number of owners
+    // has changed, or Mutation::CheckStillCurrent has failed.
+    bool replan = false;
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.
-  static Async<Outcome> Execute(DataPath parts, WriteTask plan);
+  static Async<Outcome> Execute(LocalShard* shard, WriteTask task);
 
  private:
   using Send = ReplicatedWrite::Send;
 
   static Async<> Run(std::shared_ptr<PutOperation> op);
-  Result<std::shared_ptr<const NewVersion>> Written() const;
+  Status Written() const;
   void Refuse(Error error);
   // Chooses the nodes and creates the new version.
-  Status Begin(const StateBefore& before);
-  // Replaces the patch by the whole object if that is large no more.
-  Async<Status> SendWholeIfNeeded();
-  // Whether this node stores the write as an owner of a large hash or set. Its hints then refer to its replica.
-  bool OwnsLarge() const { return new_version_->replica.has_records && !replicas_.self_for && !failed_here_; }
+  Status Begin();
+  // Whether this node stores the write as an owner of a large value. Its hints then refer to its object.
+  bool OwnsLarge() const { return new_version_->state.cached.has_records && !replicas_.self_for && !failed_here_; }
   WriteOwners OwnersNow() const;
   ReplicaReply ReplyOfStored() const {
-    return {plan_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
+    return {task_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
   }
 
   // ---- Events
@@ -71,7 +68,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // The others take time.
   template <class Action>
   void Perform(const Action& action) {
-    parts_.shard->env.scope->Spawn(Do(shared_from_this(), action));
+    shard_->env.scope->Spawn(Do(shared_from_this(), action));
   }
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::SendAtEpoch action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::ResendCurrent action);
@@ -81,12 +78,12 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // False: this node does not store the write.
   static Async<bool> RefreshMessage(std::shared_ptr<PutOperation> op);
 
-  DataPath parts_;
-  WriteTask plan_;
+  LocalShard* shard_;
+  WriteTask task_;
   ReplicatedWrite write_;
   Event decided_;
   ChosenReplicas replicas_;
-  std::shared_ptr<NewVersion> new_version_;
+  std::optional<NewVersion> new_version_;
   SharedBytes message_;                 // To all replicas.
   ReapGeneration reap_generation_ = 0;  // Before the state was read that the message is based on.
   SharedBytes owners_body_;             // The request to owners at this epoch.

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "node/core/values/key_text.h"
+
 namespace dynamo {
 
 namespace {
@@ -30,6 +32,10 @@ Error QuorumOutOfReach(const QuorumShortfall& shortfall, uint32_t n, const Objec
   return {Errc::kQuorumUnmet,
           fmt::format("{} a cluster of {} node{} cannot give {}={}: ask for 'quorum' or 'all', or add nodes",
                       RiakTerm(shortfall), n, n == 1 ? "" : "s", Name(shortfall.which), shortfall.want)};
+}
+
+Error OwnStateUnreadable(const Error& why) {
+  return {Errc::kUnavailable, "this node cannot read its own state of the key: " + why.message};
 }
 
 Error DamagedOnAllOwners(const ObjectKey& key) {

@@ -22,6 +22,8 @@ Error QuorumUnmet(const std::optional<QuorumShortfall>& shortfall, const ObjectK
 Error QuorumRefused(const std::optional<QuorumShortfall>& shortfall, const ObjectKey& key, const Error& why);
 // As QuorumUnmet, but known before anything was sent. `n`: the number of owners of a key now.
 Error QuorumOutOfReach(const QuorumShortfall& shortfall, uint32_t n, const ObjectKey& key);
+// kUnavailable, so that another node coordinates the write.
+Error OwnStateUnreadable(const Error& why);
 // kCorrupt: no retry helps.
 Error DamagedOnAllOwners(const ObjectKey& key);
 // kInvalidArgument: a request asks for an N that the bucket does not have.

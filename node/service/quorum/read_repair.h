@@ -3,13 +3,13 @@
 
 #include <vector>
 
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 // Sends the joined object to each outdated replica, as a hint to fallbacks. The read does not wait for it; a failed
 // repair is left to the next read, hint or anti-entropy.
-void RepairReplicas(const DataPath& parts, const KeyPtr& key, const ObjectAtGeneration& joined,
+void RepairReplicas(LocalShard* shard, const KeyPtr& key, const ObjectAtGeneration& joined,
                     std::vector<ReplicaTarget> behind);
 
 }  // namespace dynamo

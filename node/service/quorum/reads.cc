@@ -4,11 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "node/core/redis/key_name.h"
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
 #include "node/service/quorum/quorum_errors.h"
-#include "node/service/quorum/step_memory.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -45,55 +44,55 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   const PreferenceList& list = shard.ListOf(key->partition, *asked < properties.n_val ? *asked : shard.NOf(key->key));
   Result<ResolvedRead> read = ResolveRead(options, properties, static_cast<uint32_t>(list.owners.size()));
   if (!read) return Fail(std::move(read.error()));
-  // Of a counter or set, a fallback has only single operations.
-  if (properties.datatype) read->quorum.pr = std::max(read->quorum.pr, 1U);
+  // A fallback has only single operations of such a value.
+  if (MergesByContent(properties)) read->quorum.pr = std::max(read->quorum.pr, 1U);
   GetPlan plan{key,
                read->quorum,
                read->notfound_ok,
                read->basic_quorum,
                deadline,
                ChooseReplicas(shard, list, read->sloppy, {})};
-  // A fallback does not get the changes of a large hash or set, and keeps the last state in which that was small.
+  // A fallback does not get the changes of a large value, and keeps the last state in which that was small.
   const bool owner_is_up = std::ranges::count(plan.replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
-  if (owner_is_up && redis::IsRedisKey(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
-  if (redis::IsRedisKey(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
+  if (owner_is_up && MayBePatched(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
+  if (MayBePatched(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
   if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
   return plan;
 }
 
 // For comparisons with this node's own state. If this node refuses writes, that state alone proves nothing.
-Result<GetPlan> PlanComparison(const DataPath& parts, const KeyPtr& key, const BucketProperties& properties,
+Result<GetPlan> PlanComparison(LocalShard* shard, const KeyPtr& key, const BucketProperties& properties,
                                TimePoint deadline) {
-  Result<GetPlan> plan = PlanRead(*parts.shard, key, properties, {}, deadline);
-  if (!plan || !parts.replica->read_only()) return plan;
+  Result<GetPlan> plan = PlanRead(*shard, key, properties, {}, deadline);
+  if (!plan || !shard->store.read_only()) return plan;
   const auto owners = std::ranges::count(plan->replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for);
   if (owners > 1) plan->quorum.r = std::max(plan->quorum.r, 2U);
   return plan;
 }
 
 // The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
-Async<std::optional<std::vector<NodeId>>> NodesWith(DataPath parts, const GetPlan* plan, Hash128 digest) {
-  const bool hurries = plan->deadline < parts.shard->ReplicaDeadline();
+Async<std::optional<std::vector<NodeId>>> NodesWith(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
+  const bool hurries = plan->deadline < shard->ReplicaDeadline();
   if (!plan->replicas.self || plan->replicas.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
   const ReadQuorum& quorum = plan->quorum;
   const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
-  std::optional<std::vector<NodeId>> others = parts.digest_checks->Choose(plan->replicas.plan.targets, needed - 1);
-  if (!others || !co_await parts.digest_checks->AllHave(plan->key, digest, *others)) co_return std::nullopt;
-  if (parts.shard->rolled_back) co_return std::nullopt;
-  others->push_back(parts.shard->self);
+  std::optional<std::vector<NodeId>> others = shard->digest_checks.Choose(plan->replicas.plan.targets, needed - 1);
+  if (!others || !co_await shard->digest_checks.AllHave(plan->key, digest, *others)) co_return std::nullopt;
+  if (shard->rolled_back) co_return std::nullopt;
+  others->push_back(shard->self);
   co_return others;
 }
 
 // The object that this node has in memory, if as many owners have the same as the read needs.
-Async<std::optional<ReadState>> ReadMemory(DataPath parts, const GetPlan* plan) {
-  const std::optional<ObjectCache::Found> own = parts.replica->InMemory(*plan->key);
-  if (!own || (plan->quorum.r == 1 && parts.replica->read_only())) co_return std::nullopt;
-  std::optional<std::vector<NodeId>> nodes = co_await NodesWith(parts, plan, own->digest);
+Async<std::optional<ReadState>> ReadMemory(LocalShard* shard, const GetPlan* plan) {
+  const std::optional<ObjectCache::Found> own = shard->replica.CachedObject(*plan->key);
+  if (!own || (plan->quorum.r == 1 && shard->store.read_only())) co_return std::nullopt;
+  std::optional<std::vector<NodeId>> nodes = co_await NodesWith(shard, plan, own->digest);
   if (!nodes) co_return std::nullopt;
-  co_return ReadState{*own->object, {parts.shard->self, std::move(*nodes)}};
+  co_return ReadState{*own->object, {shard->self, std::move(*nodes)}};
 }
 
-// What other owners answer about a large hash or set.
+// What other owners answer about a large value.
 struct OwnersAsked {
   Event enough, all;
   size_t outstanding = 0;
@@ -102,27 +101,25 @@ struct OwnersAsked {
 };
 
 // The version vectors of the other owners that answer first, as many as the read needs. nullopt: too few have one.
-Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const GetPlan* plan) {
-  ShardContext& shard = *parts.shard;
+Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(LocalShard* shard, const GetPlan* plan) {
   const auto asked =
-      std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard.env.scope), Event(*shard.env.scope), 0, 0, {}});
+      std::make_shared<OwnersAsked>(OwnersAsked{Event(*shard->env.scope), Event(*shard->env.scope), 0, 0, {}});
   asked->missing = std::max({plan->quorum.r, plan->quorum.pr, plan->quorum.node_confirms, 1U}) - 1;
   std::vector<NodeId> others;
   for (const ReplicaTarget& target : plan->replicas.plan.targets) {
-    if (target.node != shard.self && !target.fallback_for) others.push_back(target.node);
+    if (target.node != shard->self && !target.fallback_for) others.push_back(target.node);
   }
   if (others.size() < asked->missing) co_return std::nullopt;
   const bool awaits_all = plan->owners_awaited != 0 && !others.empty();
   if (asked->missing == 0 && !awaits_all) co_return std::vector<Bytes>();
   asked->outstanding = others.size();
-  const auto on_answer = [asked, parts, awaits_all, partition = plan->key->partition,
+  const auto on_answer = [asked, shard, awaits_all, partition = plan->key->partition,
                           notfound_ok = plan->notfound_ok](Result<peer::Response> response) {
     const Result<peer::ReplicaState> state = ResponseAs<peer::ReplicaState>(std::move(response));
     --asked->outstanding;
     // Two nodes with full disks miss the same writes.
-    const bool counts = state && !(state->read_only() && parts.replica->read_only());
-    if (counts && (asked->missing > 0 || awaits_all) &&
-        state->reap_generation() == parts.replica->generations().Of(partition)) {
+    const bool counts = state && !(state->read_only() && shard->store.read_only());
+    if (counts && (asked->missing > 0 || awaits_all) && state->reap_generation() == shard->generations.Of(partition)) {
       const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
       // An object without a vector has to be read, which an empty one brings about.
       if (!state->digest().empty()) asked->seen.push_back(state->seen());
@@ -131,13 +128,13 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const G
     if (asked->missing == 0 || asked->outstanding < asked->missing) asked->enough.Set();
     if (asked->outstanding == 0) asked->all.Set();
   };
-  const SharedBytes body = ReplicaGetBody(shard, *plan->key, /*digest_only=*/true);
+  const SharedBytes body = ReplicaGetBody(*shard, *plan->key, /*digest_only=*/true);
   // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
   const bool until_deadline = plan->replicas.plan.fallbacks.empty();
-  const TimePoint deadline = until_deadline ? plan->deadline : std::min(plan->deadline, shard.ReplicaDeadline());
-  for (const NodeId node : others) parts.peers->Call(node, body, deadline, on_answer);
-  const TimePoint until = std::min(shard.ReplicaDeadline(), shard.Now() + (plan->deadline - shard.Now()) / 2);
-  if (awaits_all) co_await WaitUntil(asked->all, *shard.env.clock, until);
+  const TimePoint deadline = until_deadline ? plan->deadline : std::min(plan->deadline, shard->ReplicaDeadline());
+  for (const NodeId node : others) shard->peers.Call(node, body, deadline, on_answer);
+  const TimePoint until = std::min(shard->ReplicaDeadline(), shard->Now() + (plan->deadline - shard->Now()) / 2);
+  if (awaits_all) co_await WaitUntil(asked->all, *shard->env.clock, until);
   if (asked->missing > 0) co_await asked->enough.Wait();
   if (asked->missing > 0) co_return std::nullopt;
   co_return asked->seen;
@@ -148,29 +145,28 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(DataPath parts, const G
 constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
-Async<bool> HasAllOf(DataPath parts, const GetPlan* plan) {
-  ShardContext& shard = *parts.shard;
+Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
   if (!plan->replicas.self || plan->replicas.self_for) co_return false;
-  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, plan);
+  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
-    const std::optional<CachedState> own = co_await parts.replica->ReadKnown(plan->key);
-    if (!own || shard.rolled_back) co_return false;
+    const std::optional<CachedState> own = co_await shard->replica.ReadHeader(plan->key);
+    if (!own || shard->rolled_back) co_return false;
     const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };
     if (std::ranges::all_of(*others, covered)) co_return true;
-    if (wait > kLastWaitForPatch || parts.replica->read_only()) co_return false;
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + wait);
+    if (wait > kLastWaitForPatch || shard->store.read_only()) co_return false;
+    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + wait);
   }
 }
 
-// kReadOnly: another owner has changes of a large hash or set that this node lacks, and has no space for.
-Async<Status> CheckSpaceToCatchUp(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  const Status space = co_await parts.replica->CheckSpace();
+// kReadOnly: another owner has changes of a large value that this node lacks, and has no space for.
+Async<Status> CheckSpaceToCatchUp(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  const Status space = co_await shard->store.CheckSpace();
   if (space || space.error().code != Errc::kReadOnly) co_return Status{};
-  const Result<GetPlan> plan = PlanComparison(parts, key, properties, deadline);
+  const Result<GetPlan> plan = PlanComparison(shard, key, properties, deadline);
   if (!plan) co_return Status{};
-  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(parts, &*plan);
-  const Result<Bytes> stored = co_await parts.replica->ReadForDigest(key);
+  const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, &*plan);
+  const Result<Bytes> stored = co_await shard->replica.ReadForDigest(key);
   if (!others || !stored) co_return Status{};
   const Result<ObjectHeader> own = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
   const auto has_more = [&own](const Bytes& theirs) { return !theirs.empty() && !CoversSeen(own->vclock, theirs); };
@@ -199,89 +195,86 @@ Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& pr
   return n;
 }
 
-Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
+Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
   if (!own || own->digest == Hash128{}) co_return false;
-  const Result<GetPlan> plan = PlanComparison(parts, key, properties, deadline);
+  const Result<GetPlan> plan = PlanComparison(shard, key, properties, deadline);
   if (!plan) co_return false;
-  const TimePoint began = parts.shard->Now();
-  bool current = (co_await NodesWith(parts, &*plan, own->digest)).has_value();
-  if (!current && own->is_large_key()) current = co_await HasAllOf(parts, &*plan);
-  if (current) parts.shard->admission.OnForeground(parts.shard->Now() - began);
+  const TimePoint began = shard->Now();
+  bool current = (co_await NodesWith(shard, &*plan, own->digest)).has_value();
+  if (!current && own->is_large_key()) current = co_await HasAllOf(shard, &*plan);
+  if (current) shard->admission.OnForeground(shard->Now() - began);
   co_return current;
 }
 
-Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  Replica& replica = *parts.replica;
-  if (replica.read_only() && !properties.datatype) {
-    const Status space = co_await CheckSpaceToCatchUp(parts, key, properties, deadline);
+Async<Result<CaughtUp>> CatchUpIfLarge(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline) {
+  if (shard->store.read_only() && !MergesByContent(properties)) {
+    const Status space = co_await CheckSpaceToCatchUp(shard, key, properties, deadline);
     if (!space) co_return Fail(space.error());
   }
-  const std::optional<CachedState> own = co_await replica.ReadKnown(key);
-  if (!own || !own->is_large_key() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
-  const Result<KeyLocks::Guard> turn = co_await replica.fetches().Acquire(key->position);
+  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
+  if (!own || !own->is_large_key() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kNo;
+  const Result<KeyLocks::Guard> turn = co_await shard->fetches.Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
   // Another request may have fetched it meanwhile.
-  if (parts.shard->Now() < deadline && co_await IsCurrent(parts, key, properties, deadline)) co_return true;
-  if (parts.shard->Now() >= deadline) {
+  if (shard->Now() < deadline && co_await IsCurrent(shard, key, properties, deadline)) co_return CaughtUp::kMerged;
+  if (shard->Now() >= deadline) {
     co_return Fail(TimeoutBeforeWrite("this node could not catch up with the key's replicas"));
   }
   // The key may have grown since this node had it.
   for (size_t bytes = own->bytes;;) {
-    const Result<ValueRoom::Share> room = co_await replica.fetch_room().Await(kDecodedFieldsFactor * bytes, deadline);
+    const Result<ValueRoom::Share> room = co_await shard->fetch_room.Await(kDecodedFieldsFactor * bytes, deadline);
     if (!room) co_return Fail(room.error());
-    const ReapGeneration reap_generation = replica.generations().Of(key->partition);
+    const ReapGeneration reap_generation = shard->generations.Of(key->partition);
     Result<ReadState> found =
-        co_await ReadReplicas(parts, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2});
+        co_await ReadReplicas(shard, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2});
     if (!found) co_return Fail(std::move(found.error()));
     if (found->withheld_bytes != 0) {
       bytes = found->withheld_bytes;
       continue;
     }
-    if (found->joined.empty() || !parts.shard->IsOwner(parts.shard->self, *key)) co_return false;
-    const auto merged = co_await replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
-    co_return merged.has_value();
+    if (found->joined.empty() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kNo;
+    const auto merged = co_await shard->replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+    co_return merged ? CaughtUp::kMerged : CaughtUp::kNo;
   }
 }
 
-Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
-                                                                 BucketProperties properties,
-                                                                 redis::FieldsNeeded needed, TimePoint deadline,
-                                                                 IfLagging if_lagging) {
-  if (!parts.shard->IsOwner(parts.shard->self, *key)) co_return std::nullopt;
-  const std::optional<CachedState> own = co_await parts.replica->ReadKnown(key);
-  if (!own || !own->is_large_key()) co_return std::nullopt;
-  LaggingKeys& lagging = parts.replica->lagging();
-  const auto refuses = [&] {
-    return if_lagging == IfLagging::kRefuse && lagging.Has(key->position, parts.shard->Now());
-  };
-  if (refuses() || !co_await IsCurrent(parts, key, properties, deadline)) {
-    if (refuses()) co_return Fail(Errc::kUnavailable, "this node has missed changes of the key: ask another owner");
-    lagging.Add(key->position, parts.shard->Now());
-    const Result<bool> caught_up = co_await CatchUpIfLarge(parts, key, properties, deadline);
-    const bool busy =
-        !caught_up && (caught_up.error().code == Errc::kOverloaded || caught_up.error().code == Errc::kTimeout);
-    if (busy) co_return Fail(caught_up.error());
-    if (!caught_up || !*caught_up) co_return std::nullopt;
+Async<Result<CaughtUp>> CatchUp(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline,
+                                std::function<Async<Result<ReadState>>()> read) {
+  if (co_await IsCurrent(shard, key, properties, deadline)) co_return CaughtUp::kWasCurrent;
+  Result<CaughtUp> large = co_await CatchUpIfLarge(shard, key, properties, deadline);
+  if (large != CaughtUp::kNo) co_return large;
+  for (;;) {
+    const ReapGeneration reap_generation = shard->generations.Of(key->partition);
+    Result<ReadState> found = co_await (read ? read() : ReadReplicas(shard, key, properties, {}, deadline));
+    if (!found) co_return Fail(std::move(found.error()));
+    // A node that no longer owns the key does not coordinate the update either.
+    if (found->joined.empty() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kMerged;
+    const auto merged = co_await shard->replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+    if (merged) co_return CaughtUp::kMerged;
+    if (merged.error().code == Errc::kCorrupt) co_return Fail(OwnStateUnreadable(merged.error()));
+    // Tombstones were removed since the read, which may have found one: read again.
+    if (merged.error().code != Errc::kConflict) co_return Fail(merged.error());
+    // A read from memory with R=1 does not suspend: without this wait the shard would never do anything else.
+    const Status raised = co_await shard->generations.FinishRaising(key->partition);
+    if (!raised) co_return Fail(raised.error());
   }
-  co_return co_await parts.replica->ReadSomeFields(key, std::move(needed), deadline);
 }
 
-Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
+Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
                                       TimePoint deadline, ReadLimits limits) {
-  ShardContext& shard = *parts.shard;
-  Result<GetPlan> plan = PlanRead(shard, key, properties, options, deadline);
+  Result<GetPlan> plan = PlanRead(*shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
   plan->limits = limits;
-  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_for || parts.replica->read_only();
-  const TimePoint began = shard.Now();
+  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_for || shard->store.read_only();
+  const TimePoint began = shard->Now();
   Result<ReadState> state;
-  if (std::optional<ReadState> known = co_await ReadMemory(parts, &*plan)) {
+  if (std::optional<ReadState> known = co_await ReadMemory(shard, &*plan)) {
     state = std::move(*known);
   } else {
-    state = co_await GetOperation::Execute(parts, std::move(*plan));
+    state = co_await GetOperation::Execute(shard, std::move(*plan));
   }
-  shard.admission.OnForeground(shard.Now() - began);
+  shard->admission.OnForeground(shard->Now() - began);
   co_return state;
 }
 

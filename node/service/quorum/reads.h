@@ -6,6 +6,9 @@
 
 namespace dynamo {
 
+// The decoded records of a large value take more memory than their names and values.
+inline constexpr size_t kDecodedFieldsFactor = 4;
+
 // The options of a read, completed from the bucket's properties and checked against N.
 struct ResolvedRead {
   ReadQuorum quorum;
@@ -21,21 +24,18 @@ Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketPropert
 Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties);
 
 // What R replicas have. The errors are those of RequestHandler. `limits`: see GetPlan.
-Async<Result<ReadState>> ReadReplicas(DataPath parts, KeyPtr key, BucketProperties properties, ReadOptions options,
+Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
                                       TimePoint deadline, ReadLimits limits = {});
 
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
-Async<bool> IsCurrent(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
-// Merges what R replicas have of a large hash or set into this node's replica. Requests take turns, so that those that
-// wait for the same changes fetch them once. False: it is none, or was not merged. Errors as for ReadReplicas, and
+Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline);
+enum class CaughtUp : uint8_t { kNo, kWasCurrent, kMerged };
+// Merges what R replicas have of a large value into this node's replica. Requests take turns, so that those that
+// wait for the same changes fetch them once. kNo: it is none, or was not merged. Errors as for ReadReplicas, and
 // kReadOnly: this node is behind and its disk is full, so that nothing was fetched.
-Async<Result<bool>> CatchUpIfLarge(DataPath parts, KeyPtr key, BucketProperties properties, TimePoint deadline);
-// Some fields of a large hash or set, if this node owns it. nullopt: read the whole object. The errors are those of
-// Replica::ReadSomeFields, and with kRefuse kUnavailable: the key is one of the LaggingKeys, so ask another owner.
-enum class IfLagging : uint8_t { kFetch, kRefuse };
-Async<Result<std::optional<Replica::SomeFields>>> ReadSomeFields(DataPath parts, KeyPtr key,
-                                                                 BucketProperties properties,
-                                                                 redis::FieldsNeeded needed, TimePoint deadline,
-                                                                 IfLagging if_lagging);
+Async<Result<CaughtUp>> CatchUpIfLarge(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline);
+// Merges what R replicas have into this node's state of the key. `read`: replaces ReadReplicas, if it is given.
+Async<Result<CaughtUp>> CatchUp(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline,
+                                std::function<Async<Result<ReadState>>()> read = {});
 
 }  // namespace dynamo

@@ -26,16 +26,16 @@ Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const Bu
   const auto effective_n = static_cast<uint32_t>(shard.ListOf(*key).owners.size());
   const Result<WriteQuorum> quorum = ResolveWrite(options, properties, effective_n);
   if (!quorum) return Fail(quorum.error());
-  WriteTask plan;
-  plan.key = key;
-  plan.quorum = *quorum;
-  plan.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
-  plan.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
-  plan.deadline = deadline;
-  plan.n_min =
+  WriteTask task;
+  task.key = key;
+  task.quorum = *quorum;
+  task.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
+  task.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
+  task.deadline = deadline;
+  task.n_min =
       std::max({Resolve(options.w, properties.w, 1), Resolve(options.pw, properties.pw, 1),
                 Resolve(options.dw, properties.dw, 1), Resolve(options.node_confirms, properties.node_confirms, 1)});
-  return plan;
+  return task;
 }
 
 }  // namespace dynamo

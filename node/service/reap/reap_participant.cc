@@ -3,15 +3,14 @@
 #include <utility>
 
 #include "node/core/reap/prune.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 
 namespace dynamo {
 
-ReapParticipant::ReapParticipant(DataPath parts, Throttle* throttle, PeerHandlers* handlers)
-    : parts_(parts), throttle_(throttle) {
+ReapParticipant::ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHandlers* handlers)
+    : shard_(shard), throttle_(throttle) {
   handlers->Add(this, &ReapParticipant::OnCheck);
   handlers->Add(this, &ReapParticipant::OnRaise);
   handlers->Add(this, &ReapParticipant::OnRemove);
@@ -19,13 +18,12 @@ ReapParticipant::ReapParticipant(DataPath parts, Throttle* throttle, PeerHandler
 
 template <class Message>
 Result<ReapItems> ReapParticipant::ItemsOf(NodeId from, const Message& message) const {
-  ShardContext& shard = *parts_.shard;
-  if (Status known = CheckTree(shard, message.tree()); !known) return Fail(std::move(known.error()));
+  if (Status known = CheckTree(*shard_, message.tree()); !known) return Fail(std::move(known.error()));
   const ReplicaRange tree = NameOf(message.tree());
-  auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard.topology().partitions);
+  auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard_->topology().partitions);
   if (!items) return items;
-  const PreferenceList& list = shard.ListOf(tree.partition, tree.n_val);
-  if (!items->empty() && !(list.Owns(shard.self) && list.Owns(from))) {
+  const PreferenceList& list = shard_->ListOf(tree.partition, tree.n_val);
+  if (!items->empty() && !(list.Owns(shard_->self) && list.Owns(from))) {
     return Fail(Errc::kNotOwner, "reap: not both nodes own the partition");
   }
   return items;
@@ -37,24 +35,24 @@ void ReapParticipant::OnCheck(NodeId from, peer::ReapCheck check, Reply reply) {
   // The clock of this node never goes below it again, and all later timestamps exceed it.
   if (check.clock() > kCounterMax / 2) return reply(Fail(Errc::kInvalidArgument, "reap: invalid time"));
   ReapRequest request{ReapRound::Phase::kCheck, NameOf(check.tree()), 0, std::move(*items), check.clock()};
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }
 
 void ReapParticipant::OnRaise(NodeId, peer::ReapRaise raise, Reply reply) {
-  if (Status known = CheckTree(*parts_.shard, raise.tree()); !known) return reply(Fail(std::move(known.error())));
+  if (Status known = CheckTree(*shard_, raise.tree()); !known) return reply(Fail(std::move(known.error())));
   ReapRequest request{ReapRound::Phase::kRaise, NameOf(raise.tree()), raise.reap_generation(), {}, 0};
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }
 
 void ReapParticipant::OnRemove(NodeId from, peer::ReapRemove remove, Reply reply) {
   Result<ReapItems> items = ItemsOf(from, remove);
   if (!items) return reply(Fail(std::move(items.error())));
   const ReplicaRange tree = NameOf(remove.tree());
-  if (parts_.replica->generations().Of(tree.partition) < remove.reap_generation()) {
+  if (shard_->generations.Of(tree.partition) < remove.reap_generation()) {
     return reply(Fail(Errc::kUnavailable, "reap: this node has not adopted the reap generation"));
   }
   ReapRequest request{ReapRound::Phase::kRemove, tree, remove.reap_generation(), std::move(*items), 0};
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }
 
 Async<Result<peer::ReapState>> ReapParticipant::AnswerPeer(ReapRequest request) {
@@ -66,8 +64,7 @@ Async<Result<peer::ReapState>> ReapParticipant::AnswerPeer(ReapRequest request) 
 }
 
 Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
-  ShardContext& shard = *parts_.shard;
-  ReapGenerations& generations = parts_.replica->generations();
+  ReapGenerations& generations = shard_->generations;
   const PartitionId partition = request.tree.partition;
   if (request.phase == ReapRound::Phase::kRaise || request.phase == ReapRound::Phase::kSeal) {
     const Status raised = co_await generations.Raise(partition, request.generation);
@@ -75,38 +72,39 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   }
   // This precedes the adoption of the round's reap generation at every member. With last-writer-wins, a write that
   // follows the removal of a tombstone must be later than the tombstone: nothing else makes older values obsolete.
-  const Status observed = co_await parts_.replica->ObserveClock(request.clock);
+  const Status observed = co_await shard_->hybrid_clock.ObserveDurably(request.clock);
   if (!observed) co_return Fail(observed.error());
   ReapAnswer answer;
   answer.generation = generations.Of(partition);
-  answer.version = shard.topology().version;
+  answer.version = shard_->topology().version;
   const bool remove = request.phase == ReapRound::Phase::kRemove;
   auto differing = remove ? co_await Remove(request.items) : co_await FindDiffering(request.items);
   if (!differing) co_return Fail(differing.error());
   answer.differing = std::move(*differing);
   answer.entries = request.items.entries();
   // A crash must neither undo a removal nor lose an object that was found here.
-  const Status synced = co_await parts_.replica->SyncAll();
+  const Status synced = co_await shard_->store.SyncAll();
   if (!synced) co_return Fail(synced.error());
-  if (!shard.serving || answer.version != shard.topology().version || answer.generation != generations.Of(partition)) {
+  if (!shard_->serving || answer.version != shard_->topology().version ||
+      answer.generation != generations.Of(partition)) {
     co_return Fail(Errc::kUnavailable, "reap: the topology or the reap generation has changed; try again");
   }
   const bool held = generations.held();
   answer.clean = generations.clean(partition) && !held;
   answer.busy = generations.HasHints(partition) || generations.cleaning(partition) || held;
   answer.run = generations.run();
-  answer.clock = parts_.replica->hybrid_clock().last();
+  answer.clock = shard_->hybrid_clock.last();
   co_return answer;
 }
 
 Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapItems& items) {
-  Storage* storage = parts_.shard->env.storage;
+  Storage* storage = shard_->env.storage;
   std::vector<uint32_t> differing;
   uint64_t bytes = 0;
   uint32_t index = 0;
   for (const LeafEntry& object : items.objects) {
-    const Result<KeyPtr> key = PlaceStorageKey(object.storage_key, parts_.shard->topology());
-    const auto known = key ? parts_.replica->TryDigest(**key) : std::nullopt;
+    const Result<KeyPtr> key = PlaceStorageKey(object.storage_key, shard_->topology());
+    const auto known = key ? shard_->replica.TryDigest(**key) : std::nullopt;
     if (!known || !*known || (*known)->digest != object.digest) {
       const auto stored = co_await storage->Get(ColumnFamily::kObjects, object.storage_key);
       const std::string_view encoded = stored && *stored ? std::string_view(**stored) : std::string_view();
@@ -117,7 +115,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
   }
   for (const EntriesToPrune& vector : items.vectors) {
     const auto stored = co_await storage->Get(ColumnFamily::kObjects, vector.storage_key);
-    const auto object = stored && *stored ? redis::DecodeStored(**stored) : Result<Object>(Object());
+    const auto object = stored && *stored ? DecodeObjectOrHead(**stored) : Result<Object>(Object());
     for (const Dot& entry : vector.entries.entries()) {
       if (!object || !HasDead(*object, entry)) differing.push_back(index);
       ++index;
@@ -131,20 +129,20 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
 Async<Result<std::vector<uint32_t>>> ReapParticipant::Remove(const ReapItems& items) {
   std::vector<StoredObject> objects;
   for (const LeafEntry& object : items.objects) {
-    Result<KeyPtr> key = PlaceStorageKey(object.storage_key, parts_.shard->topology());
+    Result<KeyPtr> key = PlaceStorageKey(object.storage_key, shard_->topology());
     if (!key) co_return Fail(std::move(key.error()));
     objects.push_back({std::move(*key), object.digest});
   }
-  const Result<std::vector<bool>> removed = co_await parts_.replica->ReapAll(std::move(objects));
+  const Result<std::vector<Removal>> removed = co_await shard_->reaping.ReapAll(std::move(objects));
   if (!removed) co_return Fail(removed.error());
   std::vector<uint32_t> kept;
   for (uint32_t index = 0; index < removed->size(); ++index) {
-    if (!(*removed)[index]) kept.push_back(index);
+    if ((*removed)[index] == Removal::kKept) kept.push_back(index);
   }
   for (const EntriesToPrune& vector : items.vectors) {
-    const Result<KeyPtr> key = PlaceStorageKey(vector.storage_key, parts_.shard->topology());
-    const Status cut = key ? co_await parts_.replica->PruneVector(*key, vector.entries) : Status{};
-    if (!cut) co_return Fail(cut.error());
+    const Result<KeyPtr> key = PlaceStorageKey(vector.storage_key, shard_->topology());
+    const Status pruned = key ? co_await shard_->reaping.PruneVector(*key, vector.entries) : Status{};
+    if (!pruned) co_return Fail(pruned.error());
   }
   co_return kept;
 }

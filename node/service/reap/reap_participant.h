@@ -9,7 +9,7 @@
 #include "node/service/background/throttle.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -25,7 +25,7 @@ struct ReapRequest {
 class ReapParticipant {
  public:
   // All outlive it. `throttle` is shared with the Reaper.
-  ReapParticipant(DataPath parts, Throttle* throttle, PeerHandlers* handlers);
+  ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHandlers* handlers);
 
   // The leader calls this for its own node. kUnavailable: this node's state changed meanwhile.
   Async<Result<ReapAnswer>> Answer(ReapRequest request);
@@ -44,7 +44,7 @@ class ReapParticipant {
   Async<Result<peer::ReapState>> AnswerPeer(ReapRequest request);
   Async<Result<std::vector<uint32_t>>> FindDiffering(const ReapItems& items);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Throttle* throttle_;
 };
 

@@ -4,16 +4,12 @@
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
-#include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
-#include "node/core/redis/key_name.h"
-#include "node/core/redis/key_state.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/replica/shown_value.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -30,7 +26,7 @@ bool IsOn(const ServiceConfig& config) {
 
 // Values that a tombstone hides go with it. A write that completed the deletion could hide a client's concurrent write.
 Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
-  Result<Object> object = redis::DecodeStored(stored);
+  Result<Object> object = DecodeObjectOrHead(stored);
   if (!object || std::ranges::none_of(object->siblings, &Sibling::tombstone)) return object;
   Object shown = AsShown(shard, key, *object);
   if (shown.deleted()) return shown;
@@ -39,22 +35,20 @@ Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std
 
 }  // namespace
 
-Reaper::Reaper(DataPath parts, PeerHandlers* handlers)
-    : parts_(parts),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kScheduled,
-                parts.shard->config->reap_bytes_per_second),
-      participant_(parts, &throttle_, handlers) {}
+Reaper::Reaper(LocalShard* shard, PeerHandlers* handlers)
+    : shard_(shard),
+      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->reap_bytes_per_second),
+      participant_(shard, &throttle_, handlers) {}
 
 // ---- Start on a new volume
 
 Async<Status> Reaper::LearnGenerations() {
-  ShardContext& shard = *parts_.shard;
-  ReapGenerations& generations = parts_.replica->generations();
+  ReapGenerations& generations = shard_->generations;
   const std::vector<PartitionId> unknown = generations.Unknown();
   if (unknown.empty()) co_return Status{};
   // In a new cluster nothing was reaped yet. A volume with data and without generations comes from a release without
   // reaping, and no member reaps while another one runs such a release.
-  bool zero = shard.topology().version == TopologyVersion{1, 1};
+  bool zero = shard_->topology().version == TopologyVersion{1, 1};
   for (const PartitionId partition : unknown) {
     const Result<bool> nothing = co_await generations.HoldsNothing(partition);
     if (!nothing) co_return Fail(nothing.error());
@@ -65,7 +59,7 @@ Async<Status> Reaper::LearnGenerations() {
   for (const PartitionId partition : unknown) {
     const Result<ReapGeneration> asked =
         zero ? Result<ReapGeneration>(0) : co_await AskGeneration(partition, &answered);
-    if (!asked && shard.rolled_back) co_return Status{};  // It will not serve.
+    if (!asked && shard_->rolled_back) co_return Status{};  // It will not serve.
     if (!asked) co_return Fail(asked.error());
     first[partition] = *asked;
   }
@@ -75,18 +69,18 @@ Async<Status> Reaper::LearnGenerations() {
 // Asks until a member answers: with a generation that is too low, this volume would look stale. The member that
 // `answered` for the last partition is asked first, because each silent one costs a timeout.
 Async<Result<ReapGeneration>> Reaper::AskGeneration(PartitionId partition, NodeId* answered) {
-  ShardContext& shard = *parts_.shard;
   for (;;) {
-    std::vector<NodeId> members = shard.topology().MemberIds();
-    std::erase(members, shard.self);
+    std::vector<NodeId> members = shard_->topology().MemberIds();
+    std::erase(members, shard_->self);
     if (const auto last = std::ranges::find(members, *answered); last != members.end()) {
       std::iter_swap(members.begin(), last);
     }
     for (const NodeId member : members) {
-      SharedBytes body = Encode({ReapRound::Phase::kCheck, {partition, shard.topology().LargestN()}, 0, {}, 0});
-      const auto state = co_await parts_.peers->Call<peer::ReapState>(member, std::move(body), shard.ReplicaDeadline());
+      SharedBytes body = Encode({ReapRound::Phase::kCheck, {partition, shard_->topology().LargestN()}, 0, {}, 0});
+      const auto state =
+          co_await shard_->peers.Call<peer::ReapState>(member, std::move(body), shard_->ReplicaDeadline());
       if (state) {
-        const Status observed = co_await parts_.replica->ObserveClock(state->clock());
+        const Status observed = co_await shard_->hybrid_clock.ObserveDurably(state->clock());
         // Ignored if it is too far in the future: a node with such a clock completes no round.
         if (!observed && observed.error().code != Errc::kInvalidArgument) co_return Fail(observed.error());
         *answered = member;
@@ -95,46 +89,43 @@ Async<Result<ReapGeneration>> Reaper::AskGeneration(PartitionId partition, NodeI
       // No member reaps while one runs a release without reaping.
       if (!state && state.error().code == Errc::kUnsupported) co_return 0;
     }
-    if (shard.removed() || shard.rolled_back) co_return Fail(shard.WhyNotServing());
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kAskAgain);
+    if (shard_->removed() || shard_->rolled_back) co_return Fail(shard_->WhyNotServing());
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kAskAgain);
   }
 }
 
 // ---- Leading rounds
 
 Async<> Reaper::Run() {
-  ShardContext& shard = *parts_.shard;
-  const Duration interval = shard.config->reap_interval;
-  if (!IsOn(*shard.config)) co_return;
-  while (shard.serving) {
-    const Duration pause = interval / 2 + Duration(shard.env.random->rng().Between(0, interval.count()));
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + pause);
+  const Duration interval = shard_->config->reap_interval;
+  if (!IsOn(*shard_->config)) co_return;
+  while (shard_->serving) {
+    const Duration pause = interval / 2 + Duration(shard_->env.random->rng().Between(0, interval.count()));
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + pause);
     co_await ReapAll();
   }
 }
 
 bool Reaper::MayBegin() const {
-  const ShardContext& shard = *parts_.shard;
-  const Topology& topology = shard.topology();
+  const Topology& topology = shard_->topology();
   const std::vector<NodeId> members = topology.MemberIds();
-  return IsOn(*shard.config) && shard.serving && topology.pending.empty() && topology.change_since == 0 &&
-         std::all_of(members.begin(), members.end(), [&](NodeId node) { return shard.IsUp(node); });
+  return IsOn(*shard_->config) && shard_->serving && topology.pending.empty() && topology.change_since == 0 &&
+         std::all_of(members.begin(), members.end(), [&](NodeId node) { return shard_->IsUp(node); });
 }
 
 Async<> Reaper::ReapAll() {
-  ShardContext& shard = *parts_.shard;
-  const uint32_t partitions = shard.topology().partitions;
-  if (std::exchange(quiet_at_, shard.topology().version) != shard.topology().version) quiet_.clear();
+  const uint32_t partitions = shard_->topology().partitions;
+  if (std::exchange(quiet_at_, shard_->topology().version) != shard_->topology().version) quiet_.clear();
   // Continues where the last search stopped, so that all partitions get their turn.
   for (uint32_t searched = 0; searched < partitions; ++searched, next_ = (next_ + 1) % partitions) {
     const PartitionId partition = next_;
-    if (shard.ShardOf(partition) != shard.env.link->self()) continue;
-    for (const uint32_t n_val : NsInUse(shard.topology())) {
+    if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
+    for (const uint32_t n_val : NsInUse(shard_->topology())) {
       if (quiet_.contains({partition, n_val})) continue;
       const bool may = MayBegin();
-      shard.metrics->reap_stopped.Set(may ? 0 : 1);
+      shard_->metrics->reap_stopped.Set(may ? 0 : 1);
       if (!may) co_return;
-      const bool leads = shard.OwnersOf(partition, n_val).front() == shard.self;
+      const bool leads = shard_->OwnersOf(partition, n_val).front() == shard_->self;
       if (leads) co_await ReapTree({partition, n_val});
     }
   }
@@ -144,7 +135,7 @@ Async<> Reaper::ReapTree(ReplicaRange tree) {
   quiet_.insert(tree);
   Bytes begin = std::exchange(go_on_[tree], {});
   bool all = begin.empty();
-  if (all) begin = LeafKeyRange(tree.partition, parts_.shard->topology().partitions, 0, kTreeLeaves - 1).begin;
+  if (all) begin = LeafKeyRange(tree.partition, shard_->topology().partitions, 0, kTreeLeaves - 1).begin;
   for (bool more = true; more;) {
     Result<Found> found = co_await Find(tree, begin);
     if (!found) {
@@ -163,14 +154,14 @@ Async<> Reaper::ReapTree(ReplicaRange tree) {
 }
 
 Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
-  ShardContext& shard = *parts_.shard;
-  const KeyRange range = LeafKeyRange(tree.partition, shard.topology().partitions, 0, kTreeLeaves - 1);
-  const Duration age = shard.config->reap_age_min;
-  const WallMicros now = shard.TrueTime();
-  const ReapLimits old{shard.config->reap_vclock_entries_max, now - age.count(), now};
+  const KeyRange range = LeafKeyRange(tree.partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
+  const Duration age = shard_->config->reap_age_min;
+  const WallMicros now = shard_->TrueTime();
+  const ReapLimits old{shard_->config->reap_vclock_entries_max, now - age.count(), now};
   const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
   Found found;
-  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, shard.topology().partitions, {std::move(begin), range.end});
+  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions,
+                 {std::move(begin), range.end});
   // A round asks all members, however few objects it removes. So it takes more than those of one page.
   uint64_t to_reap = 0;  // Bytes.
   const auto keys = [&found] { return found.items.objects.size() + found.items.vectors.size(); };
@@ -179,14 +170,13 @@ Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
     if (!page) co_return Fail(page.error());
     for (const KeyValue& item : *page) {
       const Result<ObjectKey> key = ParseStorageKey(item.key);
-      if (!key || shard.NOf(*key) != tree.n_val) continue;
+      if (!key || shard_->NOf(*key) != tree.n_val) continue;
       // Corrupt objects are left to anti-entropy.
-      if (IsCrdt(item.value)) {
-        const Result<CrdtHead> head = DecodeHead(item.value);
-        if (head && head->absent()) found.items.objects.push_back({item.key, DigestOf(item.value), false});
+      if (MergeMethodOf(item.value) == MergeMethod::kByContent) {
+        if (!HasValue(item.value)) found.items.objects.push_back({item.key, DigestOf(item.value), false});
         continue;
       }
-      const Result<Object> object = DecodeToReap(shard, *key, item.value);
+      const Result<Object> object = DecodeToReap(*shard_, *key, item.value);
       if (!object || !IsWorthReaping(*object, any)) continue;
       if (!IsWorthReaping(*object, old)) {
         found.young = true;
@@ -199,8 +189,7 @@ Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
       }
       // The clock may have restarted without having seen this timestamp. A tombstone from the future must stay, because
       // the next write would be older.
-      const WallMicros removed_at = redis::IsRedisKey(*key) ? redis::KeyState(*object, now).latest() : 0;
-      if (!parts_.replica->Observe(std::max(object->timestamp, removed_at))) {
+      if (!shard_->hybrid_clock.Observe(TimeOfDeletion(*key, *object, now))) {
         found.young = true;
         continue;
       }
@@ -213,12 +202,11 @@ Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
 }
 
 Async<bool> Reaper::RunRound(ReplicaRange tree, ReapItems items) {
-  ShardContext& shard = *parts_.shard;
   if (!MayBegin()) co_return false;
-  ReapRound round(shard.topology().MemberIds(), shard.OwnersOf(tree.partition, tree.n_val), items.size(),
-                  shard.topology().version);
+  ReapRound round(shard_->topology().MemberIds(), shard_->OwnersOf(tree.partition, tree.n_val), items.size(),
+                  shard_->topology().version);
   while (round.phase() != ReapRound::Phase::kOver) {
-    ReapRequest request{round.phase(), tree, round.target(), {}, parts_.replica->hybrid_clock().last()};
+    ReapRequest request{round.phase(), tree, round.target(), {}, shard_->hybrid_clock.last()};
     if (request.phase != ReapRound::Phase::kRaise && request.phase != ReapRound::Phase::kSeal) {
       request.items = items.At(round.items());
     }
@@ -229,28 +217,27 @@ Async<bool> Reaper::RunRound(ReplicaRange tree, ReapItems items) {
       if (!round.IsOwner(node)) part.items = {};
       calls.push_back(Ask(node, std::move(part)));
     }
-    std::vector<Result<ReapAnswer>> answers = co_await AwaitAll(shard.env.scope, std::move(calls));
+    std::vector<Result<ReapAnswer>> answers = co_await AwaitAll(shard_->env.scope, std::move(calls));
     for (size_t i = 0; i < asked.size(); ++i) {
       if (answers[i]) round.OnAnswer(asked[i], std::move(*answers[i]));
     }
     round.EndPhase();
   }
-  (round.reaped() ? shard.metrics->reap_rounds : shard.metrics->reap_rounds_abandoned).Add();
+  (round.reaped() ? shard_->metrics->reap_rounds : shard_->metrics->reap_rounds_abandoned).Add();
   if (round.reaped()) {
     const ReapItems reaped = items.At(round.items());
-    shard.env.log.Info("reaped partition={} n={} objects={} vectors_cut={} reap_generation={}", tree.partition,
-                       tree.n_val, reaped.objects.size(), reaped.vectors.size(), round.target());
+    shard_->env.log.Info("reaped partition={} n={} objects={} vectors_cut={} reap_generation={}", tree.partition,
+                         tree.n_val, reaped.objects.size(), reaped.vectors.size(), round.target());
   } else {
-    shard.env.log.Debug("reap_abandoned partition={} n={} reason={}", tree.partition, tree.n_val, round.why());
+    shard_->env.log.Debug("reap_abandoned partition={} n={} reason={}", tree.partition, tree.n_val, round.why());
   }
   co_return round.reaped();
 }
 
 Async<Result<ReapAnswer>> Reaper::Ask(NodeId node, ReapRequest request) {
-  ShardContext& shard = *parts_.shard;
-  if (node == shard.self) co_return co_await participant_.Answer(std::move(request));
+  if (node == shard_->self) co_return co_await participant_.Answer(std::move(request));
   const auto state =
-      co_await parts_.peers->Call<peer::ReapState>(node, Encode(request), shard.Now() + shard.config->reap_timeout);
+      co_await shard_->peers.Call<peer::ReapState>(node, Encode(request), shard_->Now() + shard_->config->reap_timeout);
   if (!state) co_return Fail(state.error());
   co_return AnswerOf(*state, request.items.objects.size(), request.items.entries());
 }
@@ -258,17 +245,17 @@ Async<Result<ReapAnswer>> Reaper::Ask(NodeId node, ReapRequest request) {
 SharedBytes Reaper::Encode(const ReapRequest& request) const {
   switch (request.phase) {
     case ReapRound::Phase::kRaise:
-    case ReapRound::Phase::kSeal: return ReapRaiseBody(*parts_.shard, request.tree, request.generation);
+    case ReapRound::Phase::kSeal: return ReapRaiseBody(*shard_, request.tree, request.generation);
     case ReapRound::Phase::kRemove: {
       peer::ReapRemove remove;
-      ToProto(*parts_.shard, request.tree, remove.mutable_tree());
+      ToProto(*shard_, request.tree, remove.mutable_tree());
       remove.set_reap_generation(request.generation);
       ToProto(request.items, remove.mutable_keys(), remove.mutable_vectors());
       return RequestBody(std::move(remove));
     }
     default: {
       peer::ReapCheck check;
-      ToProto(*parts_.shard, request.tree, check.mutable_tree());
+      ToProto(*shard_, request.tree, check.mutable_tree());
       ToProto(request.items, check.mutable_keys(), check.mutable_vectors());
       check.set_clock(request.clock);
       return RequestBody(std::move(check));

@@ -14,7 +14,7 @@
 #include "node/service/background/throttle.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/reap/reap_participant.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -22,7 +22,7 @@ namespace dynamo {
 class Reaper {
  public:
   // Both outlive it.
-  Reaper(DataPath parts, PeerHandlers* handlers);
+  Reaper(LocalShard* shard, PeerHandlers* handlers);
 
   // Called before this shard serves: asks other members for the reap generations that a new volume lacks.
   Async<Status> LearnGenerations();
@@ -52,7 +52,7 @@ class Reaper {
   SharedBytes Encode(const ReapRequest& request) const;
   Async<Result<ReapGeneration>> AskGeneration(PartitionId partition, NodeId* answered);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Throttle throttle_;
   ReapParticipant participant_;
   // Trees that have nothing to reap and were not written to since.

@@ -4,12 +4,12 @@
 
 #include "node/protocol/protocol_versions.h"
 #include "node/service/base/replica_range.h"
+#include "node/service/replica/local_shard.h"
 
 namespace dynamo {
 
-DigestChecks::DigestChecks(ShardContext* shard, Replica* replica, Peers* peers, PeerHandlers* handlers)
-    : shard_(shard), replica_(replica), peers_(peers) {
-  handlers->Add(this, &DigestChecks::OnRequest);
+DigestChecks::DigestChecks(LocalShard* shard) : shard_(shard) {
+  shard->peer_handlers.Add(this, &DigestChecks::OnRequest);
 }
 
 std::optional<std::vector<NodeId>> DigestChecks::Choose(const std::vector<ReplicaTarget>& targets, size_t count) {
@@ -20,7 +20,7 @@ std::optional<std::vector<NodeId>> DigestChecks::Choose(const std::vector<Replic
     }
   }
   const TimePoint now = shard_->Now();
-  const PeerLatency& latency = peers_->latency();
+  const PeerLatency& latency = shard_->peers.latency();
   const Duration longest = latency.Average(latency.Fastest(others, now), now) + shard_->config->hedge_after_min;
   std::erase_if(others, [&](NodeId node) { return latency.Average(node, now) > longest; });
   if (others.size() < count) return std::nullopt;
@@ -41,7 +41,7 @@ Async<bool> DigestChecks::AllHave(KeyPtr key, Hash128 digest, std::vector<NodeId
     ByteWriter objects(&batch.objects);
     objects.Hash(key->position);
     objects.Hash(digest);
-    objects.U64(replica_->generations().Of(key->partition));
+    objects.U64(shard_->generations.Of(key->partition));
     batch.checks.push_back(check);
   }
   co_await check->done.Wait();
@@ -59,8 +59,8 @@ void DigestChecks::Send(NodeId to, Batch batch) {
   ToProto(*shard_, {batch.partition, 0}, request.mutable_tree());
   request.set_objects(std::move(batch.objects));
   const TimePoint now = shard_->Now();
-  const Duration usual = std::max(shard_->config->hedge_after_min, 2 * peers_->latency().P95(to, now));
-  peers_->Call<peer::DigestsChecked>(
+  const Duration usual = std::max(shard_->config->hedge_after_min, 2 * shard_->peers.latency().P95(to, now));
+  shard_->peers.Call<peer::DigestsChecked>(
       to, std::move(request), now + std::min(usual, shard_->config->replica_timeout),
       [checks = std::move(batch.checks)](const Result<peer::DigestsChecked>& answer) { OnAnswer(checks, answer); });
 }
@@ -79,14 +79,15 @@ void DigestChecks::OnRequest(NodeId /*from*/, peer::DigestCheck request, PeerRep
   peer::DigestsChecked answer;
   // By the same topology this node owns what it is asked for. With a full disk it may have missed the same write as the
   // node that asks.
-  const bool agrees = VersionOf(request.tree()) == shard_->topology().version && !replica_->read_only();
+  const bool agrees = VersionOf(request.tree()) == shard_->topology().version && !shard_->store.read_only();
   for (ByteReader objects(request.objects()); !objects.at_end();) {
     const Hash128 position = objects.Hash(), digest = objects.Hash();
     const ReapGeneration generation = objects.U64();
     if (!objects.ok()) return reply(Fail(Errc::kCorrupt, "digest check: malformed"));
     const PartitionId partition = PartitionOf(position, shard_->topology().partitions);
     const bool equal = agrees && shard_->ShardOf(partition) == shard_->env.link->self() &&
-                       generation == replica_->generations().Of(partition) && replica_->IsKnownToHave(position, digest);
+                       generation == shard_->generations.Of(partition) && !shard_->hints.Has(position) &&
+                       shard_->store.cache().Has(position, digest);
     answer.mutable_equal()->push_back(equal ? 1 : 0);
   }
   reply(std::move(answer));

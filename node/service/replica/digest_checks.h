@@ -20,8 +20,7 @@ namespace dynamo {
 
 class DigestChecks {
  public:
-  // All outlive this.
-  DigestChecks(ShardContext* shard, Replica* replica, Peers* peers, PeerHandlers* handlers);
+  explicit DigestChecks(LocalShard* shard);
 
   // `count` other owners among the targets, at random, so that reads compare all replicas in the long run. Leaves out
   // owners that are much slower than others. nullopt: too few are left.
@@ -48,9 +47,7 @@ class DigestChecks {
   static void OnAnswer(const std::vector<std::shared_ptr<Check>>& checks, const Result<peer::DigestsChecked>& answer);
   void OnRequest(NodeId from, peer::DigestCheck request, PeerReply<peer::DigestsChecked> reply);
 
-  ShardContext* shard_;
-  Replica* replica_;
-  Peers* peers_;
+  LocalShard* shard_;
   std::map<std::pair<NodeId, ShardIndex>, Batch> batches_;
 };
 

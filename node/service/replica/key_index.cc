@@ -7,7 +7,7 @@
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/membership/node_identity.h"
-#include "node/service/replica/expiry_notes.h"
+#include "node/service/values/stored/expiry_notes.h"
 
 namespace dynamo {
 namespace {

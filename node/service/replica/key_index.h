@@ -15,17 +15,12 @@
 #include <unordered_set>
 #include <vector>
 
+#include "node/core/values/encoded_value.h"
 #include "node/env/storage.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/shard_context.h"
 
 namespace dynamo {
-
-// Whether an object has a value, before and after a write.
-struct ValueChange {
-  std::optional<bool> before;  // nullopt: not known, because it cannot be read.
-  bool after = false;
-};
 
 // Of one shard's partitions.
 class KeyIndex {

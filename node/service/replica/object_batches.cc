@@ -40,30 +40,28 @@ std::vector<Group> GroupsFor(const ShardContext& shard, NodeId peer, const Items
   return groups;
 }
 
-Async<Status> SendOne(DataPath parts, NodeId owner, const SentObject* sent) {
-  const ShardContext& shard = *parts.shard;
-  SharedBytes body = ReplicaPutBody(shard, *sent->key, {sent->object, sent->reap_generation}, NodeId{}, /*sync=*/true);
-  const TimePoint deadline = shard.DeadlineAfter(shard.config->transfer_timeout, sent->object.size());
-  const auto stored = co_await parts.peers->Call<peer::ReplicaStored>(owner, std::move(body), deadline);
+Async<Status> SendOne(LocalShard* shard, NodeId owner, const SentObject* sent) {
+  SharedBytes body = ReplicaPutBody(*shard, *sent->key, {sent->object, sent->reap_generation}, NodeId{}, /*sync=*/true);
+  const TimePoint deadline = shard->DeadlineAfter(shard->config->transfer_timeout, sent->object.size());
+  const auto stored = co_await shard->peers.Call<peer::ReplicaStored>(owner, std::move(body), deadline);
   if (!stored) co_return Fail(stored.error());
   if (!stored->durable()) co_return Fail(Errc::kInternal, "the owner did not store the object durably");
   co_return Status{};
 }
 
 // Appends to `alone` what the owner has not stored.
-Async<> SendGroup(DataPath parts, NodeId owner, const std::vector<SentObject>* objects, Group group,
+Async<> SendGroup(LocalShard* shard, NodeId owner, const std::vector<SentObject>* objects, Group group,
                   std::vector<Status>* results, Group* alone) {
-  const ShardContext& shard = *parts.shard;
   peer::ReplicaPutMany put;
-  ToProto(shard, {(*objects)[group.front()].key->partition, 0}, put.mutable_tree());
+  ToProto(*shard, {(*objects)[group.front()].key->partition, 0}, put.mutable_tree());
   size_t bytes = 0;
   for (const size_t i : group) {
     const SentObject& sent = (*objects)[i];
     AddObject(*sent.key, {sent.object, sent.reap_generation}, &put);
     bytes += sent.object.size();
   }
-  const TimePoint deadline = shard.DeadlineAfter(shard.config->transfer_timeout, bytes);
-  const auto answer = co_await parts.peers->Call<peer::ReplicaStoredMany>(owner, std::move(put), deadline);
+  const TimePoint deadline = shard->DeadlineAfter(shard->config->transfer_timeout, bytes);
+  const auto answer = co_await shard->peers.Call<peer::ReplicaStoredMany>(owner, std::move(put), deadline);
   for (size_t place = 0; place < group.size(); ++place) {
     if (!answer) {
       (*results)[group[place]] = Fail(answer.error());
@@ -73,24 +71,23 @@ Async<> SendGroup(DataPath parts, NodeId owner, const std::vector<SentObject>* o
   }
 }
 
-Async<std::vector<Status>> StoreHere(DataPath parts, std::vector<SentObject> objects, Replica::Caching caching,
-                                     bool sync) {
-  std::vector<Status> merged = co_await parts.replica->MergeAll(std::move(objects), caching);
+Async<std::vector<Status>> StoreHere(LocalShard* shard, std::vector<SentObject> objects, Caching caching, bool sync) {
+  std::vector<Status> merged = co_await MergeAll(shard, std::move(objects), caching);
   if (!sync) co_return merged;
-  const Status synced = co_await parts.replica->SyncAll();
+  const Status synced = co_await shard->store.SyncAll();
   if (!synced) co_return std::vector<Status>(merged.size(), synced);
   co_return merged;
 }
 
-Async<Result<std::vector<bool>>> AreAbsentHere(DataPath parts, std::vector<KeyPtr> keys) {
-  Storage* storage = parts.shard->env.storage;
+Async<Result<std::vector<bool>>> AreAbsentHere(LocalShard* shard, std::vector<KeyPtr> keys) {
+  Storage* storage = shard->env.storage;
   std::vector<bool> absent(keys.size());
   std::vector<size_t> on_disk;
   std::vector<Bytes> to_read;
   for (size_t i = 0; i < keys.size(); ++i) {
-    if (parts.replica->hints().Has(keys[i]->position)) continue;
+    if (shard->hints.Has(keys[i]->position)) continue;
     // Remembers that there is none: the write that follows does not look again.
-    if (const auto known = parts.replica->TryRead(*keys[i])) {
+    if (const auto known = shard->replica.TryRead(*keys[i])) {
       absent[i] = *known && (*known)->empty();
     } else if (to_read.empty() || to_read.back() < keys[i]->storage_key) {
       on_disk.push_back(i);
@@ -101,7 +98,7 @@ Async<Result<std::vector<bool>>> AreAbsentHere(DataPath parts, std::vector<KeyPt
     absent[on_disk[index]] = value && !*value;
   };
   const Status read = co_await ReadSorted(storage, ColumnFamily::kObjects, std::move(to_read),
-                                          parts.shard->config->background_page_bytes, look);
+                                          shard->config->background_page_bytes, look);
   if (!read) co_return Fail(read.error());
   co_return absent;
 }
@@ -119,17 +116,15 @@ bool WasStored(const peer::ReplicaStoredMany& answer, size_t place) {
   return place < answer.stored().size() && answer.stored()[place] == 1;
 }
 
-Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<SentObject> objects) {
-  ShardContext& shard = *parts.shard;
-  if (owner == shard.self)
-    co_return co_await StoreHere(parts, std::move(objects), Replica::Caching::kNone, /*sync=*/true);
+Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<SentObject> objects) {
+  if (owner == shard->self) co_return co_await StoreHere(shard, std::move(objects), Caching::kNone, /*sync=*/true);
   std::vector<Status> results(objects.size());
   Group alone;
-  if (shard.Supports(owner, kManyObjectsVersion)) {
+  if (shard->Supports(owner, kManyObjectsVersion)) {
     const auto size_of = [](const SentObject& sent) { return std::pair(sent.key->partition, sent.object.size()); };
-    TaskGroup sending(shard.env.scope);
-    for (Group& group : GroupsFor(shard, owner, objects, size_of)) {
-      sending.Spawn(SendGroup(parts, owner, &objects, std::move(group), &results, &alone));
+    TaskGroup sending(shard->env.scope);
+    for (Group& group : GroupsFor(*shard, owner, objects, size_of)) {
+      sending.Spawn(SendGroup(shard, owner, &objects, std::move(group), &results, &alone));
     }
     co_await sending.WaitAll();
   } else {
@@ -138,25 +133,24 @@ Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<Sen
   for (size_t first = 0; first < alone.size(); first += kSingleMessages) {
     std::vector<Async<Status>> calls;
     const size_t end = std::min(first + kSingleMessages, alone.size());
-    for (size_t i = first; i < end; ++i) calls.push_back(SendOne(parts, owner, &objects[alone[i]]));
-    const std::vector<Status> sent = co_await AwaitAll(shard.env.scope, std::move(calls));
+    for (size_t i = first; i < end; ++i) calls.push_back(SendOne(shard, owner, &objects[alone[i]]));
+    const std::vector<Status> sent = co_await AwaitAll(shard->env.scope, std::move(calls));
     for (size_t i = first; i < end; ++i) results[alone[i]] = sent[i - first];
   }
   co_return results;
 }
 
-Async<Result<std::vector<bool>>> AreAbsent(DataPath parts, NodeId owner, std::vector<KeyPtr> keys) {
-  const ShardContext& shard = *parts.shard;
-  if (owner == shard.self) co_return co_await AreAbsentHere(parts, std::move(keys));
-  if (!shard.Supports(owner, kManyObjectsVersion)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
+Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std::vector<KeyPtr> keys) {
+  if (owner == shard->self) co_return co_await AreAbsentHere(shard, std::move(keys));
+  if (!shard->Supports(owner, kManyObjectsVersion)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
   const auto size_of = [](const KeyPtr& key) { return std::pair(key->partition, key->storage_key.size()); };
   std::vector<bool> absent(keys.size());
-  for (const Group& group : GroupsFor(shard, owner, keys, size_of)) {
+  for (const Group& group : GroupsFor(*shard, owner, keys, size_of)) {
     peer::AbsenceCheck check;
-    ToProto(shard, {keys[group.front()]->partition, 0}, check.mutable_tree());
+    ToProto(*shard, {keys[group.front()]->partition, 0}, check.mutable_tree());
     for (const size_t i : group) check.add_storage_keys(keys[i]->storage_key);
-    const TimePoint deadline = shard.Now() + shard.config->transfer_timeout;
-    const auto answer = co_await parts.peers->Call<peer::AbsenceChecked>(owner, std::move(check), deadline);
+    const TimePoint deadline = shard->Now() + shard->config->transfer_timeout;
+    const auto answer = co_await shard->peers.Call<peer::AbsenceChecked>(owner, std::move(check), deadline);
     if (!answer) co_return Fail(answer.error());
     const Bytes& found = answer->absent();
     for (size_t place = 0; place < std::min(group.size(), found.size()); ++place) {
@@ -168,30 +162,28 @@ Async<Result<std::vector<bool>>> AreAbsent(DataPath parts, NodeId owner, std::ve
 
 // ---- The receiving side
 
-ObjectBatches::ObjectBatches(DataPath parts, PeerHandlers* handlers) : parts_(parts) {
+ObjectBatches::ObjectBatches(LocalShard* shard, PeerHandlers* handlers) : shard_(shard) {
   handlers->Add(this, &ObjectBatches::OnPut);
   handlers->Add(this, &ObjectBatches::OnCheck);
 }
 
 void ObjectBatches::OnPut(NodeId /*from*/, peer::ReplicaPutMany put, PeerReply<peer::ReplicaStoredMany> reply) {
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), Store(std::move(put))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Store(std::move(put))));
 }
 
 void ObjectBatches::OnCheck(NodeId /*from*/, peer::AbsenceCheck check, PeerReply<peer::AbsenceChecked> reply) {
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), Look(std::move(check))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Look(std::move(check))));
 }
 
 // The sender may not know how many shards this node has since its last start.
 KeyPtr ObjectBatches::KeyHere(Bytes storage_key) const {
-  const ShardContext& shard = *parts_.shard;
-  Result<KeyPtr> key = PlaceStorageKey(std::move(storage_key), shard.topology());
-  const bool here =
-      key && HasValidPosition(**key, shard.topology()) && shard.ShardOf((*key)->partition) == shard.env.link->self();
+  Result<KeyPtr> key = PlaceStorageKey(std::move(storage_key), shard_->topology());
+  const bool here = key && HasValidPosition(**key, shard_->topology()) &&
+                    shard_->ShardOf((*key)->partition) == shard_->env.link->self();
   return here ? std::move(*key) : nullptr;
 }
 
 Async<Result<peer::ReplicaStoredMany>> ObjectBatches::Store(peer::ReplicaPutMany put) {
-  ShardContext& shard = *parts_.shard;
   const uint64_t epoch = put.tree().epoch();
   std::vector<KeyPtr> keys;
   std::vector<int> places;
@@ -199,18 +191,18 @@ Async<Result<peer::ReplicaStoredMany>> ObjectBatches::Store(peer::ReplicaPutMany
   for (int place = 0; place < put.objects_size(); ++place) {
     peer::SentObject& sent = *put.mutable_objects(place);
     KeyPtr key = KeyHere(std::move(*sent.mutable_storage_key()));
-    if (key == nullptr || !CheckSentToOwner(&shard, *key, epoch)) continue;
+    if (key == nullptr || !CheckSentToOwner(shard_, *key, epoch)) continue;
     keys.push_back(key);
     places.push_back(place);
     objects.push_back({std::move(key), std::move(*sent.mutable_object()), sent.reap_generation()});
   }
-  const auto caching = put.of_clients() ? Replica::Caching::kKeep : Replica::Caching::kNone;
-  const std::vector<Status> merged = co_await StoreHere(parts_, std::move(objects), caching, !put.without_sync());
+  const auto caching = put.of_clients() ? Caching::kKeep : Caching::kNone;
+  const std::vector<Status> merged = co_await StoreHere(shard_, std::move(objects), caching, !put.without_sync());
   Bytes stored(static_cast<size_t>(put.objects_size()), '\0');
   bool any = false;
   for (size_t i = 0; i < merged.size(); ++i) {
     // Ownership may have changed meanwhile, and new owners may rely on this node having stored nothing since.
-    if (!merged[i] || !CheckSentToOwner(&shard, *keys[i], epoch)) continue;
+    if (!merged[i] || !CheckSentToOwner(shard_, *keys[i], epoch)) continue;
     stored[static_cast<size_t>(places[i])] = 1;
     any = true;
   }
@@ -224,17 +216,16 @@ Async<Result<peer::ReplicaStoredMany>> ObjectBatches::Store(peer::ReplicaPutMany
 }
 
 Async<Result<peer::AbsenceChecked>> ObjectBatches::Look(peer::AbsenceCheck check) {
-  ShardContext& shard = *parts_.shard;
   std::vector<KeyPtr> keys;
   std::vector<int> places;
   for (int place = 0; place < check.storage_keys_size(); ++place) {
     KeyPtr key = KeyHere(std::move(*check.mutable_storage_keys(place)));
     // What another node has nothing of proves nothing.
-    if (key == nullptr || !shard.IsOwner(shard.self, *key)) continue;
+    if (key == nullptr || !shard_->IsOwner(shard_->self, *key)) continue;
     keys.push_back(std::move(key));
     places.push_back(place);
   }
-  const auto found = co_await AreAbsentHere(parts_, std::move(keys));
+  const auto found = co_await AreAbsentHere(shard_, std::move(keys));
   if (!found) co_return Fail(found.error());
   Bytes absent(static_cast<size_t>(check.storage_keys_size()), '\0');
   for (size_t i = 0; i < places.size(); ++i) absent[static_cast<size_t>(places[i])] = (*found)[i] ? 1 : 0;

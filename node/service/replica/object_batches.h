@@ -5,17 +5,18 @@
 #include <vector>
 
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 // Stores the objects at a node that owns them, which may be this one. Returns for each whether it is on stable storage
 // there; errors as for ReplicaPut. Nodes of earlier releases get them one by one.
-Async<std::vector<Status>> SendAll(DataPath parts, NodeId owner, std::vector<SentObject> objects);
+Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<SentObject> objects);
 
 // Whether the owner, which may be this node, has neither an object nor a hint under these keys. Those that it cannot
 // read count as present. kUnsupported: it is of an earlier release.
-Async<Result<std::vector<bool>>> AreAbsent(DataPath parts, NodeId owner, std::vector<KeyPtr> keys);
+Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std::vector<KeyPtr> keys);
 
 // The parts of ReplicaPutMany and of its answer.
 void AddObject(const PlacedKey& key, ObjectAtGeneration object, peer::ReplicaPutMany* put);
@@ -25,7 +26,7 @@ bool WasStored(const peer::ReplicaStoredMany& answer, size_t place);
 class ObjectBatches {
  public:
   // All outlive it.
-  ObjectBatches(DataPath parts, PeerHandlers* handlers);
+  ObjectBatches(LocalShard* shard, PeerHandlers* handlers);
 
  private:
   void OnPut(NodeId from, peer::ReplicaPutMany put, PeerReply<peer::ReplicaStoredMany> reply);
@@ -35,7 +36,7 @@ class ObjectBatches {
   // nullptr: it is no key of this shard.
   KeyPtr KeyHere(Bytes storage_key) const;
 
-  DataPath parts_;
+  LocalShard* shard_;
 };
 
 }  // namespace dynamo

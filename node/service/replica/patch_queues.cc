@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/redis/large_key.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 namespace {
@@ -16,8 +15,8 @@ bool AsksForWhole(const Result<peer::Response>& response) { return response && r
 
 }  // namespace
 
-PatchQueues::PatchQueues(ShardContext* shard, Replica* replica, Peers* peers)
-    : shard_(shard), replica_(replica), peers_(peers), wholes_(shard->env.scope, shard->config->key_waiters_max) {}
+PatchQueues::PatchQueues(LocalShard* shard)
+    : shard_(shard), wholes_(shard->env.scope, shard->config->key_waiters_max) {}
 
 void PatchQueues::Queue::Push(Write write) {
   bytes += PatchBytesOf(write);
@@ -57,7 +56,7 @@ Async<> PatchQueues::Run(Queues::iterator at) {
     for (int attempt = 0; whole && attempt < kAttemptsMax; ++attempt) {
       if (AsksForWhole(response)) {
         const ReapGeneration theirs = response->stale_generation().reap_generation();
-        if (!co_await replica_->generations().Raise(queue.key->partition, theirs)) break;
+        if (!co_await shard_->generations.Raise(queue.key->partition, theirs)) break;
       }
       response = co_await SendWhole(&queue, &writes);
       whole = AsksForWhole(response);
@@ -72,7 +71,7 @@ Async<> PatchQueues::Run(Queues::iterator at) {
 // sent again at a later reap generation.
 Async<Result<peer::Response>> PatchQueues::SendPatches(Queue* queue, Writes* taken) {
   const SharedBytes patch = TakePatches(queue, taken);
-  ReapGenerations& generations = replica_->generations();
+  ReapGenerations& generations = shard_->generations;
   ReapGeneration sent_at = taken->front().reap_generation;
   for (int attempt = 1;; ++attempt) {
     Result<peer::Response> response = co_await Send(queue, *patch, sent_at, taken);
@@ -88,17 +87,16 @@ SharedBytes PatchQueues::TakePatches(Queue* queue, Writes* taken) {
   taken->push_back(queue->Pop());
   SharedBytes first = taken->front().patch;
   if (queue->writes.empty()) return first;
-  Result<redis::Patch> all = redis::DecodePatch(*first);
-  if (!all) return first;
-  for (size_t bytes = first->size(); !queue->writes.empty() && bytes < kPatchBytesMax;) {
-    const Write& write = queue->writes.front();
-    if (write.patch == nullptr || write.reap_generation != taken->front().reap_generation) break;
-    Result<redis::Patch> next = redis::DecodePatch(*write.patch);
-    if (!next || !redis::Append(*std::move(next), &*all)) break;
-    bytes += write.patch->size();
-    taken->push_back(queue->Pop());
+  std::vector<std::string_view> patches{*first};
+  size_t bytes = first->size();
+  for (const Write& write : queue->writes) {
+    if (bytes >= kPatchBytesMax || write.patch == nullptr || write.reap_generation != taken->front().reap_generation)
+      break;
+    bytes += patches.emplace_back(*write.patch).size();
   }
-  return std::make_shared<const Bytes>(redis::EncodePatch(*all));
+  CombinedPatch combined = CombinePatches(patches);
+  while (taken->size() < combined.count) taken->push_back(queue->Pop());
+  return std::make_shared<const Bytes>(std::move(combined.patch));
 }
 
 Async<Result<peer::Response>> PatchQueues::SendWhole(Queue* queue, Writes* writes) {
@@ -107,16 +105,16 @@ Async<Result<peer::Response>> PatchQueues::SendWhole(Queue* queue, Writes* write
   // Writes are acknowledged while they wait here. A pending owner must get them also if this process ends.
   const auto of_client = [](const Write& write) { return write.dot.has_value(); };
   if (shard_->IsPendingOwner(node, *key) && std::ranges::any_of(*writes, of_client)) {
-    const Status kept = co_await replica_->KeepReference(key, node);
-    if (!kept) replica_->LogHintNotKept(*key, node, kept.error());
+    const Status kept = co_await shard_->hint_writer.KeepReference(key, node);
+    if (!kept) shard_->hint_writer.LogHintNotKept(*key, node, kept.error());
   }
   const Result<KeyLocks::Guard> turn = co_await wholes_.Acquire(Hash128{node.value, 0});
   if (!turn) co_return Fail(turn.error());
   while (!queue->writes.empty()) writes->push_back(queue->Pop());
   // A write is sent before it is stored here. Once the key's lock was free, all of these are.
-  if (const Result<KeyLocks::Guard> guard = co_await replica_->Lock(key); !guard) co_return Fail(guard.error());
-  const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
-  Result<Bytes> object = co_await replica_->Read(key);
+  if (const Result<KeyLocks::Guard> guard = co_await shard_->store.Lock(key); !guard) co_return Fail(guard.error());
+  const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
+  Result<Bytes> object = co_await shard_->replica.Read(key);
   if (!object) co_return Fail(std::move(object.error()));
   const Result<ObjectHeader> header = DecodeValueHeader(*object);
   const Error missing{Errc::kUnavailable, "this node does not store the write"};
@@ -154,7 +152,7 @@ Async<Result<peer::Response>> PatchQueues::Send(const Queue* queue, Bytes object
   }
   SharedBytes body = ReplicaPutBody(*shard_, *queue->key, {object, reap_generation}, queue->to.fallback_for, sync);
   Bytes().swap(object);
-  co_return co_await peers_->Ask(queue->to.node, std::move(body), deadline);
+  co_return co_await shard_->peers.Ask(queue->to.node, std::move(body), deadline);
 }
 
 }  // namespace dynamo

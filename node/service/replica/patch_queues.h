@@ -1,4 +1,4 @@
-// Sends the changes of large hashes and sets to other replicas. See docs/dev/protocols.md.
+// Sends the changes of large values to other replicas. See docs/dev/protocols.md.
 //
 // For each key and node one message is on its way. The writes that come meanwhile wait, and then travel as one patch.
 // If the node cannot apply a patch, it is sent this node's whole replica, once for all writes that wait. The writes
@@ -20,8 +20,7 @@ namespace dynamo {
 
 class PatchQueues {
  public:
-  // All outlive this.
-  PatchQueues(ShardContext* shard, Replica* replica, Peers* peers);
+  explicit PatchQueues(LocalShard* shard);
 
   struct Write {
     SharedBytes patch;                   // nullptr: only the whole object will do.
@@ -67,9 +66,7 @@ class PatchQueues {
   Async<Result<peer::Response>> Send(const Queue* queue, Bytes object, ReapGeneration reap_generation,
                                      const Writes* writes);
 
-  ShardContext* shard_;
-  Replica* replica_;
-  Peers* peers_;
+  LocalShard* shard_;
   Queues queues_;
   // By node. A shard has one whole object in memory for each, however many keys that node lags behind in.
   KeyLocks wholes_;

@@ -5,17 +5,17 @@
 namespace dynamo {
 
 void PrunedEntries::Add(const Hash128& position, const VersionVector& entries, TimePoint now) {
-  std::erase_if(cuts_, [now](const auto& cut) { return cut.second.until <= now; });
-  Cut& cut = cuts_[position];
-  cut.entries.Join(entries);
-  cut.until = now + kept_;
-  if (cuts_.size() <= kKeysMax) return;
-  cuts_.erase(std::ranges::min_element(cuts_, {}, [](const auto& known) { return known.second.until; }));
+  std::erase_if(pruned_, [now](const auto& entry) { return entry.second.until <= now; });
+  Pruned& entry = pruned_[position];
+  entry.entries.Join(entries);
+  entry.until = now + kept_;
+  if (pruned_.size() <= kKeysMax) return;
+  pruned_.erase(std::ranges::min_element(pruned_, {}, [](const auto& known) { return known.second.until; }));
 }
 
 const VersionVector* PrunedEntries::Of(const Hash128& position, TimePoint now) const {
-  const auto cut = cuts_.find(position);
-  return cut == cuts_.end() || cut->second.until <= now ? nullptr : &cut->second.entries;
+  const auto entry = pruned_.find(position);
+  return entry == pruned_.end() || entry->second.until <= now ? nullptr : &entry->second.entries;
 }
 
 }  // namespace dynamo

@@ -10,11 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/scoped_count.h"
 #include "node/core/reap/generation.h"
 #include "node/core/ring/by_partition.h"
+#include "node/service/base/key_locks.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/replica/hint_store.h"
-#include "node/service/replica/key_locks.h"
 
 namespace dynamo {
 
@@ -71,20 +72,7 @@ class ReapGenerations {
   void SetWithoutUnowned(std::function<bool(PartitionId)> known) { without_unowned_ = std::move(known); }
 
   // Counts a write that may have been admitted and is not visible yet.
-  class Writing {
-   public:
-    explicit Writing(uint32_t* count) : count_(count) { ++*count_; }
-    ~Writing() {
-      if (count_ != nullptr) --*count_;
-    }
-    Writing(const Writing&) = delete;
-    Writing& operator=(const Writing&) = delete;
-    Writing(Writing&& other) noexcept : count_(std::exchange(other.count_, nullptr)) {}
-    Writing& operator=(Writing&&) = delete;
-
-   private:
-    uint32_t* count_;
-  };
+  using Writing = ScopedCount;
   // Held from before Admit until the write of a hint, or of an object, is visible.
   Writing WritingHint(PartitionId partition) { return Writing(&states_[partition].hints_being_written); }
   Writing WritingObject(PartitionId partition) { return Writing(&states_[partition].objects_being_written); }

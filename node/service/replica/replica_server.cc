@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/core/redis/key_name.h"
 #include "node/core/values/encoded_value.h"
 #include "node/protocol/messages.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -49,10 +49,9 @@ SharedBytes EncodeState(Result<Bytes> state, bool digest_only, size_t bytes_max,
   return EncodeResponse(response);
 }
 
-SharedBytes EncodeStored(const Result<bool>& durable) {
-  if (!durable) return EncodeFailure(durable.error());
+SharedBytes EncodeStored(bool durable) {
   peer::Response response;
-  response.mutable_replica_stored()->set_durable(*durable);
+  response.mutable_replica_stored()->set_durable(durable);
   return EncodeResponse(response);
 }
 
@@ -86,42 +85,43 @@ void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Respon
 
 SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_only, const ReadLimits& limits) {
   const bool owner = shard_->IsOwner(shard_->self, key);
-  const ReapGeneration reap_generation = replica_->generations().Of(key.partition);
+  const ReapGeneration reap_generation = shard_->generations.Of(key.partition);
   const bool unless_large = owner && limits.unless_large;
   const bool by_size = !digest_only && (unless_large || limits.bytes_max != 0);
-  const std::optional<CachedState> known = by_size ? replica_->Known(key) : std::nullopt;
+  const std::optional<CachedState> known = by_size ? shard_->replica.CachedHeader(key) : std::nullopt;
   digest_only = digest_only || (unless_large && known && known->large_siblings);
   const bool withheld =
       !digest_only && known && !known->has_records && limits.bytes_max != 0 && known->bytes > limits.bytes_max;
   if (digest_only || withheld) {
-    const auto digest = replica_->TryDigest(key);
-    return digest ? EncodeDigest(*digest, owner, reap_generation, replica_->read_only(), withheld) : nullptr;
+    const auto digest = shard_->replica.TryDigest(key);
+    return digest ? EncodeDigest(*digest, owner, reap_generation, shard_->store.read_only(), withheld) : nullptr;
   }
-  auto state = replica_->TryRead(key);
+  auto state = shard_->replica.TryRead(key);
   if (!state) return nullptr;
-  const bool large = unless_large && *state && redis::HasLargeSiblings(**state);
-  return EncodeState(std::move(*state), large, limits.bytes_max, owner, reap_generation, replica_->read_only());
+  const bool large = unless_large && *state && HasLargeSiblings(**state);
+  return EncodeState(std::move(*state), large, limits.bytes_max, owner, reap_generation, shard_->store.read_only());
 }
 
 Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond) {
   // Many requests for the size or digest of one value share a read of it.
   const std::optional<KeyLocks::Guard> alone = disk_reads_.TryAcquire(key->position);
-  if (!alone && redis::IsRedisKey(key->key) && co_await replica_->ReadKnown(key)) {
+  if (!alone && MayBePatched(key->key) && co_await shard_->replica.ReadHeader(key)) {
     if (SharedBytes answer = AnswerFromMemory(*key, digest_only, limits)) co_return respond(std::move(answer));
   }
-  const ReapGeneration reap_generation = replica_->generations().Of(key->partition);
+  const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
   const auto in_time = [shard = shard_, until = shard_->Now() + shard_->config->request_timeout] {
     return shard->Now() < until;
   };
-  Result<Bytes> state = co_await replica_->ReadInTurn(key, /*digest_only=*/true, in_time);
-  digest_only = digest_only || (limits.unless_large && owner && state && redis::HasLargeSiblings(*state));
+  Result<Bytes> state = co_await shard_->replica.ReadInTurn(key, /*digest_only=*/true, in_time);
+  digest_only = digest_only || (limits.unless_large && owner && state && HasLargeSiblings(*state));
   // Only a head is less than the object.
   if (state && IsHeadOfRecords(*state)) {
     digest_only = digest_only || limits.unless_large;
     if (!digest_only && !Exceeds(state, limits.bytes_max))
-      state = co_await replica_->ReadInTurn(key, /*digest_only=*/false, in_time);
+      state = co_await shard_->replica.ReadInTurn(key, /*digest_only=*/false, in_time);
   }
-  respond(EncodeState(std::move(state), digest_only, limits.bytes_max, owner, reap_generation, replica_->read_only()));
+  respond(
+      EncodeState(std::move(state), digest_only, limits.bytes_max, owner, reap_generation, shard_->store.read_only()));
 }
 
 Status ReplicaServer::CheckPut(const PlacedKey& key, const peer::ReplicaPut& put) {
@@ -135,37 +135,36 @@ Status ReplicaServer::CheckPut(const PlacedKey& key, const peer::ReplicaPut& put
 Async<Result<Replica::Patched>> ReplicaServer::Store(KeyPtr key, NodeId hint_for, Bytes object,
                                                      ReapGeneration reap_generation, bool sync) {
   const bool as_owner = !hint_for || hint_for == shard_->self;
-  if (redis::IsPatch(object)) {
+  if (MergeMethodOf(object) == MergeMethod::kAsPatch) {
     // Hints are whole objects.
-    if (!as_owner) co_return Replica::Patched{.needs_whole = true};
-    co_return co_await replica_->MergePatch(std::move(key), std::move(object), reap_generation, sync);
+    if (!as_owner) co_return Replica::Patched::kNeedsWhole;
+    co_return co_await shard_->replica.MergePatch(std::move(key), std::move(object), reap_generation, sync);
   }
-  const Result<bool> durable =
-      as_owner ? co_await replica_->Merge(std::move(key), std::move(object), reap_generation, sync)
-               : co_await replica_->KeepHint(std::move(key), hint_for, std::move(object), reap_generation, sync);
-  if (!durable) co_return Fail(durable.error());
-  co_return Replica::Patched{.durable = *durable};
+  const Status stored =
+      as_owner
+          ? co_await shard_->replica.Merge(std::move(key), std::move(object), reap_generation, sync)
+          : co_await shard_->hint_writer.KeepHint(std::move(key), hint_for, std::move(object), reap_generation, sync);
+  co_return stored.map([] { return Replica::Patched::kStored; });
 }
 
 Async<> ReplicaServer::Put(KeyPtr key, peer::ReplicaPut put, Responder respond) {
-  Status wanted = CheckPut(*key, put);
-  if (!wanted) co_return respond(EncodeWrongEpoch(shard_->epoch()));
+  if (!CheckPut(*key, put)) co_return respond(EncodeWrongEpoch(shard_->epoch()));
   const ReapGeneration reap_generation = put.reap_generation();
   const auto stored =
       co_await Store(key, NodeId{put.hint_for()}, std::move(*put.mutable_object()), reap_generation, put.sync());
   // The coordinator then reads the object again, and sends all of it, which a full disk would refuse.
-  if (stored && stored->needs_whole) {
-    const Status space = co_await replica_->CheckSpace();
+  if (stored == Replica::Patched::kNeedsWhole) {
+    const Status space = co_await shard_->store.CheckSpace();
     co_return respond(space ? EncodeStale(key->partition, reap_generation) : EncodeFailure(space.error()));
   }
   if (!stored && stored.error().code == Errc::kConflict) {
     // This node may be adopting the next generation: one that reads again with it is not rejected again.
-    const ReapGeneration here = replica_->generations().Of(key->partition);
+    const ReapGeneration here = shard_->generations.Of(key->partition);
     co_return respond(EncodeStale(key->partition, std::max(here, reap_generation + 1)));
   }
+  if (!stored) co_return respond(EncodeFailure(stored.error()));
   // Ownership may have changed meanwhile, and new owners may rely on this node having stored nothing since.
-  if (stored) wanted = CheckPut(*key, put);
-  respond(wanted ? EncodeStored(stored.map(&Replica::Patched::durable)) : EncodeWrongEpoch(shard_->epoch()));
+  respond(CheckPut(*key, put) ? EncodeStored(put.sync()) : EncodeWrongEpoch(shard_->epoch()));
 }
 
 }  // namespace dynamo

@@ -3,9 +3,7 @@
 
 #include "node/env/transport.h"
 #include "node/protocol/peer.pb.h"
-#include "node/service/base/shard_context.h"
-#include "node/service/replica/data_path.h"
-#include "node/service/replica/replica.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -16,9 +14,7 @@ Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoc
 // write has responses of three types.
 class ReplicaServer {
  public:
-  // Both outlive it.
-  ReplicaServer(ShardContext* shard, Replica* replica)
-      : shard_(shard), replica_(replica), disk_reads_(shard->env.scope, /*waiters_max=*/0) {}
+  explicit ReplicaServer(LocalShard* shard) : shard_(shard), disk_reads_(shard->env.scope, /*waiters_max=*/0) {}
 
   // ReplicaState. Answers at once if memory has what is asked for.
   void OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Responder respond);
@@ -36,8 +32,7 @@ class ReplicaServer {
   // Whether the topology here sends this write to this node.
   Status CheckPut(const PlacedKey& key, const peer::ReplicaPut& put);
 
-  ShardContext* shard_;
-  Replica* replica_;
+  LocalShard* shard_;
   KeyLocks disk_reads_;
 };
 

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "node/core/crdt/crdt_codec.h"
-#include "node/core/redis/large_key.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/replica/object_batches.h"
 
@@ -18,7 +16,7 @@ constexpr size_t kBatchBytes = 256u << 10;
 
 bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) const {
   // Operations and patches make the owner read what they change.
-  const bool ordinary = object.size() <= kBatchedObjectBytesMax && !IsCrdt(object) && !redis::IsPatch(object);
+  const bool ordinary = object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersion;
   return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
          shard_->Supports(owner, kManyObjectsVersion);
 }
@@ -39,7 +37,7 @@ Async<> WriteBatches::SendSoon(WriteBatches* self) {
     if (batch.writes.size() >= self->shard_->config->write_batch_min) {
       self->Send(to, std::move(batch));
     } else {
-      for (const Write& write : batch.writes) write.done(false);
+      for (const Write& write : batch.writes) write.done(Outcome::kSendAlone);
     }
   }
 }
@@ -56,7 +54,8 @@ void WriteBatches::Send(const Address& to, Batch batch) {
       to.owner, EncodeRequest(request), shard_->ReplicaDeadline(batch.bytes),
       [writes = std::move(batch.writes)](const Result<peer::ReplicaStoredMany>& answer) {
         for (size_t i = 0; i < writes.size(); ++i) {
-          writes[i].done(answer.map([i](const auto& all) { return WasStored(all, i); }));
+          writes[i].done(
+              answer.map([i](const auto& all) { return WasStored(all, i) ? Outcome::kStored : Outcome::kSendAlone; }));
         }
       });
 }

@@ -19,13 +19,14 @@ class WriteBatches {
   // All outlive this.
   WriteBatches(ShardContext* shard, Peers* peers) : shard_(shard), peers_(peers) {}
 
+  enum class Outcome : uint8_t { kStored, kSendAlone };
   struct Write {
     KeyPtr key;
     SharedBytes object;
     ReapGeneration reap_generation = 0;
     bool sync = false;
-    // Called once, after Add has returned. False: send it alone. Errors as for Peers::Call.
-    std::function<void(const Result<bool>& stored)> done;
+    // Called once, after Add has returned.  Errors as for Peers::Call.
+    std::function<void(const Result<Outcome>&)> done;
   };
   // Whether the object may be added. `deadline`: of the client; it must not be earlier than that of a replica.
   bool Takes(NodeId owner, const Bytes& object, TimePoint deadline) const;

@@ -4,12 +4,12 @@
 #include <map>
 #include <utility>
 
-#include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
 #include "node/env/async/shard_call.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/reads.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -25,15 +25,6 @@ void AtLeastOne(QuorumValue* quorum) {
 }
 void AtLeastOne(std::optional<QuorumValue>* quorum) {
   if (*quorum) AtLeastOne(&**quorum);
-}
-
-// An older release cannot read what a bucket stores whose allow_mult differs from that of its type.
-Status CheckAllowMult(const ShardContext& here, const BucketType& type, const BucketPropertiesChange& change) {
-  if (!change.allow_mult || *change.allow_mult == AllowMultOf(type)) return {};
-  if (type.datatype) {
-    return Fail(Errc::kInvalidArgument, "Invalid bucket properties: allow_mult is fixed for types with a datatype");
-  }
-  return CheckMembersSupport(*here.view(), kAllowMultVersion, "allow_mult");
 }
 
 }  // namespace
@@ -73,15 +64,15 @@ Result<ClientRequests::Admitted> ClientRequests::Admit(const ObjectKey& key,
 }
 
 template <class Reply, class Request>
-Async<Reply> ClientRequests::Dispatch(Request request, Async<Reply> (Coordinator::*method)(KeyPtr, Request, Origin)) {
+Async<Reply> ClientRequests::Dispatch(Request request) {
   const Result<Admitted> admitted = Admit(request.key, request.options.timeout);
   if (!admitted) co_return Fail(admitted.error());
   const auto& [key, origin, owner] = *admitted;
-  if (owner == shard_) co_return co_await (owner->coordinator().*method)(key, std::move(request), origin);
+  if (owner == shard_) co_return co_await owner->values().Serve(key, std::move(request), origin);
   const ShardContext& here = shard_->context();
   auto moved = std::make_shared<Request>(std::move(request));
-  ShardWork<Reply> work = [owner, method, moved, key, origin]() -> Async<Reply> {
-    return (owner->coordinator().*method)(key, std::move(*moved), origin);
+  ShardWork<Reply> work = [owner, moved, key, origin]() -> Async<Reply> {
+    return owner->values().Serve(key, std::move(*moved), origin);
   };
   co_return co_await CallShard<Reply>(here.env, owner->context().env, here.ShardOf(key->partition),
                                       origin.deadline + kShardGrace, std::move(work));
@@ -89,32 +80,32 @@ Async<Reply> ClientRequests::Dispatch(Request request, Async<Reply> (Coordinator
 
 Async<Result<GetReply>> ClientRequests::Get(GetRequest request) {
   AtLeastOne(&request.options.r);
-  return Dispatch(std::move(request), &Coordinator::Get);
+  return Dispatch<Result<GetReply>>(std::move(request));
 }
 
 Async<Result<PutReply>> ClientRequests::Put(PutRequest request) {
   AtLeastOne(&request.options.w);
-  return Dispatch(std::move(request), &Coordinator::Put);
+  return Dispatch<Result<PutReply>>(std::move(request));
 }
 
 Async<Status> ClientRequests::Delete(DeleteRequest request) {
   AtLeastOne(&request.read_options.r);
   AtLeastOne(&request.options.w);
-  return Dispatch(std::move(request), &Coordinator::Delete);
+  return Dispatch<Status>(std::move(request));
 }
 
 Async<Result<FetchReply>> ClientRequests::Fetch(FetchRequest request) {
   AtLeastOne(&request.options.r);
-  return Dispatch(std::move(request), &Coordinator::Fetch);
+  return Dispatch<Result<FetchReply>>(std::move(request));
 }
 
 Async<Result<UpdateReply>> ClientRequests::Update(UpdateRequest request) {
   AtLeastOne(&request.options.w);
-  return Dispatch(std::move(request), &Coordinator::Update);
+  return Dispatch<Result<UpdateReply>>(std::move(request));
 }
 
 Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
-  return Dispatch(std::move(request), &Coordinator::Execute);
+  return Dispatch<Result<CommandsReply>>(std::move(request));
 }
 
 WallMicros ClientRequests::TrueTime() const { return shard_->context().TrueTime(); }
@@ -123,7 +114,7 @@ Status ClientRequests::CheckNotRemoved() const {
   return shard_->context().removed() ? Fail(shard_->context().WhyNotServing()) : Status();
 }
 
-LongSteps& ClientRequests::long_steps() { return shard_->context().long_steps; }
+LongSteps& ClientRequests::long_steps() { return shard_->values().long_steps(); }
 
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (request.type.empty()) co_return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
@@ -166,10 +157,8 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
     others.erase({type, bucket});
     if (used && !UsesAllowMult(others)) change.allow_mult = AllowMultOf(*here.TypeOf({type, bucket, {}}));
   }
-  if (Status allowed = CheckAllowMult(here, *here.TypeOf({type, bucket, {}}), change); !allowed) co_return allowed;
-  if (change.allow_mult == false && now->allow_mult && redis::DatabaseIn(type, bucket)) {
-    co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a database of Redis needs allow_mult");
-  }
+  if (Status allowed = CheckAllowMult(here, {type, bucket, {}}, now->allow_mult, change.allow_mult); !allowed)
+    co_return allowed;
   BucketProperties wanted = *now;
   Apply(change, &wanted);
   // Validated as reads, writes and deletes (which use `rw` for both) will resolve them.

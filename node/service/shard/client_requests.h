@@ -52,7 +52,7 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
   Result<Admitted> Admit(const ObjectKey& key, const std::optional<Duration>& timeout) const;
   // Calls the method of the shard that has the key.
   template <class Reply, class Request>
-  Async<Reply> Dispatch(Request request, Async<Reply> (Coordinator::*method)(KeyPtr, Request, Origin));
+  Async<Reply> Dispatch(Request request);
 
   // An empty `bucket` is the type itself.
   Async<Status> ChangeProperties(std::string type, std::string bucket, BucketPropertiesChange change);

@@ -9,8 +9,8 @@
 #include "node/env/transport.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/quorum/forward_server.h"
 #include "node/service/replica/replica_server.h"
+#include "node/service/shard/forward_server.h"
 #include "node/service/shard/shard_reports.h"
 
 namespace dynamo {

@@ -14,30 +14,25 @@ constexpr Duration kLoadRetry = std::chrono::seconds(1);
 Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
              const std::vector<std::unique_ptr<Shard>>* shards)
     : context_(std::move(env), config, metrics),
-      replica_(&context_),
-      peers_(&context_),
-      digest_checks_(&context_, &replica_, &peers_, &peer_handlers_),
-      write_batches_(&context_, &peers_),
-      patch_queues_(&context_, &replica_, &peers_),
-      parts_{&context_, &replica_, &peers_, &digest_checks_, &write_batches_, &patch_queues_},
-      object_batches_(parts_, &peer_handlers_),
-      coordinator_(parts_),
-      expirer_(parts_, &coordinator_, &reaper_),
-      handoff_(parts_),
-      anti_entropy_(parts_, &peer_handlers_),
-      transfer_(parts_, &anti_entropy_.trees(), &peer_handlers_),
-      unowned_(parts_, &transfer_.source()),
-      unowned_proofs_(parts_, &anti_entropy_.trees(), &peer_handlers_),
-      backup_source_(parts_, &anti_entropy_, &peer_handlers_),
-      reaper_(parts_, &peer_handlers_),
-      names_server_(parts_, &peer_handlers_, [shards](ShardIndex index) { return &(*shards)[index]->names_server(); }),
-      listings_(parts_, &names_server_),
-      restores_(parts_, &coordinator_, &peer_handlers_,
+      object_batches_(&context_, &context_.peer_handlers),
+      coordinator_(&context_),
+      values_(&context_, &coordinator_, &reaper_),
+      handoff_(&context_),
+      anti_entropy_(&context_, &context_.peer_handlers),
+      transfer_(&context_, &anti_entropy_.trees(), &context_.peer_handlers),
+      unowned_(&context_, &transfer_.source()),
+      unowned_proofs_(&context_, &anti_entropy_.trees(), &context_.peer_handlers),
+      backup_source_(&context_, &anti_entropy_, &context_.peer_handlers),
+      reaper_(&context_, &context_.peer_handlers),
+      names_server_(&context_, &context_.peer_handlers,
+                    [shards](ShardIndex index) { return &(*shards)[index]->names_server(); }),
+      listings_(&context_, &names_server_),
+      restores_(&context_, &coordinator_, &values_, &context_.peer_handlers,
                 [shards](ShardIndex index) { return &(*shards)[index]->restores(); }),
-      replica_server_(&context_, &replica_),
-      forward_server_(&context_, &coordinator_),
+      replica_server_(&context_),
+      forward_server_(&context_, &values_),
       shards_(shards),
-      peer_requests_(&context_, &replica_server_, &forward_server_, &peer_handlers_, &reports_,
+      peer_requests_(&context_, &replica_server_, &forward_server_, &context_.peer_handlers, &reports_,
                      [shards](ShardIndex index) { return &(*shards)[index]->peer_requests(); }),
       loaded_(*context_.env.scope) {
   context_.env.transport->SetHandler(&peer_requests_);
@@ -45,10 +40,10 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
     const BucketType* type = context_.TypeOf(key);
     return type != nullptr && HidesSiblings(*type, coordinator_.buckets(), context_.config->buckets_max, key);
   };
-  peers_.OnAlive([this](NodeId peer) {
+  context_.peers.OnAlive([this](NodeId peer) {
     if (reports_.on_sign) reports_.on_sign(peer, true);
   });
-  replica_.OnHintsChanged([this](bool misplaced) {
+  context_.hint_writer.OnHintsChanged([this](bool misplaced) {
     if (misplaced) {
       handoff_.ReloadAll();
     } else {
@@ -57,20 +52,20 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
     ReportHintsSoon();
     ReportIfDrained();
   });
-  replica_.OnObjectWritten([this](const PlacedKey& key) {
+  context_.store.OnObjectWritten([this](const PlacedKey& key) {
     anti_entropy_.OnObjectWritten(key);
     reaper_.OnObjectWritten(key.partition);
     unowned_.OnObjectWritten(key);
   });
-  replica_.generations().SetWithoutUnowned([this](PartitionId partition) { return unowned_.HasNone(partition); });
-  replica_.generations().OnStaleVolume([this] {
+  context_.generations.SetWithoutUnowned([this](PartitionId partition) { return unowned_.HasNone(partition); });
+  context_.generations.OnStaleVolume([this] {
     OnRolledBack();
     if (reports_.on_stale_volume) reports_.on_stale_volume();
   });
-  peers_.OnStale([this](PartitionId partition, ReapGeneration generation) {
+  context_.peers.OnStale([this](PartitionId partition, ReapGeneration generation) {
     context_.env.scope->Spawn(AdoptGeneration(this, partition, generation));
   });
-  replica_.OnCorrupt([this](const PlacedKey& key) { anti_entropy_.OnCorrupt(key.storage_key); });
+  context_.store.OnCorrupt([this](const PlacedKey& key) { anti_entropy_.OnCorrupt(key.storage_key); });
   anti_entropy_.OnProgress([this](const RepairProgress& progress) {
     if (reports_.on_repair) reports_.on_repair(progress);
   });
@@ -96,7 +91,7 @@ void Shard::OnView(ClusterViewPtr view) {
   const auto topology_before = before == nullptr ? nullptr : before->topology;
   const bool other_topology = context_.Adopt(view);
   UseAddresses(*view);
-  if (view->topology != nullptr) replica_.redis_format().OnView();
+  if (view->topology != nullptr) values_.OnView();
   if (other_topology) OnTopology(context_.topology(), topology_before.get());
   const bool node_came_up = std::any_of(view->up.begin(), view->up.end(), [&](NodeId node) {
     return view->TakesWrites(node) && (before == nullptr || !before->TakesWrites(node));
@@ -105,7 +100,7 @@ void Shard::OnView(ClusterViewPtr view) {
   if (context_.serving && (node_came_up || disk_has_space)) handoff_.Wake(/*at_once=*/true);
   if (context_.serving && other_topology) handoff_.ReloadAll();
   // The clocks of other nodes may be known only now.
-  if (context_.serving) replica_.SetClockBack(context_.env.clock->WallNow());
+  if (context_.serving) context_.hybrid_clock.SetBackIfAhead(context_.env.clock->WallNow());
 }
 
 void Shard::UseAddresses(const ClusterView& view) {
@@ -124,7 +119,7 @@ void Shard::OnTopology(const Topology& topology, const Topology* before) {
   transfer_.OnTopology();
   unowned_.OnTopology();
   if (before != nullptr) {
-    for (PartitionId partition : PartitionsWithOtherOwners(*before, topology)) replica_.actors().Invalidate(partition);
+    for (PartitionId partition : PartitionsWithOtherOwners(*before, topology)) context_.actors.Invalidate(partition);
   }
   if (!std::exchange(loading_, true)) context_.env.scope->Spawn(LoadAndServe(this));
 }
@@ -136,7 +131,8 @@ void Shard::OnRolledBack() {
 }
 
 Async<Status> Shard::Load(Shard* shard) {
-  const Status loaded = co_await shard->replica_.Load();
+  Status loaded = co_await shard->context_.Load();
+  if (loaded) loaded = co_await shard->values_.Load();
   if (!loaded) co_return loaded;
   // Peers may be unreachable for long. That must not delay the start.
   if (!shard->generations().Unknown().empty()) shard->loaded_.Set();
@@ -157,15 +153,14 @@ Async<> Shard::LoadAndServe(Shard* shard) {
                                   shard->context_.env.link->self());
   } else {
     shard->context_.serving = true;
-    shard->replica_.SetClockBack(shard->context_.env.clock->WallNow());
+    shard->context_.hybrid_clock.SetBackIfAhead(shard->context_.env.clock->WallNow());
     shard->context_.env.scope->Spawn(shard->handoff_.Run());
     shard->context_.env.scope->Spawn(shard->anti_entropy_.Run());
     shard->context_.env.scope->Spawn(shard->transfer_.Run());
     shard->context_.env.scope->Spawn(shard->unowned_.Run());
     shard->context_.env.scope->Spawn(shard->reaper_.Run());
-    shard->context_.env.scope->Spawn(shard->expirer_.Run());
-    shard->context_.env.scope->Spawn(shard->replica_.CompleteNames());
-    shard->context_.env.scope->Spawn(shard->replica_.ResumeDiscarding());
+    shard->context_.env.scope->Spawn(shard->values_.Run());
+    shard->context_.store.StartBackgroundWork();
     shard->ReportHintsSoon();
     if (shard->reports_.on_serving) shard->reports_.on_serving();
   }
@@ -176,7 +171,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
 Async<> Shard::AdoptGeneration(Shard* shard, PartitionId partition, ReapGeneration generation) {
   const bool here = partition < shard->context_.topology().partitions &&
                     shard->context_.ShardOf(partition) == shard->context_.env.link->self();
-  if (here) static_cast<void>(co_await shard->replica_.generations().Raise(partition, generation));
+  if (here) static_cast<void>(co_await shard->context_.generations.Raise(partition, generation));
 }
 
 Async<Status> Shard::WaitLoaded() {
@@ -189,11 +184,11 @@ void Shard::ReportHintsSoon() {
   if (std::exchange(hint_report_due_, true)) return;
   context_.env.clock->At(context_.Now() + kHintReportEvery, [this] {
     hint_report_due_ = false;
-    if (reports_.on_hints) reports_.on_hints(replica_.hints().Counts());
+    if (reports_.on_hints) reports_.on_hints(context_.hints.Counts());
   });
 }
 
-bool Shard::IsDrained() { return context_.departing() && unowned_.drained() && replica_.hints().empty(); }
+bool Shard::IsDrained() { return context_.departing() && unowned_.drained() && context_.hints.empty(); }
 
 void Shard::ReportIfDrained() {
   if (IsDrained() && reports_.on_drained) context_.env.scope->Spawn(SyncAndReportDrained(this));
@@ -201,7 +196,7 @@ void Shard::ReportIfDrained() {
 
 // A node that has left gets no more updates, so its deletions must be on stable storage before.
 Async<> Shard::SyncAndReportDrained(Shard* shard) {
-  const Status synced = co_await shard->replica_.SyncAll();
+  const Status synced = co_await shard->context_.store.SyncAll();
   if (synced && shard->IsDrained()) shard->reports_.on_drained(shard->context_.epoch());
 }
 

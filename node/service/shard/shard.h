@@ -9,19 +9,13 @@
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/backup/backup_source.h"
 #include "node/service/backup/restore_server.h"
-#include "node/service/base/peers.h"
-#include "node/service/base/shard_context.h"
-#include "node/service/base/typed_call.h"
-#include "node/service/expiry/expirer.h"
 #include "node/service/handoff/hinted_handoff.h"
 #include "node/service/listing/listing_coordinator.h"
 #include "node/service/listing/names_server.h"
-#include "node/service/quorum/coordinator.h"
-#include "node/service/quorum/forward_server.h"
 #include "node/service/reap/reaper.h"
 #include "node/service/replica/object_batches.h"
-#include "node/service/replica/replica.h"
 #include "node/service/replica/replica_server.h"
+#include "node/service/shard/forward_server.h"
 #include "node/service/shard/peer_requests.h"
 #include "node/service/shard/shard_reports.h"
 #include "node/service/transfer/ownership_cleanup.h"
@@ -46,22 +40,22 @@ class Shard {
   // Resumes when the shard has loaded its state; at once if there is no topology yet.
   Async<Status> WaitLoaded();
 
-  ShardContext& context() { return context_; }
+  LocalShard& context() { return context_; }
   Coordinator& coordinator() { return coordinator_; }
+  Values& values() { return values_; }
   ListingCoordinator& listings() { return listings_; }
   NamesServer& names_server() { return names_server_; }
-  Peers& peers() { return peers_; }
+  Peers& peers() { return context_.peers; }
   PeerRequests& peer_requests() { return peer_requests_; }
   // For classes outside of the shard that answer peers.
-  PeerHandlers& peer_handlers() { return peer_handlers_; }
+  PeerHandlers& peer_handlers() { return context_.peer_handlers; }
   AntiEntropy& anti_entropy() { return anti_entropy_; }
   Transfer& transfer() { return transfer_; }
   OwnershipCleanup& unowned() { return unowned_; }
   BackupSource& backup_source() { return backup_source_; }
   RestoreServer& restores() { return restores_; }
-  const DataPath& parts() const { return parts_; }
-  ReapGenerations& generations() { return replica_.generations(); }
-  KeyIndex& names() { return replica_.names(); }
+  ReapGenerations& generations() { return context_.generations; }
+  KeyIndex& key_index() { return context_.key_index; }
   const std::vector<std::unique_ptr<Shard>>& shards() const { return *shards_; }
 
  private:
@@ -77,17 +71,10 @@ class Shard {
   void ReportIfDrained();
   static Async<> SyncAndReportDrained(Shard* shard);
 
-  ShardContext context_;
-  Replica replica_;
-  Peers peers_;
-  PeerHandlers peer_handlers_;
-  DigestChecks digest_checks_;
-  WriteBatches write_batches_;
-  PatchQueues patch_queues_;
-  DataPath parts_;
+  LocalShard context_;
   ObjectBatches object_batches_;
   Coordinator coordinator_;
-  Expirer expirer_;
+  Values values_;
   HintedHandoff handoff_;
   AntiEntropy anti_entropy_;
   Transfer transfer_;

@@ -39,26 +39,24 @@ size_t InWholeLeaves(const std::vector<KeyValue>& items, uint32_t partitions) {
 
 }  // namespace
 
-OwnershipCleanup::OwnershipCleanup(DataPath parts, const TransferSource* source)
-    : parts_(parts),
+OwnershipCleanup::OwnershipCleanup(LocalShard* shard, const TransferSource* source)
+    : shard_(shard),
       source_(source),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
-                parts.shard->config->transfer_bytes_per_second),
-      wake_(*parts.shard->env.scope) {}
+      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
+      wake_(*shard->env.scope) {}
 
 // Most changes concern few partitions, or none.
 void OwnershipCleanup::OnTopology() {
-  ShardContext& shard = *parts_.shard;
-  const Topology& topology = shard.topology();
+  const Topology& topology = shard_->topology();
   ++changes_;
   left_.reset();
   const bool same_types = std::exchange(types_, topology.types) == topology.types;
   for (PartitionId partition = 0; partition < topology.partitions; ++partition) {
-    if (shard.ShardOf(partition) != shard.env.link->self()) continue;
+    if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
     Holders holders;
     for (const uint32_t n_val : NsInUse(topology)) {
-      holders.push_back(shard.OwnersOf(partition, n_val));
-      holders.push_back(shard.PendingOwnersOf(partition, n_val));
+      holders.push_back(shard_->OwnersOf(partition, n_val));
+      holders.push_back(shard_->PendingOwnersOf(partition, n_val));
     }
     LastChange& last = last_changes_[partition];
     if (same_types && last.holders == holders) continue;
@@ -76,15 +74,14 @@ void OwnershipCleanup::Forget(PartitionId partition) {
 void OwnershipCleanup::OnObjectWritten(const PlacedKey& key) {
   if (cleaning_ == key.partition) written_.insert(key.position);
   if (!HasNone(key.partition) && scanning_ != key.partition) return;
-  if (!IsUnowned(key.partition, parts_.shard->NOf(key.key))) return;
+  if (!IsUnowned(key.partition, shard_->NOf(key.key))) return;
   Forget(key.partition);
 }
 
 Async<> OwnershipCleanup::Run() {
-  ShardContext& shard = *parts_.shard;
   // A stale volume must not send anything to other nodes.
-  while (shard.serving) {
-    wake_ = Event(*shard.env.scope);
+  while (shard_->serving) {
+    wake_ = Event(*shard_->env.scope);
     const uint64_t changes = changes_;
     const std::optional<Left> left = co_await CleanUpAll();
     if (changes != changes_) continue;
@@ -96,60 +93,56 @@ Async<> OwnershipCleanup::Run() {
 
 // Objects that wait for owners that are down are not read again before one of these is up.
 Async<> OwnershipCleanup::Pause() {
-  const ShardContext& shard = *parts_.shard;
-  const TimePoint latest = shard.Now() + kScanAgain;
+  const TimePoint latest = shard_->Now() + kScanAgain;
   // Unreadable objects, and a storage that rejects deletions, need no early retry.
-  const bool soon = !(left_ && left_->objects == 0) && !shard.env.storage->refuses_writes();
+  const bool soon = !(left_ && left_->objects == 0) && !shard_->env.storage->refuses_writes();
   const Duration pause = soon ? kRetryAfter : kScanAgain;
-  const auto is_up = [&shard](NodeId owner) { return shard.TakesWrites(owner); };
+  const auto is_up = [this](NodeId owner) { return shard_->TakesWrites(owner); };
   do {
-    if (co_await WaitUntil(wake_, *shard.env.clock, shard.Now() + pause)) co_return;
-    wake_ = Event(*shard.env.scope);
-  } while (!waits_for_.empty() && std::ranges::none_of(waits_for_, is_up) && shard.Now() < latest);
+    if (co_await WaitUntil(wake_, *shard_->env.clock, shard_->Now() + pause)) co_return;
+    wake_ = Event(*shard_->env.scope);
+  } while (!waits_for_.empty() && std::ranges::none_of(waits_for_, is_up) && shard_->Now() < latest);
 }
 
 // Somebody waits for a transfer, and both need the same disks and processors. A full disk needs the clean-up more.
 Async<> OwnershipCleanup::LetTransfersGoFirst(Duration worked) {
-  const ShardContext& shard = *parts_.shard;
-  const TimePoint latest = shard.Now() + kRestsPerWork * worked;
+  const TimePoint latest = shard_->Now() + kRestsPerWork * worked;
   const auto rest_ends = [&] { return std::min(latest, source_->sending_until()); };
-  while (!parts_.replica->read_only() && shard.Now() < rest_ends()) {
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, rest_ends());
+  while (!shard_->store.read_only() && shard_->Now() < rest_ends()) {
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, rest_ends());
   }
 }
 
 Async<std::optional<OwnershipCleanup::Left>> OwnershipCleanup::CleanUpAll() {
-  ShardContext& shard = *parts_.shard;
   Left left;
   bool all = true;
   waits_for_.clear();
-  for (PartitionId partition = 0; partition < shard.topology().partitions; ++partition) {
-    if (shard.ShardOf(partition) != shard.env.link->self()) continue;
-    const TimePoint began = shard.Now();
+  for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
+    if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
+    const TimePoint began = shard_->Now();
     if (!co_await CleanUpPartition(partition, &left)) all = false;
-    co_await LetTransfersGoFirst(shard.Now() - began);
+    co_await LetTransfersGoFirst(shard_->Now() - began);
   }
   co_return all ? std::optional(left) : std::nullopt;
 }
 
 bool OwnershipCleanup::IsUnowned(PartitionId partition, uint32_t n_val) {
-  return !MayHold(*parts_.shard, parts_.shard->self, {partition, n_val});
+  return !MayHold(*shard_, shard_->self, {partition, n_val});
 }
 
 Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left) {
-  ShardContext& shard = *parts_.shard;
-  const std::set<uint32_t> n_vals = NsInUse(shard.topology());
+  const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
   const auto owned = [&](uint32_t n_val) { return !IsUnowned(partition, n_val); };
-  ReapGenerations& generations = parts_.replica->generations();
+  ReapGenerations& generations = shard_->generations;
   if (HasNone(partition) || std::ranges::all_of(n_vals, owned)) {
     generations.SetCleaning(partition, false);
     co_return true;
   }
   scanning_ = cleaning_ = partition;
   written_.clear();
-  const uint32_t partitions = shard.topology().partitions;
+  const uint32_t partitions = shard_->topology().partitions;
   const KeyRange key_range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
-  RangeScan scan(shard.env.storage, ColumnFamily::kObjects, partitions, key_range);
+  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions, key_range);
   std::vector<KeyValue> read;
   ReapGeneration last_generation = 0;
   const uint64_t left_before = left->objects;
@@ -160,7 +153,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
     const ReapGeneration reap_generation = read.empty() ? now : last_generation;
     last_generation = now;
     auto page = co_await scan.Next(kProofKeysMax - read.size(),
-                                   clients_wait_ ? kBytesAmongClients : shard.config->transfer_chunk_bytes);
+                                   clients_wait_ ? kBytesAmongClients : shard_->config->transfer_chunk_bytes);
     if (!page) {
       cleaning_.reset();
       co_return false;
@@ -176,9 +169,9 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
     }
     if (end > 0) written_.erase(written_.begin(), written_.upper_bound(PositionOfStorageKey(read[end - 1].key)));
     read.erase(read.begin(), read.begin() + static_cast<ptrdiff_t>(end));
-    const TimePoint done = shard.Now();
+    const TimePoint done = shard_->Now();
     co_await throttle_.Spend(bytes);
-    clients_wait_ = shard.Now() - done >= kGivesWay;
+    clients_wait_ = shard_->Now() - done >= kGivesWay;
   }
   cleaning_.reset();
   left->leaves += scan.unreadable();
@@ -187,7 +180,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   // Also if nothing was found: the last process may have ended before the space was free.
   if (left->objects == left_before && scan.unreadable() == 0) {
     for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kElements}) {
-      shard.env.storage->ReleaseSpace(family, key_range.begin, key_range.end, owned_bytes);
+      shard_->env.storage->ReleaseSpace(family, key_range.begin, key_range.end, owned_bytes);
     }
   }
   co_return true;
@@ -195,17 +188,16 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
 
 OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std::span<KeyValue> items,
                                                      ReapGeneration reap_generation, Left* left) {
-  const ShardContext& shard = *parts_.shard;
   Page page;
   for (KeyValue& item : items) {
-    const Result<KeyPtr> key = PlaceStorageKey(item.key, shard.topology());
-    const uint32_t n_val = key ? shard.NOf((*key)->key) : 0;
+    const Result<KeyPtr> key = PlaceStorageKey(item.key, shard_->topology());
+    const uint32_t n_val = key ? shard_->NOf((*key)->key) : 0;
     if (key && !IsUnowned(partition, n_val)) {
       page.owned_bytes += BytesWithRecords(item);
       continue;
     }
     scanning_.reset();
-    parts_.replica->generations().SetCleaning(partition, true);
+    shard_->generations.SetCleaning(partition, true);
     if (!key || !DecodeValueHeader(item.value)) {
       // No owner can confirm that it has the same object. It stays until it is repaired from the owners.
       ++left->objects;
@@ -214,19 +206,18 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
       continue;
     }
     const Hash128 digest = DigestOf(item.value);
-    const LeafIndex leaf = LeafOfStorageKey(item.key, shard.topology().partitions);
+    const LeafIndex leaf = LeafOfStorageKey(item.key, shard_->topology().partitions);
     page.unowned[n_val].push_back({*key, std::move(item.value), reap_generation, leaf, digest});
   }
   return page;
 }
 
 Async<uint64_t> OwnershipCleanup::CleanUp(ReplicaRange range, std::vector<Unowned> unowned) {
-  ShardContext& shard = *parts_.shard;
-  const std::vector<NodeId> owners = shard.ListOf(range.partition, range.n_val).owners;
+  const std::vector<NodeId> owners = shard_->ListOf(range.partition, range.n_val).owners;
   // Each owner gets what it lacks, even if another one is silent or rejects it.
   std::vector<Async<Result<std::set<uint32_t>>>> proofs;
   for (const NodeId owner : owners) {
-    if (shard.TakesWrites(owner)) {
+    if (shard_->TakesWrites(owner)) {
       proofs.push_back(Prove(range, &unowned, owner));
     } else {
       waits_for_.insert(owner);
@@ -238,7 +229,7 @@ Async<uint64_t> OwnershipCleanup::CleanUp(ReplicaRange range, std::vector<Unowne
     // The disks of the other owners are free meanwhile, and are a quorum.
     for (auto& proof : proofs) answers.push_back(co_await std::move(proof));
   } else {
-    answers = co_await AwaitAll(shard.env.scope, std::move(proofs));
+    answers = co_await AwaitAll(shard_->env.scope, std::move(proofs));
   }
   std::set<uint32_t> kept;
   for (const auto& refused : answers) {
@@ -256,9 +247,9 @@ Async<uint64_t> OwnershipCleanup::CleanUp(ReplicaRange range, std::vector<Unowne
   const auto may = [this, range](const PlacedKey& key) {
     return !written_.contains(key.position) && IsUnowned(range.partition, range.n_val);
   };
-  const std::vector<bool> removed = co_await parts_.replica->RemoveAll(std::move(proved), may);
-  const auto dropped = static_cast<uint64_t>(std::ranges::count(removed, true));
-  shard.metrics->unowned_dropped.Add(dropped);
+  const std::vector<Removal> removed = co_await shard_->store.RemoveAll(std::move(proved), may);
+  const auto dropped = static_cast<uint64_t>(std::ranges::count(removed, Removal::kRemoved));
+  shard_->metrics->unowned_dropped.Add(dropped);
   co_return unowned.size() - dropped;
 }
 
@@ -274,11 +265,11 @@ Async<Result<std::set<uint32_t>>> OwnershipCleanup::Prove(ReplicaRange range, co
     if (!whole) co_return Fail(NotProved(range, owner, whole.error()));
     to_send.push_back(std::move(*whole));
   }
-  const std::vector<Status> sent = co_await SendAll(parts_, owner, std::move(to_send));
+  const std::vector<Status> sent = co_await SendAll(shard_, owner, std::move(to_send));
   std::set<uint32_t> refused;
   for (size_t i = 0; i < sent.size(); ++i) {
     if (sent[i]) {
-      parts_.shard->metrics->unowned_handed_back.Add();
+      shard_->metrics->unowned_handed_back.Add();
     } else if (sent[i].error().code == Errc::kCorrupt) {
       refused.insert((*lacking)[i]);  // The owner's own copy is corrupt and must be repaired first.
     } else {
@@ -293,26 +284,25 @@ Async<Result<std::set<uint32_t>>> OwnershipCleanup::Prove(ReplicaRange range, co
 }
 
 Error OwnershipCleanup::NotProved(ReplicaRange range, NodeId owner, Error error) {
-  parts_.shard->env.log.Debug("unowned_objects_kept partition={} n={} owner={} error={}", range.partition, range.n_val,
-                              ToString(owner), error.message);
+  shard_->env.log.Debug("unowned_objects_kept partition={} n={} owner={} error={}", range.partition, range.n_val,
+                        ToString(owner), error.message);
   waits_for_.insert(owner);
   return error;
 }
 
 Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(ReplicaRange range,
                                                                     const std::vector<Unowned>& unowned, NodeId owner) {
-  ShardContext& shard = *parts_.shard;
   const auto asked = co_await AskWhichLeavesDiffer(range, unowned, owner);
   if (!asked || asked->empty()) co_return asked;
   peer::UnownedProof proof;
-  ToProto(shard, range, proof.mutable_tree());
+  ToProto(*shard_, range, proof.mutable_tree());
   for (const uint32_t index : *asked) {
     peer::LeafKey* key = proof.add_keys();
     key->set_storage_key(unowned[index].key->storage_key);
     key->set_digest(ToBytes(unowned[index].digest));
   }
-  const TimePoint deadline = shard.Now() + shard.config->transfer_timeout;
-  const auto proved = co_await parts_.peers->Call<peer::UnownedProved>(owner, std::move(proof), deadline);
+  const TimePoint deadline = shard_->Now() + shard_->config->transfer_timeout;
+  const auto proved = co_await shard_->peers.Call<peer::UnownedProved>(owner, std::move(proof), deadline);
   if (!proved) co_return Fail(proved.error());
   auto lacking = LackingOf(*proved, asked->size());
   if (!lacking) co_return lacking;
@@ -323,21 +313,20 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(ReplicaRange
 Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(ReplicaRange range,
                                                                             const std::vector<Unowned>& unowned,
                                                                             NodeId owner) {
-  ShardContext& shard = *parts_.shard;
   std::map<LeafIndex, LeafHash> leaves;
   for (const Unowned& object : unowned) leaves[object.leaf].Add(object.key->storage_key, object.digest);
   std::set<LeafIndex> differ;
-  if (shard.Supports(owner, kManyObjectsVersion)) {
+  if (shard_->Supports(owner, kManyObjectsVersion)) {
     peer::UnownedProof proof;
-    ToProto(shard, range, proof.mutable_tree());
+    ToProto(*shard_, range, proof.mutable_tree());
     std::vector<LeafIndex> asked;
     for (const auto& [leaf, hash] : leaves) {
       asked.push_back(leaf);
       proof.add_leaves(leaf);
       proof.mutable_leaf_hashes()->append(ToBytes(hash.value()));
     }
-    const TimePoint deadline = shard.Now() + shard.config->transfer_timeout;
-    const auto proved = co_await parts_.peers->Call<peer::UnownedProved>(owner, std::move(proof), deadline);
+    const TimePoint deadline = shard_->Now() + shard_->config->transfer_timeout;
+    const auto proved = co_await shard_->peers.Call<peer::UnownedProved>(owner, std::move(proof), deadline);
     if (!proved) co_return Fail(proved.error());
     const auto lacking = LackingOf(*proved, asked.size());
     if (!lacking) co_return lacking;
@@ -354,8 +343,8 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(Repl
 
 Async<Result<SentObject>> OwnershipCleanup::WholeOf(Unowned unowned) {
   if (IsHeadOfRecords(unowned.object)) {
-    unowned.reap_generation = parts_.replica->generations().Of(unowned.key->partition);
-    Result<Bytes> whole = co_await parts_.replica->Read(unowned.key);
+    unowned.reap_generation = shard_->generations.Of(unowned.key->partition);
+    Result<Bytes> whole = co_await shard_->replica.Read(unowned.key);
     if (!whole) co_return Fail(whole.error());
     unowned.object = std::move(*whole);
   }

@@ -17,7 +17,8 @@
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/replica_calls.h"
 #include "node/service/transfer/transfer_source.h"
 
 namespace dynamo {
@@ -26,7 +27,7 @@ namespace dynamo {
 class OwnershipCleanup {
  public:
   // All outlive it.
-  OwnershipCleanup(DataPath parts, const TransferSource* source);
+  OwnershipCleanup(LocalShard* shard, const TransferSource* source);
 
   // Ends with the shard's scope. Needs a topology, as all below.
   Async<> Run();
@@ -90,7 +91,7 @@ class OwnershipCleanup {
   Async<Result<SentObject>> WholeOf(Unowned unowned);
   bool IsUnowned(PartitionId partition, uint32_t n_val);
 
-  DataPath parts_;
+  LocalShard* shard_;
   const TransferSource* source_;
   Throttle throttle_;
   bool clients_wait_ = true;  // Until a page need not give way to them.

@@ -14,26 +14,26 @@ constexpr Duration kBulkTimeMax{500'000};
 
 }  // namespace
 
-Async<Result<bool>> RangeCopy::Run(LeafRun leaves) {
-  ShardContext& shard = *parts_.shard;
-  const uint32_t partitions = shard.topology().partitions;
+Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
+  const uint32_t partitions = shard_->topology().partitions;
   peer::TransferGet get;
   get.set_first_leaf(leaves.first);
   get.set_last_leaf(leaves.second);
-  get.set_max_bytes(static_cast<uint32_t>(shard.config->transfer_chunk_bytes));
+  get.set_max_bytes(static_cast<uint32_t>(shard_->config->transfer_chunk_bytes));
   Waiting waiting{leaves.first, leaves.first};
-  bool covered = true;
+  copied_ = Copied::kAll;
   for (bool more = true; more;) {
-    ToProto(shard, range_, get.mutable_tree());
+    ToProto(*shard_, range_, get.mutable_tree());
     const auto key_range = RangeAskedFor(get, partitions);
     if (!key_range) co_return Fail(key_range.error());
-    const TimePoint deadline = shard.DeadlineAfter(shard.config->transfer_timeout, shard.config->object_bytes_max);
-    auto response = co_await parts_.peers->Call<peer::TransferChunk>(donor_, get, deadline);
+    const TimePoint deadline =
+        shard_->DeadlineAfter(shard_->config->transfer_timeout, shard_->config->object_bytes_max);
+    auto response = co_await shard_->peers.Call<peer::TransferChunk>(donor_, get, deadline);
     // An owner of an earlier release cannot continue after corrupt data; the comparison can.
-    if (!response && response.error().code == Errc::kCorrupt) co_return false;
+    if (!response && response.error().code == Errc::kCorrupt) co_return Copied::kPartly;
     if (!response) co_return Fail(response.error());
     unreadable_.insert(response->unreadable().begin(), response->unreadable().end());
-    covered = covered && response->covering();
+    if (!response->covering()) copied_ = Copied::kPartly;
     const ReapGeneration reap_generation = response->reap_generation();
     auto chunk = ChunkOf(std::move(*response), *key_range);
     if (!chunk) co_return Fail(chunk.error());
@@ -48,36 +48,30 @@ Async<Result<bool>> RangeCopy::Run(LeafRun leaves) {
     if (!bulk_ && IsMuch(leaves, read)) {
       Result<KeyLocks::Guard> turn = co_await turns_->Take();
       if (!turn) co_return Fail(turn.error());
-      bulk_.emplace(parts_.replica->NewBulk(), std::move(*turn), shard.Now());
+      bulk_.emplace(BulkLoad(shard_), std::move(*turn), shard_->Now());
     }
     waiting.end = read.end;
     waiting.bytes += read.bytes;
-    const Result<bool> merged = co_await Merge(std::move(*objects));
-    if (!merged) co_return merged;
-    covered = covered && *merged;
-    if (bulk_ && (!more || IsFull(waiting))) {
-      const Result<bool> finished = co_await FinishBulk();
-      if (!finished) co_return finished;
-      covered = covered && *finished;
-    }
+    Status merged = co_await Merge(std::move(*objects));
+    if (merged && bulk_ && (!more || IsFull(waiting))) merged = co_await FinishBulk();
+    if (!merged) co_return Fail(merged.error());
     if (!bulk_) {
       stored_(waiting.begin, waiting.end, waiting.bytes);
       waiting = {waiting.end, waiting.end};
     }
     co_await throttle_->Spend(read.bytes);
   }
-  co_return covered;
+  co_return copied_;
 }
 
 Result<std::vector<SentObject>> RangeCopy::Place(std::vector<ChunkObject> objects,
                                                  ReapGeneration reap_generation) const {
-  const ShardContext& shard = *parts_.shard;
   std::vector<SentObject> sent;
   sent.reserve(objects.size());
   for (ChunkObject& object : objects) {
-    Result<KeyPtr> key = PlaceStorageKey(std::move(object.storage_key), shard.topology());
+    Result<KeyPtr> key = PlaceStorageKey(std::move(object.storage_key), shard_->topology());
     if (!key) return Fail(key.error());
-    if (shard.NOf((*key)->key) != range_.n_val || !HasValidPosition(**key, shard.topology())) {
+    if (shard_->NOf((*key)->key) != range_.n_val || !HasValidPosition(**key, shard_->topology())) {
       return Fail(Errc::kCorrupt, "transfer chunk from a peer: key of another tree");
     }
     sent.push_back({std::move(*key), std::move(object.object), reap_generation});
@@ -88,50 +82,47 @@ Result<std::vector<SentObject>> RangeCopy::Place(std::vector<ChunkObject> object
 bool RangeCopy::IsMuch(LeafRun leaves, const Waiting& chunk) const {
   const LeafIndex read = std::max(chunk.end - chunk.begin, 1u);
   const LeafIndex left = leaves.second + 1 - chunk.begin;
-  return chunk.bytes * left / read >= parts_.shard->config->transfer_table_bytes;
+  return chunk.bytes * left / read >= shard_->config->transfer_table_bytes;
 }
 
 bool RangeCopy::IsFull(const Waiting& waiting) const {
   return waiting.bytes >= kBulkBytesMax || bulk_->count >= kBulkObjectsMax ||
-         parts_.shard->Now() - bulk_->began >= kBulkTimeMax;
+         shard_->Now() - bulk_->began >= kBulkTimeMax;
 }
 
-Async<Result<bool>> RangeCopy::Merge(std::vector<SentObject> objects) {
+Async<Status> RangeCopy::Merge(std::vector<SentObject> objects) {
   // The change may have been cancelled: the objects would be unowned here.
-  if (!MayHold(*parts_.shard, parts_.shard->self, range_)) {
+  if (!MayHold(*shard_, shard_->self, range_)) {
     co_return Fail(Errc::kNotOwner, "this node is no longer a future owner of the partition");
   }
   const size_t count = objects.size();
-  if (!bulk_) co_return co_await CountMerged(co_await parts_.replica->MergeAll(std::move(objects)), count);
+  if (!bulk_) co_return co_await CountMerged(co_await MergeAll(shard_, std::move(objects)), count);
   bulk_->count += count;
-  const Status added = co_await parts_.replica->AddToBulk(&bulk_->objects, std::move(objects));
-  if (!added) co_return Fail(added.error());
-  co_return true;
+  co_return co_await bulk_->objects.Add(std::move(objects));
 }
 
-Async<Result<bool>> RangeCopy::FinishBulk() {
+Async<Status> RangeCopy::FinishBulk() {
   Bulk bulk = std::move(*bulk_);
   bulk_.reset();
-  const auto may = [this] { return MayHold(*parts_.shard, parts_.shard->self, range_); };
-  auto merged = co_await parts_.replica->FinishBulk(std::move(bulk.objects), may);
+  const auto may = [this] { return MayHold(*shard_, shard_->self, range_); };
+  auto merged = co_await bulk.objects.Finish(may);
   if (!merged) merged = std::vector<Status>{Fail(merged.error())};
   co_return co_await CountMerged(std::move(*merged), bulk.count);
 }
 
-Async<Result<bool>> RangeCopy::CountMerged(std::vector<Status> merged, size_t count) {
-  bool all = true;
+Async<Status> RangeCopy::CountMerged(std::vector<Status> merged, size_t count) {
   for (const Status& result : merged) {
     if (result) continue;
     --count;
     // This node's own copy is corrupt. It is repaired soon, and the comparison fetches the rest.
-    all = false;
+    copied_ = Copied::kPartly;
     if (result.error().code == Errc::kCorrupt) continue;
     // The owner's reap generation is older than this node's.
-    if (result.error().code == Errc::kConflict) co_await AskToRaise(parts_, donor_, range_);
+    if (result.error().code == Errc::kConflict) co_await AskToRaise(shard_, donor_, range_);
     co_return Fail(result.error());
   }
-  parts_.shard->metrics->transfer_objects.Add(count);
-  co_return all;
+  shard_->metrics->transfer_objects.Add(count);
+  co_return Status{};
 }
 
 }  // namespace dynamo

@@ -10,7 +10,8 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
@@ -33,17 +34,18 @@ class RangeCopy {
   using Stored = std::function<void(LeafIndex begin, LeafIndex end, uint64_t bytes)>;
 
   // All pointers outlive it.
-  RangeCopy(DataPath parts, Throttle* throttle, BulkTurns* turns, ReplicaRange range, NodeId donor, Stored stored)
-      : parts_(parts), throttle_(throttle), turns_(turns), tree_(range), donor_(donor), stored_(std::move(stored)) {}
+  RangeCopy(LocalShard* shard, Throttle* throttle, BulkTurns* turns, ReplicaRange range, NodeId donor, Stored stored)
+      : shard_(shard), throttle_(throttle), turns_(turns), range_(range), donor_(donor), stored_(std::move(stored)) {}
 
-  // False: a comparison must follow.
-  Async<Result<bool>> Run(LeafRun leaves);
+  // kPartly: a comparison must follow.
+  enum class Copied : uint8_t { kPartly, kAll };
+  Async<Result<Copied>> Run(LeafRun leaves);
   // What the donor cannot read.
   const std::set<LeafIndex>& unreadable() const { return unreadable_; }
 
  private:
   struct Bulk {
-    Replica::Bulk objects;
+    BulkLoad objects;
     KeyLocks::Guard turn;
     TimePoint began;
     size_t count = 0;
@@ -58,12 +60,12 @@ class RangeCopy {
   // Whether so much is left of the run that tables are worth it.
   bool IsMuch(LeafRun leaves, const Waiting& chunk) const;
   bool IsFull(const Waiting& waiting) const;
-  // False: this node's own copy of an object is corrupt.
-  Async<Result<bool>> Merge(std::vector<SentObject> objects);
-  Async<Result<bool>> FinishBulk();
-  Async<Result<bool>> CountMerged(std::vector<Status> merged, size_t count);
+  // An object whose own copy is corrupt is left out, and the run is then copied partly.
+  Async<Status> Merge(std::vector<SentObject> objects);
+  Async<Status> FinishBulk();
+  Async<Status> CountMerged(std::vector<Status> merged, size_t count);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Throttle* throttle_;
   BulkTurns* turns_;
   ReplicaRange range_;
@@ -71,6 +73,7 @@ class RangeCopy {
   Stored stored_;
   std::set<LeafIndex> unreadable_;
   std::optional<Bulk> bulk_;
+  Copied copied_ = Copied::kAll;
 };
 
 }  // namespace dynamo

@@ -44,20 +44,18 @@ std::vector<LeafRun> RunsOf(const std::vector<LeafIndex>& leaves) {
 
 }  // namespace
 
-Transfer::Transfer(DataPath parts, MerkleTrees* trees, PeerHandlers* handlers)
-    : parts_(parts),
+Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers)
+    : shard_(shard),
       trees_(trees),
-      throttle_(&parts.shard->env, &parts.shard->admission, Urgency::kAwaited,
-                parts.shard->config->transfer_bytes_per_second),
-      turns_(parts.shard->env.scope),
-      source_(parts, &throttle_, handlers),
-      wake_(*parts.shard->env.scope) {
+      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
+      turns_(shard->env.scope),
+      source_(shard, &throttle_, handlers),
+      wake_(*shard->env.scope) {
   handlers->Add(this, &Transfer::OnStatus);
 }
 
 void Transfer::OnTopology() {
-  ShardContext& shard = *parts_.shard;
-  const Topology& topology = shard.topology();
+  const Topology& topology = shard_->topology();
   if (topology.change_since != round_) {
     round_ = topology.change_since;
     receiving_.clear();
@@ -66,8 +64,8 @@ void Transfer::OnTopology() {
   }
   target_.reset();
   if (!topology.pending.empty()) target_.emplace(AfterChange(topology));
-  for (PartitionId partition = 0; partition < shard.topology().partitions; ++partition) {
-    if (shard.ShardOf(partition) != shard.env.link->self()) continue;
+  for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
+    if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
     if (!IsMoving(partition)) {
       receiving_.erase(partition);
     } else {
@@ -79,12 +77,12 @@ void Transfer::OnTopology() {
 }
 
 bool Transfer::IsMoving(PartitionId partition) const {
-  const Topology& topology = parts_.shard->topology();
+  const Topology& topology = shard_->topology();
   return !topology.pending.empty() && !topology.HasMoved(partition);
 }
 
 OwnersChange Transfer::ChangeOf(ReplicaRange range) {
-  OwnersChange change{parts_.shard->ListOf(range.partition, range.n_val).owners, {}};
+  OwnersChange change{shard_->ListOf(range.partition, range.n_val).owners, {}};
   if (!IsMoving(range.partition)) return change;
   change.pending = target_->For(range.partition, range.n_val).owners;
   change.shrinks = NAfter(range.n_val) < NBefore(range.n_val);
@@ -93,40 +91,38 @@ OwnersChange Transfer::ChangeOf(ReplicaRange range) {
 
 bool Transfer::IsReceiver(ReplicaRange range) {
   const std::vector<NodeId> receivers = ReceiversOf(ChangeOf(range));
-  return std::find(receivers.begin(), receivers.end(), parts_.shard->self) != receivers.end();
+  return std::find(receivers.begin(), receivers.end(), shard_->self) != receivers.end();
 }
 
 bool Transfer::IsReady(PartitionId partition) {
-  ShardContext& shard = *parts_.shard;
   const auto found = receiving_.find(partition);
   if (found == receiving_.end()) return false;
-  const std::set<uint32_t> n_vals = NsInUse(shard.topology());
+  const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
   return std::all_of(n_vals.begin(), n_vals.end(), [&](uint32_t n_val) { return Covers({partition, n_val}); });
 }
 
 bool Transfer::Covers(ReplicaRange range) {
-  ShardContext& shard = *parts_.shard;
   // A node whose storage has failed cannot adopt the change, so that it never confirms it.
-  const auto is_up = [&shard](NodeId node) { return shard.TakesWrites(node); };
+  const auto is_up = [this](NodeId node) { return shard_->TakesWrites(node); };
   return !IsReceiver(range) ||
-         IsEveryLeafCovered(ChangeOf(range), shard.self, receiving_[range.partition].compared[range.n_val], is_up,
-                            NotWaitedFor(shard.topology(), range.partition));
+         IsEveryLeafCovered(ChangeOf(range), shard_->self, receiving_[range.partition].compared[range.n_val], is_up,
+                            NotWaitedFor(shard_->topology(), range.partition));
 }
 
 // ---- Proposing changes of ownership
 
 std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
   std::set<NodeId> receivers;
-  for (const uint32_t n_val : NsInUse(parts_.shard->topology())) {
+  for (const uint32_t n_val : NsInUse(shard_->topology())) {
     const std::vector<NodeId> some = ReceiversOf(ChangeOf({partition, n_val}));
     receivers.insert(some.begin(), some.end());
   }
-  receivers.erase(parts_.shard->self);
+  receivers.erase(shard_->self);
   // A node whose disk was declared lost receives nothing and is not waited for.
-  const std::set<NodeId> given_up = GivenUp(parts_.shard->topology(), partition);
+  const std::set<NodeId> given_up = GivenUp(shard_->topology(), partition);
   std::erase_if(receivers, [&](NodeId receiver) {
-    return parts_.shard->topology().StatusOf(receiver) == MembershipStatus::kRemoved ||
-           (given_up.contains(receiver) && !parts_.shard->IsUp(receiver));
+    return shard_->topology().StatusOf(receiver) == MembershipStatus::kRemoved ||
+           (given_up.contains(receiver) && !shard_->IsUp(receiver));
   });
   return receivers;
 }
@@ -134,20 +130,18 @@ std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
 // One node proposes for all partitions, so that few changes are decided. If two nodes do, because they see different
 // nodes up, that is harmless.
 bool Transfer::Leads(PartitionId partition) {
-  ShardContext& shard = *parts_.shard;
   for (const NodeId proposer : proposers_) {
-    if (!shard.TakesWrites(proposer)) continue;
-    if (shard.Supports(proposer, kManyObjectsVersion)) return proposer == shard.self;
+    if (!shard_->TakesWrites(proposer)) continue;
+    if (shard_->Supports(proposer, kManyObjectsVersion)) return proposer == shard_->self;
   }
   // Nodes of earlier releases leave it to the first future owner of each partition.
-  for (const NodeId owner : ChangeOf({partition, shard.topology().LargestN()}).pending) {
-    if (shard.TakesWrites(owner)) return owner == shard.self;
+  for (const NodeId owner : ChangeOf({partition, shard_->topology().LargestN()}).pending) {
+    if (shard_->TakesWrites(owner)) return owner == shard_->self;
   }
   return false;
 }
 
 void Transfer::ProposeReady(bool ask) {
-  const ShardContext& shard = *parts_.shard;
   std::vector<PartitionId> covered;
   std::set<std::pair<NodeId, PartitionId>> asked;
   for (auto& [partition, receiving] : receiving_) {
@@ -156,8 +150,8 @@ void Transfer::ProposeReady(bool ask) {
     for (const NodeId receiver : OtherReceiversOf(partition)) {
       if (receiving.ready_peers.contains(receiver)) continue;
       all = false;
-      const bool tells_of_all = shard.Supports(receiver, kManyObjectsVersion);
-      const uint32_t shards = tells_of_all ? std::max(shard.view()->nodes.at(receiver).shards, 1u) : kPartitionsMax;
+      const bool tells_of_all = shard_->Supports(receiver, kManyObjectsVersion);
+      const uint32_t shards = tells_of_all ? std::max(shard_->view()->nodes.at(receiver).shards, 1u) : kPartitionsMax;
       // Also nodes that are marked down: the call is cheap, and one that answers is up.
       if (ask && asked.emplace(receiver, partition % shards).second) AskWhetherReady(partition, receiver);
     }
@@ -168,12 +162,12 @@ void Transfer::ProposeReady(bool ask) {
 
 void Transfer::AskWhetherReady(PartitionId partition, NodeId receiver) {
   peer::TransferStatus status;
-  ToProto(*parts_.shard, {partition, 0}, status.mutable_tree());
-  parts_.peers->Call<peer::TransferReady>(
-      receiver, std::move(status), parts_.shard->ReplicaDeadline(),
+  ToProto(*shard_, {partition, 0}, status.mutable_tree());
+  shard_->peers.Call<peer::TransferReady>(
+      receiver, std::move(status), shard_->ReplicaDeadline(),
       [this, partition, receiver, round = round_](const Result<peer::TransferReady>& response) {
         if (round != round_ || !response) return;
-        auto ready = DecodePartitions(response->partitions(), parts_.shard->topology().partitions);
+        auto ready = DecodePartitions(response->partitions(), shard_->topology().partitions);
         if (!ready) return;
         if (response->ready()) ready->push_back(partition);
         for (const PartitionId one : *ready) {
@@ -187,7 +181,7 @@ void Transfer::AskWhetherReady(PartitionId partition, NodeId receiver) {
 void Transfer::OnStatus(NodeId, peer::TransferStatus status, PeerReply<peer::TransferReady> reply) {
   peer::TransferReady ready;
   // A node with an older topology would answer for the change before this one.
-  if (VersionOf(status.tree()) > parts_.shard->topology().version) return reply(std::move(ready));
+  if (VersionOf(status.tree()) > shard_->topology().version) return reply(std::move(ready));
   std::vector<PartitionId> partitions;
   for (const auto& [partition, receiving] : receiving_) {
     if (IsReady(partition)) partitions.push_back(partition);
@@ -201,7 +195,7 @@ CopyShares Transfer::Copies() {
   CopyShares sum;
   for (const auto& [range, share] : copies_) sum[range.n_val] += share;
   for (const auto& [partition, receiving] : receiving_) {
-    for (const uint32_t n_val : NsInUse(parts_.shard->topology())) {
+    for (const uint32_t n_val : NsInUse(shard_->topology())) {
       const ReplicaRange range{partition, n_val};
       if (!copies_.contains(range) && IsReceiver(range)) sum[n_val] += {1, 0, 0};
     }
@@ -212,18 +206,17 @@ CopyShares Transfer::Copies() {
 // ---- Receiving
 
 Async<> Transfer::Run() {
-  ShardContext& shard = *parts_.shard;
-  TimePoint look = shard.Now();
+  TimePoint look = shard_->Now();
   for (;;) {
     if (receiving_.empty()) {
       co_await wake_.Wait();
     } else {
-      co_await WaitUntil(wake_, *shard.env.clock, look);
+      co_await WaitUntil(wake_, *shard_->env.clock, look);
     }
-    wake_ = Event(*shard.env.scope);
-    const bool due = shard.Now() >= look;
-    if (due) look = shard.Now() + kProposeEvery;
-    if (shard.config->transfer_max_concurrent == 0) continue;
+    wake_ = Event(*shard_->env.scope);
+    const bool due = shard_->Now() >= look;
+    if (due) look = shard_->Now() + kProposeEvery;
+    if (shard_->config->transfer_max_concurrent == 0) continue;
     if (due) LookAtAll();
     StartSome();
     // The last partitions do not wait for the next look.
@@ -239,23 +232,22 @@ void Transfer::LookAtAll() {
 }
 
 void Transfer::StartSome() {
-  ShardContext& shard = *parts_.shard;
-  for (auto next = waiting_.begin(); next != waiting_.end() && running_ < shard.config->transfer_max_concurrent;) {
+  for (auto next = waiting_.begin(); next != waiting_.end() && running_ < shard_->config->transfer_max_concurrent;) {
     Receiving& receiving = receiving_.at(*next);
-    if (shard.Now() < receiving.retry_at) {
+    if (shard_->Now() < receiving.retry_at) {
       ++next;
       continue;
     }
     receiving.running = true;
     ++running_;
-    shard.env.scope->Spawn(ReceivePartition(this, *next, round_));
+    shard_->env.scope->Spawn(ReceivePartition(this, *next, round_));
     next = waiting_.erase(next);
   }
 }
 
 Async<> Transfer::ReceivePartition(Transfer* self, PartitionId partition, Round round) {
   bool all = true;
-  for (const uint32_t n_val : NsInUse(self->parts_.shard->topology())) {
+  for (const uint32_t n_val : NsInUse(self->shard_->topology())) {
     if (!co_await self->ReceiveTree({partition, n_val}, round)) all = false;
   }
   --self->running_;
@@ -263,7 +255,7 @@ Async<> Transfer::ReceivePartition(Transfer* self, PartitionId partition, Round 
   if (round == self->round_ && found != self->receiving_.end()) {
     found->second.running = false;
     if (!all) {
-      found->second.retry_at = self->parts_.shard->Now() + kReceiveAgain;
+      found->second.retry_at = self->shard_->Now() + kReceiveAgain;
       self->waiting_.insert(partition);
     }
   }
@@ -271,11 +263,10 @@ Async<> Transfer::ReceivePartition(Transfer* self, PartitionId partition, Round 
 }
 
 Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
-  ShardContext& shard = *parts_.shard;
-  const auto is_up = [&shard](NodeId node) { return shard.IsUp(node); };
+  const auto is_up = [this](NodeId node) { return shard_->IsUp(node); };
   const auto goes_on = [&] { return round == round_ && receiving_.contains(range.partition); };
   if (!goes_on() || !IsReceiver(range)) co_return true;
-  for (const NodeId donor : DonorsOf(ChangeOf(range), shard.self, is_up)) {
+  for (const NodeId donor : DonorsOf(ChangeOf(range), shard_->self, is_up)) {
     // The owner that this node replaces is enough, if it can read everything.
     if (Covers(range)) co_return true;
     const ComparedOwners& compared = receiving_[range.partition].compared[range.n_val];
@@ -285,7 +276,7 @@ Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
     auto unreadable = co_await ReceiveFrom(range, donor, round);
     if (!goes_on()) co_return false;
     if (unreadable) {
-      if (unreadable->empty()) failures_.Worked(shard.env.log);
+      if (unreadable->empty()) failures_.Worked(shard_->env.log);
       receiving_[range.partition].compared[range.n_val][donor] = std::move(*unreadable);
     } else {
       OnFailed(range, donor, unreadable.error().message);
@@ -303,9 +294,9 @@ Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
 }
 
 void Transfer::OnFailed(ReplicaRange range, NodeId owner, const std::string& why) {
-  parts_.shard->metrics->transfer_failures.Add();
+  shard_->metrics->transfer_failures.Add();
   failures_.Failed(
-      parts_.shard->env.log, parts_.shard->Now(),
+      shard_->env.log, shard_->Now(),
       fmt::format("partition={} n={} from={} error=\"{}\"", range.partition, range.n_val, ToString(owner), why));
 }
 
@@ -328,11 +319,10 @@ Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(ReplicaRange range, Nod
 }
 
 Async<Status> Transfer::Confirm(ReplicaRange range, NodeId owner) {
-  ShardContext& shard = *parts_.shard;
   peer::TransferConfirm confirm;
-  ToProto(shard, range, confirm.mutable_tree());
-  const TimePoint deadline = shard.Now() + shard.config->transfer_timeout;
-  const auto confirmed = co_await parts_.peers->Call<peer::Done>(owner, std::move(confirm), deadline);
+  ToProto(*shard_, range, confirm.mutable_tree());
+  const TimePoint deadline = shard_->Now() + shard_->config->transfer_timeout;
+  const auto confirmed = co_await shard_->peers.Call<peer::Done>(owner, std::move(confirm), deadline);
   co_return confirmed ? Status{} : Fail(confirmed.error());
 }
 
@@ -342,7 +332,7 @@ Async<Result<Transfer::Copied>> Transfer::Copy(ReplicaRange range, NodeId donor)
   const Result<bool> little = co_await HoldsLittle(range.partition);
   if (!little) co_return Fail(little.error());
   if (!*little) {
-    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, range, donor);
+    TreeExchange exchange(shard_, trees_, &throttle_, Urgency::kAwaited, range, donor);
     auto leaves = co_await exchange.DifferingLeaves();
     if (!leaves) co_return Fail(leaves.error());
     // Continues an interrupted copy, which goes from the first leaf to the last. Earlier leaves that differ again,
@@ -359,27 +349,26 @@ Async<Result<Transfer::Copied>> Transfer::Copy(ReplicaRange range, NodeId donor)
     copies_[range] += {0, ShareOf(begin, end), bytes};
     const auto receiving = receiving_.find(range.partition);
     if (receiving != receiving_.end()) receiving->second.copied_to[range.n_val] = end;
-    parts_.shard->metrics->transfer_bytes.Add(bytes);
-    rate_.Add(parts_.shard->Now(), bytes);
+    shard_->metrics->transfer_bytes.Add(bytes);
+    rate_.Add(shard_->Now(), bytes);
   };
-  RangeCopy copy(parts_, &throttle_, &turns_, range, donor, stored);
+  RangeCopy copy(shard_, &throttle_, &turns_, range, donor, stored);
   for (const LeafRun& run : runs) {
-    const Result<bool> covered = co_await copy.Run(run);
-    if (!covered) co_return Fail(covered.error());
-    whole = whole && *covered;
+    const auto copied = co_await copy.Run(run);
+    if (!copied) co_return Fail(copied.error());
+    whole = whole && *copied == RangeCopy::Copied::kAll;
   }
   if (!whole) co_return std::nullopt;
-  const Status synced = co_await parts_.replica->SyncAll();
+  const Status synced = co_await shard_->store.SyncAll();
   if (!synced) co_return Fail(synced.error());
   co_return copy.unreadable();
 }
 
 Async<Result<bool>> Transfer::HoldsLittle(PartitionId partition) {
-  ShardContext& shard = *parts_.shard;
-  KeyRange key_range = LeafKeyRange(partition, shard.topology().partitions, 0, kTreeLeaves - 1);
-  const size_t bytes = shard.config->transfer_chunk_bytes;
-  const auto page = co_await shard.env.storage->Scan(ColumnFamily::kObjects, std::move(key_range.begin),
-                                                     std::move(key_range.end), kChunkObjectsMax, bytes);
+  KeyRange key_range = LeafKeyRange(partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
+  const size_t bytes = shard_->config->transfer_chunk_bytes;
+  const auto page = co_await shard_->env.storage->Scan(ColumnFamily::kObjects, std::move(key_range.begin),
+                                                       std::move(key_range.end), kChunkObjectsMax, bytes);
   if (!page && page.error().code == Errc::kCorrupt) co_return false;
   if (!page) co_return Fail(page.error());
   co_return !IsFull(*page, kChunkObjectsMax, bytes);
@@ -388,7 +377,7 @@ Async<Result<bool>> Transfer::HoldsLittle(PartitionId partition) {
 Async<Result<std::set<LeafIndex>>> Transfer::Compare(ReplicaRange range, NodeId owner) {
   std::set<LeafIndex> unreadable;
   for (std::optional<LeafIndex> next = 0; next;) {
-    TreeExchange exchange(parts_, trees_, &throttle_, Urgency::kAwaited, range, owner);
+    TreeExchange exchange(shard_, trees_, &throttle_, Urgency::kAwaited, range, owner);
     const Result<ExchangeResult> result = co_await exchange.Run(*next);
     if (!result) co_return Fail(result.error());
     // Objects that the owner rejects are left to anti-entropy.
@@ -396,7 +385,7 @@ Async<Result<std::set<LeafIndex>>> Transfer::Compare(ReplicaRange range, NodeId 
     unreadable.insert(result->unreadable.begin(), result->unreadable.end());
     next = result->next;
   }
-  const Status synced = co_await parts_.replica->SyncAll();
+  const Status synced = co_await shard_->store.SyncAll();
   if (!synced) co_return Fail(synced.error());
   co_return unreadable;
 }

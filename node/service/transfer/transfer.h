@@ -20,7 +20,7 @@
 #include "node/protocol/transfer_messages.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 #include "node/service/transfer/range_copy.h"
 #include "node/service/transfer/transfer_source.h"
 
@@ -30,7 +30,7 @@ namespace dynamo {
 class Transfer {
  public:
   // All outlive it.
-  Transfer(DataPath parts, MerkleTrees* trees, PeerHandlers* handlers);
+  Transfer(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers);
 
   // Ends with the shard's scope. Needs a topology, as all below.
   Async<> Run();
@@ -44,7 +44,7 @@ class Transfer {
 
   // What this process has copied, and has to copy, for the change under way.
   CopyShares Copies();
-  uint64_t copied_per_second() const { return rate_.PerSecond(parts_.shard->Now()); }
+  uint64_t copied_per_second() const { return rate_.PerSecond(shard_->Now()); }
   const TransferSource& source() const { return source_; }
 
  private:
@@ -98,7 +98,7 @@ class Transfer {
   // Another receiver asks whether this node holds all that it needs to own the partition.
   void OnStatus(NodeId from, peer::TransferStatus status, PeerReply<peer::TransferReady> reply);
 
-  DataPath parts_;
+  LocalShard* shard_;
   MerkleTrees* trees_;
   Throttle throttle_;
   BulkTurns turns_;

@@ -5,14 +5,14 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 class TransferSource {
  public:
   // All outlive it. `throttle` is shared with Transfer: one limit for what is sent and received.
-  TransferSource(DataPath parts, Throttle* throttle, PeerHandlers* handlers);
+  TransferSource(LocalShard* shard, Throttle* throttle, PeerHandlers* handlers);
 
   // A second after a node has last asked for a chunk.
   TimePoint sending_until() const { return sending_until_; }
@@ -29,7 +29,7 @@ class TransferSource {
   Error Refused(Error error) const;
   Async<Result<peer::TransferChunk>> ReadChunk(peer::TransferGet get, KeyRange key_range);
 
-  DataPath parts_;
+  LocalShard* shard_;
   Throttle* throttle_;
   TimePoint sending_until_{};
   bool clients_wait_ = true;  // Until a chunk need not give way to them.

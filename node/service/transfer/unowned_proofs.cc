@@ -9,26 +9,26 @@
 
 namespace dynamo {
 
-UnownedProofs::UnownedProofs(DataPath parts, MerkleTrees* trees, PeerHandlers* handlers)
-    : parts_(parts), trees_(trees) {
+UnownedProofs::UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers)
+    : shard_(shard), trees_(trees) {
   handlers->Add(this, &UnownedProofs::OnProof);
 }
 
 Status UnownedProofs::MayAsk(NodeId from, const peer::TreeId& range) {
-  if (Status owns = CheckOwnsTree(*parts_.shard, range); !owns) return owns;
-  if (!MayHold(*parts_.shard, from, NameOf(range))) return {};
+  if (Status owns = CheckOwnsTree(*shard_, range); !owns) return owns;
+  if (!MayHold(*shard_, from, NameOf(range))) return {};
   return Fail(Errc::kNotOwner, fmt::format("the asking node owns partition {}", range.partition()));
 }
 
 void UnownedProofs::OnProof(NodeId from, peer::UnownedProof proof, PeerReply<peer::UnownedProved> reply) {
-  parts_.shard->env.scope->Spawn(ReplyWith(std::move(reply), Answer(from, std::move(proof))));
+  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Answer(from, std::move(proof))));
 }
 
 Async<Result<peer::UnownedProved>> UnownedProofs::Answer(NodeId from, peer::UnownedProof proof) {
   peer::UnownedProved proved;
   Status compared = MayAsk(from, proof.tree());
   if (compared && proof.leaves().empty()) {
-    auto entries = EntriesToProve(proof, parts_.shard->topology().partitions);
+    auto entries = EntriesToProve(proof, shard_->topology().partitions);
     compared = entries ? co_await CompareObjects(std::move(*entries), &proved) : Fail(entries.error());
   } else if (compared) {
     auto leaves = LeavesToProve(proof);
@@ -36,10 +36,10 @@ Async<Result<peer::UnownedProved>> UnownedProofs::Answer(NodeId from, peer::Unow
         leaves ? co_await CompareLeaves(NameOf(proof.tree()), std::move(*leaves), &proved) : Fail(leaves.error());
   }
   if (!compared) {
-    parts_.shard->metrics->transfer_requests_refused.Add();
+    shard_->metrics->transfer_requests_refused.Add();
     co_return Fail(compared.error());
   }
-  const Status synced = co_await parts_.replica->SyncAll();
+  const Status synced = co_await shard_->store.SyncAll();
   if (!synced) co_return Fail(synced.error());
   co_return proved;
 }
@@ -53,8 +53,8 @@ Async<Status> UnownedProofs::CompareObjects(std::vector<LeafEntry> entries, peer
     const bool has_it = stored && *stored && DigestOf(**stored) == entries[index].digest;
     if (!has_it) proved->add_lacking(static_cast<uint32_t>(index));
   };
-  co_return co_await ReadSorted(parts_.shard->env.storage, ColumnFamily::kObjects, std::move(keys),
-                                parts_.shard->config->background_page_bytes, compare);
+  co_return co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
+                                shard_->config->background_page_bytes, compare);
 }
 
 // The new owner has to hash the leaves anyway for its first comparison with the others, and these have done so.

@@ -6,14 +6,14 @@
 #include "node/protocol/transfer_messages.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/data_path.h"
+#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
 class UnownedProofs {
  public:
   // All outlive it.
-  UnownedProofs(DataPath parts, MerkleTrees* trees, PeerHandlers* handlers);
+  UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers);
 
  private:
   void OnProof(NodeId from, peer::UnownedProof proof, PeerReply<peer::UnownedProved> reply);
@@ -22,7 +22,7 @@ class UnownedProofs {
   Async<Status> CompareObjects(std::vector<LeafEntry> entries, peer::UnownedProved* proved);
   Async<Status> CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved);
 
-  DataPath parts_;
+  LocalShard* shard_;
   MerkleTrees* trees_;
 };
 

@@ -62,15 +62,15 @@ class ClusterWithTable : public TestCluster {
     EXPECT_TRUE(AwaitWhole());
   }
 
-  Replica& replica() { return *node(1).service().shard(0).parts().replica; }
+  LocalShard& shard() { return node(1).service().shard(0).context(); }
   KeyPtr placed() { return Place(kKey, *TopologyAt(1)); }
-  Replica::Bulk BeginTable() {
-    Replica::Bulk bulk = replica().NewBulk();
-    Must(Await(replica().AddToBulk(&bulk, {{placed(), missed_, 0}})));
+  BulkLoad BeginTable() {
+    BulkLoad bulk(&shard());
+    Must(Await(bulk.Add({{placed(), missed_, 0}})));
     return bulk;
   }
-  bool FinishTable(Replica::Bulk bulk) {
-    return Await(replica().FinishBulk(std::move(bulk), [] { return true; })).has_value();
+  bool FinishTable(BulkLoad bulk) {
+    return Await(bulk.Finish([] { return true; })).has_value();
   }
   std::vector<std::string> Values() { return ValuesOf(Must(DecodeObject(*StoredAt(1, kKey)))); }
 
@@ -91,7 +91,7 @@ class ClusterWithTable : public TestCluster {
 // A client's write meets an object that waits for its table.
 std::vector<std::string> WriteBesideTable(std::string_view planted) {
   ClusterWithTable cluster(planted);
-  Replica::Bulk bulk = cluster.BeginTable();
+  BulkLoad bulk = cluster.BeginTable();
   PutRequest put;
   put.key = kKey;
   put.content.value = "bread";
@@ -112,8 +112,8 @@ std::vector<std::string> WriteBeforeTable(std::string_view planted) {
 
 bool StoresTableAfterReaping(std::string_view planted) {
   ClusterWithTable cluster(planted);
-  Replica::Bulk bulk = cluster.BeginTable();
-  Must(cluster.Await(cluster.replica().generations().Raise(cluster.placed()->partition, 1)));
+  BulkLoad bulk = cluster.BeginTable();
+  Must(cluster.Await(cluster.shard().generations.Raise(cluster.placed()->partition, 1)));
   const bool finished = cluster.FinishTable(std::move(bulk));
   return finished || cluster.StoredAt(1, kKey) != nullptr;
 }

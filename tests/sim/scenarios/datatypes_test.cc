@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/core/crdt/crdt_codec.h"
-#include "node/service/replica/crdt_records.h"
+#include "node/service/values/stored/crdt_records.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/convergence.h"
 #include "tests/sim/cluster/elements.h"

@@ -7,8 +7,8 @@
 
 #include "node/core/redis/restored_key.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/replica/expiry_notes.h"
 #include "node/service/shard/shard.h"
+#include "node/service/values/stored/expiry_notes.h"
 #include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {

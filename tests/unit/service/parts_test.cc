@@ -4,9 +4,9 @@
 
 #include "node/protocol/messages.h"
 #include "node/service/base/peer_latency.h"
-#include "node/service/quorum/forward_codec.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/pruned_entries.h"
+#include "node/service/values/forward/forward_codec.h"
 #include "tests/sim/random.h"
 
 namespace dynamo {

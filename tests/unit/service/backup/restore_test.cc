@@ -450,9 +450,10 @@ TEST_F(RestoreTest, RepeatedAMajorityHasWhatOneOwnerHad) {
     const std::vector<size_t> walk = cluster_.WalkOf(key);
     const KeyPtr placed = Place(key, *cluster_.NewestTopology());
     const auto remove_at = [&](size_t place) {
-      Replica* replica = ShardOf(cluster_, walk[place], placed->partition % 2).parts().replica;
+      LocalStore& store = ShardOf(cluster_, walk[place], placed->partition % 2).context().store;
       const Bytes stored = *cluster_.StoredAt(walk[place], key);
-      EXPECT_TRUE(Must(cluster_.Await(replica->RemoveExactly(placed, DigestOf(stored), [] { return true; }))));
+      EXPECT_EQ(cluster_.Await(store.RemoveAll({{placed, stored}}, [](const PlacedKey&) { return true; })),
+                std::vector{Removal::kRemoved});
     };
     const auto restore = [&] {
       return Must(cluster_.Await(ShardOf(cluster_, walk[0]).restores().Restore(objects))).restored();

@@ -35,7 +35,7 @@ class MemoryReads : public testing::Test {
     }
     return cluster_.network().counts().messages - before;
   }
-  Replica& ReplicaAt(size_t node) { return *ShardOf(cluster_, node).parts().replica; }
+  LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
   KeyPtr Placed() { return Place(kKey, *cluster_.NewestTopology()); }
 
   TestCluster cluster_;
@@ -72,14 +72,14 @@ TEST_F(MemoryReads, DoNotWaitForASlowOwner) {
 }
 
 TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
-  const Hash128 digest = DigestOf(*cluster_.StoredAt(0, kKey));
-  const auto removed = cluster_.Begin(ReplicaAt(0).RemoveExactly(Placed(), digest, [] { return true; }));
+  const ReadObject object{Placed(), *cluster_.StoredAt(0, kKey)};
+  const auto removed = cluster_.Begin(ShardAt(0).store.RemoveAll({object}, [](const PlacedKey&) { return true; }));
   cluster_.RunUntil([&] {
-    ReplicaAt(0).TryRead(*Placed());
+    ShardAt(0).replica.TryRead(*Placed());
     return removed->has_value();
   });
-  EXPECT_TRUE(Must(**removed));
-  EXPECT_THAT(Must(*ReplicaAt(0).TryRead(*Placed())), IsEmpty());
+  EXPECT_EQ(**removed, std::vector{Removal::kRemoved});
+  EXPECT_THAT(Must(*ShardAt(0).replica.TryRead(*Placed())), IsEmpty());
 }
 
 class MemoryReadsOfABadDisk : public MemoryReads {

@@ -154,7 +154,7 @@ class NewDirectory : public testing::Test {
     cluster_.node(0).Start();
     ASSERT_TRUE(cluster_.RunUntil([this] { return cluster_.node(0).started(); }));
   }
-  KeyIndex& names() { return ShardOf(cluster_, 0).names(); }
+  KeyIndex& names() { return ShardOf(cluster_, 0).key_index(); }
   // Writes or deletes any key.
   void ChangeOne(size_t at) {
     const ObjectKey key = NumberedKey(static_cast<int>(rng_.Below(kKeys)));

@@ -55,17 +55,17 @@ class ObjectBatchesTest : public testing::Test {
   }
   // What node 0 has under these keys.
   std::vector<SentObject> ObjectsOf(const std::vector<ObjectKey>& keys) {
-    const DataPath& parts = ShardOf(cluster_, 0).parts();
+    LocalShard* shard = &ShardOf(cluster_, 0).context();
     std::vector<SentObject> objects;
     for (const ObjectKey& key : keys) {
       const KeyPtr placed = Place(key, *cluster_.TopologyAt(0));
-      const ReapGeneration generation = parts.replica->generations().Of(placed->partition);
-      objects.push_back({placed, Must(cluster_.Await(parts.replica->Read(placed))), generation});
+      const ReapGeneration generation = shard->generations.Of(placed->partition);
+      objects.push_back({placed, Must(cluster_.Await(shard->replica.Read(placed))), generation});
     }
     return objects;
   }
   std::vector<Status> Send(std::vector<SentObject> objects) {
-    return cluster_.Await(SendAll(ShardOf(cluster_, 0).parts(), cluster_.IdOf(2), std::move(objects)));
+    return cluster_.Await(SendAll(&ShardOf(cluster_, 0).context(), cluster_.IdOf(2), std::move(objects)));
   }
   static size_t Stored(const std::vector<Status>& results) {
     return static_cast<size_t>(std::ranges::count_if(results, [](const Status& one) { return one.has_value(); }));
@@ -177,10 +177,10 @@ TEST_F(ObjectBatchesTest, TellWhichKeysAreAbsent) {
   Must(cluster_.Delete(0, NumberedKey(2)));
   std::vector<KeyPtr> keys;
   for (int i = 0; i < 4; ++i) keys.push_back(Place(NumberedKey(i), *cluster_.TopologyAt(0)));
-  const DataPath& parts = ShardOf(cluster_, 0).parts();
+  LocalShard* shard = &ShardOf(cluster_, 0).context();
   // A tombstone is something.
   for (const size_t node : {0, 2}) {
-    EXPECT_THAT(Must(cluster_.Await(AreAbsent(parts, cluster_.IdOf(node), keys))),
+    EXPECT_THAT(Must(cluster_.Await(AreAbsent(shard, cluster_.IdOf(node), keys))),
                 ElementsAre(true, false, false, true));
   }
 }

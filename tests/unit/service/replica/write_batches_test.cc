@@ -41,7 +41,7 @@ class WritesTogether : public testing::Test {
   void ExpectAllAt(size_t node) {
     for (int i = 0; i < kWrites; ++i) EXPECT_THAT(Stored(cluster_, node, KeyOf(i)), ElementsAre(std::to_string(i)));
   }
-  Replica& ReplicaAt(size_t node) { return *ShardOf(cluster_, node).parts().replica; }
+  LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
   KeyPtr Placed(int number) { return Place(KeyOf(number), *cluster_.NewestTopology()); }
 
   TestCluster cluster_{Config()};
@@ -54,7 +54,7 @@ TEST_F(WritesTogether, NeedFewMessagesAndStayInMemory) {
   EXPECT_LT(cluster_.network().counts().messages - before, uint64_t{kWrites});
   for (size_t node = 0; node < cluster_.size(); ++node) {
     ExpectAllAt(node);
-    for (int i = 0; i < kWrites; ++i) EXPECT_TRUE(ReplicaAt(node).InMemory(*Placed(i)));
+    for (int i = 0; i < kWrites; ++i) EXPECT_TRUE(ShardAt(node).replica.CachedObject(*Placed(i)));
   }
 }
 
@@ -69,7 +69,7 @@ TEST_F(WritesTogether, CountAnOwnerOnceAndBecomeHintsWhereTheMessageIsLost) {
 }
 
 TEST_F(WritesTogether, SendAloneWhatAnOwnerRefusesWithoutASecondVersion) {
-  ReapGenerations& generations = ReplicaAt(2).generations();
+  ReapGenerations& generations = ShardAt(2).generations;
   const PartitionId partition = Placed(0)->partition;
   Must(cluster_.Await(generations.Raise(partition, generations.Of(partition) + 1)));
   EXPECT_EQ(WriteAll(QuorumValue::All()), kWrites);

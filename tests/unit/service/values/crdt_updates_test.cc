@@ -27,7 +27,7 @@ class DataUpdates : public testing::Test {
     EXPECT_TRUE(cluster_.RunUntil([&] { return answer->has_value(); }));
     return Must(**answer).value;
   }
-  Replica& ReplicaAt(size_t node) { return *ShardOf(cluster_, node).parts().replica; }
+  LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
   KeyPtr Placed(const ObjectKey& key) { return Place(key, *cluster_.NewestTopology()); }
 
   TestCluster cluster_;
@@ -45,8 +45,9 @@ TEST_F(DataUpdates, AnOperationThatIsWrittenTwiceIsOneHint) {
   cluster_.Crash({2});
   const auto message = std::make_shared<const Bytes>(AdditionOf({"milk"}));
   const LocalWrite write{.replica = true, .hints_for = {cluster_.IdOf(2)}};
+  const KeyLocks::Guard guard = Must(cluster_.Await(ShardAt(0).store.Lock(Placed(kSet))));
   for (int i = 0; i < 2; ++i) {
-    Must(cluster_.Await(ReplicaAt(0).WriteLocked(Placed(kSet), write, {message, {}, {}, false})));
+    Must(cluster_.Await(ShardAt(0).replica.WriteLocked(Placed(kSet), write, {message, {}, {}, false})));
     EXPECT_EQ(cluster_.HintsAt(0), 1u);
   }
 }
@@ -54,7 +55,7 @@ TEST_F(DataUpdates, AnOperationThatIsWrittenTwiceIsOneHint) {
 // The delete has read the counter, and waits for its lock to store what it has found.
 TEST_F(DataUpdates, ReadAgainIfTombstonesAreRemovedMeanwhile) {
   Update(0, kCounter, OfCounter(1));
-  auto busy = cluster_.Await(ReplicaAt(0).Lock(Placed(kCounter)));
+  auto busy = cluster_.Await(ShardAt(0).store.Lock(Placed(kCounter)));
   const auto deleted = Begin(0, kCounter, Deletion(CrdtType::kCounter));
   cluster_.RunFor(100ms);
   for (const ReapGeneration next : {1, 2}) {
@@ -100,7 +101,7 @@ TEST_F(DataUpdatesDuringAChange, GoOnAtAnOwnerIfThePartitionMovesWhileTheyWait) 
   const auto former_owner = [&] { return WalkRing(after, Placed(key)->partition, 3).fallbacks.at(0); };
   for (int i = 0; former_owner() != cluster_.IdOf(0); ++i) key.key = std::to_string(i);
   cluster_.Crash({1});
-  auto busy = cluster_.Await(ReplicaAt(0).Lock(Placed(key)));
+  auto busy = cluster_.Await(ShardAt(0).store.Lock(Placed(key)));
   std::vector<Answer<Result<UpdateReply>>> increments;
   for (int i = 0; i < 3; ++i) increments.push_back(Begin(0, key, OfCounter(1)));
   cluster_.RunFor(10ms);
@@ -161,7 +162,7 @@ TEST_F(DataUpdatesOfASlowDisk, ReadNoElementsIfTheyAreRepeated) {
   for (int i = 0; i < 50; ++i) elements.push_back(std::to_string(i) + Bytes(100, '.'));
   const auto merge = [&](const Bytes& operation) {
     const TimePoint began = cluster_.now();
-    Must(cluster_.Await(ReplicaAt(0).Merge(Placed(kSet), operation, /*reap_generation=*/0, /*sync=*/false)));
+    Must(cluster_.Await(ShardAt(0).replica.Merge(Placed(kSet), operation, /*reap_generation=*/0, /*sync=*/false)));
     return cluster_.now() - began;
   };
   Update(0, kSet, OfSet(elements));

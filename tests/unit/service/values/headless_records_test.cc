@@ -1,7 +1,7 @@
 // Records of large sets go when their head is lost, and only then.
 #include <set>
 
-#include "node/service/replica/crdt_records.h"
+#include "node/service/values/stored/crdt_records.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -48,7 +48,7 @@ class HeadlessRecords : public testing::Test {
   }
   KeyLocks::Guard Lock(const KeyPtr& key) {
     Shard& shard = ShardOf(cluster_, 0, ShardOf(cluster_, 0).context().ShardOf(key->partition));
-    return Must(cluster_.Await(shard.parts().replica->Lock(key)));
+    return Must(cluster_.Await(shard.context().store.Lock(key)));
   }
   std::set<Hash128> WithRecords() {
     std::set<Hash128> positions;

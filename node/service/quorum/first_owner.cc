@@ -1,0 +1,49 @@
+#include "node/service/quorum/first_owner.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace dynamo {
+
+NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan) {
+  NodeId first_full, first_wrong_clock;
+  for (const ReplicaTarget& target : plan.targets) {
+    if (target.fallback_for) continue;
+    // What is known of its disk and clock may be old.
+    if (!shard.IsUp(target.node)) return target.node;
+    if (shard.HasWrongClock(target.node)) {
+      if (!first_wrong_clock) first_wrong_clock = target.node;
+      continue;
+    }
+    if (!shard.HasFullDisk(target.node)) return target.node;
+    if (!first_full) first_full = target.node;
+  }
+  return first_full ? first_full : first_wrong_clock;
+}
+
+NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) {
+  for (const NodeId owner : shard.ListOf(key).owners) {
+    if (owner != shard.self && owner != except && shard.TakesWrites(owner)) return owner;
+  }
+  return {};
+}
+
+std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& key) {
+  constexpr size_t kMembersMax = 4;
+  std::vector<NodeId> members;
+  for (const NodeId member : shard.ListOf(key).fallbacks) {
+    if (members.size() < kMembersMax && member != shard.self && shard.IsUp(member)) members.push_back(member);
+  }
+  return members;
+}
+
+bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {
+  const std::set<NodeId>& beyond = shard.view()->reached_by_others;
+  if (beyond.empty() || shard.TypeOf(key.key) == nullptr || !shard.IsOwner(shard.self, key)) return false;
+  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
+  const auto cut = std::ranges::count_if(owners, [&](NodeId node) { return beyond.contains(node); });
+  return 2 * static_cast<size_t>(cut) > owners.size();
+}
+
+}  // namespace dynamo

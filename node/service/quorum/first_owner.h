@@ -1,0 +1,25 @@
+// Which owner runs a key's writes that depend on each other (WriteTraits::at_first_owner), as this node sees the
+// cluster. An empty NodeId means that there is none.
+#pragma once
+
+#include "node/core/topology/preference_list.h"
+#include "node/service/base/placed_key.h"
+#include "node/service/base/shard_context.h"
+
+namespace dynamo {
+
+// The first owner among the targets. A node with a full disk could run only deletions, so it comes after
+// the others: otherwise two nodes would run the writes of one key. A node with a wrong clock can run none, and comes
+// last.
+NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan);
+
+// An owner that takes writes, other than this node.
+NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {});
+
+// A few members that are up and no owners, other than this node.
+std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& key);
+
+// Whether this node owns the key, and most owners are up, but only other nodes reach them.
+bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key);
+
+}  // namespace dynamo

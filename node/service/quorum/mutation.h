@@ -1,0 +1,62 @@
+// The seam between replication and the kinds of value. A mutation makes the new version of one key in the key's
+// critical section (Dynamo section 4.4). PutOperation brings that version to the replicas without knowing what it is.
+#pragma once
+
+#include <memory>
+
+#include "node/core/version/restored_object.h"
+#include "node/service/replica/local_shard.h"
+
+namespace dynamo {
+
+struct NewVersion {
+  NewState state;
+  Dot dot;                    // Of this write. Each stored state that contains the write Includes it.
+  bool by_timestamp = false;  // See Includes.
+  bool incomplete = false;    // Mutation::Complete has to follow.
+};
+
+// What replication needs to know about a mutation.
+struct WriteTraits {
+  bool by_client = true;     // Otherwise the write is background work.
+  bool by_clock = false;     // The coordinator needs a correct clock.
+  bool needs_owner = false;  // No fallback may coordinate the write.
+  // The result depends on the previous write. So all nodes send the key's writes to one owner (first_owner.h), and
+  // that owner waits for other owners before it counts fallbacks.
+  bool at_first_owner = false;
+};
+
+// The key is locked from before Read until the new version is stored. A mutation may outlive the client's request.
+class Mutation {
+ public:
+  Mutation(LocalShard* shard, KeyPtr key, WriteTraits traits) : shard_(shard), key_(std::move(key)), traits_(traits) {}
+  Mutation(const Mutation&) = delete;
+  Mutation& operator=(const Mutation&) = delete;
+  virtual ~Mutation() = default;
+
+  const WriteTraits& traits() const { return traits_; }
+
+  // Reads this node's state of the key. kUnavailable: that state cannot be read.
+  virtual Async<Status> Read(TimePoint deadline) = 0;
+  // An error: what was read is no basis for a write any more, and the coordinator begins again.
+  virtual Status CheckStillCurrent() const { return {}; }
+  // Does not suspend, so that the version is created for the replicas that were just chosen. An error changes nothing.
+  virtual Result<NewVersion> Apply() = 0;
+  virtual Async<Status> Complete(NewVersion* /*version*/) { co_return Status{}; }
+
+ protected:
+  LocalShard* const shard_;
+  const KeyPtr key_;
+
+ private:
+  const WriteTraits traits_;
+};
+
+// What a restore does about one key.
+struct RestoreDecision {
+  RestoreOutcome outcome = RestoreOutcome::kNoValue;
+  std::shared_ptr<Mutation> mutation;
+  Bytes first_write;  // If the owners have nothing: the message that the mutation would send.
+};
+
+}  // namespace dynamo

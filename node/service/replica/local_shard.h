@@ -1,0 +1,54 @@
+// One shard of this node, as the replication protocols use it: its context, its data, and its calls to peers.
+#pragma once
+
+#include "node/service/base/kept_bytes.h"
+#include "node/service/base/value_room.h"
+#include "node/service/replica/actor_ids.h"
+#include "node/service/replica/digest_checks.h"
+#include "node/service/replica/hint_writer.h"
+#include "node/service/replica/key_index.h"
+#include "node/service/replica/patch_queues.h"
+#include "node/service/replica/reaping.h"
+#include "node/service/replica/shard_clock.h"
+#include "node/service/replica/write_batches.h"
+
+namespace dynamo {
+
+class LocalShard : public ShardContext {
+ public:
+  LocalShard(ShardEnv ports, const ServiceConfig* settings, ServiceMetrics* counters)
+      : ShardContext(std::move(ports), settings, counters) {}
+
+  // Needs a topology. May be called again after a failure.
+  Async<Status> Load() {
+    Status loaded = co_await hybrid_clock.Load();
+    if (loaded) loaded = co_await hints.Load();
+    if (loaded) loaded = co_await key_index.Load();
+    if (loaded) loaded = co_await generations.Load();
+    co_return loaded;
+  }
+
+  ShardClock hybrid_clock{this};
+  ActorIds actors{env.random};
+  HintStore hints{this};
+  ReapGenerations generations{this, &hints};
+  KeyIndex key_index{this};
+  LocalStore store{this};
+  Replica replica{this};
+  HintWriter hint_writer{this};
+  Reaping reaping{this};
+
+  Peers peers{this};
+  PeerHandlers peer_handlers;
+  DigestChecks digest_checks{this};
+  WriteBatches write_batches{this, &peers};
+  PatchQueues patch_queues{this};
+
+  // Limits of reads. A large value is fetched from other replicas, and compared with them, once at a time.
+  KeyLocks fetches{env.scope, config->key_waiters_max}, comparisons{env.scope, /*waiters_max=*/0};
+  ValueRoom fetch_room{env.scope, env.clock, std::max(config->object_cache_bytes, ValueRoom::kBytesMin)};
+  // The objects that finished reads keep for late replicas, and those that wait for a repair.
+  KeptBytes kept_for_answers, kept_for_repairs;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,280 @@
+#include "node/service/replica/local_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/check.h"
+#include "node/env/space_need.h"
+#include "node/service/replica/local_shard.h"
+#include "node/service/values/stored/expiry_notes.h"
+#include "node/service/values/stored/headless_records.h"
+
+namespace dynamo {
+
+LocalStore::LocalStore(LocalShard* shard)
+    : shard_(shard),
+      locks_(shard->env.scope, shard->config->key_waiters_max),
+      cache_(shard->config->vclock_cache_entries, shard->config->object_cache_bytes),
+      records_(shard, &locks_) {}
+
+void LocalStore::StartBackgroundWork() {
+  // A new key index follows every loss of a table, which may have held heads.
+  const auto prepare = [this](PartitionId partition) { return DeleteHeadlessRecords(shard_, &locks_, partition); };
+  shard_->env.scope->Spawn(shard_->key_index.Run(prepare));
+  shard_->env.scope->Spawn(records_.Resume());
+}
+
+void LocalStore::CheckLocked(const PlacedKey& key) const { DYNAMO_CHECK(locks_.IsHeld(key.position)); }
+
+Async<Result<LocalStore::Admission>> LocalStore::Admit(KeyPtr key, ReapGeneration reap_generation, Writes writes) {
+  const Status raised = co_await shard_->generations.Raise(key->partition, reap_generation);
+  if (!raised) co_return Fail(raised.error());
+  Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
+  if (!guard) co_return Fail(std::move(guard.error()));
+  auto writing = writes == Writes::kHint ? shard_->generations.WritingHint(key->partition)
+                                         : shard_->generations.WritingObject(key->partition);
+  if (Status admitted = shard_->generations.Admit(key->partition, reap_generation); !admitted)
+    co_return Fail(std::move(admitted.error()));
+  co_return Admission{std::move(*guard), std::move(writing)};
+}
+
+// ---- Reads
+
+std::optional<CachedState> LocalStore::Cached(const Hash128& position) const {
+  std::optional<CachedState> known = cache_.Lookup(position);
+  (known ? shard_->metrics->cache_hits : shard_->metrics->cache_misses).Add();
+  return known;
+}
+
+std::optional<Result<Bytes>> LocalStore::TryGet(const PlacedKey& key) {
+  if (const auto known = cache_.Read(key.position)) {
+    return Result<Bytes>(known->object == nullptr ? Bytes() : *known->object);
+  }
+  auto found = shard_->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  if (!found) return std::nullopt;
+  if (!*found) {
+    OnReadFailed(key, found->error());
+    return Result<Bytes>(Fail(std::move(found->error())));
+  }
+  Bytes stored = std::move(**found).value_or(Bytes());
+  // A writer in its critical section may have read before this, and write later.
+  if (!locks_.IsHeld(key.position)) Remember(key, stored);
+  return Result<Bytes>(std::move(stored));
+}
+
+void LocalStore::Remember(const PlacedKey& key, const Bytes& object) {
+  if (MergeMethodOf(object) == MergeMethod::kByContent) return;
+  Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
+  if (!header) return;
+  cache_.Store(key.position, CachedStateOf(std::move(*header), object),
+               object.empty() ? nullptr : std::make_shared<const Bytes>(object));
+}
+
+Async<Result<Bytes>> LocalStore::Get(KeyPtr key) {
+  Storage* storage = shard_->env.storage;
+  auto found = storage->TryGet(ColumnFamily::kObjects, key->storage_key);
+  if (!found) found = co_await storage->Get(ColumnFamily::kObjects, key->storage_key);
+  if (*found) co_return std::move(**found).value_or(Bytes());
+  OnReadFailed(*key, found->error());
+  co_return Fail(std::move(found->error()));
+}
+
+Async<Result<Bytes>> LocalStore::GetCached(KeyPtr key) {
+  const std::optional<ObjectCache::Found> cached = cache_.Read(key->position);
+  co_return cached && cached->object != nullptr ? *cached->object : co_await Get(std::move(key));
+}
+
+Async<Result<LocalStore::StoredWhole>> LocalStore::WithRecords(KeyPtr key, Result<Bytes> stored) {
+  while (stored && IsPatchableHead(*stored)) {
+    Result<Bytes> whole = co_await ReadWithRecords(shard_->env.storage, key);
+    if (whole) co_return StoredWhole{std::move(*whole), /*has_records=*/true};
+    // Unless the key is locked, a writer may have made it one value.
+    Result<Bytes> now = co_await Get(key);
+    if (now && *now == *stored) {
+      OnReadFailed(*key, whole.error());
+      co_return Fail(std::move(whole.error()));
+    }
+    stored = std::move(now);
+  }
+  if (!stored) co_return Fail(std::move(stored.error()));
+  co_return StoredWhole{std::move(*stored)};
+}
+
+void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
+  shard_->actors.Invalidate(key.partition);
+  cache_.Forget(key.position);
+  if (error.code == Errc::kCorrupt) {
+    shard_->metrics->corrupt.Add();
+    if (corrupt_) corrupt_(key);
+  }
+  read_failures_.Failed(shard_->env.log, shard_->Now(),
+                        fmt::format("key={} partition={} error={} message={}", ToString(key.key), key.partition,
+                                    ErrcName(error.code), error.message));
+}
+
+// ---- Writes of one key
+
+Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValueChange> change) {
+  CheckLocked(*key);
+  if (change) shard_->key_index.OnWrite(*key, *change, &ops);
+  if (writing_) writing_(*key, ops);
+  // A write that a nearly full disk accepts does not show that there is space again.
+  const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kMore;
+  Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
+  if (change && object_written_) object_written_(*key);
+  if (change && !written) shard_->key_index.OnWriteFailed(key->partition);
+  if (!written) cache_.Forget(key->position);
+  co_return OnWritten(std::move(written), needs_space);
+}
+
+Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes object, std::optional<bool> had_value,
+                                      bool had_records) {
+  StoredParts parts = PartsOf(*key, std::make_shared<const Bytes>(std::move(object)));
+  WriteOps ops = ObjectOps(*key, *parts.stored);
+  if (had_records || !parts.records.empty()) {
+    const bool large_siblings = HasLargeSiblings(*parts.stored);
+    Result<WriteOps> records = co_await records_.Replace(key, std::move(parts.records), large_siblings);
+    if (!records) co_return Fail(std::move(records.error()));
+    std::move(records->begin(), records->end(), std::back_inserter(ops));
+  }
+  const auto written = co_await Write(key, std::move(ops), ValueChange{had_value, header.has_value});
+  if (!written) co_return Fail(written.error());
+  cache_.Store(key->position, CachedStateOf(std::move(header), *parts.stored), parts.stored);
+  co_return Status{};
+}
+
+Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
+  cache_.Forget(key->position);
+  Result<WriteOps> ops;
+  if (IsPatchableHead(stored)) {
+    ops = co_await records_.Replace(key, /*records=*/{}, /*large_siblings=*/false);
+  } else if (IsHeadOfRecords(stored)) {
+    ops = co_await RemoveRecords(shard_->env.storage, key->position);
+  }
+  if (!ops) co_return Fail(ops.error());
+  std::ranges::move(RemovalOps(*key, stored), std::back_inserter(*ops));
+  const ValueChange change{HasValue(stored), false};
+  // Many large values that have expired may wait for one write.
+  Bytes().swap(stored);
+  const auto written = co_await Write(key, std::move(*ops), change);
+  co_return written ? Status{} : Fail(written.error());
+}
+
+WriteOps LocalStore::ObjectOps(const PlacedKey& key, Bytes object) const {
+  WriteOps ops;
+  if (auto note = ExpiryNote(shard_->key_index.prefix(), key, object, shard_->env.clock->WallNow()))
+    ops.push_back(std::move(*note));
+  ops.push_back(PutObject(key, std::move(object)));
+  return ops;
+}
+
+WriteOps LocalStore::RemovalOps(const PlacedKey& key, std::string_view stored) const {
+  WriteOps ops{{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key.storage_key, {}}};
+  // If the key lived long, its note is another one, and goes when it is due.
+  if (const auto note = ExpiryNote(shard_->key_index.prefix(), key, stored, shard_->env.clock->WallNow())) {
+    ops.push_back({WriteOp::Kind::kDelete, note->family, note->key, {}});
+  }
+  return ops;
+}
+
+// ---- Writes of many keys
+
+void LocalStore::Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValueChange change, Batch* batch) {
+  CheckLocked(*key);
+  batch->guards.push_back(std::move(guard));
+  std::ranges::move(ops, std::back_inserter(batch->ops));
+  shard_->key_index.OnWrite(*key, change, &batch->ops);
+  // While the key is locked, no read puts it back.
+  cache_.Forget(key->position);
+  batch->objects.push_back(std::move(key));
+}
+
+void LocalStore::AddRemoval(KeyPtr key, KeyLocks::Guard guard, std::string_view stored, Batch* batch) {
+  WriteOps ops = RemovalOps(*key, stored);
+  Add(std::move(key), std::move(guard), std::move(ops), {HasValue(stored), false}, batch);
+}
+
+Async<Status> LocalStore::WriteBatch(Batch batch) {
+  if (batch.ops.empty()) co_return Status{};
+  const bool needs_space = !read_only_ || SpaceNeedOf(batch.ops) == SpaceNeed::kMore;
+  Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(batch.ops));
+  OnBatchWritten(batch.objects, written ? Status{} : Fail(written.error()));
+  written = OnWritten(std::move(written), needs_space);
+  if (!written) co_return Fail(std::move(written.error()));
+  for (Batch::Kept& kept : batch.kept) cache_.Store(kept.position, kept.state, std::move(kept.object));
+  co_return Status{};
+}
+
+void LocalStore::OnBatchWritten(const std::vector<KeyPtr>& objects, const Status& written) {
+  for (const KeyPtr& key : objects) {
+    if (object_written_) object_written_(*key);
+    if (!written) shard_->key_index.OnWriteFailed(key->partition);
+  }
+}
+
+Async<std::vector<Removal>> LocalStore::RemoveAll(std::vector<ReadObject> objects,
+                                                  std::function<bool(const PlacedKey&)> may) {
+  std::vector<Removal> removed(objects.size());
+  std::vector<size_t> alone, together;
+  Batch batch;
+  for (size_t i = 0; i < objects.size(); ++i) {
+    const auto& [key, object] = objects[i];
+    std::optional<KeyLocks::Guard> guard = locks_.TryAcquire(key->position);
+    if (!guard || IsHeadOfRecords(object)) {
+      alone.push_back(i);
+    } else if (may(*key)) {
+      // From now on only other nodes store versions that were created here.
+      shard_->actors.Invalidate(key->partition);
+      AddRemoval(key, *std::move(guard), object, &batch);
+      together.push_back(i);
+    }
+  }
+  const Status written = co_await WriteBatch(std::move(batch));
+  for (const size_t i : together) removed[i] = written ? Removal::kRemoved : Removal::kKept;
+  for (const size_t i : alone) removed[i] = co_await RemoveExactly(objects[i].key, DigestOf(objects[i].object), may);
+  co_return removed;
+}
+
+Async<Removal> LocalStore::RemoveExactly(KeyPtr key, Hash128 digest, std::function<bool(const PlacedKey&)> may) {
+  const Result<KeyLocks::Guard> guard = co_await Lock(key);
+  if (!guard) co_return Removal::kKept;
+  Result<Bytes> stored = co_await Get(key);
+  if (!stored || DigestOf(*stored) != digest || !may(*key)) co_return Removal::kKept;
+  shard_->actors.Invalidate(key->partition);
+  const Status removed = co_await RemoveLocked(key, *std::move(stored));
+  co_return removed ? Removal::kRemoved : Removal::kKept;
+}
+
+// ---- The disk
+
+Async<Status> LocalStore::SyncAll() { return shard_->env.storage->Sync(last_sequence_); }
+
+bool LocalStore::read_only() const { return read_only_ || shard_->env.storage->refuses_writes(); }
+
+Async<Status> LocalStore::CheckSpace() {
+  if (!read_only()) co_return Status{};
+  // A name needs space. This one is in no directory, and is never visible.
+  WriteOps ops;
+  ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kNames, "space", {}});
+  ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kNames, "space", {}});
+  Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
+  written = OnWritten(std::move(written), /*needs_space=*/true);
+  co_return written ? Status{} : Fail(written.error());
+}
+
+Result<WriteSequence> LocalStore::OnWritten(Result<WriteSequence> written, bool needs_space) {
+  // kReadOnly makes the caller ask another node, as for a full disk.
+  if (!written && shard_->env.storage->refuses_writes()) {
+    return Fail(Errc::kReadOnly, "this node's storage has failed and takes no writes: " + written.error().message);
+  }
+  const bool full = written ? read_only_ && !needs_space : written.error().code == Errc::kReadOnly;
+  if (full != read_only_) shard_->env.log.Warn("disk_full={} shard={}", full, shard_->env.link->self());
+  read_only_ = full;
+  if (written) last_sequence_ = std::max(last_sequence_, *written);
+  return written;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,122 @@
+#include "node/service/shard/forward_server.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/protocol/messages.h"
+#include "node/service/values/forward/forward_codec.h"
+
+namespace dynamo {
+namespace {
+
+// 0: the request is not a forwarded write.
+uint64_t NumberOf(const peer::Request& request) {
+  if (request.has_forward_put()) return request.forward_put().request_id();
+  if (request.has_forward_delete()) return request.forward_delete().request_id();
+  if (request.has_forward_update()) return request.forward_update().request_id();
+  if (request.has_forward_commands()) return request.forward_commands().request_id();
+  return 0;
+}
+
+// How long the request has been on its way, as far as the two wall clocks tell.
+Duration AgeOf(const peer::Request& request, WallMicros now) {
+  const WallMicros sent_at = request.sent_at_us();
+  return Duration(sent_at == 0 ? 0 : now - std::min(now, sent_at));
+}
+
+SharedBytes EncodeLate(WallMicros now) {
+  peer::Response response;
+  response.mutable_forward_late()->set_now_us(now);
+  return EncodeResponse(response);
+}
+
+}  // namespace
+
+ForwardServer::ForwardServer(ShardContext* shard, Values* values)
+    : shard_(shard),
+      values_(values),
+      requests_(shard->config->request_ids_max),
+      rejected_(shard->config->request_ids_max) {}
+
+void ForwardServer::Reject(NodeId from, TimePoint deadline, const peer::Request& request, const Error& why,
+                           Responder respond) {
+  SharedBytes answer = EncodeFailure(why);
+  const ForwardedRequests::RequestId id{from, NumberOf(request)};
+  const TimePoint now = shard_->Now();
+  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_memory);
+  if (id.second != 0 && rejected_.Begin(id, now, keep_until, respond) == ForwardedRequests::Admission::kNew) {
+    return rejected_.Finish(id, std::move(answer));
+  }
+  respond(std::move(answer));
+}
+
+bool ForwardServer::RepeatRejection(NodeId from, const peer::Request& request, const Responder& respond) {
+  const uint64_t number = NumberOf(request);
+  return number != 0 && rejected_.Repeat({from, number}, respond);
+}
+
+void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer::Request request, Responder respond) {
+  // The answer must arrive before the forwarding node gives up.
+  const TimePoint now = shard_->Now();
+  const Duration margin = std::min(Duration(10'000), (deadline - now) / 10);
+  // The deadline counts from the arrival. A write that ran after its client's timeout could undo the client's next one.
+  const WallMicros wall = shard_->TrueTime();
+  const Duration age = AgeOf(request, wall);
+  const Origin origin{deadline - margin - age, /*forwarded=*/true, request.forward_commands().purpose()};
+  const uint64_t number = NumberOf(request);
+  if (number == 0) {
+    shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin, std::move(respond)));
+    return;
+  }
+  const ForwardedRequests::RequestId id{from, number};
+  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_memory);
+  switch (requests_.Begin(id, now, keep_until, respond)) {
+    case ForwardedRequests::Admission::kDuplicate: return;
+    case ForwardedRequests::Admission::kFull:
+      shard_->metrics->shed.Add();
+      return respond(EncodeFailure({Errc::kOverloaded, "overload: too many forwarded requests in progress"}));
+    case ForwardedRequests::Admission::kNew: break;
+  }
+  // The age may be a difference of the clocks, which must take little of the write's time.
+  const Duration age_max = request.by_receivers_clock() ? (deadline - now) * 3 / 4 : (deadline - now) / 10;
+  if (age > Duration(0) && age > age_max) return requests_.Finish(id, EncodeLate(wall));
+  shard_->env.scope->Spawn(Coordinate(std::move(key), std::move(request), origin,
+                                      [this, id](SharedBytes answer) { requests_.Finish(id, std::move(answer)); }));
+}
+
+bool ForwardServer::HasRoomFor(size_t bytes) const {
+  // Their number bounds the memory of these.
+  constexpr size_t kSmallBytes = 4u << 10;
+  // A write that waits takes twice its bytes.
+  const size_t bytes_max = shard_->config->step_memory_bytes_max / 4;
+  // One write of any size has room beside short ones.
+  return bytes <= kSmallBytes || bytes_in_progress_ <= bytes_max / 64 || bytes_in_progress_ + bytes <= bytes_max;
+}
+
+Async<> ForwardServer::Coordinate(KeyPtr key, peer::Request request, Origin origin, Responder respond) {
+  const size_t bytes = request.ByteSizeLong();
+  const auto run = [&](auto decoded) {
+    if (!HasRoomFor(bytes))
+      decoded = Fail(Errc::kOverloaded, "overload: too many large writes wait at the key's owner");
+    return Run(std::move(decoded), std::move(key), origin, bytes, std::move(respond));
+  };
+  switch (request.kind_case()) {
+    case peer::Request::kForwardGet: return run(DecodeForward(request.forward_get()));
+    case peer::Request::kForwardPut: return run(DecodeForward(request.forward_put()));
+    case peer::Request::kForwardFetch: return run(DecodeForward(request.forward_fetch()));
+    case peer::Request::kForwardUpdate: return run(DecodeForward(request.forward_update()));
+    case peer::Request::kForwardCommands: return run(DecodeForward(request.forward_commands()));
+    default: return run(DecodeForward(request.forward_delete()));
+  }
+}
+
+template <class Request>
+Async<> ForwardServer::Run(Result<Request> request, KeyPtr key, Origin origin, size_t bytes, Responder respond) {
+  if (!request) co_return respond(EncodeFailure(request.error()));
+  bytes_in_progress_ += bytes;
+  const auto reply = co_await values_->Serve(std::move(key), std::move(*request), origin);
+  bytes_in_progress_ -= bytes;
+  respond(EncodeForwardReply(reply));
+}
+
+}  // namespace dynamo

@@ -1,0 +1,170 @@
+#include "node/service/values/object/object_coordinator.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/core/redis/key_state.h"
+#include "node/core/redis/restored_key.h"
+#include "node/service/quorum/put_operation.h"
+#include "node/service/quorum/reads.h"
+#include "node/service/values/forward/forward_codec.h"
+#include "node/service/values/object/condition.h"
+#include "node/service/values/object/object_mutations.h"
+
+namespace dynamo {
+namespace {
+
+Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& properties) {
+  if (!properties.datatype) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("the bucket type '{}' holds the data type {}, not objects: use datatypes/KEY over HTTP, "
+                          "DtFetchReq and DtUpdateReq over Protocol Buffers, or dynamoctl counter and set",
+                          key.type, CrdtTypeName(*properties.datatype)));
+}
+
+Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
+  return {Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, options.bytes_max)};
+}
+
+}  // namespace
+
+Async<Result<GetReply>> ObjectCoordinator::Get(KeyPtr key, GetRequest request, Origin origin) {
+  return coordinator_->Serve(Operation::kGet, key, origin, Read(key, request.options, origin));
+}
+
+Async<Result<GetReply>> ObjectCoordinator::Read(KeyPtr key, ReadOptions options, Origin origin) {
+  const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
+  if (!properties) co_return Fail(properties.error());
+  Result<GetReply> reply = co_await ReadObject(key, *properties, options, origin.deadline);
+  if (reply && !origin.forwarded) reply->object = ForClient(*key, *properties, std::move(reply->object));
+  co_return reply;
+}
+
+Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
+                                                      TimePoint deadline) {
+  if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
+  if (options.bytes_max != 0) {
+    const std::optional<CachedState> own = co_await shard_->replica.ReadHeader(key);
+    if (own && own->bytes > options.bytes_max) co_return Fail(AboveLimitOfRead(own->bytes, options));
+  }
+  const ReadLimits limits{.bytes_max = options.bytes_max};
+  Result<ReadState> state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
+  if (!state) co_return Fail(std::move(state.error()));
+  if (state->withheld_bytes != 0) co_return Fail(AboveLimitOfRead(state->withheld_bytes, options));
+  GetReply reply;
+  reply.participants = std::move(state->participants);
+  if (state->joined.empty()) co_return reply;
+  Result<Object> object = DecodeObject(state->joined);
+  if (!object) co_return Fail(std::move(object.error()));
+  Result<Bytes> context = shard_->signer().Sign(ContextOf(*object), key->storage_key);
+  if (!context) co_return Fail(std::move(context.error()));
+  reply.object = std::move(*object);
+  reply.context = *std::move(context);
+  co_return reply;
+}
+
+Object ObjectCoordinator::ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const {
+  return redis::IsRedisKey(key.key)
+             ? redis::WithMergedSiblings(std::move(object), shard_->TrueTime(), redis_format_->Current())
+             : AsRead(std::move(object), properties.allow_mult);
+}
+
+// ---- Puts
+
+Async<Result<PutReply>> ObjectCoordinator::Put(KeyPtr key, PutRequest request, Origin origin) {
+  auto reply = co_await coordinator_->Serve(
+      Operation::kPut, key, origin, coordinator_->Write<Result<PutReply>>(this, key, std::move(request), origin));
+  if (!reply || !reply->object || origin.forwarded) co_return reply;
+  const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
+  if (properties) reply->object = ForClient(*key, *properties, *std::move(reply->object));
+  co_return reply;
+}
+
+Result<WriteTask> ObjectCoordinator::PrepareObject(const KeyPtr& key, const BucketProperties& properties,
+                                                   const WriteOptions& options, const Bytes& context,
+                                                   TimePoint deadline) const {
+  if (Status fits = CheckHoldsObjects(key->key, properties); !fits) return Fail(std::move(fits.error()));
+  Result<WriteTask> task = MakeWriteTask(*shard_, key, properties, options, deadline);
+  if (!task) return task;
+  Result<CausalContext> seen = shard_->signer().Verify(context, key->storage_key);
+  if (!seen) return Fail(std::move(seen.error()));
+  task->mutation =
+      std::make_shared<ObjectMutation>(shard_, key, redis_format_, properties.conflicts(), std::move(*seen));
+  return task;
+}
+
+Result<WriteTask> ObjectCoordinator::Prepare(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+                                             TimePoint deadline) const {
+  if (request->content.value.size() > shard_->config->object_bytes_max) {
+    return Fail(Errc::kTooLarge, "the value is larger than object_bytes_max allows");
+  }
+  return PrepareObject(key, properties, request->options, request->context, deadline);
+}
+
+Async<std::optional<Result<PutReply>>> ObjectCoordinator::RunHere(WriteTask task, BucketProperties properties,
+                                                                  PutRequest* request) {
+  const KeyPtr key = task.key;
+  const Status holds = co_await CheckCondition(key, properties, request->condition, task.deadline);
+  if (!holds) co_return Fail(holds.error());
+  const auto put = std::static_pointer_cast<ObjectMutation>(task.mutation);
+  put->content = std::move(request->content);
+  PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));
+  if (done.replan) {
+    request->content = std::move(put->content);
+    co_return std::nullopt;
+  }
+  if (!done.written) co_return Fail(done.written.error());
+  const Object& written = put->after;
+  PutReply reply;
+  // The write is acknowledged even if its context is too large to be returned.
+  Result<Bytes> signed_context = shard_->signer().Sign(ContextOf(written), key->storage_key);
+  if (signed_context) reply.context = *std::move(signed_context);
+  if (request->return_object) reply.object = written;
+  reply.participants = std::move(done.participants);
+  co_return reply;
+}
+
+// Reads first. This is not a transaction, as the interface says.
+Async<Status> ObjectCoordinator::CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition,
+                                                TimePoint deadline) {
+  if (condition.kind == PutCondition::Kind::kNone) co_return Status{};
+  Result<GetReply> now = co_await ReadObject(key, properties, {}, deadline);
+  if (!now) co_return Fail(std::move(now.error()));
+  const Object shown = ForClient(*key, properties, std::move(now->object));
+  co_return CheckPutCondition(condition, shown, shard_->signer(), key->storage_key);
+}
+
+// ---- Deletes
+
+Async<Status> ObjectCoordinator::Delete(KeyPtr key, DeleteRequest request, Origin origin) {
+  return coordinator_->Serve(Operation::kDelete, key, origin,
+                             coordinator_->Write<Status>(this, key, std::move(request), origin));
+}
+
+Result<WriteTask> ObjectCoordinator::Prepare(const KeyPtr& key, const BucketProperties& properties,
+                                             DeleteRequest* request, TimePoint deadline) const {
+  if (request->read_options.r.is_default()) request->read_options.r = properties.rw;
+  if (request->options.w.is_default()) request->options.w = properties.rw;
+  return PrepareObject(key, properties, request->options, request->context, deadline);
+}
+
+Async<std::optional<Status>> ObjectCoordinator::RunHere(WriteTask task, BucketProperties properties,
+                                                        DeleteRequest* request) {
+  auto& removal = static_cast<ObjectMutation&>(*task.mutation);
+  if (request->context.empty()) {
+    // The deletion covers what a read finds, and no later writes.
+    const Result<GetReply> found = co_await ReadObject(task.key, properties, request->read_options, task.deadline);
+    if (!found) co_return Fail(found.error());
+    if (found->object.never_written() || found->object.deleted()) co_return Status{};
+    removal.context = ContextOf(found->object);
+    if (redis::IsRedisKey(task.key->key) && redis_format_->Current() != redis::MetadataFormat::kFirst)
+      removal.content = redis::TombstoneOf(found->object);
+  }
+  removal.tombstone = true;
+  const PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));
+  if (done.replan) co_return std::nullopt;
+  co_return done.written;
+}
+
+}  // namespace dynamo

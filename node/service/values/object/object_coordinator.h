@@ -1,0 +1,42 @@
+// Gets, puts and deletes of objects, for the keys of one shard. Dynamo section 4.1.
+#pragma once
+
+#include "node/service/quorum/coordinator.h"
+#include "node/service/values/stored/redis_format.h"
+
+namespace dynamo {
+
+class ObjectCoordinator {
+ public:
+  // All outlive it.
+  ObjectCoordinator(LocalShard* shard, Coordinator* coordinator, const RedisFormat* redis_format)
+      : shard_(shard), coordinator_(coordinator), redis_format_(redis_format) {}
+
+  // As RequestHandler.
+  Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
+  Async<Result<PutReply>> Put(KeyPtr key, PutRequest request, Origin origin);
+  Async<Status> Delete(KeyPtr key, DeleteRequest request, Origin origin);
+
+  // For Coordinator::Write.
+  Result<WriteTask> Prepare(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+                            TimePoint deadline) const;
+  Result<WriteTask> Prepare(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
+                            TimePoint deadline) const;
+  Async<std::optional<Result<PutReply>>> RunHere(WriteTask task, BucketProperties properties, PutRequest* request);
+  Async<std::optional<Status>> RunHere(WriteTask task, BucketProperties properties, DeleteRequest* request);
+
+ private:
+  Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
+  Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
+  // The siblings that a client is shown.
+  Object ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const;
+  Result<WriteTask> PrepareObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
+                                  const Bytes& context, TimePoint deadline) const;
+  Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
+
+  LocalShard* shard_;
+  Coordinator* coordinator_;
+  const RedisFormat* redis_format_;
+};
+
+}  // namespace dynamo

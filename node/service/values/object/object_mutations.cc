@@ -1,0 +1,187 @@
+#include "node/service/values/object/object_mutations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/redis/restored_key.h"
+#include "node/core/replication/local_state.h"
+#include "node/service/quorum/quorum_errors.h"
+
+namespace dynamo {
+namespace {
+
+// An object may exceed a limit already, because the limit was lowered or concurrent writes were joined. Only growth is
+// rejected, so that clients can resolve the siblings.
+Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const Object& before, const Object& after,
+                   size_t bytes) {
+  const size_t siblings = after.siblings.size();
+  if (siblings <= 1 || siblings <= before.siblings.size()) return {};
+  if (siblings > config.siblings_max) {
+    return Fail(Errc::kTooManySiblings,
+                fmt::format("{{too_many_siblings,{}}} read {} and write with its context to resolve them",
+                            before.siblings.size(), ToString(key)));
+  }
+  if (bytes > config.object_bytes_max) {
+    return Fail(Errc::kTooLarge, fmt::format("{} would be {} bytes with its siblings; the limit is {}", ToString(key),
+                                             bytes, config.object_bytes_max));
+  }
+  return {};
+}
+
+class RestoredObjectMutation final : public Mutation {
+ public:
+  RestoredObjectMutation(LocalShard* shard, KeyPtr key, ActorId actor, Object restored)
+      : Mutation(shard, std::move(key), {.by_client = false}), actor_(actor), restored_(std::move(restored)) {}
+
+  Async<Status> Read(TimePoint /*deadline*/) override {
+    Result<ObjectBefore> read = co_await ReadObjectLocked(shard_, key_, co_await shard_->store.GetCached(key_));
+    if (!read) co_return Fail(OnUnreadable(shard_, *key_, read.error()));
+    before_ = *std::move(read);
+    co_return Status{};
+  }
+
+  // What was written since the restore has looked stays beside the restored values, or wins.
+  Result<NewVersion> Apply() override {
+    ObjectBefore before = std::exchange(before_, {});
+    const Object after = shard_->reaping.WithoutPruned(*key_, Join(std::move(restored_), std::move(before.object)));
+    return VersionOf(*shard_, *key_, actor_, before, after);
+  }
+
+ private:
+  ActorId actor_;
+  Object restored_;
+  ObjectBefore before_;
+};
+
+}  // namespace
+
+ObjectBefore BeforeOfHeader(const CachedState& header) {
+  return {{header.header.vclock, header.header.timestamp, {}}, header.header.has_value, header.has_records};
+}
+
+Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Result<Bytes> stored) {
+  if (!stored) co_return Fail(std::move(stored.error()));
+  ObjectBefore before{{}, HasValue(*stored), IsPatchableHead(*stored)};
+  const Result<Bytes> joined = co_await shard->replica.ReadLocked(std::move(key), *std::move(stored));
+  Result<Object> object = !joined ? Fail(joined.error()) : joined->empty() ? Object() : DecodeObjectOrHead(*joined);
+  if (!object) co_return Fail(std::move(object.error()));
+  before.object = *std::move(object);
+  co_return before;
+}
+
+Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why) {
+  shard->actors.Invalidate(key.partition);
+  return OwnStateUnreadable(why);
+}
+
+void SetParts(const LocalShard& shard, const PlacedKey& key, StoredParts parts, ObjectHeader header, NewState* state) {
+  state->ops = shard.store.ObjectOps(key, *parts.stored);
+  state->cached = CachedStateOf(std::move(header), *parts.stored);
+  state->stored = std::move(parts.stored);
+  state->records = std::move(parts.records);
+}
+
+NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId actor, const ObjectBefore& before,
+                     const Object& after) {
+  NewVersion version;
+  version.by_timestamp = after.vclock.empty();
+  version.dot = {actor, version.by_timestamp ? after.timestamp : after.vclock.Get(actor)};
+  version.state.message = std::make_shared<const Bytes>(EncodeObject(after));
+  version.state.replaces_value = before.has_value;
+  SetParts(shard, key, PartsOf(key, version.state.message), HeaderOf(after), &version.state);
+  if (!before.has_records && version.state.records->empty()) version.state.records.reset();
+  return version;
+}
+
+// Redis commands and listings look for a Redis key at its owners.
+ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, const RedisFormat* redis_format,
+                               ConflictRule conflicts, CausalContext seen)
+    : Mutation(shard, key,
+               {.by_clock = conflicts.by_clock() || redis::IsRedisKey(key->key),
+                .needs_owner = redis::IsRedisKey(key->key)}),
+      context(std::move(seen)),
+      redis_format_(redis_format),
+      conflicts_(conflicts) {}
+
+Async<Status> ObjectMutation::Read(TimePoint /*deadline*/) {
+  const std::optional<CachedState> known = shard_->replica.CachedHeader(*key_);
+  // A put of a Redis key reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
+  if (known && conflicts_.is_default() && !redis::IsRedisKey(key_->key) &&
+      SupersedesAll(known->header, conflicts_.policy, context)) {
+    before_ = BeforeOfHeader(*known);
+    co_return Status{};
+  }
+  Result<ObjectBefore> read = co_await ReadObjectLocked(shard_, key_, co_await shard_->store.GetCached(key_));
+  if (!read) co_return Fail(OnUnreadable(shard_, *key_, read.error()));
+  before_ = *std::move(read);
+  co_return Status{};
+}
+
+Result<NewVersion> ObjectMutation::Apply() {
+  const ObjectBefore state = std::exchange(before_, {});
+  const Object& before = state.object;
+  const PlacedKey& key = *key_;
+  const ActorId actor = shard_->actors.For(key.partition);
+  // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the
+  // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
+  if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
+  if (!tombstone && redis::IsRedisKey(key.key)) {
+    if (Status stamped = StampPutOfRedisKey(actor, before); !stamped) return Fail(std::move(stamped.error()));
+  }
+  Write write{actor, tombstone, std::move(content),
+              conflicts_.by_clock() ? shard_->TrueTime() : shard_->env.clock->WallNow(), 0};
+  if (conflicts_.by_clock()) {
+    Result<uint64_t> timestamp = shard_->hybrid_clock.Next(write.now_us, LatestTimestamp(before, context));
+    if (!timestamp) return Fail(std::move(timestamp.error()));
+    write.timestamp = *timestamp;
+  }
+  write.floor = shard_->actors.FloorOf(key.partition);
+  write.tombstone_has_content = redis::IsRedisKey(key.key);
+  after = shard_->reaping.WithoutPruned(key, ApplyWrite(before, context, std::move(write), conflicts_));
+  NewVersion version = VersionOf(*shard_, key, actor, state, after);
+  if (Status within = CheckLimits(*shard_->config, key.key, before, after, version.state.message->size()); !within)
+    return Fail(std::move(within.error()));
+  return version;
+}
+
+// A put that gets a new stamp replaces all of `before`, also what its context has not seen.
+Status ObjectMutation::StampPutOfRedisKey(ActorId actor, const Object& before) {
+  const Result<uint64_t> now = shard_->hybrid_clock.Next(shard_->TrueTime(), /*at_least=*/0);
+  if (!now) return Fail(now.error());
+  redis::RestoreNameOfMetadata(&content);
+  const redis::MetadataFormat format = redis_format_->Current();
+  if (std::ranges::none_of(content.user_metadata, redis::IsMetadataEntry)) {
+    // It replaces all, as SET does: a stamp from the wall clock would lose against stamps that are ahead of that clock.
+    if (format != redis::MetadataFormat::kFirst && redis::HasSums(before))
+      redis::StampCopy(before, {*now, actor}, format, &content);
+  } else {
+    const auto in_flight = static_cast<WallMicros>(shard_->config->request_timeout.count());
+    const std::optional<WallMicros> time =
+        redis::IsStringWrittenBack(content) ? *now : redis::TimeOfCopy(before, context.vclock, *now, in_flight);
+    if (!time) return {};
+    redis::StampCopy(before, {*time, actor}, format, &content);
+  }
+  context.vclock.Join(before.vclock);
+  return {};
+}
+
+Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
+                                            const Bytes& backed_up, const ConflictRule& conflicts,
+                                            const RestoreTerms& terms, const RedisFormat& redis_format) {
+  Result<Object> wanted = DecodeObject(backed_up);
+  if (!wanted) return Fail(wanted.error());
+  Result<Object> existing = there.empty() ? Object() : DecodeObject(there);
+  if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
+  RestoredObject restored = redis::IsRedisKey(key->key) && conflicts == ConflictRule()
+                                ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms,
+                                                    redis_format.Current(), shard->TrueTime())
+                                : RestoreObject(*existing, *wanted, conflicts, terms);
+  Bytes first_write = there.empty() ? EncodeObject(restored.object) : Bytes();
+  return RestoreDecision{restored.outcome,
+                         std::make_shared<RestoredObjectMutation>(shard, key, terms.actor, std::move(restored.object)),
+                         std::move(first_write)};
+}
+
+}  // namespace dynamo

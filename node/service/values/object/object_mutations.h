@@ -1,0 +1,55 @@
+// New versions of objects. An object is sent to the replicas whole.
+#pragma once
+
+#include "node/core/version/allow_mult.h"
+#include "node/service/quorum/mutation.h"
+#include "node/service/values/stored/redis_format.h"
+
+namespace dynamo {
+
+// This node's state of an object before a write.
+struct ObjectBefore {
+  Object object;             // At least its version vector and timestamp, if the write supersedes all siblings.
+  bool has_value = false;    // Of the stored object, without hints.
+  bool has_records = false;  // Likewise.
+};
+ObjectBefore BeforeOfHeader(const CachedState& header);
+// `stored`: the result of LocalStore::GetCached. The caller holds the key's lock.
+Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Result<Bytes> stored);
+// The error of a mutation that cannot read the key. Invalidates the partition's actor id.
+Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why);
+
+// Makes the state store these parts.
+void SetParts(const LocalShard& shard, const PlacedKey& key, StoredParts parts, ObjectHeader header, NewState* state);
+NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId actor, const ObjectBefore& before,
+                     const Object& after);
+
+// A client's value, or the removal of what the client has read.
+class ObjectMutation final : public Mutation {
+ public:
+  ObjectMutation(LocalShard* shard, const KeyPtr& key, const RedisFormat* redis_format, ConflictRule conflicts,
+                 CausalContext seen);
+
+  Async<Status> Read(TimePoint deadline) override;
+  // Takes `content`. kTooManySiblings, kTooLarge. kUnavailable: the write needs this node's clock, which is wrong.
+  Result<NewVersion> Apply() override;
+
+  CausalContext context;
+  bool tombstone = false;
+  Content content;
+  Object after;  // Set by Apply.
+
+ private:
+  Status StampPutOfRedisKey(ActorId actor, const Object& before);
+
+  const RedisFormat* redis_format_;
+  ConflictRule conflicts_;
+  ObjectBefore before_;
+};
+
+// `there`: what the owners have, joined. See core/version/restored_object.h.
+Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
+                                            const Bytes& backed_up, const ConflictRule& conflicts,
+                                            const RestoreTerms& terms, const RedisFormat& redis_format);
+
+}  // namespace dynamo

@@ -1,0 +1,61 @@
+// Removes keys of the Redis API that have expired, so that they take no space. They show no value before.
+//
+// The first owner leads. While all members are up, it removes many keys at once at all owners that hold the same, as
+// tombstones are removed, and nothing is left of them. Otherwise it deletes them one by one as a client would: the
+// deletion covers what a quorum has, so that a key stays that the other side of a network partition has renewed.
+#pragma once
+
+#include <map>
+#include <span>
+
+#include "node/service/reap/reaper.h"
+#include "node/service/values/redis/redis_coordinator.h"
+#include "node/service/values/stored/expiry_notes.h"
+
+namespace dynamo {
+
+class Expirer {
+ public:
+  // All outlive it.
+  Expirer(LocalShard* shard, RedisCoordinator* coordinator, Reaper* reaper)
+      : shard_(shard), coordinator_(coordinator), reaper_(reaper) {}
+
+  // Ends with the shard's scope.
+  Async<> Run();
+
+ private:
+  // What becomes of a note.
+  enum class Verdict : uint8_t {
+    kServed,  // The key is gone, or was renewed and has another note.
+    kStays,
+    kNeedsWrite,
+  };
+  struct DueKey {
+    KeyPtr key;
+    WallMicros due = 0;
+    WriteOp deletion;  // Of the note.
+    Verdict verdict = Verdict::kStays;
+  };
+  struct Expired {
+    Hash128 digest;
+    size_t bytes = 0;  // The memory that its removal takes at each owner.
+  };
+
+  bool IsHere(const Result<KeyPtr>& key) const;
+  Async<bool> MoveEarlierNotes();
+  Async<> RemoveDue(NotesPlace place);
+  // These set the verdicts. The keys outlive the calls.
+  Async<> ExamineAll(std::span<DueKey> keys);
+  // Returns the bytes that it has read.
+  Async<size_t> Examine(DueKey* key);
+  Async<> RemoveAsClient(DueKey* key);
+  Async<> ReapExpired();
+
+  LocalShard* shard_;
+  RedisCoordinator* coordinator_;
+  Reaper* reaper_;
+  std::map<ReplicaRange, std::map<Bytes, Expired>> expired_;  // By storage key.
+  size_t expired_keys_ = 0;
+};
+
+}  // namespace dynamo

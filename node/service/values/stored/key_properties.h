@@ -1,0 +1,49 @@
+// What replication may ask about a key without knowing which kind of value the key holds.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "node/core/values/encoded_value.h"
+#include "node/core/version/dot_set.h"
+#include "node/env/handler/request_handler.h"
+#include "node/service/base/shard_context.h"
+
+namespace dynamo {
+
+// Whether the values merge by content (MergeMethod). Their hints are then single operations. An owner's replica has all
+// of these operations, and a fallback has only some.
+inline bool MergesByContent(const BucketProperties& bucket) { return bucket.datatype.has_value(); }
+bool MergesByContent(const ShardContext& shard, const ObjectKey& key);
+// Whether a new hint may make earlier hints of the key unnecessary, so that the key has few hints.
+bool HintsSupersede(const ShardContext& shard, const ObjectKey& key);
+// Whether the key may become so large that writes send patches, which only owners get.
+bool MayBePatched(const ObjectKey& key);
+// Whether each write of a key in this bucket is stored by at least one owner.
+bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, const std::string& bucket);
+// kInvalidArgument, kConflict: the values of the bucket, or older releases, do not allow this change of allow_mult.
+Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after);
+
+// ---- Listings and reaping go by what a read shows, not by what is stored: a key may have expired, and without
+// allow_mult a tombstone hides the earlier values beside it.
+
+// Whether an object in the key's bucket may have a value that reads do not show.
+bool MayHideValue(const ShardContext& shard, const ObjectKey& key);
+
+// `stored`: what `objects` has under the key. True if it cannot be decoded, because a value may be lost.
+bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_view stored);
+
+// The object with the siblings that a read shows.
+Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object);
+
+// The dots of a stored value that was deleted or has expired at `now`. nullopt: a read shows the value.
+struct DeadValue {
+  VersionVector versions;
+  DotSet operations;
+};
+Result<std::optional<DeadValue>> AsDeadValue(const ShardContext& shard, const PlacedKey& key, std::string_view stored,
+                                             WallMicros now);
+// The latest timestamp in a deleted object.
+uint64_t TimeOfDeletion(const ObjectKey& key, const Object& deleted, WallMicros now);
+
+}  // namespace dynamo

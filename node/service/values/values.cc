@@ -1,0 +1,17 @@
+#include "node/service/values/values.h"
+
+#include "node/core/crdt/crdt_codec.h"
+
+namespace dynamo {
+
+Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& there, const Bytes& backed_up,
+                                              const BucketProperties& properties, const RestoreTerms& terms) const {
+  const std::optional<CrdtType>& type = properties.datatype;
+  if (type && IsCrdt(backed_up)) return DecideCrdtRestore(shard_, key, there, backed_up, *type, terms);
+  if (!type && !IsCrdt(backed_up))
+    return DecideObjectRestore(shard_, key, there, backed_up, properties.conflicts(), terms, redis_format_);
+  return Fail(Errc::kInvalidArgument, type ? "the backup has an object, but the bucket type holds counters or sets"
+                                           : "the backup has a counter or set, but the bucket type holds objects");
+}
+
+}  // namespace dynamo

@@ -1,0 +1,55 @@
+// The kinds of value of one shard. The type of a request chooses the kind that serves it.
+#pragma once
+
+#include "node/service/values/crdt/crdt_coordinator.h"
+#include "node/service/values/object/object_coordinator.h"
+#include "node/service/values/redis/expirer.h"
+
+namespace dynamo {
+
+class Values {
+ public:
+  // All outlive it.
+  Values(LocalShard* shard, Coordinator* coordinator, Reaper* reaper)
+      : shard_(shard),
+        redis_format_(shard),
+        objects_(shard, coordinator, &redis_format_),
+        crdts_(shard, coordinator),
+        redis_(shard, coordinator, &redis_format_),
+        expirer_(shard, &redis_, reaper) {}
+
+  // These need a topology. Run ends with the shard's scope.
+  Async<Status> Load() { return redis_format_.Load(); }
+  void OnView() { redis_format_.OnView(); }
+  Async<> Run() { return expirer_.Run(); }
+
+  auto Serve(KeyPtr key, GetRequest get, Origin origin) { return objects_.Get(std::move(key), std::move(get), origin); }
+  auto Serve(KeyPtr key, PutRequest put, Origin origin) { return objects_.Put(std::move(key), std::move(put), origin); }
+  auto Serve(KeyPtr key, DeleteRequest request, Origin origin) {
+    return objects_.Delete(std::move(key), std::move(request), origin);
+  }
+  auto Serve(KeyPtr key, FetchRequest request, Origin origin) {
+    return crdts_.Fetch(std::move(key), std::move(request), origin);
+  }
+  auto Serve(KeyPtr key, UpdateRequest request, Origin origin) {
+    return crdts_.Update(std::move(key), std::move(request), origin);
+  }
+  auto Serve(KeyPtr key, CommandsRequest request, Origin origin) {
+    return redis_.Execute(std::move(key), std::move(request), origin);
+  }
+  LongSteps& long_steps() { return redis_.long_steps(); }
+
+  // `there`: what the owners have, joined. kInvalidArgument: the bucket holds another kind of value than the backup.
+  Result<RestoreDecision> DecideRestore(const KeyPtr& key, const Bytes& there, const Bytes& backed_up,
+                                        const BucketProperties& properties, const RestoreTerms& terms) const;
+
+ private:
+  LocalShard* shard_;
+  RedisFormat redis_format_;
+  ObjectCoordinator objects_;
+  CrdtCoordinator crdts_;
+  RedisCoordinator redis_;
+  Expirer expirer_;
+};
+
+}  // namespace dynamo
