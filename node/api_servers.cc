@@ -14,36 +14,42 @@ namespace {
 
 constexpr size_t kAdminBytesMax = 1u << 20;  // Maximum size of a request: lists of partitions and members.
 
+Async<> ServeRiakHttp(ClientApis* apis, std::shared_ptr<Connection> connection) {
+  return ServeHttp(
+      connection, apis->env.limits,
+      [apis, connection](HttpRequest request) { return apis->http.AnswerOn(connection, std::move(request)); },
+      apis->env.tls, [apis, connection](const HttpRequest& head) { return apis->http.Authorize(connection, head); });
+}
+
+constexpr ClientProtocol kClientProtocols[] = {
+    {"http", &NodeConfig::http_port, false, ServeRiakHttp},
+    {"pb", &NodeConfig::pb_port, false,
+     [](ClientApis* apis, std::shared_ptr<Connection> client) { return ServePb(std::move(client), apis->env); }},
+    {"redis", &NodeConfig::redis_port, true,
+     [](ClientApis* apis, std::shared_ptr<Connection> client) {
+       return ServeRedis(std::move(client), apis->env, &apis->redis);
+     }},
+};
+
 }  // namespace
 
-ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* shares, Admin admin)
-    : env_(std::move(env)),
-      http_(env_),
-      redis_(env_.metrics, env_.clock->Now()),
-      http_connections_(MakeConnections(
-          &shares->http, shard, executor,
-          [this](std::shared_ptr<Connection> connection) {
-            return ServeHttp(
-                connection, env_.limits,
-                [this, connection](HttpRequest request) { return http_.AnswerOn(connection, std::move(request)); },
-                env_.tls, [this, connection](const HttpRequest& head) { return http_.Authorize(connection, head); });
-          })),
-      pb_connections_(MakeConnections(
-          &shares->pb, shard, executor,
-          [this](std::shared_ptr<Connection> connection) { return ServePb(std::move(connection), env_); })),
-      redis_connections_(
-          MakeConnections(&shares->redis, shard, executor, [this](std::shared_ptr<Connection> connection) {
-            return ServeRedis(std::move(connection), env_, &redis_);
-          })) {
+std::span<const ClientProtocol> ClientProtocols() { return kClientProtocols; }
+
+ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin)
+    : apis_{std::move(env)} {
+  for (size_t i = 0; i < ClientProtocols().size(); ++i) {
+    const auto serve = std::bind_front(ClientProtocols()[i].serve, &apis_);
+    clients_.push_back(MakeConnections(&limiters->clients[i], shard, executor, serve));
+  }
   if (admin.handler == nullptr) return;
   const auto pod = kube::InClusterConfig();
   admin_ = std::make_unique<AdminApi>(AdminApi::Sources{
-      admin.handler, admin.backups, env_.metrics, admin.disk, admin.history, admin.cores, &http_,
+      admin.handler, admin.backups, apis_.env.metrics, admin.disk, admin.history, admin.cores, &apis_.http,
       /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : ""});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   admin_connections_ =
-      MakeConnections(&shares->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {
-        ApiLimits limits = env_.limits;
+      MakeConnections(&limiters->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {
+        ApiLimits limits = apis_.env.limits;
         limits.object_bytes_max = kAdminBytesMax;
         return ServeHttp(
             connection, limits,
@@ -57,35 +63,30 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       });
 }
 
-std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* share, ShardIndex shard,
+std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* limiter, ShardIndex shard,
                                                            Executor executor, ConnectionSet::Serve serve) {
-  Labels labels = ApiLabels(share->api());
+  Labels labels = ApiLabels(limiter->api());
   labels.emplace_back("shard", std::to_string(shard));
-  Gauge& open = env_.metrics->gauge("dynamo_client_connections", "Number of open client connections.", labels);
-  Counter& refused = env_.metrics->counter("dynamo_client_connections_refused_total",
-                                           "Number of client connections rejected because too many were open.", labels);
-  ApiLimits limits = env_.limits;
-  limits.connections = share;
+  Gauge& open = apis_.env.metrics->gauge("dynamo_client_connections", "Number of open client connections.", labels);
+  Counter& refused =
+      apis_.env.metrics->counter("dynamo_client_connections_refused_total",
+                                 "Number of client connections rejected because too many were open.", labels);
+  ApiLimits limits = apis_.env.limits;
+  limits.connections = limiter;
   return std::make_unique<ConnectionSet>(executor, limits, &open, &refused, std::move(serve));
 }
-
-void ApiServers::AdoptAdmin(int descriptor, bool ipv6) { admin_connections_->Adopt(descriptor, ipv6); }
 
 void ApiServers::Drain(std::function<void()> done) {
   if (admin_) admin_->SetStopping();
   // All APIs drain at the same time, so that a slow client of one does not delay the others.
-  const auto one_is_drained = [left = std::make_shared<int>(3), done = std::move(done)] {
+  const auto one_is_drained = [left = std::make_shared<size_t>(clients_.size()), done = std::move(done)] {
     if (--*left == 0) done();
   };
-  http_connections_->Drain(one_is_drained);
-  pb_connections_->Drain(one_is_drained);
-  redis_connections_->Drain(one_is_drained);
+  for (const auto& connections : clients_) connections->Drain(one_is_drained);
 }
 
 void ApiServers::CloseAll() {
-  http_connections_->CloseAll();
-  pb_connections_->CloseAll();
-  redis_connections_->CloseAll();
+  for (const auto& connections : clients_) connections->CloseAll();
   if (admin_connections_) admin_connections_->CloseAll();
 }
 

@@ -1,8 +1,11 @@
-// The API servers of one shard: HTTP, Protocol Buffers and Redis for clients, and on shard 0 the admin API.
+// The API servers of one shard: one for each client protocol, and on shard 0 the admin API.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
+#include <span>
+#include <vector>
 
 #include "common/base/metrics.h"
 #include "node/api/admin/admin_api.h"
@@ -10,15 +13,33 @@
 #include "node/api/net/connection.h"
 #include "node/api/redis/redis_client.h"
 #include "node/api/riak/http/http_api.h"
+#include "node/config.h"
 #include "node/env/async/async.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/env/shard_link.h"
 
 namespace dynamo {
 
-// Limits on the connections of a node, for each API, over all shards.
+// What the connections of one shard share.
+struct ClientApis {
+  ApiEnv env;
+  HttpApi http{env};
+  RedisShard redis{env.metrics, env.clock->Now()};
+};
+
+// A new client protocol is one row of ClientProtocols().
+struct ClientProtocol {
+  std::string_view name;  // In metrics; the setting of its port is NAME-port.
+  uint16_t NodeConfig::* port;
+  bool off_at_port_zero;  // Otherwise the kernel then chooses the port.
+  Async<> (*serve)(ClientApis*, std::shared_ptr<Connection>);
+};
+std::span<const ClientProtocol> ClientProtocols();
+
+// Limits on the connections of a node, over all shards.
 struct ConnectionLimiters {
-  ConnectionLimiter http, pb, redis, admin;
+  ConnectionLimiter admin;
+  std::deque<ConnectionLimiter> clients = {};  // In the order of ClientProtocols().
 };
 
 // Make all calls on the thread of the shard. Destroy it after the shard's scope is killed, since
@@ -35,16 +56,14 @@ class ApiServers {
     const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;  // That the node may use.
   };
-  // `shares` outlives this.
-  ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* shares, Admin admin);
+  // `limiters` outlives this.
+  ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin);
   ApiServers(const ApiServers&) = delete;
   ApiServers& operator=(const ApiServers&) = delete;
 
   // Serve an accepted connection, and own its descriptor.
-  void AdoptHttp(int descriptor, bool ipv6) { http_connections_->Adopt(descriptor, ipv6); }
-  void AdoptPb(int descriptor, bool ipv6) { pb_connections_->Adopt(descriptor, ipv6); }
-  void AdoptRedis(int descriptor, bool ipv6) { redis_connections_->Adopt(descriptor, ipv6); }
-  void AdoptAdmin(int descriptor, bool ipv6);
+  void Adopt(size_t protocol, int descriptor, bool ipv6) { clients_[protocol]->Adopt(descriptor, ipv6); }
+  void AdoptAdmin(int descriptor, bool ipv6) { admin_connections_->Adopt(descriptor, ipv6); }
 
   // Closes client connections after their last response, then calls `done` once. From now on,
   // /readyz reports that the node is not ready; the admin API answers until CloseAll.
@@ -52,16 +71,12 @@ class ApiServers {
   void CloseAll();
 
  private:
-  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* share, ShardIndex shard, Executor executor,
+  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* limiter, ShardIndex shard, Executor executor,
                                                  ConnectionSet::Serve serve);
 
-  ApiEnv env_;
-  HttpApi http_;
-  RedisShard redis_;
+  ClientApis apis_;
   std::unique_ptr<AdminApi> admin_;
-  std::unique_ptr<ConnectionSet> http_connections_;
-  std::unique_ptr<ConnectionSet> pb_connections_;
-  std::unique_ptr<ConnectionSet> redis_connections_;
+  std::vector<std::unique_ptr<ConnectionSet>> clients_;  // In the order of ClientProtocols().
   std::unique_ptr<ConnectionSet> admin_connections_;
 };
 

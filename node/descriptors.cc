@@ -41,26 +41,26 @@ void RaiseDescriptorLimit() {
 
 std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Logger& log) {
   const uint64_t limit = DescriptorLimit(), others = DescriptorsInUse();
-  const ConnectionBounds clients = BoundsOfClients(limit, others, 0, shards);
-  // Allocated once and never moved, since connections point to the shares.
-  return std::unique_ptr<ConnectionLimiters>(new ConnectionLimiters{{"http", clients, log},
-                                                                    {"pb", clients, log},
-                                                                    {"redis", clients, log},
-                                                                    {"admin", BoundsOfAdmins(limit, others), log}});
+  // Allocated once and never moved, since connections point to the limiters.
+  std::unique_ptr<ConnectionLimiters> limiters(new ConnectionLimiters{{"admin", BoundsOfAdmins(limit, others), log}});
+  for (const ClientProtocol& protocol : ClientProtocols()) {
+    limiters->clients.emplace_back(std::string(protocol.name), BoundsOfClients(limit, others, 0, shards), log);
+  }
+  return limiters;
 }
 
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* shares, size_t shards, Metrics* metrics) {
+Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics) {
   const uint64_t limit = DescriptorLimit();
   metrics->gauge("process_max_fds", "Maximum number of open file descriptors.").Set(static_cast<int64_t>(limit));
   Gauge& open = metrics->gauge("process_open_fds", "Number of open file descriptors.");
   for (;;) {
-    const uint64_t in_use = DescriptorsInUse(), http = shares->http.open(), pb = shares->pb.open();
-    const uint64_t redis = shares->redis.open(), clients = http + pb + redis;
-    const uint64_t others = in_use - std::min(in_use, clients);
+    uint64_t clients = 0;
+    for (const ConnectionLimiter& api : limiters->clients) clients += api.open();
+    const uint64_t in_use = DescriptorsInUse(), others = in_use - std::min(in_use, clients);
     open.Set(static_cast<int64_t>(in_use));
-    shares->http.Bound(BoundsOfClients(limit, others, clients - http, shards));
-    shares->pb.Bound(BoundsOfClients(limit, others, clients - pb, shards));
-    shares->redis.Bound(BoundsOfClients(limit, others, clients - redis, shards));
+    for (ConnectionLimiter& api : limiters->clients) {
+      api.Bound(BoundsOfClients(limit, others, clients - std::min<uint64_t>(clients, api.open()), shards));
+    }
     co_await SleepUntil(*scope, *clock, clock->Now() + kInterval);
   }
 }

@@ -19,8 +19,8 @@ void RaiseDescriptorLimit();
 // Call after the store is open, since its files reduce the descriptors left for clients.
 std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Logger& log);
 
-// Adjusts the shares to the number of descriptors that the store and peers use, and updates the
+// Adjusts the limiters to the number of descriptors that the store and peers use, and updates the
 // metrics process_open_fds and process_max_fds.
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* shares, size_t shards, Metrics* metrics);
+Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics);
 
 }  // namespace dynamo

@@ -153,29 +153,27 @@ Node::~Node() {
 }
 
 Status Node::Listen() {
-  struct Wanted {
-    std::unique_ptr<Listener>* listener;
-    uint16_t port;
-    const char* setting;
+  const auto open = [this](std::string_view name, uint16_t port, std::unique_ptr<Listener>* listener) -> Status {
+    auto opened = Listener::Open(shards_.front()->loop().executor(), config_.listen_address, port, log_);
+    if (!opened) return Fail(opened.error().code, fmt::format("{}-port: {}", name, opened.error().message));
+    *listener = std::move(*opened);
+    return {};
   };
-  const Executor executor = shards_.front()->loop().executor();
-  for (const Wanted& wanted :
-       {Wanted{&http_listener_, config_.http_port, "http-port"}, Wanted{&pb_listener_, config_.pb_port, "pb-port"},
-        Wanted{&peer_listener_, config_.peer_port, "peer-port"},
-        Wanted{&admin_listener_, config_.admin_port, "admin-port"}}) {
-    auto listener = Listener::Open(executor, config_.listen_address, wanted.port, log_);
-    if (!listener) return Fail(listener.error().code, fmt::format("{}: {}", wanted.setting, listener.error().message));
-    *wanted.listener = std::move(*listener);
+  for (size_t i = 0; i < ClientProtocols().size(); ++i) {
+    const ClientProtocol& protocol = ClientProtocols()[i];
+    if (protocol.off_at_port_zero && config_.*protocol.port == 0) continue;
+    if (Status opened = open(protocol.name, config_.*protocol.port, &client_listeners_[i]); !opened) return opened;
   }
-  if (config_.redis_port == 0) return {};
-  auto listener = Listener::Open(executor, config_.listen_address, config_.redis_port, log_);
-  if (!listener) return Fail(listener.error().code, "redis-port: " + listener.error().message);
-  redis_listener_ = std::move(*listener);
-  return {};
+  const Status opened = open("peer", config_.peer_port, &peer_listener_);
+  return opened ? open("admin", config_.admin_port, &admin_listener_) : opened;
 }
 
 Node::Ports Node::ports() const {
-  return {http_listener_->port(), pb_listener_->port(), peer_listener_->port(), admin_listener_->port()};
+  const auto of = [this](std::string_view name) {
+    const auto protocols = ClientProtocols();
+    return client_listeners_.at(std::ranges::find(protocols, name, &ClientProtocol::name) - protocols.begin())->port();
+  };
+  return {of("http"), of("pb"), peer_listener_->port(), admin_listener_->port()};
 }
 
 Status Node::OpenStore() {
@@ -224,7 +222,7 @@ void Node::MakeService() {
       std::make_unique<Seeds>(&first.scope(), &first.clock(), config_.seeds, std::move(dns), AskKubernetes(config_));
 
   // After the store has opened its files, which count against the limit of descriptors.
-  shares_ = MakeConnectionLimiters(shards_.size(), log_);
+  limiters_ = MakeConnectionLimiters(shards_.size(), log_);
   ServiceConfig service = config_.service;
   service.self = Self();
   service.vclock_cache_entries = VclockCacheEntries(config_, shards_.size());
@@ -252,7 +250,7 @@ void Node::MakeService() {
                                   [store = store_.get()] { return DiskOf(store->Space()); },
                                   &statistics_history_,
                                   UsableCores()};
-    api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, shares_.get(), admin));
+    api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }
 
@@ -264,7 +262,7 @@ Status Node::StartService() {
   first.loop().Post([&first, this, outcome] {
     first.scope().Spawn(StartInto(service_.get(), outcome));
     first.scope().Spawn(ReloadForever(&first.scope(), &first.clock(), config_.tls_reload_interval, security_.get()));
-    first.scope().Spawn(WatchDescriptors(&first.scope(), &first.clock(), shares_.get(), shards_.size(), &metrics_));
+    first.scope().Spawn(WatchDescriptors(&first.scope(), &first.clock(), limiters_.get(), shards_.size(), &metrics_));
     first.scope().Spawn(RefreshForever(&first.scope(), &first.clock(), &metrics_, store_.get()));
     first.scope().Spawn(SampleForever(&first.scope(), &first.clock(), &request_stats_));
     first.scope().Spawn(RecordForever(&first.scope(), &first.clock(), &statistics_history_));
@@ -299,22 +297,18 @@ void Node::AwaitMembers() {
 void Node::AcceptClients() {
   const std::vector<ShardLoop*> loops = Loops();
   loops.front()->Call([this, loops] {
-    http_listener_->Start(InTurn(
-        loops, [this](size_t shard, int descriptor, bool ipv6) { api_servers_[shard]->AdoptHttp(descriptor, ipv6); }));
-    pb_listener_->Start(InTurn(
-        loops, [this](size_t shard, int descriptor, bool ipv6) { api_servers_[shard]->AdoptPb(descriptor, ipv6); }));
-    if (redis_listener_ == nullptr) return;
-    redis_listener_->Start(InTurn(
-        loops, [this](size_t shard, int descriptor, bool ipv6) { api_servers_[shard]->AdoptRedis(descriptor, ipv6); }));
+    for (const auto& [protocol, listener] : client_listeners_) {
+      listener->Start(InTurn(loops, [this, protocol](size_t shard, int descriptor, bool ipv6) {
+        api_servers_[shard]->Adopt(protocol, descriptor, ipv6);
+      }));
+    }
   });
 }
 
 void Node::Drain() {
   const auto deadline = std::chrono::steady_clock::now() + config_.drain_timeout;
   shards_.front()->loop().Call([this] {
-    http_listener_->Stop();
-    pb_listener_->Stop();
-    if (redis_listener_ != nullptr) redis_listener_->Stop();
+    for (const auto& [protocol, listener] : client_listeners_) listener->Stop();
   });
   // Clients are drained first, since their requests may need peers.
   bool complete = AwaitAll(deadline, [this](size_t i, auto done) { api_servers_[i]->Drain(std::move(done)); });
@@ -354,10 +348,9 @@ bool Node::AwaitAll(std::chrono::steady_clock::time_point deadline, const Begin&
 void Node::StopThreads() {
   if (!running_) return;
   shards_.front()->loop().Call([this] {
-    for (Listener* listener : {http_listener_.get(), pb_listener_.get(), peer_listener_.get(), admin_listener_.get()}) {
-      listener->Stop();
-    }
-    if (redis_listener_ != nullptr) redis_listener_->Stop();
+    for (const auto& [protocol, listener] : client_listeners_) listener->Stop();
+    peer_listener_->Stop();
+    admin_listener_->Stop();
   });
   for (size_t i = 0; i < shards_.size(); ++i) {
     shards_[i]->loop().Call([this, i] {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -76,13 +77,13 @@ class Node {
   RequestStats request_stats_{&metrics_};
   StatisticsHistory statistics_history_{&metrics_};
   BodyBudget bodies_, answers_, redis_keys_;
-  std::unique_ptr<ConnectionLimiters> shares_;
+  std::unique_ptr<ConnectionLimiters> limiters_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;
   std::unique_ptr<RocksdbStore> store_;
   std::vector<std::unique_ptr<ShardThread>> shards_;
-  std::unique_ptr<Listener> http_listener_, pb_listener_, peer_listener_, admin_listener_;
-  std::unique_ptr<Listener> redis_listener_;  // nullptr: no Redis API.
+  std::unique_ptr<Listener> peer_listener_, admin_listener_;
+  std::map<size_t, std::unique_ptr<Listener>> client_listeners_;  // By their row in ClientProtocols().
   std::unique_ptr<Seeds> seeds_;
   std::unique_ptr<NodeService> service_;
   std::vector<std::unique_ptr<ApiServers>> api_servers_;

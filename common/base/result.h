@@ -1,9 +1,11 @@
 // Expected failures as values: Result<T> and Status.
 //
-// Callers decide by code; the message is for people: what was tried, on what, and what to do.
+// Callers decide by code, effect and detail. The message is for people: what was tried, on what, and what to do.
 // Exceptions never cross a layer boundary.
 #pragma once
 
+#include <any>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -37,11 +39,29 @@ enum class Errc {
 // "kQuorumUnmet" -> "quorum_unmet". The names are stable: they appear in logs, metrics and JSON.
 std::string_view ErrcName(Errc code);
 
+// What a failed write has changed.
+enum class Effect : uint8_t {
+  kUnstated,  // The code tells, or the operation writes nothing.
+  kNone,
+  kPossible,  // The write may still appear.
+};
+
 struct Error {
   Errc code = Errc::kInternal;
   std::string message;
+  Effect effect = Effect::kUnstated;
+  std::any detail = {};  // Facts from which a protocol writes its own text; see node/core/replication/error_details.h.
 
-  friend bool operator==(const Error&, const Error&) = default;
+  // nullptr: the detail is of another type.
+  template <class Detail>
+  const Detail* As() const {
+    return std::any_cast<Detail>(&detail);
+  }
+  Error WithCode(Errc other) const { return {other, message, effect, detail}; }
+
+  friend bool operator==(const Error& a, const Error& b) {
+    return a.code == b.code && a.message == b.message && a.effect == b.effect;
+  }
 };
 
 template <class T>

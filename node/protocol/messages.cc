@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "node/protocol/error_text.h"
 #include "node/protocol/frame.h"
 
 namespace dynamo {
@@ -25,7 +26,7 @@ bool Parse(std::string_view body, google::protobuf::MessageLite* message) {
 Error ErrorOf(const peer::Failure& failure) {
   const bool known = failure.code() >= static_cast<uint32_t>(Errc::kInvalidArgument) &&
                      failure.code() <= static_cast<uint32_t>(Errc::kInternal);
-  return {known ? static_cast<Errc>(failure.code()) : Errc::kInternal, failure.message()};
+  return ErrorOfText(known ? static_cast<Errc>(failure.code()) : Errc::kInternal, failure.message());
 }
 
 }  // namespace
@@ -37,7 +38,7 @@ std::shared_ptr<const Bytes> EncodeResponse(const peer::Response& response) { re
 std::shared_ptr<const Bytes> EncodeFailure(const Error& error) {
   peer::Response response;
   response.mutable_failure()->set_code(static_cast<uint32_t>(error.code));
-  response.mutable_failure()->set_message(error.message);
+  response.mutable_failure()->set_message(FullText(error));
   return Encode(response);
 }
 

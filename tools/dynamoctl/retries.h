@@ -12,9 +12,13 @@
 #include <utility>
 
 #include "common/base/result.h"
-#include "node/core/replication/quorum.h"
 
 namespace dynamo::ctl {
+
+// Neither HTTP nor the protocol of Redis has a code for a missing quorum.
+inline bool LacksQuorum(std::string_view message) {
+  return message.find("_val_unsatisfied,") != message.npos || message.find("-value unsatisfied: ") != message.npos;
+}
 
 // Whether the same call may succeed later.
 inline bool IsTransient(Errc code) {
@@ -59,7 +63,7 @@ class Retries {
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
       const bool late = std::chrono::steady_clock::now() + wait > last;
-      if (of_key && NamesShortfall(result.error().message)) {
+      if (of_key && LacksQuorum(result.error().message)) {
         if (late) *waited_for_quorum_ = true;
         if (*waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
       } else if (late) {

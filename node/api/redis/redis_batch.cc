@@ -158,10 +158,10 @@ Async<bool> RedisBatch::TryKey(Group* group) {
   const bool out_of_reach = code == Errc::kTimeout || code == Errc::kQuorumUnmet || code == Errc::kUnavailable;
   // A damaged key can be deleted although it cannot be read, and so can one on a full disk.
   if (code == Errc::kReadOnly || (!out_of_reach && !group->shared_read)) co_return true;
-  // The other codes say that a write may take effect, and so does the last clause of their message.
-  std::string why = may.error().message;
-  if (why.ends_with(" write may still take effect")) why.resize(std::min(why.size(), why.rfind(';')));
-  Take(group, Fail(out_of_reach && group->writes ? Errc::kUnavailable : code, std::move(why)));
+  // The other codes say that a write may take effect, and this step has written nothing.
+  Error why = may.error().WithCode(out_of_reach && group->writes ? Errc::kUnavailable : code);
+  why.effect = Effect::kUnstated;
+  Take(group, Fail(std::move(why)));
   co_return false;
 }
 

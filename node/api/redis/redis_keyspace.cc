@@ -8,6 +8,7 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/quorum.h"
 #include "node/env/async/task_group.h"
+#include "node/protocol/error_text.h"
 
 namespace dynamo {
 namespace {
@@ -84,7 +85,7 @@ Async<Status> RedisKeyspace::Clear(int database, std::function<bool()> abandoned
         // Other errors, such as timeouts, would come again for each part, and slowly.
         if (done.error().code != Errc::kQuorumUnmet && done.error().code != Errc::kUnavailable)
           co_return Fail(done.error());
-        if (of_keys) of_keys = Fail(Errc::kQuorumUnmet, done.error().message);
+        if (of_keys) of_keys = Fail(done.error().WithCode(Errc::kQuorumUnmet));
       }
     }
     cursor = page->next;
@@ -121,12 +122,11 @@ Async<Result<std::vector<redis::Reply>>> RedisKeyspace::TypesOf(int database, st
 
 redis::Reply RedisErrorOf(const Error& error) {
   const auto with = [&error](std::string_view code, std::string_view advice = "") {
-    return redis::Reply::Error(fmt::format("{} {}{}", code, error.message, advice));
+    return redis::Reply::Error(fmt::format("{} {}{}", code, FullText(error), advice));
   };
   switch (error.code) {
     case Errc::kOverloaded: return with("TRYAGAIN");
     case Errc::kUnavailable: return with("CLUSTERDOWN");
-    case Errc::kTimeout: return with(error.message.starts_with("timeout") ? "ERR" : "ERR timeout:");
     case Errc::kReadOnly: return with("OOM");
     case Errc::kNotFound:
       return with("ERR", ": create it with dynamoctl type create redis --policy siblings --durability interval");

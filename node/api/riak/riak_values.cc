@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/core/redis/key_name.h"
+#include "node/protocol/error_text.h"
 
 namespace dynamo {
 namespace {
@@ -169,20 +170,9 @@ std::vector<const Sibling*> SortedSiblings(const Object& object) {
 }
 
 std::string RiakErrorText(const Error& error) {
-  switch (error.code) {
-    case Errc::kTimeout: return "timeout";
-    case Errc::kOverloaded: return "overload";
-    case Errc::kConflict: return error.message.substr(0, error.message.find(':'));  // "modified: ...".
-    case Errc::kQuorumUnmet: {
-      const auto shortfall = ParseRiakTerm(error.message);
-      return shortfall ? RiakTerm(*shortfall) : error.message;
-    }
-    case Errc::kInvalidArgument: {
-      const auto n = ParseNValViolation(error.message);
-      return n ? NValViolation(*n) : error.message;
-    }
-    default: return error.message;
-  }
+  if (error.code == Errc::kOverloaded) return "overload";
+  const std::optional<std::string> term = error.code == Errc::kUnavailable ? std::nullopt : TermOf(error);
+  return term ? *term : FullText(error);
 }
 
 }  // namespace dynamo

@@ -1,7 +1,6 @@
 #include "node/core/replication/quorum.h"
 
 #include <algorithm>
-#include <charconv>
 #include <initializer_list>
 
 #include "common/base/check.h"
@@ -14,13 +13,6 @@ struct Asked {
   uint32_t want;
 };
 
-constexpr QuorumShortfall::Which kAllKinds[] = {QuorumShortfall::Which::kR,  QuorumShortfall::Which::kPR,
-                                                QuorumShortfall::Which::kW,  QuorumShortfall::Which::kPW,
-                                                QuorumShortfall::Which::kDW, QuorumShortfall::Which::kNodeConfirms};
-
-constexpr std::string_view kNValViolation = "{n_val_violation,";
-constexpr std::string_view kTermMiddle = "_val_unsatisfied,", kSentenceMiddle = "-value unsatisfied: ";
-
 std::string Describe(const Asked& asked) {
   return std::string(Name(asked.which)) + " is " + std::to_string(asked.want);
 }
@@ -28,8 +20,7 @@ std::string Describe(const Asked& asked) {
 Status CheckAtMost(uint32_t n, std::initializer_list<Asked> all) {
   for (const Asked& asked : all) {
     if (asked.want <= n) continue;
-    return Fail(Errc::kInvalidArgument,
-                NValViolation(n) + " " + Describe(asked) + ", but n_val is only " + std::to_string(n));
+    return Fail(NViolationError(n, Describe(asked) + ", but n_val is only " + std::to_string(n)));
   }
   return {};
 }
@@ -38,15 +29,6 @@ Status CheckAtLeastOne(uint32_t n, const Asked& required) {
   if (n < 1) return Fail(Errc::kInvalidArgument, "n_val is 0, but must be at least 1");
   if (required.want < 1) return Fail(Errc::kInvalidArgument, Describe(required) + ", but must be at least 1");
   return {};
-}
-
-// Removes a number, followed by `then`, from the start of `text`.
-std::optional<uint32_t> TakeNumber(std::string_view& text, char then) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end == text.data() + text.size() || *end != then) return std::nullopt;
-  text.remove_prefix(static_cast<size_t>(end - text.data()) + 1);
-  return number;
 }
 
 }  // namespace
@@ -78,14 +60,6 @@ Status Validate(const WriteQuorum& quorum) {
       quorum.n, {w, {Which::kPW, quorum.pw}, {Which::kDW, quorum.dw}, {Which::kNodeConfirms, quorum.node_confirms}});
 }
 
-std::string NValViolation(uint32_t n) { return std::string(kNValViolation) + std::to_string(n) + "}"; }
-
-std::optional<uint32_t> ParseNValViolation(std::string_view message) {
-  if (!message.starts_with(kNValViolation)) return std::nullopt;
-  message.remove_prefix(kNValViolation.size());
-  return TakeNumber(message, '}');
-}
-
 std::string_view Name(QuorumShortfall::Which which) {
   switch (which) {
     case QuorumShortfall::Which::kR: return "r";
@@ -96,36 +70,6 @@ std::string_view Name(QuorumShortfall::Which which) {
     case QuorumShortfall::Which::kNodeConfirms: return "node_confirms";
   }
   DYNAMO_CHECK(false);
-}
-
-std::string RiakTerm(const QuorumShortfall& shortfall) {
-  return "{" + std::string(Name(shortfall.which)) + std::string(kTermMiddle) + std::to_string(shortfall.want) + "," +
-         std::to_string(shortfall.got) + "}";
-}
-
-std::optional<QuorumShortfall> ParseRiakTerm(std::string_view message) {
-  for (const QuorumShortfall::Which which : kAllKinds) {
-    const std::string opening = "{" + std::string(Name(which)) + std::string(kTermMiddle);
-    if (!message.starts_with(opening)) continue;
-    message.remove_prefix(opening.size());
-    const auto want = TakeNumber(message, ',');
-    const auto got = want ? TakeNumber(message, '}') : std::nullopt;
-    if (!got) return std::nullopt;
-    return QuorumShortfall{which, *want, *got};
-  }
-  return std::nullopt;
-}
-
-std::string RiakSentence(const QuorumShortfall& shortfall) {
-  std::string name(Name(shortfall.which));
-  if (shortfall.which != QuorumShortfall::Which::kNodeConfirms) {
-    for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
-  }
-  return name + std::string(kSentenceMiddle) + std::to_string(shortfall.got) + "/" + std::to_string(shortfall.want);
-}
-
-bool NamesShortfall(std::string_view message) {
-  return message.find(kTermMiddle) != message.npos || message.find(kSentenceMiddle) != message.npos;
 }
 
 std::optional<QuorumShortfall> FirstShortfall(std::span<const QuorumRequirement> requirements) {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
+#include "node/core/replication/error_details.h"
 
 namespace dynamo {
 
@@ -52,12 +53,9 @@ struct WriteQuorum {
 };
 
 // R + W <= N is valid: it trades consistency for availability, as the paper allows. kInvalidArgument: n, r or w is 0,
-// or a value exceeds n; then the message starts with Riak's "{n_val_violation,3}".
+// or a value exceeds n; then the detail is an NViolation.
 Status Validate(const ReadQuorum& quorum);
 Status Validate(const WriteQuorum& quorum);
-// Returns "{n_val_violation,3}", or reads the N from an error message that starts with it.
-std::string NValViolation(uint32_t n);
-std::optional<uint32_t> ParseNValViolation(std::string_view message);
 
 // The requirement that was not met, for example {r, want 2, got 1}.
 struct QuorumShortfall {
@@ -70,14 +68,6 @@ struct QuorumShortfall {
 };
 // "r", "pr", "w", "pw", "dw", "node_confirms".
 std::string_view Name(QuorumShortfall::Which which);
-// The error of Riak's Protocol Buffers API: "{w_val_unsatisfied,2,1}", with `want` first.
-std::string RiakTerm(const QuorumShortfall& shortfall);
-// Parses the term at the start of an error message.
-std::optional<QuorumShortfall> ParseRiakTerm(std::string_view message);
-// The error of Riak's HTTP API: "W-value unsatisfied: 1/2", with `got` first.
-std::string RiakSentence(const QuorumShortfall& shortfall);
-// Whether the message has the term or the sentence anywhere. HTTP has no status of its own for a missing quorum.
-bool NamesShortfall(std::string_view message);
 
 // A number that must be reached, and the highest that is still possible.
 struct QuorumRequirement {

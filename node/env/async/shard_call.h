@@ -45,7 +45,7 @@ Async<T> CallShard(const ShardEnv& here, const ShardEnv& there, ShardIndex index
     env->scope->Spawn(internal::RunAndPostBack<T>(env->link, back, std::move(answer), std::move(work)));
   });
   if (!co_await WaitUntil(answer->done, *here.clock, deadline)) {
-    co_return Fail(Errc::kTimeout, "timeout: another shard of this node did not answer; a write may still take effect");
+    co_return Fail({Errc::kTimeout, "another shard of this node did not answer", Effect::kPossible});
   }
   co_return std::move(*answer->value);
 }

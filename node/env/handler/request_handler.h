@@ -142,8 +142,8 @@ struct RingMember {
 //  kBadContext       see ContextSigner; nothing was changed
 //  kConflict         the condition does not hold; nothing was changed
 //  kTooManySiblings, kTooLarge, kReadOnly, kOverloaded: nothing was changed
-//  kQuorumUnmet      the message begins as Riak's, "{w_val_unsatisfied,2,1}"; a write may still take effect
-//  kTimeout          the message has the number of replicas that answered; a write may still take effect
+//  kQuorumUnmet      the detail is a QuorumShortfall; the effect tells whether a write may still appear
+//  kTimeout          the message has the number of replicas that answered; the effect as above
 //  kUnavailable      this node has not joined a cluster, or no replica is reachable; nothing was changed
 class RequestHandler {
  public:

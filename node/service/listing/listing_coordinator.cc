@@ -108,7 +108,7 @@ Async<bool> ListingCoordinator::CatchUp() {
 
 Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
   if (shard_->Now() >= progress.deadline) {
-    return {Errc::kTimeout, "timeout: not all names were read in time" + progress.failure};
+    return {Errc::kTimeout, "not all names were read in time" + progress.failure};
   }
   if (!progress.without_listings.empty()) {
     return {Errc::kUnavailable,
@@ -125,7 +125,7 @@ Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
 Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint deadline) {
   const ObjectKey type{request.type, {}, {}};
   co_await shard_->FindType(type);
-  if (shard_->TypeOf(type) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + request.type + "'");
+  if (shard_->TypeOf(type) == nullptr) co_return Fail(UnknownTypeError(request.type));
   const Result<ValueRoom::Share> room = co_await pages_.Await(kMemoryOfAPageBytes, deadline);
   if (!room) co_return Fail(Errc::kOverloaded, "overload: too many listings at once; try again later");
   const bool buckets = request.bucket.empty();

@@ -11,7 +11,7 @@ bool MayTryAnother(const Error& error) { return error.code == Errc::kUnavailable
 
 Result<BucketProperties> Coordinator::PropertiesOf(const std::string& type, const std::string& bucket) const {
   const BucketType* found = shard_->TypeOf({type, bucket, {}});
-  if (found == nullptr) return Fail(Errc::kNotFound, "No bucket-type named '" + type + "'");
+  if (found == nullptr) return Fail(UnknownTypeError(type));
   return dynamo::PropertiesOf(*found, *buckets_, type, bucket);
 }
 

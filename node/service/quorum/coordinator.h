@@ -127,7 +127,7 @@ Async<Reply> Coordinator::Write(Kind* kind, KeyPtr key, Request request, Origin 
       no_space = response.error();
       full_disks.insert(next);
     }
-    if (ParseRiakTerm(response.error().message)) too_few = response.error();
+    if (response.error().As<QuorumShortfall>() != nullptr) too_few = response.error();
     unavailable->insert(next);
   }
 }

@@ -360,7 +360,7 @@ Result<ReadState> GetOperation::Finish() {
   if (outstanding_ == 0 && MayBeDamagedOnAllOwners()) return Fail(DamagedOnAllOwners(plan_.key->key));
   if (reconciler_.verdict() != Verdict::kMet) {
     const bool late = shard_->Now() >= plan_.deadline;
-    return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kNone));
+    return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kUnstated));
   }
   ReadState state{reconciler_.joined(), {shard_->self, took_part_}};
   if (outstanding_ > 0) Linger();

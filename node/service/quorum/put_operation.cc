@@ -112,12 +112,14 @@ Status PutOperation::Begin() {
   }
   // Rejects a write whose quorum cannot be reached, before it has any effect.
   if (const auto shortfall = OutOfReach(replicas_.plan, task_.quorum)) {
-    return Fail(QuorumOutOfReach(*shortfall, task_.quorum.n, task_.key->key));
+    Error error = QuorumOutOfReach(*shortfall, task_.quorum.n, task_.key->key);
+    error.effect = Effect::kNone;
+    return Fail(std::move(error));
   }
   Result<NewVersion> created = task_.mutation->Apply();
   if (!created) return Fail(std::move(created.error()));
   if (task_.traits().at_first_owner && LacksSpace(*shard_, task_, created->state.ops)) {
-    return Fail(Errc::kReadOnly, "cannot write: the disk is full at too many of the key's nodes; nothing was written");
+    return Fail({Errc::kReadOnly, "cannot write: the disk is full at too many of the key's nodes", Effect::kNone});
   }
   new_version_ = std::move(*created);
   return {};

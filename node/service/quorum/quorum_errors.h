@@ -1,4 +1,4 @@
-// Errors for too few answers of replicas. Their messages begin with the terms that Riak's clients match.
+// Errors for too few answers of replicas.
 #pragma once
 
 #include <optional>
@@ -10,13 +10,7 @@
 
 namespace dynamo {
 
-// Whether a failed operation may have had an effect.
-enum class Effect : uint8_t {
-  kNone,      // A read, or a write that was rejected before anything was sent.
-  kPossible,  // The write may still appear.
-};
-
-// kQuorumUnmet: "{w_val_unsatisfied,2,1} ...".
+// kQuorumUnmet, with the shortfall as its detail.
 Error QuorumUnmet(const std::optional<QuorumShortfall>& shortfall, const ObjectKey& key, Effect effect);
 // As QuorumUnmet, for a write that may still appear, with the reason for which a replica has refused it.
 Error QuorumRefused(const std::optional<QuorumShortfall>& shortfall, const ObjectKey& key, const Error& why);
@@ -27,13 +21,13 @@ Error OwnStateUnreadable(const Error& why);
 // kCorrupt: no retry helps.
 Error DamagedOnAllOwners(const ObjectKey& key);
 // kInvalidArgument: a request asks for an N that the bucket does not have.
-Error NViolation(uint32_t n);
+Error NotTheBucketsN(uint32_t n);
 // kTimeout, with the number of answers.
 Error QuorumTimeout(const std::optional<QuorumShortfall>& shortfall, const ObjectKey& key, Effect effect);
 // kTimeout of a write that has not begun.
 Error TimeoutBeforeWrite(std::string_view why);
-// The error of a forwarded write. After a timeout it adds that the write may still take effect, unless the other node
-// has answered with TimeoutBeforeWrite.
+// The error of a forwarded write. After a timeout the write may still take effect, unless the other node has answered
+// with TimeoutBeforeWrite.
 Error OfForwardedWrite(Error error);
 
 }  // namespace dynamo

@@ -191,7 +191,7 @@ Result<ResolvedRead> ResolveRead(const ReadOptions& options, const BucketPropert
 
 Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& properties) {
   const uint32_t n = options.n_val.value_or(properties.n_val);
-  if (n == 0 || n > properties.n_val) return Fail(NViolation(n));
+  if (n == 0 || n > properties.n_val) return Fail(NotTheBucketsN(n));
   return n;
 }
 

@@ -9,7 +9,7 @@ namespace dynamo {
 
 Result<WriteQuorum> ResolveWrite(const WriteOptions& options, const BucketProperties& properties,
                                  uint32_t effective_n) {
-  if (options.n_val && *options.n_val != properties.n_val) return Fail(NViolation(*options.n_val));
+  if (options.n_val && *options.n_val != properties.n_val) return Fail(NotTheBucketsN(*options.n_val));
   WriteQuorum quorum;
   quorum.n = std::max(effective_n, properties.n_val);
   quorum.w = Resolve(options.w, properties.w, effective_n);

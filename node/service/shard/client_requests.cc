@@ -6,6 +6,7 @@
 
 #include "node/core/replication/quorum.h"
 #include "node/env/async/shard_call.h"
+#include "node/protocol/error_text.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/replica/replica_calls.h"
@@ -168,8 +169,8 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
     reads.r = writes.w = asked;
     const auto read = ResolveRead(reads, wanted, wanted.n_val);
     const auto write = ResolveWrite(writes, wanted, wanted.n_val);
-    if (!read) co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: " + read.error().message);
-    if (!write) co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: " + write.error().message);
+    if (!read) co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: " + FullText(read.error()));
+    if (!write) co_return Fail(Errc::kInvalidArgument, "Invalid bucket properties: " + FullText(write.error()));
   }
   const TimePoint deadline = here.Now() + here.config->request_timeout + kShardGrace;
   ShardWork<Status> work = [set = set_properties_, type = std::move(type), bucket = std::move(bucket),
@@ -182,7 +183,7 @@ Async<Result<std::vector<PreferredNode>>> ClientRequests::GetPreferenceList(Obje
   if (!admitted) co_return Fail(admitted.error());
   ShardContext& here = shard_->context();
   co_await here.FindType(key);
-  if (here.TypeOf(key) == nullptr) co_return Fail(Errc::kNotFound, "No bucket-type named '" + key.type + "'");
+  if (here.TypeOf(key) == nullptr) co_return Fail(UnknownTypeError(key.type));
   const PlacedKey& placed = *admitted->key;
   const ReplicaPlan plan = ChooseReplicas(here, here.ListOf(placed), /*sloppy=*/true, {}).plan;
   std::vector<PreferredNode> out;

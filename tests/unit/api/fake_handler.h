@@ -32,7 +32,7 @@ class FakeHandler : public RequestHandler {
     BucketProperties with_type = properties;
     with_type.datatype = type.ends_with('s') ? DataTypeOf(type.substr(0, type.size() - 1)) : std::nullopt;
     if (with_type.datatype && has_data_types) co_return with_type;
-    co_return Fail(Errc::kNotFound, "No bucket-type named '" + type + "'");
+    co_return Fail(UnknownTypeError(type));
   }
   Async<Status> SetProperties(std::string type, std::string bucket, BucketPropertiesChange change) override {
     changes.push_back({std::move(type), std::move(bucket), change});

@@ -89,7 +89,7 @@ HttpResponse PreconditionFailed(const Error& error) {
 }
 
 Error ConditionFails() {
-  return {Errc::kConflict, "modified: the object does not satisfy the conditions of the request"};
+  return ConditionError(FailedCondition::kModified, "the object does not satisfy the conditions of the request");
 }
 
 }  // namespace

@@ -6,38 +6,32 @@
 
 #include "node/api/riak/http/http_api.h"
 #include "node/api/riak/riak_values.h"
-#include "node/core/replication/quorum.h"
+#include "node/protocol/error_text.h"
 
 namespace dynamo {
 namespace {
 
-constexpr std::string_view kNoType = "No bucket-type named '";
-
-// The first line is exactly Riak's message, since some clients compare it; details follow on the next line.
-std::string Lines(std::string riaks, std::string_view rest) {
-  rest = Trim(rest);
-  if (!rest.empty()) riaks += "\n" + std::string(rest);
-  return riaks;
+// The text of Riak's HTTP API, which some clients compare. nullopt: Riak has none.
+std::optional<std::string> RiakSentence(const Error& error) {
+  if (error.code == Errc::kTimeout) return "request timed out";
+  if (const auto* violation = error.As<NViolation>()) {
+    // Riak uses this text for reads, too.
+    return fmt::format("Specified w/dw/pw/node_confirms values invalid for bucket n value of {}", violation->n);
+  }
+  const auto* shortfall = error.As<QuorumShortfall>();
+  if (shortfall == nullptr || error.code != Errc::kQuorumUnmet) return std::nullopt;
+  std::string name(Name(shortfall->which));
+  if (shortfall->which != QuorumShortfall::Which::kNodeConfirms) {
+    for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
+  }
+  return fmt::format("{}-value unsatisfied: {}/{}", name, shortfall->got, shortfall->want);
 }
 
-std::string TextOf(const Error& error) {
-  const std::string_view message = error.message;
-  if (error.code == Errc::kQuorumUnmet) {
-    // "{w_val_unsatisfied,2,1} ..." -> "W-value unsatisfied: 1/2".
-    const auto shortfall = ParseRiakTerm(message);
-    if (shortfall) return Lines(RiakSentence(*shortfall), message.substr(RiakTerm(*shortfall).size()));
-  } else if (error.code == Errc::kInvalidArgument) {
-    const auto n = ParseNValViolation(message);
-    // Riak uses this text for reads, too.
-    static constexpr char kWords[] = "Specified w/dw/pw/node_confirms values invalid for bucket n value of {}";
-    if (n) return Lines(fmt::format(kWords, *n), message.substr(NValViolation(*n).size()));
-  } else if (error.code == Errc::kTimeout) {
-    constexpr std::string_view kTimeout = "timeout: ";
-    return Lines("request timed out", message.substr(message.starts_with(kTimeout) ? kTimeout.size() : 0));
-  } else if (error.code == Errc::kNotFound && message.starts_with(kNoType)) {
-    return fmt::format("Unknown bucket type: {}", message.substr(kNoType.size(), message.size() - kNoType.size() - 1));
-  }
-  return error.message;
+std::string ErrorBody(const Error& error) {
+  if (const auto* type = error.As<UnknownBucketType>()) return "Unknown bucket type: " + type->name;
+  const std::optional<std::string> sentence = RiakSentence(error);
+  if (!sentence) return FullText(error);
+  return error.message.empty() ? *sentence : fmt::format("{}\n{}{}", *sentence, error.message, TextOf(error.effect));
 }
 
 HttpStatus StatusOf(Errc code) {
@@ -68,7 +62,7 @@ HttpStatus StatusOf(Errc code) {
 }  // namespace
 
 HttpResponse ErrorResponse(const Error& error) {
-  HttpResponse response = TextResponse(StatusOf(error.code), TextOf(error));
+  HttpResponse response = TextResponse(StatusOf(error.code), ErrorBody(error));
   if (error.code == Errc::kOverloaded) response.set(boost::beast::http::field::retry_after, "1");
   return response;
 }

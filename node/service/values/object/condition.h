@@ -8,8 +8,7 @@
 
 namespace dynamo {
 
-// kConflict: the message begins with "match_found", "modified" or "notfound". kBadContext: the context of kUnmodified
-// is invalid.
+// kConflict: the detail is a FailedCondition. kBadContext: the context of kUnmodified is invalid.
 Status CheckPutCondition(const PutCondition& condition, const Object& found, const ContextSigner& signer,
                          std::string_view storage_key);
 

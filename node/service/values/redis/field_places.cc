@@ -239,7 +239,7 @@ Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* pa
   if (!turn) co_return Fail(turn.error());
   if (is_known()) co_return Status{};
   // A search that has begun goes on, so that the client finds its cursor known when it asks again.
-  if (shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "timeout: other cursors of the key were searched for");
+  if (shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "other cursors of the key were searched for");
   const Result<ValueRoom::Share> share = co_await room->Await(kFieldBytesAtOnce, deadline);
   if (!share) co_return Fail(share.error());
   // Read meets an error again.

@@ -36,8 +36,7 @@ Async<Result<std::optional<FieldReader::SomeFields>>> FieldReader::Read(KeyPtr k
     Result<KeyLocks::Guard> guard;
     if (locks) guard = co_await shard_->store.Lock(key);
     if (!guard) co_return Fail(std::move(guard.error()));
-    if (locks && shard_->Now() >= deadline)
-      co_return Fail(Errc::kTimeout, "timeout: the key was busy until the deadline");
+    if (locks && shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "the key was busy until the deadline");
     Result<Bytes> head = co_await shard_->store.Get(key);
     if (!head || !redis::IsHead(*head)) co_return std::nullopt;
     auto fields = co_await ReadNeeded(key, *head, &needed, deadline);

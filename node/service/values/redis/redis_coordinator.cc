@@ -177,7 +177,7 @@ Async<Result<CommandsReply>> RedisCoordinator::ReadForCommands(KeyPtr key, Comma
     if (reply) co_return *std::move(reply);
     const size_t memory = redis::MemoryToReadAtMost(key_bytes);
     if (memory > shard_->config->step_memory_bytes_max && MayPassOn()) {
-      co_return Fail(Errc::kTimeout, "timeout: no owner of this large key has answered");
+      co_return Fail(Errc::kTimeout, "no owner of this large key has answered");
     }
     room = co_await room_.Await(memory, deadline);
     if (!room) co_return Fail(room.error());
@@ -296,7 +296,7 @@ Async<Status> RedisCoordinator::MergeLargeSiblings(KeyPtr key, TimePoint deadlin
     static_cast<void>(co_await Relay(key, std::move(merge), Origin{deadline}));
   }
   if (shard_->Now() < deadline) co_return Status{};
-  co_return Fail(Errc::kTimeout, "timeout: the siblings of the key were not merged by the deadline");
+  co_return Fail(Errc::kTimeout, "the siblings of the key were not merged by the deadline");
 }
 
 Async<Result<ReadState>> RedisCoordinator::ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
@@ -441,7 +441,7 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::RunHere(WriteTask 
     // Nothing was written, and another owner may reach more replicas.
     // Another owner may also have the head of a damaged key, which is enough to delete it.
     if (!merged && (merged.error().code == Errc::kQuorumUnmet || merged.error().code == Errc::kCorrupt))
-      co_return Fail(Errc::kUnavailable, merged.error().message);
+      co_return Fail(merged.error().WithCode(Errc::kUnavailable));
     if (!merged) co_return Fail(merged.error());
     // Other owners of a large hash or set may have less of it.
     if (*merged == CaughtUp::kWasCurrent && own && !own->is_large_key() && r >= task.quorum.w)

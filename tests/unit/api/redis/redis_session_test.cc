@@ -212,7 +212,7 @@ TEST_F(RedisSessionTest, AMoveWhoseDeletionRunsFirstDeletesNothingWhileItsTarget
 
 TEST_F(RedisSessionTest, AKeyThatIsTriedBeforehandDoesNotSayThatAWriteMayTakeEffect) {
   redis_.before_step = [](const std::string& key) {
-    return key == "new" ? Fail(Errc::kTimeout, "timeout; the write may still take effect") : Status();
+    return key == "new" ? Fail({Errc::kTimeout, "timeout", Effect::kPossible}) : Status();
   };
   EXPECT_THAT(Ask("MULTI\r\nHSET new f v\r\nDEL old\r\nEXPIRE new 9\r\nEXEC\r\n"),
               HasSubstr("-CLUSTERDOWN timeout\r\n"));

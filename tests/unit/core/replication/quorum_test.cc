@@ -46,43 +46,10 @@ TEST(Quorum, ValidatesWritesAgainstN) {
   }
 }
 
-TEST(Quorum, ErrorsBeginWithRiaksTerm) {
-  EXPECT_EQ(Validate(WriteQuorum{3, 5, 0, 0, 0}).error().message, "{n_val_violation,3} w is 5, but n_val is only 3");
+TEST(Quorum, ErrorsNameTheValueAndCarryN) {
+  EXPECT_EQ(Validate(WriteQuorum{3, 5, 0, 0, 0}).error().As<NViolation>()->n, 3u);
+  EXPECT_EQ(Validate(WriteQuorum{3, 5, 0, 0, 0}).error().message, "w is 5, but n_val is only 3");
   EXPECT_EQ(Validate(ReadQuorum{3, 0, 0, 0}).error().message, "r is 0, but must be at least 1");
-}
-
-TEST(QuorumShortfall, FormatsBothOfRiaksErrors) {
-  EXPECT_EQ(RiakTerm({Which::kW, 2, 1}), "{w_val_unsatisfied,2,1}");
-  EXPECT_EQ(RiakTerm({Which::kNodeConfirms, 3, 2}), "{node_confirms_val_unsatisfied,3,2}");
-  EXPECT_EQ(RiakSentence({Which::kPR, 3, 2}), "PR-value unsatisfied: 2/3");
-  EXPECT_EQ(RiakSentence({Which::kNodeConfirms, 3, 2}), "node_confirms-value unsatisfied: 2/3");
-}
-
-TEST(QuorumShortfall, ParsesTheTermOfAMessage) {
-  for (const Which which : {Which::kR, Which::kPR, Which::kW, Which::kPW, Which::kDW, Which::kNodeConfirms}) {
-    const QuorumShortfall shortfall{which, 3, 12};
-    EXPECT_EQ(ParseRiakTerm(RiakTerm(shortfall)), shortfall);
-    EXPECT_EQ(ParseRiakTerm(RiakTerm(shortfall) + " it may still appear later"), shortfall);
-    EXPECT_TRUE(NamesShortfall("key: " + RiakTerm(shortfall)) && NamesShortfall("key: " + RiakSentence(shortfall)));
-  }
-}
-
-TEST(QuorumShortfall, RejectsOtherTerms) {
-  for (const char* other :
-       {"", "{", "timeout", "{n_val_violation,3}", "{w_val_unsatisfied,2,1", "{w_val_unsatisfied,2}",
-        "{w_val_unsatisfied,x,1}", "{w_val_unsatisfied,,}", "w_val_unsatisfied,2,1}",
-        "{w_val_unsatisfied,2,99999999999}", "{w_val_unsatisfied,-2,1}"}) {
-    EXPECT_EQ(ParseRiakTerm(other), std::nullopt) << other;
-  }
-}
-
-TEST(NValViolation, ParsesTheNumberOfAMessage) {
-  EXPECT_EQ(NValViolation(3), "{n_val_violation,3}");
-  EXPECT_EQ(ParseNValViolation(NValViolation(3) + " w is 5"), 3u);
-  for (const char* other : {"", "{n_val_violation,}", "{n_val_violation,x}", "{n_val_violation,3", "n_val_violation,3}",
-                            "{w_val_unsatisfied,2,1}"}) {
-    EXPECT_EQ(ParseNValViolation(other), std::nullopt) << other;
-  }
 }
 
 }  // namespace

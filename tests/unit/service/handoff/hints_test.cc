@@ -1,4 +1,5 @@
 // Owners that are down: fallbacks, hints, and their delivery.
+#include "node/protocol/error_text.h"
 #include "node/service/replica/hint_store.h"
 #include "tests/unit/service/service_testing.h"
 
@@ -100,7 +101,7 @@ TEST_F(Hints, StrictWriteCountsOnlyOwnersButStoresHint) {
   const auto all = cluster_.Put(walk_[0], kKey, "bread", {}, Strict(3));
   ASSERT_FALSE(all.has_value());
   EXPECT_EQ(all.error().code, Errc::kQuorumUnmet);
-  EXPECT_THAT(all.error().message, testing::StartsWith("{w_val_unsatisfied,3,2}"));
+  EXPECT_THAT(FullText(all.error()), testing::StartsWith("{w_val_unsatisfied,3,2}"));
 }
 
 TEST_F(Hints, MissingObjectAtFallbackIsNotNotFound) {

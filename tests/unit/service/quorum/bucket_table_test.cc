@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/protocol/error_text.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/quorum/write_task.h"
 
@@ -191,7 +192,7 @@ TEST(RequestOptions, OnlyReadsMayLowerN) {
   EXPECT_EQ(NForRead(read, properties), 1u);
   for (const uint32_t bad : {0u, 4u}) {
     read.n_val = bad;
-    EXPECT_THAT(NForRead(read, properties).error().message, StartsWith("{n_val_violation,"));
+    EXPECT_THAT(FullText(NForRead(read, properties).error()), StartsWith("{n_val_violation,"));
   }
   WriteOptions write;
   write.n_val = 3;

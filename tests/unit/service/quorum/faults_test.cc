@@ -1,4 +1,5 @@
 // Failing disks and peers: replies are correct, and no data is lost.
+#include "node/protocol/error_text.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "tests/unit/service/service_testing.h"
 
@@ -90,10 +91,10 @@ TEST(UnmetQuorum, IsReportedWithTheNumberOfAnswers) {
   cluster.Crash({1, 2});
   const auto put = cluster.Put(0, kKey, "milk");
   EXPECT_EQ(put.error().code, Errc::kQuorumUnmet);
-  EXPECT_THAT(put.error().message, HasSubstr("{w_val_unsatisfied,2,1}"));
+  EXPECT_THAT(FullText(put.error()), HasSubstr("{w_val_unsatisfied,2,1}"));
   const auto got = cluster.Get(0, kKey);
   EXPECT_EQ(got.error().code, Errc::kQuorumUnmet);
-  EXPECT_THAT(got.error().message, HasSubstr("{r_val_unsatisfied,2,1}"));
+  EXPECT_THAT(FullText(got.error()), HasSubstr("{r_val_unsatisfied,2,1}"));
   cluster.RunFor(2s);
   EXPECT_EQ(cluster.StoredAt(0, kKey), nullptr) << "the write was rejected without effect";
 }
@@ -104,7 +105,7 @@ TEST(UnmetQuorum, FailsAReadAtOnceDespiteFallbacks) {
   Must(cluster.Put(walk[0], kKey, "milk", {}, kByAll));
   cluster.Crash({walk[2]});
   const TimePoint asked = cluster.now();
-  EXPECT_THAT(cluster.Get(walk[0], kKey, WithR(QuorumValue::All())).error().message,
+  EXPECT_THAT(FullText(cluster.Get(walk[0], kKey, WithR(QuorumValue::All())).error()),
               HasSubstr("{r_val_unsatisfied,3,"));
   EXPECT_LT(cluster.now() - asked, 1s);
 }
@@ -134,11 +135,11 @@ TEST(SilentPeers, LeaveTheOutcomeOfAWriteOpen) {
   const auto put = cluster.Put(0, kKey, "milk", {}, Within(200ms));
   EXPECT_EQ(put.error().code, Errc::kTimeout);
   EXPECT_THAT(put.error().message, HasSubstr("1 of 2"));
-  EXPECT_THAT(put.error().message, HasSubstr("may still take effect"));
+  EXPECT_THAT(FullText(put.error()), HasSubstr("may still take effect"));
 }
 
 TEST(ForwardedWrite, ThatHasNotBegunDoesNotLeaveItsOutcomeOpen) {
-  EXPECT_EQ(OfForwardedWrite(TimeoutBeforeWrite("busy")).message, "timeout: busy; nothing was written");
+  EXPECT_EQ(FullText(OfForwardedWrite(TimeoutBeforeWrite("busy"))), "timeout: busy; nothing was written");
 }
 
 TEST(SilentPeers, GetAForwardedWriteOnlyOnce) {
@@ -147,7 +148,7 @@ TEST(SilentPeers, GetAForwardedWriteOnlyOnce) {
   for (const size_t place : {0, 1, 2}) cluster.node(walk[place]).Pause();
   const auto put = cluster.Put(walk[4], kKey, "milk", {}, Within(500ms));
   EXPECT_EQ(put.error().code, Errc::kTimeout);
-  EXPECT_THAT(put.error().message, HasSubstr("the write may still take effect"));
+  EXPECT_THAT(FullText(put.error()), HasSubstr("the write may still take effect"));
   for (const size_t place : {0, 1, 2}) cluster.node(walk[place]).Resume();
   cluster.RunFor(5s);
   EXPECT_LE(cluster.Read(walk[0], kKey).size(), 1u);

@@ -1,5 +1,6 @@
 // Reads through nodes that own nothing of the key: any member asks the replicas itself.
 #include "node/core/topology/preference_list.h"
+#include "node/protocol/error_text.h"
 #include "tests/sim/scenarios/configs.h"
 #include "tests/unit/service/service_testing.h"
 
@@ -62,7 +63,7 @@ TEST_F(Reads, FindWhatOnlyFallbacksHave) {
   for (const size_t node : {walk_[3], walk_[4]}) EXPECT_THAT(cluster_.Read(node, kKey), ElementsAre("milk"));
   ReadOptions by_owners;
   by_owners.pr = QuorumValue::One();
-  EXPECT_THAT(cluster_.Get(outsider_, kKey, by_owners).error().message, HasSubstr("{pr_val_unsatisfied,1,0}"));
+  EXPECT_THAT(FullText(cluster_.Get(outsider_, kKey, by_owners).error()), HasSubstr("{pr_val_unsatisfied,1,0}"));
 }
 
 // The node that asks does not know yet that another node has joined and owns the key instead of one that it asks.
@@ -120,7 +121,7 @@ TEST_F(ReadRepairs, ReachOwnersOfACounter) {
   cluster_.RunFor(3s);
   EXPECT_NE(cluster_.StoredAt(walk[2], key), nullptr);
   cluster_.Crash({walk[0], walk[1], walk[2]});
-  EXPECT_THAT(fetch().error().message, HasSubstr("val_unsatisfied")) << "no fallback has the value";
+  EXPECT_THAT(FullText(fetch().error()), HasSubstr("val_unsatisfied")) << "no fallback has the value";
 }
 
 }  // namespace

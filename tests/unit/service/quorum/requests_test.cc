@@ -1,5 +1,6 @@
 // Options of requests: quorums, contexts, conditions, limits.
 #include "node/env/handler/entity_tag.h"
+#include "node/protocol/error_text.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -54,7 +55,7 @@ TEST_F(Requests, MayLowerNForReadsOnly) {
   read.n_val = 1;
   Must(cluster_.Get(0, kKey, read));
   read.n_val = 4;
-  EXPECT_THAT(ErrorOfGet(kKey, read).message, StartsWith("{n_val_violation,4}"));
+  EXPECT_THAT(FullText(ErrorOfGet(kKey, read)), StartsWith("{n_val_violation,4}"));
   WriteOptions write;
   write.n_val = 2;
   EXPECT_EQ(ErrorOfPut(kKey, write).code, Errc::kInvalidArgument);
@@ -117,7 +118,7 @@ TEST_F(ConditionalPuts, IfAbsentFailOnlyWhileTheKeyExists) {
   const auto put = [&](size_t at) { return PutIf(PutCondition::Kind::kAbsent, "", at); };
   Must(put(0));
   EXPECT_EQ(put(1).error().code, Errc::kConflict);
-  EXPECT_THAT(put(1).error().message, StartsWith("match_found"));
+  EXPECT_THAT(FullText(put(1).error()), StartsWith("match_found"));
   Must(cluster_.Delete(0, kKey));
   Must(put(2));
 }
@@ -128,8 +129,8 @@ TEST_F(ConditionalPuts, IfUnmodifiedNeedTheCurrentContext) {
     return PutIf(PutCondition::Kind::kUnmodified, context, 1, key);
   };
   Must(put(first));
-  EXPECT_THAT(put(first).error().message, StartsWith("modified"));
-  EXPECT_THAT(put({}, NumberedKey(1)).error().message, StartsWith("notfound"));
+  EXPECT_THAT(FullText(put(first).error()), StartsWith("modified"));
+  EXPECT_THAT(FullText(put({}, NumberedKey(1)).error()), StartsWith("notfound"));
 }
 
 TEST_F(ConditionalPuts, IfMatchNeedTheCurrentTag) {
@@ -192,11 +193,11 @@ class RequestsToTwoNodes : public Requests {
 TEST_F(RequestsToTwoNodes, WithAQuorumOfThreeAreUnmetNotInvalid) {
   const Error put = ErrorOfPut(kKey, WithW(QuorumValue::Number(3)));
   EXPECT_EQ(put.code, Errc::kQuorumUnmet);
-  EXPECT_THAT(put.message, StartsWith("{w_val_unsatisfied,3,2} a cluster of 2 nodes cannot give w=3"));
+  EXPECT_THAT(FullText(put), StartsWith("{w_val_unsatisfied,3,2} a cluster of 2 nodes cannot give w=3"));
   EXPECT_EQ(cluster_.Copies(kKey), 0u);
   EXPECT_EQ(ErrorOfPut(kKey, WithW(QuorumValue::Number(4))).code, Errc::kInvalidArgument);
   Must(cluster_.Put(0, kKey, "v", {}, kByAll));
-  EXPECT_THAT(ErrorOfGet(kKey, WithR(QuorumValue::Number(3))).message,
+  EXPECT_THAT(FullText(ErrorOfGet(kKey, WithR(QuorumValue::Number(3)))),
               StartsWith("{r_val_unsatisfied,3,2} a cluster of 2 nodes cannot give r=3"));
 }
 
@@ -210,11 +211,11 @@ TEST_F(RequestsToFiveNodes, CountOnlyOwnersForPrAndPw) {
   cluster_.Crash({walk[0], walk[1]});
   WriteOptions pw;
   pw.pw = QuorumValue::Number(2);
-  EXPECT_THAT(cluster_.Put(walk[2], kKey, "milk", {}, pw).error().message, StartsWith("{pw_val_unsatisfied,2,1}"));
+  EXPECT_THAT(FullText(cluster_.Put(walk[2], kKey, "milk", {}, pw).error()), StartsWith("{pw_val_unsatisfied,2,1}"));
   Must(cluster_.Put(walk[2], kKey, "milk"));
   ReadOptions pr;
   pr.pr = QuorumValue::Number(2);
-  EXPECT_THAT(cluster_.Get(walk[2], kKey, pr).error().message, HasSubstr("{pr_val_unsatisfied,2,1}"));
+  EXPECT_THAT(FullText(cluster_.Get(walk[2], kKey, pr).error()), HasSubstr("{pr_val_unsatisfied,2,1}"));
 }
 
 TEST(RequestsWithoutACluster, AreRejected) {

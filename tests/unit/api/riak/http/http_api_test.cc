@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/api/net/connection_limits.h"
 #include "node/api/riak/http/http_content.h"
+#include "node/protocol/error_text.h"
 #include "tests/unit/api/riak/http/http_api_fixture.h"
 
 namespace dynamo {
@@ -155,14 +156,14 @@ TEST_F(HttpApiTest, ReturnsThePreferenceListOfAKey) {
   EXPECT_EQ(handler_.listed.at(0), (ObjectKey{"default", "b", "k"}));
   EXPECT_EQ(handler_.listed.at(1), (ObjectKey{"siblings", "b", "k"}));
   EXPECT_EQ(Put("/buckets/b/keys/k/preflist").result_int(), 405u);
-  handler_.preference_list = Fail(Errc::kNotFound, "No bucket-type named 't'");
+  handler_.preference_list = Fail(UnknownTypeError("t"));
   EXPECT_EQ(Ask(verb::get, "/types/t/buckets/b/keys/k/preflist").body(), "Unknown bucket type: t\n");
   EXPECT_NE(Ask(verb::get, "/").body().find("riak_kv_wm_preflist"), std::string::npos) << "clients look for it";
 }
 
 TEST_F(HttpApiTest, ErrorsHaveTheStatusAndTextOfRiak) {
-  const auto get_fails_as = [this](Errc code, std::string message) {
-    handler_.get_reply = Fail(code, std::move(message));
+  const auto get_fails_as = [this](Errc code, const std::string& text) {
+    handler_.get_reply = Fail(ErrorOfText(code, text));
     return Ask(verb::get, "/buckets/b/keys/k");
   };
   EXPECT_EQ(get_fails_as(Errc::kQuorumUnmet, "{pr_val_unsatisfied,2,1}").body(), "PR-value unsatisfied: 1/2\n");

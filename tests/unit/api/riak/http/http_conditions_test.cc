@@ -27,7 +27,7 @@ TEST_F(HttpApiTest, UnchangedObjectsReturn304) {
 }
 
 TEST_F(HttpApiTest, FailedConditionsReturn412Or409) {
-  handler_.put_reply = Fail(Errc::kConflict, "match_found");
+  handler_.put_reply = Fail(ConditionError(FailedCondition::kExists, "the key exists"));
   EXPECT_EQ(Put("/buckets/b/keys/k", {{"If-None-Match", "*"}}).result_int(), 412u);
   EXPECT_EQ(handler_.puts.back().condition.kind, PutCondition::Kind::kAbsent);
   EXPECT_EQ(Put("/buckets/b/keys/k", {{"If-Match", "\"tag\""}}).result_int(), 412u);
@@ -87,7 +87,7 @@ TEST_F(HttpApiTest, AWriteWithSeveralConditionsDependsOnTheVersionRead) {
   EXPECT_EQ(put({{"If-Match", tag}, {"If-None-Match", "*"}}), 412u);
   EXPECT_EQ(put({{"If-Unmodified-Since", "yesterday"}}), 400u);
   EXPECT_EQ(handler_.puts.size(), 3u);
-  handler_.put_reply = Fail(Errc::kConflict, "modified: meanwhile");
+  handler_.put_reply = Fail(ConditionError(FailedCondition::kModified, "meanwhile"));
   EXPECT_EQ(put({{"If-Unmodified-Since", then}}), 412u);
   handler_.get_reply = GetReply{};
   EXPECT_EQ(put({{"If-Unmodified-Since", then}}), 412u);

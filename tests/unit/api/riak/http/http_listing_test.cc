@@ -157,7 +157,7 @@ TEST_F(HttpListingTest, AnErrorOfTheFirstPageIsTheResponse) {
   EXPECT_EQ(BodyOf("/buckets?buckets=true"), "no owner is up\n");
   listings_.pages = {Fail(Errc::kTimeout, "too slow")};
   EXPECT_EQ(BodyOf("/buckets?buckets=true"), "request timed out\ntoo slow\n");
-  listings_.pages = {Fail(Errc::kNotFound, "No bucket-type named 't'")};
+  listings_.pages = {Fail(UnknownTypeError("t"))};
   EXPECT_EQ(List("/types/t/buckets?buckets=true").status, 404u);
   EXPECT_EQ(BodyOf("/types/t/buckets?buckets=true"), "Unknown bucket type: t\n");
 }

@@ -80,7 +80,7 @@ TEST_F(HttpRedisTest, ReadsWithALowerQuorumThanCommandsHave) {
   HandlerHas({MakeSibling(1, "text")});
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k").result_int(), 503u);
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").body(), R"({"kind":"string","value":"text"})");
-  redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kTimeout, "timeout: 1 of 2"); };
+  redis_.before_step = [](const std::string&) -> Status { return Fail(Errc::kTimeout, "1 of 2"); };
   EXPECT_EQ(Ask(verb::get, "/redis/0/keys/k?r=1").body(), R"({"kind":"string","value":"text"})");
 }
 

@@ -100,7 +100,7 @@ TEST_F(PbListingTest, ErrorsAreTheLastFrame) {
   EXPECT_THAT(Ask(PbCode::kListKeysReq, KeysOf("b")),
               ElementsAre(Frame(PbCode::kListKeysResp, {"a"}), EncodePbError("timeout")));
   EXPECT_THAT(Ask(PbCode::kListBucketsReq, riak::ListBucketsReq()), ElementsAre(EncodePbError("timeout")));
-  listings_.pages = {Fail(Errc::kNotFound, "No bucket-type named 't'")};
+  listings_.pages = {Fail(UnknownTypeError("t"))};
   EXPECT_THAT(Ask(PbCode::kListKeysReq, KeysOf("b")), ElementsAre(EncodePbError("no_type")));
 }
 

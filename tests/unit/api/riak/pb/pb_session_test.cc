@@ -5,6 +5,7 @@
 
 #include "node/api/riak/pb/pb_api.h"
 #include "node/api/riak/riak_values.h"
+#include "node/protocol/error_text.h"
 #include "tests/unit/api/fake_handler.h"
 
 namespace dynamo {
@@ -229,7 +230,7 @@ TEST_F(PbSessionTest, DeleteUsesRwForBothQuorums) {
 }
 
 TEST_F(PbSessionTest, ErrorsHaveTheExactTextsThatClientsCompare) {
-  handler_.put_reply = Fail(Errc::kConflict, "match_found: the key exists");
+  handler_.put_reply = Fail(ConditionError(FailedCondition::kExists, "the key exists"));
   riak::PutReq put;
   put.set_bucket("b");
   put.set_key("k");
@@ -238,8 +239,8 @@ TEST_F(PbSessionTest, ErrorsHaveTheExactTextsThatClientsCompare) {
   EXPECT_EQ(ErrorOf(Ask(PbCode::kPutReq, put)), "match_found");
   handler_.get_reply = Fail(Errc::kTimeout, "1 of 2 answered");
   EXPECT_EQ(ErrorOf(Ask(PbCode::kGetReq, GetOf("b", "k"))), "timeout");
-  const auto get_fails_as = [this](Errc code, std::string message) {
-    handler_.get_reply = Fail(code, std::move(message));
+  const auto get_fails_as = [this](Errc code, const std::string& text) {
+    handler_.get_reply = Fail(ErrorOfText(code, text));
     return ErrorOf(Ask(PbCode::kGetReq, GetOf("b", "k")));
   };
   EXPECT_EQ(get_fails_as(Errc::kQuorumUnmet, "{r_val_unsatisfied,2,1} too few answered"), "{r_val_unsatisfied,2,1}");
@@ -347,7 +348,7 @@ TEST_F(PbSessionTest, ReturnsThePreferenceListOfAKey) {
   EXPECT_TRUE(list.preflist(0).primary());
   EXPECT_TRUE(list.preflist(1).has_primary() && !list.preflist(1).primary());
   EXPECT_EQ(handler_.listed.at(0), (ObjectKey{"default", "b", "k"}));
-  handler_.preference_list = Fail(Errc::kNotFound, "No bucket-type named 't'");
+  handler_.preference_list = Fail(UnknownTypeError("t"));
   EXPECT_EQ(ErrorOf(Ask(PbCode::kGetPreferenceListReq, request)), "no_type");
   request.clear_key();
   EXPECT_EQ(ErrorOf(Ask(PbCode::kGetPreferenceListReq, request)), "Key cannot be zero-length");
