@@ -32,16 +32,16 @@ Setting Advanced(std::string name, Get get, std::string help, uint64_t least = 0
 std::vector<Setting> NodeSettings() {
   return {
       Common("data-dir", DYNAMO_FIELD(data_dir),
-             "Directory for the identity and the data of the node; required, created if missing"),
+             "Directory that holds the identity and the data of the node. Required; created if it does not exist"),
       Common("name", DYNAMO_FIELD(name),
-             "Name of the node in logs and reports; default: dynamo@ADVERTISE-ADDRESS. Counts when the node joins a "
+             "Name of the node in logs and reports; default: dynamo@ADVERTISE-ADDRESS. Read only when the node joins a "
              "cluster"),
       Common("zone", DYNAMO_FIELD(zone),
-             "Failure zone of the node, such as a rack or a data center; replicas of an object are spread over zones. "
-             "Counts when the node joins a cluster"),
+             "Failure zone of the node, such as a rack or a data center. The replicas of an object are spread over "
+             "zones. Read only when the node joins a cluster"),
       Common("capacity", DYNAMO_FIELD(capacity),
-             "Share of the data relative to the other nodes; a node of capacity 2 stores twice as much as one of 1. "
-             "Counts when the node joins a cluster",
+             "Share of the data relative to the other nodes. A node of capacity 2 stores twice as much as a node of "
+             "capacity 1. Read only when the node joins a cluster",
              1, 1'000'000),
       Common("log-level", DYNAMO_FIELD(log_level), "Lowest level of messages to log: debug, info, warn or error"),
       Advanced("drain-timeout-ms", DYNAMO_FIELD(drain_timeout),
@@ -58,7 +58,7 @@ std::vector<Setting> NetworkSettings() {
       Common("http-port", DYNAMO_FIELD(http_port), "Port of the HTTP API for clients; 0: any free port"),
       Common("pb-port", DYNAMO_FIELD(pb_port), "Port of the Protocol Buffers API for clients; 0: any free port"),
       Common("redis-port", DYNAMO_FIELD(redis_port),
-             "Port for clients of Redis, usually 6379; 0: none. They need the bucket type redis"),
+             "Port for Redis clients, usually 6379; 0: disabled. Requires the bucket type redis"),
       Common("peer-port", DYNAMO_FIELD(peer_port), "Port for requests from other nodes; 0: any free port"),
       Common("admin-port", DYNAMO_FIELD(admin_port),
              "Port for administration, health checks and metrics; 0: any free port"),
@@ -67,15 +67,17 @@ std::vector<Setting> NetworkSettings() {
 
 std::vector<Setting> MembershipSettings() {
   return {
-      Common("seeds", DYNAMO_FIELD(seeds),
-             "Seed nodes, contacted first to find the other nodes: HOST:PORT,... with their peer ports"),
+      Common(
+          "seeds", DYNAMO_FIELD(seeds),
+          "Seed nodes, which this node contacts first to find the other nodes, as HOST:PORT,... with their peer ports"),
       Common("seeds-dns", DYNAMO_FIELD(seeds_dns),
-             "DNS name and peer port of seed nodes, HOST:PORT; every address of the name is a seed node"),
+             "DNS name and peer port of the seed nodes, as HOST:PORT. Every address of the name is a seed node"),
       Common("seeds-kubernetes", DYNAMO_FIELD(seeds_kubernetes),
-             "Kubernetes Service of seed nodes, [NAMESPACE/]SERVICE; every pod behind it is a seed node"),
-      Advanced("seed-retry-min-ms", DYNAMO_FIELD(service.membership.seed_retry_min),
-               "Initial delay between attempts to reach a seed node, in milliseconds; it doubles with each attempt", 1,
-               kMostMs),
+             "Kubernetes Service of the seed nodes, as [NAMESPACE/]SERVICE. Every pod of the Service is a seed node"),
+      Advanced(
+          "seed-retry-min-ms", DYNAMO_FIELD(service.membership.seed_retry_min),
+          "Initial delay between attempts to reach a seed node, in milliseconds. The delay doubles with each attempt",
+          1, kMostMs),
       Advanced("seed-retry-max-ms", DYNAMO_FIELD(service.membership.seed_retry_max),
                "Maximum delay between attempts to reach a seed node, in milliseconds", 1, kMostMs),
       Advanced("gossip-interval-ms", DYNAMO_FIELD(service.membership.gossip_interval),
@@ -86,16 +88,17 @@ std::vector<Setting> MembershipSettings() {
                "Timeout for creating a cluster, in milliseconds", 1, kMostMs),
       Advanced("probe-interval-ms", DYNAMO_FIELD(service.membership.failure_detector.probe_interval),
                "Time between probes of the failure detector, in milliseconds", 1, kMostMs),
-      Advanced("probe-timeout-ms", DYNAMO_FIELD(service.membership.failure_detector.probe_timeout),
-               "Timeout of a direct probe, and then of indirect probes through other nodes, in milliseconds", 1,
-               kMostMs),
+      Advanced(
+          "probe-timeout-ms", DYNAMO_FIELD(service.membership.failure_detector.probe_timeout),
+          "Timeout of a direct probe, and of the indirect probes through other nodes that follow it, in milliseconds",
+          1, kMostMs),
       Advanced(
           "suspicion-timeout-ms", DYNAMO_FIELD(service.membership.failure_detector.suspicion_timeout),
-          "Time until a suspected node is declared dead, in milliseconds; longer in clusters of more than 10 nodes", 1,
-          kMostMs),
+          "Time until a suspected node is declared dead, in milliseconds. Clusters of more than 10 nodes wait longer",
+          1, kMostMs),
       Advanced("clock-ahead-max-ms", DYNAMO_FIELD(service.membership.clock_ahead_max),
-               "Maximum difference between the clocks of nodes, in milliseconds; a node whose clock is off by more "
-               "assigns no timestamps to writes",
+               "Maximum difference between the clock of a node and the median clock of the cluster, in milliseconds. A "
+               "node that exceeds it assigns no timestamps to writes",
                1000, kMostMs),
   };
 }
@@ -103,21 +106,23 @@ std::vector<Setting> MembershipSettings() {
 std::vector<Setting> ResourceSettings() {
   return {
       Common("shards", DYNAMO_FIELD(shards),
-             "Number of threads that serve requests; 0: one less than the cores, at most one per 128 MiB of memory", 0,
-             1024),
-      Common("memory-budget-bytes", DYNAMO_FIELD(memory_budget_bytes),
-             "Memory for caches and buffers, in bytes; 0: the limit of the container, or a quarter of the host's "
+             "Number of threads that serve requests; 0: the number of cores minus one, but at most one per 128 MiB of "
              "memory",
+             0, 1024),
+      Common("memory-budget-bytes", DYNAMO_FIELD(memory_budget_bytes),
+             "Memory for caches and buffers, in bytes; 0: the memory limit of the container, or else a quarter of the "
+             "host's memory",
              0, uint64_t{1} << 50),
-      Advanced("clock-cache-entries", DYNAMO_FIELD(service.vclock_cache_entries),
-               "Number of version vectors that each shard caches; the default grows with the memory, up to 1048576", 0,
-               uint64_t{1} << 32),
+      Advanced(
+          "clock-cache-entries", DYNAMO_FIELD(service.vclock_cache_entries),
+          "Number of version vectors that each shard caches. The default grows with the memory budget, up to 1048576",
+          0, uint64_t{1} << 32),
       Common("background-bytes-per-second-min", DYNAMO_FIELD(service.background_bytes_per_second_min),
-             "Rate that moves, backups, restores and requested repairs of a node keep although clients notice them, in "
-             "bytes per second; each shard keeps 4 MiB/s in any case"),
+             "Minimum rate of transfers, backups, restores and manual repairs under client load, in bytes per second "
+             "for the whole node. The minimum of each shard is at least 4 MiB/s"),
       Advanced("sync-interval-ms", DYNAMO_FIELD(sync_interval),
-               "Maximum time until a write that was acknowledged before its sync is synced to disk, in milliseconds; "
-               "0: the operating system decides",
+               "Maximum time that an acknowledged write may remain unsynced to disk, in milliseconds; 0: the operating "
+               "system decides",
                0, kMostMs),
   };
 }
@@ -125,7 +130,7 @@ std::vector<Setting> ResourceSettings() {
 std::vector<Setting> RequestSettings() {
   return {
       Common("request-timeout-ms", DYNAMO_FIELD(service.request_timeout),
-             "Timeout of client requests that set none, in milliseconds", 1, kMostMs),
+             "Timeout of client requests that do not set their own timeout, in milliseconds", 1, kMostMs),
       Common("object-bytes-max", DYNAMO_FIELD(service.object_bytes_max),
              "Maximum size of an object, in bytes; larger writes are rejected", 1, 60u << 20),
       Common("siblings-max", DYNAMO_FIELD(service.siblings_max),
@@ -135,12 +140,12 @@ std::vector<Setting> RequestSettings() {
       Advanced("replica-timeout-ms", DYNAMO_FIELD(service.replica_timeout),
                "Time to wait for a replica before a fallback node is asked instead, in milliseconds", 1, kMostMs),
       Advanced("hedge-after-min-ms", DYNAMO_FIELD(service.hedge_after_min),
-               "Minimum delay before a slow read is also sent to a second replica, in milliseconds; the delay is the "
-               "95th percentile of recent reads if that is longer",
+               "Minimum delay before a slow read is also sent to a second replica, in milliseconds. If the 95th "
+               "percentile of recent read latencies is longer, that percentile is the delay",
                0, kMostMs),
       Advanced("requests-in-flight-max", DYNAMO_FIELD(service.requests_in_flight_max),
-               "Maximum number of requests in progress per shard; further requests are rejected as overload", 1,
-               10'000'000),
+               "Maximum number of requests in progress per shard; further requests are rejected with an overload error",
+               1, 10'000'000),
   };
 }
 
@@ -148,9 +153,10 @@ std::vector<Setting> HandoffSettings() {
   return {
       Common("hint-bytes-max", DYNAMO_FIELD(service.hint_bytes_max),
              "Maximum size of the hints stored for unreachable nodes, in bytes; further hints are rejected"),
-      Advanced("hint-retry-ms", DYNAMO_FIELD(service.hint_retry),
-               "Time between attempts to deliver hints, in milliseconds; up to 16 times longer while they fail", 1,
-               kMostMs),
+      Advanced(
+          "hint-retry-ms", DYNAMO_FIELD(service.hint_retry),
+          "Time between attempts to deliver hints, in milliseconds. The time grows up to 16-fold while deliveries fail",
+          1, kMostMs),
   };
 }
 
@@ -160,8 +166,8 @@ std::vector<Setting> AntiEntropySettings() {
              "Maximum rate at which each shard reads and sends data for anti-entropy, in bytes per second; 0: "
              "unlimited"),
       Advanced("anti-entropy-interval-ms", DYNAMO_FIELD(service.anti_entropy_interval),
-               "Time between comparisons of the Merkle trees with the other owners, in milliseconds; 0: only by "
-               "dynamoctl repair",
+               "Time between comparisons of the Merkle trees with the other owners, in milliseconds; 0: compare only "
+               "when dynamoctl repair is run",
                0, kMostMs),
       Advanced("anti-entropy-rescan-ms", DYNAMO_FIELD(service.anti_entropy_rescan),
                "Time between full scans of the stored data for corruption, in milliseconds; 0: never", 0, kMostMs),
@@ -171,13 +177,14 @@ std::vector<Setting> AntiEntropySettings() {
 std::vector<Setting> TransferSettings() {
   return {
       Common("transfer-bytes-per-second", DYNAMO_FIELD(service.transfer_bytes_per_second),
-             "Maximum rate at which each shard receives, and sends, partitions that change owners, in bytes per "
-             "second; 0: unlimited"),
+             "Maximum rate at which each shard receives partitions that change owners, and at which it sends them, in "
+             "bytes per second; 0: unlimited"),
       Advanced("transfer-max-concurrent", DYNAMO_FIELD(service.transfer_max_concurrent),
                "Maximum number of partitions that each shard receives at once; 0: transfers are paused", 0, 1024),
-      Advanced("departure-grace-ms", DYNAMO_FIELD(service.departure_grace),
-               "Time that a leaving node still serves requests after /readyz reports it as not ready, in milliseconds",
-               0, kMostMs),
+      Advanced(
+          "departure-grace-ms", DYNAMO_FIELD(service.departure_grace),
+          "Time for which a leaving node keeps serving requests after /readyz reports it as not ready, in milliseconds",
+          0, kMostMs),
   };
 }
 
@@ -185,13 +192,14 @@ std::vector<Setting> ReapSettings() {
   return {
       Advanced("reap-interval-ms", DYNAMO_FIELD(service.reap_interval),
                "Time between searches for tombstones to remove and version vectors to prune, in milliseconds; 0: "
-               "never; requires anti-entropy",
+               "never. Requires anti-entropy",
                0, kMostMs),
       Advanced("reap-age-min-ms", DYNAMO_FIELD(service.reap_age_min),
-               "Minimum age of a tombstone before its removal, in milliseconds; safety does not depend on it", 0,
-               kMostMs),
+               "Minimum age of a tombstone before its removal, in milliseconds. A low value does not make deleted "
+               "objects reappear",
+               0, kMostMs),
       Advanced("reap-clock-entries-max", DYNAMO_FIELD(service.reap_vclock_entries_max),
-               "Maximum number of entries of a version vector; longer ones are pruned", 1, 1'000'000),
+               "Maximum number of entries of a version vector; longer version vectors are pruned", 1, 1'000'000),
       Advanced("reap-bytes-per-second", DYNAMO_FIELD(service.reap_bytes_per_second),
                "Maximum rate at which each shard reads data to find tombstones, in bytes per second; 0: unlimited"),
   };
@@ -200,19 +208,22 @@ std::vector<Setting> ReapSettings() {
 std::vector<Setting> BackupSettings() {
   return {
       Common("backup-credentials-folder", DYNAMO_FIELD(backups.credentials_directory),
-             "Directory of access-key-id, secret-access-key and, if they expire, session-token for backups in S3; "
-             "default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the role that EKS gives"),
+             "Directory with the S3 credentials for backups: the files access-key-id, secret-access-key and, for "
+             "temporary credentials, session-token; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the IAM "
+             "role that EKS provides"),
       Common("backup-s3-endpoint", DYNAMO_FIELD(backups.s3_endpoint),
-             "URL of S3-compatible storage for backups, without the bucket; default: AWS_ENDPOINT_URL_S3, or else that "
-             "of AWS in the region"),
+             "URL of S3-compatible storage for backups, without the bucket; default: AWS_ENDPOINT_URL_S3, or else the "
+             "AWS endpoint of the region"),
       Common("backup-s3-region", DYNAMO_FIELD(backups.s3_region),
              "Region of the S3 bucket for backups; default: AWS_REGION, or else us-east-1"),
-      Common("backup-s3-ca-file", DYNAMO_FIELD(backups.s3_ca_file),
-             "PEM file of certificate authorities that are trusted for S3, in addition to those of the system"),
+      Common(
+          "backup-s3-ca-file", DYNAMO_FIELD(backups.s3_ca_file),
+          "PEM file of certificate authorities to trust for S3, in addition to the system's certificate authorities"),
       Common("backup-s3-encryption", DYNAMO_FIELD(backups.s3_encryption),
-             "Encryption that S3 is asked for: AES256, aws:kms, or the ARN of a KMS key; default: that of the bucket"),
+             "Server-side encryption to request from S3: AES256, aws:kms, or the ARN of a KMS key; default: the "
+             "setting of the S3 bucket"),
       Common("backup-bytes-per-second", DYNAMO_FIELD(service.backup_bytes_per_second),
-             "Maximum rate at which each shard reads data for a backup, and writes data of a restore, in bytes per "
+             "Maximum rate at which each shard reads data for a backup or writes data for a restore, in bytes per "
              "second; 0: unlimited"),
   };
 }
@@ -222,25 +233,25 @@ std::vector<Setting> SecuritySettings() {
       Common("tls-client", DYNAMO_FIELD(tls_client.mode),
              "TLS on the client ports: off, optional (plaintext is accepted too) or required"),
       Common("tls-client-folder", DYNAMO_FIELD(tls_client.directory),
-             "Directory of tls.crt and tls.key for the client ports"),
+             "Directory with tls.crt and tls.key for the client ports"),
       Common("tls-peer", DYNAMO_FIELD(tls_peer.mode),
              "TLS between nodes: off, optional (plaintext is accepted too) or required"),
       Common("tls-peer-folder", DYNAMO_FIELD(tls_peer.directory),
-             "Directory of tls.crt, tls.key and ca.crt for connections between nodes"),
+             "Directory with tls.crt, tls.key and ca.crt for connections between nodes"),
       Common("tls-admin", DYNAMO_FIELD(tls_admin.mode),
              "TLS on the admin port: off, optional (plaintext is accepted too) or required"),
       Common("tls-admin-folder", DYNAMO_FIELD(tls_admin.directory),
-             "Directory of tls.crt and tls.key for the admin port; with a ca.crt, administrators need a certificate "
-             "or the token"),
+             "Directory with tls.crt and tls.key for the admin port. If it also has a ca.crt, administrators need a "
+             "certificate or the admin token"),
       Common("admin-token-file", DYNAMO_FIELD(admin_token_file),
-             "File with the bearer token of administrators; default: no authentication, unless there is a ca.crt for "
-             "the admin port"),
+             "File with the bearer token of administrators; default: no authentication, unless tls-admin-folder has a "
+             "ca.crt"),
       Common("auth-users-file", DYNAMO_FIELD(auth_users_file),
              "YAML file with the users of the client APIs and their grants; default: no authentication"),
       Advanced("auth-allow-plaintext", DYNAMO_FIELD(auth_allow_plaintext),
                "Accept passwords over connections without TLS: true or false"),
       Common("secure-referer-check", DYNAMO_FIELD(secure_referer_check),
-             "Reject HTTP requests that pages of other sites make (by their Referer header): true or false"),
+             "Reject HTTP requests whose Referer header names a page of another site: true or false"),
       Advanced("tls-reload-interval-ms", DYNAMO_FIELD(tls_reload_interval),
                "Time between checks of the certificate, token and user files for changes, in milliseconds", 1, kMostMs),
   };
