@@ -29,6 +29,17 @@ std::optional<Integer> IntegerIn(std::string_view text) {
   return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
+// "1 key", "2 keys". `many` is needed only if the plural is not `one` with an "s".
+template <class Integer>
+std::string CountText(Integer count, std::string_view one, std::string_view many = {}) {
+  const bool regular = count != 1 && many.empty();
+  std::string text = std::to_string(count);
+  text += ' ';
+  text += count == 1 || regular ? one : many;
+  if (regular) text += 's';
+  return text;
+}
+
 // Compares without regard to the case of ASCII letters.
 bool SameWord(std::string_view a, std::string_view b);
 

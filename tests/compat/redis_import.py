@@ -119,7 +119,7 @@ def errors_of_the_store(trial: Trial) -> None:
         return always.get(tuple(command[:2]), pending.pop(tuple(command[:2]), None))
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], answer):
-        counts = "Imported 7 objects; 1 have another value, and keep it (see --existing); 3 failed"
+        counts = "Imported 7 objects; 1 has another value and keeps it (see --existing); 3 failed"
         said = "0/unreadable: ERR the disk", "0/fatal: ", "0/kkkk"
         trial.expect("errors of the store", 1, counts, *said, options=(*TO_STAND_IN, "--retry-seconds", "3"))
     check("keys that failed once", trial.ours.call(b"MGET", *names), [b"v"] * len(names))
@@ -163,24 +163,24 @@ def users_with_few_rights(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     trial.expect("no PTTL", 1, "Imported 0 objects; 1 failed", "0/one: NOPERM", url=user(b"+@all", b"-pttl"))
     trial.expect("no SCAN", 1, "Imported 0 objects; 1 failed", "database 0 could not be listed", url=user(b"+@all", b"-scan") + "/0")
-    trial.expect("no SELECT, and no need of it", 0, "Imported 1 objects", url=user(b"+@read", b"+info"))
+    trial.expect("no SELECT, and no need of it", 0, "Imported 1 object", url=user(b"+@read", b"+info"))
     trial.redis.run(TWO_DATABASES)
-    counts = "Imported 0 objects; 1 were there already; 1 failed"
-    trial.expect("no SELECT", 1, counts, "1 keys of the databases from 1 on were not copied", url=user(b"+@read", b"+info"))
-    trial.expect("neither SELECT nor INFO", 1, counts, "could not be looked at: NOPERM", url=user(b"+@read"))
+    counts = "Imported 0 objects; 1 already existed; 1 failed"
+    trial.expect("no SELECT", 1, counts, "1 key in databases 1 and above was not copied", url=user(b"+@read", b"+info"))
+    trial.expect("neither SELECT nor INFO", 1, counts, "could not be checked: NOPERM", url=user(b"+@read"))
     trial.redis.run([[b"SELECT", b"2"], [b"SET", b"hidden", b"1"]])
-    counts, only_some = "Imported 1 objects; 1 were there already; 1 failed", user(b"+@read", b"+info", b"+select|0", b"+select|5")
-    trial.expect("SELECT of some databases", 1, counts, "1 keys of the databases from 1 on, except 5, were not copied", url=only_some)
-    counts, not_0 = "Imported 0 objects; 2 were there already; 1 failed", user(b"+@read", b"+info", b"+select|5")
-    trial.expect("no SELECT of database 0", 1, counts, "1 keys of the databases from 1 on, except 5, were not copied", url=not_0)
+    counts, only_some = "Imported 1 object; 1 already existed; 1 failed", user(b"+@read", b"+info", b"+select|0", b"+select|5")
+    trial.expect("SELECT of some databases", 1, counts, "1 key in databases 1 and above, except 5, was not copied", url=only_some)
+    counts, not_0 = "Imported 0 objects; 2 already existed; 1 failed", user(b"+@read", b"+info", b"+select|5")
+    trial.expect("no SELECT of database 0", 1, counts, "1 key in databases 1 and above, except 5, was not copied", url=not_0)
     trial.redis.run([[b"DEL", b"hidden"], [b"SELECT", b"20"], [b"SET", b"far", b"1"]])
-    trial.expect("no DBSIZE", 1, counts, "keys of database 20 were not copied", url=user(b"+@all", b"-dbsize"))
+    trial.expect("no DBSIZE", 1, counts, "keys were not copied from database 20", url=user(b"+@all", b"-dbsize"))
 
 
 def many_keys_that_the_user_may_not_read(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"other:%d" % number, b"v"] for number in range(5000)] + [[b"SET", b"app:1", b"v"]])
     trial.redis.call(b"ACL", b"SETUSER", b"app", b"on", b">secret", b"~app:*", b"+@read", b"+select", b"+info")
-    trial.expect("keys of others", 1, "Imported 1 objects; 5000 failed", "NOPERM", url=f"redis://app:secret@{REDIS_ADDRESS}")
+    trial.expect("keys of others", 1, "Imported 1 object; 5000 failed", "NOPERM", url=f"redis://app:secret@{REDIS_ADDRESS}")
 
 
 def a_source_that_restarts(trial: Trial) -> None:
@@ -215,9 +215,9 @@ def import_across_a_restart(trial: Trial, later_info: bytes) -> None:
 
 def a_replica_without_its_master(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"one", b"1"], [b"REPLICAOF", STAND_IN_ADDRESS.encode(), b"6379"]])
-    trial.expect("a replica without its master", 1, "Imported 1 objects; 1 failed", "not connected to its master")
+    trial.expect("a replica without its master", 1, "Imported 1 object; 1 failed", "not connected to its master")
     trial.redis.call(b"ACL", b"SETUSER", b"default", b"-info")
-    trial.expect("also without INFO", 1, "Imported 0 objects; 1 were there already; 1 failed", "a replica that does not show", "+info")
+    trial.expect("also without INFO", 1, "Imported 0 objects; 1 already existed; 1 failed", "a replica that does not show", "+info")
 
 
 def a_balancer_before_two_replicas(trial: Trial) -> None:
@@ -231,7 +231,7 @@ def a_balancer_before_two_replicas(trial: Trial) -> None:
         return b"$%d\r\n%s" % (len(text), text) if command[0] == b"INFO" and connections[-1] is not connections[0] else None
 
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
-        trial.expect("a balancer before two replicas", 1, "Imported 1 objects; 1 failed", "not connected to its master", url=FROM_STAND_IN)
+        trial.expect("a balancer before two replicas", 1, "Imported 1 object; 1 failed", "not connected to its master", url=FROM_STAND_IN)
 
 
 def commands_that_are_held_up(trial: Trial) -> None:
@@ -311,21 +311,21 @@ def a_node_of_a_redis_cluster(trial: Trial) -> None:
     info = b"# Cluster\r\ncluster_enabled:1\r\n"
     reply = b"$%d\r\n%s" % (len(info), info)
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: reply if command == [b"INFO", b"cluster"] else None):
-        trial.expect("a node of a Redis Cluster", 0, "Imported 1 objects", "import each primary", url=FROM_STAND_IN)
+        trial.expect("a node of a Redis Cluster", 0, "Imported 1 object", "import each primary", url=FROM_STAND_IN)
 
 
 def a_source_that_evicts(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     trial.redis.call(b"CONFIG", b"SET", b"maxmemory", b"100mb", b"maxmemory-policy", b"allkeys-lru")
-    trial.expect("a source that evicts", 0, "Imported 1 objects", "evicts keys (allkeys-lru)")
+    trial.expect("a source that evicts", 0, "Imported 1 object", "evicts keys (allkeys-lru)")
 
 
 def redis_at_the_port_of_the_node(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda _: None):
-        trial.expect("Redis at the port of the node", 2, "", "not of the node", options=TO_STAND_IN)
+        trial.expect("Redis at the port of the node", 2, "", "not to the node", options=TO_STAND_IN)
         trial.redis.call(b"ACL", b"SETUSER", b"default", b"-info")
-        trial.expect("also if it refuses INFO", 2, "", "not of the node", options=TO_STAND_IN)
+        trial.expect("also if it refuses INFO", 2, "", "not to the node", options=TO_STAND_IN)
 
 
 def a_source_that_closes_idle_connections(trial: Trial) -> None:
@@ -366,13 +366,13 @@ def a_put_into_no_database(trial: Trial) -> None:
     rows = trial.folder / "rows.csv"
     rows.write_text("id,v\nc,x\n")
     into = ("--key", "id", "--into", "redis/16")
-    trial.expect("so does an import", 0, "Imported 1 objects", "cannot read the bucket 16", url=str(rows), options=into)
+    trial.expect("so does an import", 0, "Imported 1 object", "cannot read the bucket 16", url=str(rows), options=into)
 
 
 def one_keyspace(trial: Trial) -> None:
     trial.redis.call(b"SET", b"one", b"1")
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, lambda command: {b"SELECT": b"+OK", b"DBSIZE": b":0"}.get(command[0])):
-        trial.expect("a source that ignores SELECT", 0, "Imported 1 objects", url=FROM_STAND_IN)
+        trial.expect("a source that ignores SELECT", 0, "Imported 1 object", url=FROM_STAND_IN)
 
 
 def what_type_does_not_show(trial: Trial) -> None:
@@ -403,7 +403,7 @@ def fields_that_go_while_they_are_read(trial: Trial) -> None:
         return b"*%d" % len(fields) + b"".join(b"\r\n:-1" if field in (b"name", b"new") else b"\r\n:-2" for field in fields)
 
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
-        counts = "Imported 2 objects; 1 were deleted or have expired at the source meanwhile; 1 failed"
+        counts = "Imported 2 objects; 1 deleted or expired at the source during the import; 1 failed"
         trial.expect("fields that go", 1, counts, "0/busy: clients have replaced all its fields", url=FROM_STAND_IN)
     check("they are not in the store", trial.ours.run([[b"HKEYS", name] for name in hashes]), [[b"name"], [], [b"new"], []])
 
@@ -415,7 +415,7 @@ def a_source_with_little_room_for_replies(trial: Trial) -> None:
     check("they are whole", trial.ours.run([[b"HLEN", b"hash"], [b"SCARD", b"set"]]), [500, 50_000])
     trial.redis.run([hash_of(b"long fields", 8, b"v" * 900_000), [b"SADD", b"long members", *(b"%10000d" % number for number in range(500))]])
     trial.redis.run([[b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 1700kb 0 0"], [b"ACL", b"SETUSER", b"default", b"-memory"]])
-    trial.expect("also without MEMORY", 0, "Imported 2 objects; 2 were there already", options=("--retry-seconds", "0"))
+    trial.expect("also without MEMORY", 0, "Imported 2 objects; 2 already existed", options=("--retry-seconds", "0"))
 
 
 def a_source_with_long_strings_near_its_maxmemory(trial: Trial) -> None:
@@ -437,7 +437,7 @@ def pages_that_repeat_or_are_refused(trial: Trial) -> None:
 
     with serve_stand_in(STAND_IN_ADDRESS, REDIS_ADDRESS, answer):
         trial.expect("a field in two pages, and no SSCAN", 0, "Imported 2 objects", url=FROM_STAND_IN)
-        trial.expect("a second import finds the same", 0, "Imported 0 objects; 2 were there already", url=FROM_STAND_IN)
+        trial.expect("a second import finds the same", 0, "Imported 0 objects; 2 already existed", url=FROM_STAND_IN)
     check("the later value counts", trial.ours.run([[b"HGET", b"hash", b"7"], [b"SCARD", b"set"]]), [b"v", 10_000])
 
 
@@ -471,19 +471,19 @@ def keys_in_pieces(trial: Trial) -> None:
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
         trial.expect("interrupted keys", 1, "Imported 0 objects; 2 failed", "0/hash: ", "0/set: ", options=(*TO_STAND_IN, "--retry-seconds", "0"))
     trial.ours.run([[b"HSET", b"hash", b"0", b"mine"], [b"SADD", b"set", b"mine"], [b"PERSIST", b"set"]])
-    trial.expect("are completed", 0, "Imported 0 objects; 2 have another value, and keep it (see --existing)")
+    trial.expect("are completed", 0, "Imported 0 objects; 2 have another value and keep it (see --existing)")
     reads = [[b"HGET", b"hash", b"0"], [b"SREM", b"set", b"mine"], [b"TTL", b"set"]]
     check("with what clients have written", trial.ours.run(reads), [b"mine", 1, -1])
     trial.ours.run([[b"HSET", b"hash", b"0", b"v"], [b"EXPIREAT", b"set", b"99999999999"]])
     here, there = values(trial.ours, 0), values(trial.redis, 0)
     check("as a whole", [name for name in there if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2], [])
-    trial.expect("and only once", 0, "Imported 0 objects; 2 were there already")
+    trial.expect("and only once", 0, "Imported 0 objects; 2 already existed")
 
     def no_whole_reads(command: Command) -> bytes | None:
         return b"-ERR the commands of one key need more memory" if command[0] in (b"HGETALL", b"SMEMBERS") else None
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], no_whole_reads):
-        trial.expect("also if they cannot be read whole", 0, "Imported 0 objects; 2 were there already", options=TO_STAND_IN)
+        trial.expect("also if they cannot be read whole", 0, "Imported 0 objects; 2 already existed", options=TO_STAND_IN)
         trial.ours.run([[b"HSET", b"hash", b"11999", b"mine"], [b"SREM", b"set", b"24999"], [b"SADD", b"set", b"mine"]])
         trial.expect("unless they differ", 0, "Imported 2 objects", options=(*TO_STAND_IN, "--existing", "replace"))
 
@@ -491,7 +491,7 @@ def keys_in_pieces(trial: Trial) -> None:
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], only_first_pieces):
         trial.run(f"redis://{REDIS_ADDRESS}", (*TO_STAND_IN, "--retry-seconds", "0"))
     trial.redis.call(b"EXPIRE", b"hash", b"5000")
-    trial.expect("a key that has changed since its first piece", 0, "Imported 1 objects; 1 have another value, and keep it (see --existing)")
+    trial.expect("a key that has changed since its first piece", 0, "Imported 1 object; 1 has another value and keeps it (see --existing)")
 
 
 def clients_in_between(trial: Trial) -> None:
@@ -512,7 +512,7 @@ def clients_in_between(trial: Trial) -> None:
             Client(ADDRESSES[0]).call(*rivals.pop(command[1])[1])
 
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], interfere):
-        counts = "Imported 1 objects; 3 have another value, and keep it (see --existing); 1 failed"
+        counts = "Imported 1 object; 3 have another value and keep it (see --existing); 1 failed"
         trial.expect("clients in between", 1, counts, "0/replaced: another client", options=TO_STAND_IN)
     reads = [[b"HVALS", b"hash"], [b"TTL", b"hash"], [b"SMEMBERS", b"set"], [b"HVALS", b"created"], [b"GET", b"replaced"], [b"HVALS", b"changed"]]
     check("lose nothing", trial.ours.run(reads), [[b"mine"], -1, [b"mine"], [b"mine"], b"mine", [b"mine"] * 6000])
@@ -571,7 +571,7 @@ def many_large_values(trial: Trial) -> None:
 
 def the_latest_expiry(trial: Trial) -> None:
     trial.redis.run([[b"SET", b"far", b"1"], [b"PEXPIREAT", b"far", b"%d" % (2**63 - 1)]])
-    trial.expect("the latest expiry", 0, "Imported 1 objects")
+    trial.expect("the latest expiry", 0, "Imported 1 object")
     check("stays", trial.ours.call(b"PEXPIRETIME", b"far") > 2**63 - 2000, True)
 
 
@@ -579,7 +579,7 @@ def no_grant_on_database_0(trial: Trial) -> None:
     trial.redis.run([[b"SELECT", b"5"], [b"SET", b"two", b"2"]])
     # The import first asks for the key "0" in database 0.
     with serve_stand_in(STAND_IN_ADDRESS, ADDRESSES[0], lambda command: b"-NOPERM no grant" if command == [b"EXISTS", b"0"] else None):
-        trial.expect("no grant on database 0", 0, "Imported 1 objects", options=TO_STAND_IN)
+        trial.expect("no grant on database 0", 0, "Imported 1 object", options=TO_STAND_IN)
 
 
 def an_export_at_an_earlier_release(trial: Trial) -> None:
@@ -614,7 +614,7 @@ def an_export_at_an_earlier_release(trial: Trial) -> None:
     with http.server.ThreadingHTTPServer((STAND_IN_ADDRESS, HTTP_PORT), Node) as node:
         threading.Thread(target=node.serve_forever, args=(0.02,)).start()
         try:
-            trial.expect("an export at an earlier release", 0, "Imported 2 objects", "a part of an export", url=str(file), options=TO_STAND_IN)
+            trial.expect("an export at an earlier release", 0, "Imported 2 objects", "part of an export", url=str(file), options=TO_STAND_IN)
         finally:
             node.shutdown()
     check("has the first format", formats, [1, 1])
@@ -622,18 +622,18 @@ def an_export_at_an_earlier_release(trial: Trial) -> None:
 
 def addresses(trial: Trial) -> None:
     trial.redis.run([*TWO_DATABASES, [b"ACL", b"SETUSER", b"mover", b"on", b">" + PASSWORD.encode(), b"~*", b"+@all"]])
-    trial.expect("a database as an option", 0, "Imported 1 objects", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
+    trial.expect("a database as an option", 0, "Imported 1 object", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
     password = ("--source-password-file", str(trial.folder / "right"))
     url = f"redis://mover@{REDIS_ADDRESS}"
-    trial.expect("a user, and the password in a file", 0, "Imported 1 objects; 1 were there already", url=url, options=password)
+    trial.expect("a user, and the password in a file", 0, "Imported 1 object; 1 already existed", url=url, options=password)
     trial.redis.call(b"ACL", b"SETUSER", b"mover", b">a?b@c")
     for url_with_at in (f"redis://{REDIS_ADDRESS}?username=mover&password=a?b@c", f"redis://mover:a?b@c@{REDIS_ADDRESS}"):
-        trial.expect("an @ in the password", 0, "Imported 0 objects; 2 were there already", url=url_with_at)
+        trial.expect("an @ in the password", 0, "Imported 0 objects; 2 already existed", url=url_with_at)
     trial.expect("a user alone", 2, "", "without a password", url=url)
     trial.expect("an unknown option", 2, "", "'ssl'", url=f"redis://{REDIS_ADDRESS}?ssl=true")
-    trial.expect("two databases", 2, "", "one database", url=f"redis://{REDIS_ADDRESS}/1?db=2")
+    trial.expect("two databases", 2, "", "a single database", url=f"redis://{REDIS_ADDRESS}/1?db=2")
     trial.redis.call(b"SAVE")
-    trial.expect("a snapshot", 2, "", "start a redis-server", url=trial.redis.call(b"CONFIG", b"GET", b"dir")[1].decode() + "/dump.rdb")
+    trial.expect("a snapshot", 2, "", "load it into a redis-server", url=trial.redis.call(b"CONFIG", b"GET", b"dir")[1].decode() + "/dump.rdb")
 
 
 CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_does_not_show, keys_in_pieces, keys_that_are_too_large]
@@ -726,7 +726,7 @@ def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:
                 differ = [name for name in here if here[name][:2] != there[name][:2] or abs(here[name][2] - there[name][2]) > 2]
                 check(f"values of database {database}", differ, [])
 
-        lacks = "the store has strings, hashes and sets"
+        lacks = "only strings, hashes and sets are supported"
         not_copied = [
             f"2 lists were not copied, for example redis/0/{{}}: {lacks}",
             f"1 sorted set was not copied, for example redis/0/scores: {lacks}",
@@ -747,17 +747,17 @@ def copy_all_kinds(binaries: pathlib.Path, folder: pathlib.Path) -> None:
         code, _, errors = copy("--tls-ca", str(certificate), "--retry-seconds", "0", url=over_tls)
         check("no client certificate", (code, "--source-tls-cert" in errors[0]), (1, True))
         secure = copy("--tls-ca", str(certificate), "--source-tls-cert", str(certificate), "--source-tls-key", str(key), url=over_tls)
-        check_copy("again over TLS, with a node down", secure, f"Imported 0 objects; {COPIED} were there already")
+        check_copy("again over TLS, with a node down", secure, f"Imported 0 objects; {COPIED} already existed")
         redis.run([[b"SELECT", b"0"], [b"SET", b"key:1", b"new"], [b"HSET", b"hash", b"g", b"2"], [b"SREM", b"set", b"a"], [b"SET", b"added", b"1"]])
-        kept = f"Imported 1 objects; {COPIED - 3} were there already; 3 have another value, and keep it (see --existing)"
+        kept = f"Imported 1 object; {COPIED - 3} already existed; 3 have another value and keep it (see --existing)"
         check_copy("after changes", copy(), kept)
-        check_copy("replacing", copy("--existing", "replace"), f"Imported 3 objects; {COPIED - 2} were there already")
+        check_copy("replacing", copy("--existing", "replace"), f"Imported 3 objects; {COPIED - 2} already existed")
         check_values()
         code, _, errors = copy(password=wrong)
         check("a wrong password", (code, "refuses the password" in errors[-1]), (2, True))
         url = f"redis://:{urllib.parse.quote(PASSWORD)}@{REDIS_ADDRESS}/3"
         one = cluster.ctl("import", url, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
-        check("one database", one.stdout.strip(), "Imported 0 objects; 1 were there already; 1 failed")
+        check("one database", one.stdout.strip(), "Imported 0 objects; 1 already existed; 1 failed")
 
 
 if __name__ == "__main__":

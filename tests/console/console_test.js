@@ -77,9 +77,9 @@ after(async () => {
   cluster.stop();
 });
 
-testEachWay('shows at a look that the cluster is well', async (url) => {
+testEachWay('shows at a look that the cluster is healthy', async (url) => {
   await page.goto(url);
-  await see(page, 'The cluster is well');
+  await see(page, 'The cluster is healthy');
   for (const name of ['node1', 'node2', 'node3']) await page.getByRole('link', { name, exact: true }).waitFor();
 });
 
@@ -183,7 +183,7 @@ testEachWay('replaces siblings only after a question, and keeps what they share'
   await page.goto(`${url}#keys/siblings/carts/${encodeURIComponent(key)}`);
   const replace = () => page.locator('.merge').getByRole('button').click();
   await replace();
-  await see(page, 'the values are JSON and this is not');
+  await see(page, 'the values are JSON and your text is not');
   await page.locator('.merge textarea').fill('{\n"a":3}');
   await replace();
   await see(page, /They differ in X-Riak-Meta-Till,/i);
@@ -282,15 +282,15 @@ test('takes no error for a missing key', async () => {
 test('takes no answer of a proxy for one of the node', async () => {
   await write(1, 'proxied', 'milk');
   const tab = await open(cluster.admin(1, '/console'));
-  await see(tab, 'The cluster is well');
+  await see(tab, 'The cluster is healthy');
   const answerAs = (address, status, contentType, body) =>
     tab.route(address, (route) => route.fulfill({ status, contentType, body }));
   await answerAs(/by-name\/keys.*key=proxied/, 200, 'text/html', '<h1>Sign in</h1>');
   await tab.goto(cluster.admin(1, '/console#keys/siblings/carts/proxied'));
-  await see(tab, 'a proxy answers 200 in place of the node');
+  await see(tab, 'a proxy, not the node, responded with 200');
   await answerAs(/topology$/, 503, 'text/plain', 'no healthy upstream');
   await see(tab, 'no healthy upstream');
-  assert.equal(await tab.getByText('This node is in no cluster').count(), 0);
+  assert.equal(await tab.getByText('This node is not in a cluster').count(), 0);
   await tab.context().close();
 });
 
@@ -449,7 +449,7 @@ test('tells names apart that differ only in spaces', async () => {
 test('offers no merge of large siblings, and does not decode them for each frame', async () => {
   for (const letter of 'ab') await write(1, 'heavy', `${letter.repeat(79)}\n`.repeat(2000));
   const tab = await open(`${kPrefixed}#keys/siblings/carts/heavy`);
-  await see(tab, 'The values have 313 KiB, and the console merges up to 256 KiB.');
+  await see(tab, 'The values total 313 KiB, but the console can merge at most 256 KiB.');
   assert.equal(await tab.locator('textarea').count(), 0);
   assert.equal(await tab.getByRole('button', { name: 'Keep this value' }).count(), 2);
   const decoded = await tab.evaluate(async () => {
@@ -535,17 +535,17 @@ test('shows within five seconds that a node was killed', async () => {
   await page.getByRole('heading', { level: 1 }).waitFor();
   const lost = await open(cluster.admin(3, '/console'));
   const proxied = await open(`http://${kProxyAddress}:8081/third/console`);
-  await see(lost, 'The cluster is well');
-  await see(proxied, 'The cluster is well');
+  await see(lost, 'The cluster is healthy');
+  await see(proxied, 'The cluster is healthy');
   cluster.kill(3);
   const killed = Date.now();
-  await see(page, /^node3 (does not answer|is down)$/, 5000);
+  await see(page, /^node3 (is not responding|is down)$/, 5000);
   console.log(`seen ${Date.now() - killed} ms after the kill`);
   await see(page, 'node3 is down');
-  await lost.getByRole('heading', { name: 'node3 does not answer' }).waitFor();
+  await lost.getByRole('heading', { name: 'node3 is not responding' }).waitFor();
   await lost.getByRole('link', { name: 'node2' }).first().waitFor(); // Its console.
-  await see(proxied, 'a proxy answers 502 Bad Gateway');
-  assert.doesNotMatch(await proxied.locator('.silence').innerText(), /Ask another/);
+  await see(proxied, 'a proxy responded with 502 Bad Gateway');
+  assert.doesNotMatch(await proxied.locator('.silence').innerText(), /Try another node/);
   await Promise.all([lost, proxied].map((done) => done.context().close()));
   await see(page, 'Start it again');
   assert.doesNotMatch(await page.locator('main').innerText(), /kubectl/);
@@ -595,16 +595,16 @@ test('shows nothing without rights, and keeps credentials out of the address', a
   const [admin, peer] = [`${cluster.address(5)}:8091`, `${cluster.address(5)}:8099`];
   ctl(['--admin', admin, '--admin-token-file', token, 'cluster', 'create', '--members', peer]);
   for (const tab of tabs) {
-    await see(tab, 'Objects need a user');
+    await see(tab, 'To access objects, sign in');
     await submit(tab, { User: 'ann', Password: 'wrong' });
     await see(tab, 'The name or the password is wrong.');
     await submit(tab, { Password: 'sesame' });
     await see(tab, 'None.');
     assert.match(tab.url(), /\/console#keys\/default$/);
     await tab.getByRole('button', { name: 'Change the user' }).click();
-    await see(tab, 'Objects need a user');
+    await see(tab, 'To access objects, sign in');
     await tab.getByRole('link', { name: 'Overview' }).click();
-    await see(tab, 'Its only member serves.');
+    await see(tab, 'The only member is serving.');
     await tab.getByRole('button', { name: 'Sign out' }).click();
     await see(tab, 'Administrators only');
     assert.equal(await tab.evaluate(() => sessionStorage.length), 0);

@@ -30,7 +30,7 @@ test('claims a majority only by an answer about the members that are silent now'
   const held = new Promise((resolve) => (release = resolve));
   answers['/safety'] = () => held;
   members[1].liveness = members[2].liveness = 'suspect';
-  await says('node2 and node3 do not answer');
+  await says('node2 and node3 are not responding');
   assert.match(await tab.locator('.verdict').innerText(), /not known yet/);
   release({ ...safe, partitions: [3, 5].map((nVal) => ({ partition: 7, nVal, owners: 3, ready: 1 })) });
   await says('1 partition has no majority');
@@ -61,16 +61,16 @@ test('says whose jobs are not known, and that a restore found nothing', async ()
   const tab = await open(`${await startServer(answers)}#jobs`);
   await see(tab, 'The jobs of node2 are not known: no connection');
   await see(tab, 'The jobs of node3 are not known: it is starting');
-  assert.equal(await tab.getByText('Nothing runs').count(), 0);
+  assert.equal(await tab.getByText('No jobs are running').count(), 0);
   const job = (id) => tab.locator(`[data-key="node1/${id}"]`);
   assert.match(await job('empty').innerText(), /done, but found no objects to restore/);
   assert.equal(await job('empty').getByRole('img', { name: 'warning' }).count(), 1);
-  assert.match(await job('needless').innerText(), /done\s+0 objects, 0 B · 12 there already/);
+  assert.match(await job('needless').innerText(), /done\s+0 objects, 0 B · 12 already existed/);
 
   delete answers['/nodes/*/operations'];
   await see(tab, 'The jobs cannot be read');
   answers['/nodes/*/operations'] = () => ({ members: all.members.slice(0, 1) });
-  await see(tab, 'Nothing runs.');
+  await see(tab, 'No jobs are running.');
   await tab.context().close();
 });
 
@@ -99,7 +99,7 @@ test('cancels only the job or the change that it has shown', async () => {
 
   await ask(tab.locator('[data-key="node1/night"]'));
   await confirm();
-  await see(tab, 'The job has ended meanwhile');
+  await see(tab, 'The job has already ended');
   state = 'running';
   await ask(tab.locator('[data-key="node1/night"]'));
   await confirmAndSend();
@@ -108,7 +108,7 @@ test('cancels only the job or the change that it has shown', async () => {
   await ask(tab.locator('.change'));
   topology.changeID = 'another';
   await confirm();
-  await see(tab, 'The change has ended meanwhile');
+  await see(tab, 'The change has already ended');
   await tab.reload();
   await ask(tab.locator('.change'));
   await confirmAndSend();
@@ -160,19 +160,19 @@ async function openWithFigures(change, more = {}) {
   return open(await startServer({ ...answers, ...more }));
 }
 
-test('calls no cluster well whose members fail, start or shed', async () => {
+test('calls no cluster healthy whose members fail, start or shed', async () => {
   const fail = ({ operations: [reads] }) => (reads.failed = reads.requests);
   const ahead = (figures) => (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000));
   for (const [change, text] of [
-    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of the reads fail'],
-    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of the reads fail'],
-    [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 take no writes'],
-    [(figures) => (figures.state = 'starting'), 'No member serves yet'],
+    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of reads are failing'],
+    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of reads are failing'],
+    [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 are not accepting writes'],
+    [(figures) => (figures.state = 'starting'), 'No member is serving yet'],
     [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
   ]) {
     const tab = await openWithFigures(change);
     await see(tab, text);
-    assert.equal(await tab.getByText('The cluster is well').count(), 0);
+    assert.equal(await tab.getByText('The cluster is healthy').count(), 0);
     await tab.context().close();
   }
 });
@@ -278,8 +278,8 @@ test('100 members and 4,096 partitions stay readable and quick, also on a phone 
     for (const [view, text] of [
       ['overview', 'kubectl describe pod node42 --namespace shop'],
       ['member/0000000000abc007', '94 % full,'],
-      ['ring', 'node100 joins'],
-      ['jobs', 'node100 joins'],
+      ['ring', 'node100 is joining'],
+      ['jobs', 'node100 is joining'],
     ]) {
       await large.goto(`${url}#${view}`);
       await see(large, text);
@@ -288,7 +288,7 @@ test('100 members and 4,096 partitions stay readable and quick, also on a phone 
       assert(beyond <= 0, `${view} is ${beyond} pixels too wide for ${viewport.width}`);
     }
     await large.goto(`${url}#ring`);
-    await see(large, 'node100 joins');
+    await see(large, 'node100 is joining');
     const lane = await large.locator('.lane').first().boundingBox();
     const { elements, named, touched } = await large.evaluate(({ x, y, width }) => {
       const observer = new MutationObserver(() => {});

@@ -73,7 +73,7 @@ class Plugin(unittest.TestCase):
         self.assertEqual(self.calls("console", "demo")[-1], ["port-forward", "--address", "127.0.0.1", "demo-default-1", "8091:8091"])
         self.assertEqual(self.calls("console", "demo", "9000")[-1][-1], "9000:8091")
         self.assertIn("http://127.0.0.1:9000/console", self.run_plugin("console", "demo", "9000").stdout)
-        self.assert_refused("no port", "console", "demo", "nine")
+        self.assert_refused("not a valid port", "console", "demo", "nine")
 
     def test_has_no_log_of_a_cluster_that_does_not_exist(self):
         self.assert_refused("dmeo not found", "logs", "dmeo")
@@ -81,7 +81,7 @@ class Plugin(unittest.TestCase):
     def test_takes_names_and_namespaces_as_kubectl_does(self):
         self.assertEqual(self.calls("wake", "dyn/demo", "-nshop")[-1][:4], ["-nshop", "patch", "dyn", "demo"])
         self.assertEqual(self.calls("status", "-A")[-1], ["get", "dyn", "--all-namespaces", "--output", "wide"])
-        self.assert_refused("is no name of a cluster", "wake", "--all")
+        self.assert_refused("is not a valid cluster name", "wake", "--all")
 
     def test_asks_another_node_if_none_is_ready(self):
         self.assertIn("demo-default-0", self.calls("ring", "demo", pods="False demo-default-0")[-1])
@@ -132,11 +132,11 @@ class Plugin(unittest.TestCase):
         self.assertIn("container not found\nfailed: 1", texts["demo-default-1.previous.log"])
 
     def test_refuses_what_is_incomplete_or_unknown(self):
-        self.assert_refused("unknown command 'rings'; there are: status ring", "rings", "demo")
-        self.assert_refused("which cluster? There are: demo shop", "ring")
+        self.assert_refused("unknown command 'rings'; available commands: status ring", "rings", "demo")
+        self.assert_refused("no cluster given; available clusters: demo shop", "ring")
         self.assert_refused("dmeo not found", "report", "dmeo")
-        self.assert_refused("where to?", "backup", "demo")
-        self.assert_refused("restart takes no 'now'", "restart", "demo", "now")
+        self.assert_refused("no backup URL given", "backup", "demo")
+        self.assert_refused("unexpected argument 'now' for restart", "restart", "demo", "now")
         self.assert_refused("--context needs a value", "status", "--context")
         self.assert_refused("status [CLUSTER")
         self.assertIn("status [CLUSTER | -A]", self.run_plugin("--help").stdout)

@@ -50,9 +50,9 @@ void Declare(CLI::App& app, Options* options) {
   app.add_option("--warm-up", options->warm_up_seconds, "Duration of the warm-up before the measurement, in seconds")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
-  app.add_option(
-         "--rate", options->rate,
-         "Operations per second, sent at a fixed rate (open loop); 0: each connection sends when it has its response")
+  app.add_option("--rate", options->rate,
+                 "Operations per second, sent at a fixed rate (open loop); 0: each connection waits for a response "
+                 "before its next request")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
   app.add_option("--reads", options->reads_percent, "Reads as a percentage of all operations")
@@ -66,8 +66,8 @@ void Declare(CLI::App& app, Options* options) {
       ->check(CLI::IsMember({"uniform", "zipfian"}))
       ->capture_default_str();
   app.add_option("--protocol", options->protocol,
-                 "riak (Protocol Buffers), http or redis; to compare with other stores also redis-wait (a write ends "
-                 "when a replica has it) or cassandra")
+                 "riak (Protocol Buffers), http or redis; for comparisons with other stores, redis-wait (each write "
+                 "waits for a replica) or cassandra")
       ->check(CLI::IsMember({"riak", "http", "redis", "redis-wait", "cassandra"}))
       ->capture_default_str();
   app.add_option(
@@ -75,7 +75,7 @@ void Declare(CLI::App& app, Options* options) {
          "Use TLS, and trust the certificate authorities in this PEM file; certificates must name the addresses")
       ->check(CLI::ExistingFile);
   CLI::Option* password =
-      app.add_option("--password-file", options->password_file, "File with the password of --user in its first line");
+      app.add_option("--password-file", options->password_file, "File whose first line is the password of --user");
   app.add_option("--user", options->user, "User name to log in with")->needs(password);
   app.add_option("--type", options->bucket_type,
                  "Bucket type; with the type siblings, each write adds a sibling until the limit is reached")

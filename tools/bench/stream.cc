@@ -51,7 +51,7 @@ Status Stream::Secure(SSL_CTX* settings, const Endpoint& endpoint) {
   if (SSL_connect(tls_.get()) != 1) {
     const long verified = SSL_get_verify_result(tls_.get());
     return Fail(Errc::kUnavailable,
-                fmt::format("no TLS with {}:{}: {}", endpoint.host, endpoint.port,
+                fmt::format("cannot establish TLS with {}:{}: {}", endpoint.host, endpoint.port,
                             verified == X509_V_OK ? "the handshake failed" : X509_verify_cert_error_string(verified)));
   }
   // After a session ticket, a read must not wait for a response: there may be no request.

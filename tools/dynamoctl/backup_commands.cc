@@ -83,23 +83,24 @@ std::string NamesText(const admin::BackupOperation& operation) {
 }
 
 std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& operation) {
-  const std::string objects = fmt::format("{} objects, {}", job.objects, BytesText(job.bytes));
+  const std::string objects = fmt::format("{}, {}", CountText(job.objects, "object"), BytesText(job.bytes));
   if (job.type == "delete-backup") {
-    const std::string with = job.deleted.empty() ? "" : fmt::format("{}, with ", fmt::join(job.deleted, ", "));
-    std::string text = fmt::format("deleted {}{} files that no other backup uses", with, job.parts);
-    for (const std::string& id : job.in_use) text += fmt::format("\n{} stays: it is being restored or verified", id);
+    const std::string with = job.deleted.empty() ? "" : fmt::format("{} and ", fmt::join(job.deleted, ", "));
+    std::string text = fmt::format("deleted {}{} that no other backup uses", with, CountText(job.parts, "file"));
+    for (const std::string& id : job.in_use)
+      text += fmt::format("\n{} was not deleted: it is being restored or verified", id);
     return text;
   }
   if (job.type == "verify-backup") return fmt::format("backup {}: {} read", job.backup, objects);
   if (job.type == "restore" && admin::RestoredNothing(job)) {
     const bool may_expire = operation.bucket_type.empty() || operation.bucket_type == redis::kBucketType;
     return fmt::format("backup {} has no objects{}{}", job.backup, NamesText(operation),
-                       may_expire ? ", or only keys of Redis that have expired" : "");
+                       may_expire ? ", or only expired Redis keys" : "");
   }
   if (job.type == "restore") {
-    return fmt::format("backup {}: {} {}; {} were there already, {} were written or deleted since the restore began{}",
+    return fmt::format("backup {}: {} {}; {} already existed, {} written or deleted since the restore began{}",
                        job.backup, objects, operation.dry_run ? "would be restored" : "restored", job.kept, job.younger,
-                       job.expired == 0 ? "" : fmt::format(", {} have expired", job.expired));
+                       job.expired == 0 ? "" : fmt::format(", {} expired", job.expired));
   }
   return fmt::format("backup {}: {}, {} written", job.backup, objects, BytesText(job.bytes_written));
 }
@@ -141,7 +142,7 @@ Status Cancel(const Settings& settings) {
   if (settings.json()) {
     *settings.out << ToJson(*job) << '\n';
   } else if (job->state == "done") {
-    *settings.out << fmt::format("operation {} was complete already\n", job->id);
+    *settings.out << fmt::format("operation {} had already finished\n", job->id);
   } else {
     *settings.out << fmt::format("operation {} has ended: {}\n", job->id, job->error);
   }
@@ -153,7 +154,8 @@ Status List(const Settings& settings, const std::string& url) {
   if (!backups) return Fail(backups.error());
   if (settings.json()) return PrintJson(settings, ToJson(*backups));
   if (backups->backups.empty() && url.find("//", url.find("://") + 3) != std::string::npos) {
-    *settings.err << "dynamoctl: there is no backup in " << url << "; with one slash for two it is another place\n";
+    *settings.err << "dynamoctl: there is no backup in " << url
+                  << "; check the double slash in the path, which is not the same as a single slash\n";
   }
   std::vector<Row> rows;
   for (const admin::Backups::Summary& backup : backups->backups) {
@@ -185,12 +187,12 @@ Status Restore(const Settings& settings, BackupArguments arguments) {
   if (!backup->unreadable.empty()) return Fail(Errc::kCorrupt, backup->unreadable);
   operation.backup = backup->id;
   if (!settings.json()) {
-    *settings.out << fmt::format(
-                         "Restores backup {} of {} UTC with {} objects. What was deleted since then comes back. {}.",
-                         backup->id, TimeText(backup->began_ms), backup->objects,
-                         operation.replace ? "Objects that exist are replaced, unless they are written from now on"
-                                           : "Objects that exist stay as they are")
-                  << (operation.dry_run ? " This only counts them: nothing is changed.\n" : "\n") << std::flush;
+    *settings.out << fmt::format("Restoring backup {} from {} UTC ({}). Objects deleted since then will reappear. {}.",
+                                 backup->id, TimeText(backup->began_ms), CountText(backup->objects, "object"),
+                                 operation.replace
+                                     ? "Existing objects are replaced, unless they are written during the restore"
+                                     : "Existing objects are not changed")
+                  << (operation.dry_run ? " This is a dry run: objects are only counted.\n" : "\n") << std::flush;
   }
   return RunJob(settings, arguments);
 }
@@ -206,7 +208,7 @@ CLI::App* AddJob(CLI::App& backup, const char* name, const char* help, const cha
       ->required();
   command->add_option(
       "--operation-id", arguments->operation_id,
-      "Id of the operation; repeating the command with the same id follows it and starts no second one");
+      "Id of the operation; repeating the command with the same id shows its progress instead of starting another");
   return command;
 }
 
@@ -222,9 +224,10 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   const auto created = std::make_shared<BackupArguments>();
   CLI::App* create =
       AddJob(*backup, "create", "Back up all objects; exit code 3 if some may be missing", "backup", created);
-  create->add_option("--id", created->operation.backup, "Id of the backup; default: the time");
-  create->add_flag("--full", created->operation.full, "Write all objects again, also those that earlier backups have");
-  create->add_flag("--share", created->operation.share, "Allow backups of several clusters in one place");
+  create->add_option("--id", created->operation.backup, "Id of the backup; default: the current time");
+  create->add_flag("--full", created->operation.full,
+                   "Write all objects again, including those that are in earlier backups");
+  create->add_flag("--share", created->operation.share, "Allow several clusters to store backups at the same URL");
   run(create, created);
 
   const auto url = std::make_shared<std::string>();
@@ -243,13 +246,13 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   admin::BackupOperation& wanted = restored->operation;
   CLI::App* restore = AddJob(*backup, "restore", "Write the objects of a backup to the cluster", "restore", restored);
   RefuseEmpty(restore->add_option("BACKUP", wanted.backup, "Id of the backup; default: the latest"));
-  restore->add_flag("--replace", wanted.replace, "Replace objects that exist; default: they stay as they are");
+  restore->add_flag("--replace", wanted.replace, "Replace existing objects; default: keep them");
   restore->add_flag("--dry-run", wanted.dry_run, "Only count what would be restored");
   CLI::Option* type = restore->add_option("--type", wanted.bucket_type, "Only objects of this bucket type");
-  CLI::Option* bucket =
-      restore
-          ->add_option("--bucket", wanted.bucket, "Only objects of this bucket, or of this database of the type redis")
-          ->needs(type);
+  CLI::Option* bucket = restore
+                            ->add_option("--bucket", wanted.bucket,
+                                         "Only objects of this bucket, or of this Redis database with --type redis")
+                            ->needs(type);
   CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
   for (CLI::Option* selection : {type, bucket, key}) RefuseEmpty(selection);
   restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
@@ -257,10 +260,11 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   const auto deleted = std::make_shared<BackupArguments>();
   CLI::App* remove = AddJob(*backup, "delete", "Delete a backup, or all old ones", "delete-backup", deleted);
   CLI::Option* id = remove->add_option("BACKUP", deleted->operation.backup, "Id of the backup");
-  CLI::Option* keep =
-      remove->add_option("--keep", deleted->operation.keep, "Delete all but the latest complete ones, so many")
-          ->check(CLI::PositiveNumber)
-          ->excludes(id);
+  CLI::Option* keep = remove
+                          ->add_option("--keep", deleted->operation.keep,
+                                       "Keep this many of the latest complete backups and delete the others")
+                          ->check(CLI::PositiveNumber)
+                          ->excludes(id);
   remove->add_option("--except", deleted->operation.except, "Keep this backup, too; may be repeated")
       ->allow_extra_args(false)
       ->needs(keep)
@@ -268,7 +272,7 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   run(remove, deleted);
 
   CLI::App* cancel =
-      backup->add_subcommand("cancel", "Cancel the backup, check, restore or deletion that the node is running");
+      backup->add_subcommand("cancel", "Cancel the backup, verification, restore or deletion that the node is running");
   cancel->callback([=] { *chosen = [=] { return Cancel(*settings); }; });
 }
 

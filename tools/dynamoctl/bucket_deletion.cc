@@ -46,8 +46,9 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   if (!keys) return Fail(keys.error());
   if (!deletion.confirmed && keys->size() > 0) {
     if (keys->perhaps_in_part()) *settings.err << "dynamoctl: " << kListedInPart << '\n';
-    return Fail(Errc::kInvalidArgument, fmt::format("the bucket {}/{} has {} keys; to delete them all, add --yes",
-                                                    LineText(deletion.type), LineText(deletion.bucket), keys->size()));
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("the bucket {}/{} has {}; to delete all its keys, add --yes", LineText(deletion.type),
+                            LineText(deletion.bucket), CountText(keys->size(), "key")));
   }
   Retries retries(kRetryFor);
   Progress progress(settings.terminal, "keys");
@@ -77,10 +78,10 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
   work.Finish();
   progress.Clear();
   *settings.out << (settings.json() ? fmt::format("{{\"deleted\":{}}}\n", deleted)
-                                    : fmt::format("deleted {} keys\n", deleted));
+                                    : fmt::format("deleted {}\n", CountText(deleted, "key")));
   if (!state || !read) return state ? read : state;
   if (failed == 0) return keys->perhaps_in_part() ? Fail(Errc::kQuorumUnmet, kListedInPart) : Status();
-  return Fail(Errc::kCorrupt, fmt::format("{} keys could not be deleted: see the messages above", failed));
+  return Fail(Errc::kCorrupt, fmt::format("{} could not be deleted: see the messages above", CountText(failed, "key")));
 }
 
 }  // namespace dynamo::ctl

@@ -43,7 +43,7 @@ std::string DescribeNode(const admin::Identity& node, const std::vector<admin::M
 std::string DescribeDisk(const admin::Disk& disk) {
   return fmt::format("Disk     {} of {} free, {} of data{}\n", BytesText(disk.free_bytes),
                      BytesText(disk.capacity_bytes), BytesText(disk.data_bytes),
-                     disk.read_only ? "; this node REJECTS WRITES until more is free" : "");
+                     disk.read_only ? "; this node REJECTS WRITES until space is freed" : "");
 }
 
 const Row kMemberHeads{"NAME", "ID", "ZONE", "CAPACITY", "TOKENS", "STATE", "LIVENESS", "PEER ADDRESS"};
@@ -223,9 +223,9 @@ void AddClusterCommands(CLI::App& app, const Settings* settings, Chosen* chosen)
   const auto arguments = std::make_shared<CreateArguments>();
   CLI::App* create = cluster->add_subcommand("create", "Create a cluster of running, empty nodes");
   create
-      ->add_option(
-          "--members", arguments->members,
-          "Members with their peer ports, HOST:PORT[=ZONE[:CAPACITY]],...; they must include the node of --admin")
+      ->add_option("--members", arguments->members,
+                   "Members with their peer ports, HOST:PORT[=ZONE[:CAPACITY]],...; the list must include the node "
+                   "given by --admin")
       ->required();
   create
       ->add_option("--partitions", arguments->partitions,

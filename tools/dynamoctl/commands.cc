@@ -57,7 +57,7 @@ void AddCommon(CLI::App& app, Settings* settings) {
       ->check(secret_file);
   admin::Credentials& user = settings->http.with;
   CLI::Option* password =
-      app.add_option("--password-file", user.password_file, "File with the password of --user in its first line")
+      app.add_option("--password-file", user.password_file, "File whose first line is the password of --user")
           ->envname("DYNAMO_PASSWORD_FILE")
           ->check(secret_file);
   app.add_option("--user", user.user, "User name for commands that read or write objects")

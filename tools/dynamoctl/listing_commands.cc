@@ -85,8 +85,9 @@ Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
   if (!bucket) return Fail(bucket.error());
   auto keys = ListWithProgress(settings, arguments.type, *bucket);
   if (keys && keys->size() == 0 && !keys->perhaps_in_part()) {
-    *settings.err << fmt::format("The bucket {} of the type {} has no keys; --type names another type.\n",
-                                 LineText(arguments.bucket), LineText(arguments.type));
+    *settings.err << fmt::format(
+        "The bucket {} of the type {} has no keys; use --type to select another bucket type.\n",
+        LineText(arguments.bucket), LineText(arguments.type));
   }
   const bool of_database = redis::DatabaseNamed(arguments.type, arguments.bucket).has_value();
   return PrintNames(settings, "keys", std::move(keys), [&](const std::string& key) -> std::optional<std::string> {

@@ -73,7 +73,7 @@ Status ListingParser::Take(const json::value& document) {
 
 Status ListingParser::Finish(bool complete) {
   if (!status_ || !complete || (may_end_ && !within_)) return status_;
-  return Fail(Errc::kUnavailable, "the listing has broken off before its end");
+  return Fail(Errc::kUnavailable, "the listing was interrupted before it was complete");
 }
 
 }  // namespace dynamo::ctl

@@ -57,7 +57,7 @@ CLI::App* AddLoss(CLI::App& cluster, const char* type, const char* help, const S
   CLI::App* command = cluster.add_subcommand(type, help);
   command
       ->add_option("--cluster", arguments->operation.cluster_id,
-                   "Id of the cluster, as a safeguard against the wrong one; see dynamoctl status")
+                   "Id of the cluster, to guard against changing the wrong cluster; see dynamoctl status")
       ->required();
   command
       ->add_option("--lost", arguments->operation.nodes,

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/base/text.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
@@ -81,8 +82,8 @@ Status PrintPlan(const Settings& settings, const admin::Plan& plan) {
                     fmt::format("{:.1f}", member.ideal_after)});
   }
   PrintTable(out, {"NAME", "ID", "ZONE", "CHANGE", "CAPACITY", "TOKENS", "AFTER", "IDEAL"}, rows);
-  out << fmt::format("\n{} of {} tokens change owners; {} partition replicas are copied (N = {}).\n", plan.moves,
-                     plan.partitions, plan.replicas_to_copy, plan.n_val);
+  out << fmt::format("\n{} of {} tokens would change owners; {} would be copied (N = {}).\n", plan.moves,
+                     plan.partitions, CountText(plan.replicas_to_copy, "partition replica"), plan.n_val);
   for (const std::string& what : plan.unsatisfied) out << "Cannot be satisfied: " << what << '\n';
   out << fmt::format(
       "Nothing has changed yet. To apply: run dynamoctl cluster commit --epoch {} with the same options.\n",
@@ -237,7 +238,7 @@ void AddMemberCommands(CLI::App& cluster, const Settings* settings, Chosen* chos
   add_place(join);
   add_node(add("leave", "Move the partitions of a member to the others, then remove it from the cluster", "leave"),
            "Member to remove, by name or id");
-  const auto replace = add("replace", "Replace a member whose disk is lost by an empty node", "replace");
+  const auto replace = add("replace", "Replace a member that has lost its disk with an empty node", "replace");
   replace.first->add_option("old", replace.second->operation.old_id, "Member whose disk is lost, by name or id")
       ->required();
   add_node(replace, "Empty node that takes its place, by name or id");

@@ -15,7 +15,7 @@ namespace dynamo::ctl {
 
 // For a listing that is kPerhapsInPart.
 inline constexpr char kListedInPart[] =
-    "the listing may lack names, since most owners of some keys have not answered, or have full disks";
+    "the listing may be incomplete: for some keys, most owners did not respond or have full disks";
 
 // Names in the order in which they were added, in an unnamed temporary file.
 class NameList {

@@ -242,10 +242,10 @@ Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Q
     const std::string_view reason = TrimNewline(reply->body);
     if (reason == "not found") return found;
     if (!reason.starts_with("no such resource")) return Fail(Errc::kNotFound, std::string(reason));
-    return Fail(Errc::kUnsupported, "the node runs a release that cannot read a key of Redis by its name");
+    return Fail(Errc::kUnsupported, "the node runs a release that cannot read Redis keys by name");
   }
   auto key = ObjectIn(reply->body);
-  if (!key) return Fail(Errc::kCorrupt, "malformed response from the node: no key of Redis");
+  if (!key) return Fail(Errc::kCorrupt, "malformed response from the node: expected a Redis key");
   found.key = std::move(*key);
   return found;
 }
@@ -253,7 +253,7 @@ Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Q
 Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value,
                                           const Query& query, const std::string& context) {
   const ObjectKey given = redis::GivenName({name.type, name.bucket, name.key});
-  if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is no key of Redis");
+  if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is not a Redis key");
   if (changes_redis_keys_) {
     const std::string target = RedisKeyTarget(given.bucket, given.key, query);
     const bool adds = change == RedisChange::kAdd || change == RedisChange::kAddMissing;
@@ -267,7 +267,7 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
     // A hash or set can grow beyond what one command may write. As an object it has no such limit.
     // A page of HTML is a proxy's refusal, which an object would meet as well.
     if (reply->status == 413 && !reply->header("Content-Type").starts_with("text/html"))
-      return Fail(Errc::kUnsupported, "the value is too large for a command of Redis");
+      return Fail(Errc::kUnsupported, "the value is too large for a Redis command");
     changes_redis_keys_ = reply->status != 405 && !LacksResource(*reply);
     if (changes_redis_keys_) {
       const auto done = Check(std::move(reply), {201, 204});
@@ -275,7 +275,7 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
       return done->status == 201;
     }
   }
-  return Fail(Errc::kUnsupported, "the node runs a release that cannot write a key of Redis by its name");
+  return Fail(Errc::kUnsupported, "the node runs a release that cannot write Redis keys by name");
 }
 
 Result<FoundData> ObjectClient::GetData(const ObjectName& name, const Query& query) {

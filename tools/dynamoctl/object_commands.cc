@@ -87,7 +87,9 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
                      : client.Put(StoredName(*name), value, arguments.context, arguments.query);
   if (!done) return done;
   WarnOfNoDatabase(settings, name->type, name->bucket);
-  *settings.out << (settings.json() ? R"({"stored":true})" : fmt::format("stored {} bytes", value.data.size())) << '\n';
+  *settings.out << (settings.json() ? R"({"stored":true})"
+                                    : fmt::format("stored {}", CountText(value.data.size(), "byte")))
+                << '\n';
   return {};
 }
 
@@ -120,7 +122,7 @@ void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
     CLI::App* command = app.add_subcommand(name, help);
     command
         ->add_option("object", arguments->object,
-                     "Name of the object: TYPE/BUCKET/KEY, for example siblings/carts/ann; of a key of Redis: "
+                     "Name of the object: TYPE/BUCKET/KEY, for example siblings/carts/ann; for a Redis key: "
                      "redis/DATABASE/KEY")
         ->required();
     command->callback([=] { *chosen = [=] { return run(*settings, *arguments); }; });

@@ -28,7 +28,9 @@ void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen)
       "hash-password",
       "Read a password from standard input and print its password_hash for the auth-users-file of nodes");
   const auto iterations = std::make_shared<uint32_t>(kPasswordIterations);
-  command->add_option("--iterations", *iterations, "PBKDF2 iterations; more slow down both logins and brute force")
+  command
+      ->add_option("--iterations", *iterations,
+                   "PBKDF2 iterations; higher values slow down both logins and brute-force attacks")
       ->check(CLI::Range(uint32_t{1000}, kPasswordIterationsMax))
       ->capture_default_str();
   command->callback([=] { *chosen = [=] { return PrintHash(*settings, *iterations); }; });

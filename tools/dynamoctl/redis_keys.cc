@@ -96,8 +96,8 @@ void PrintRedisText(std::ostream& out, const json::value& key) {
 void WarnOfNoDatabase(const Settings& settings, std::string_view type, std::string_view bucket) {
   if (type != redis::kBucketType || bucket.empty() || bucket.starts_with('%') || redis::DatabaseNamed(type, bucket))
     return;
-  *settings.err << fmt::format("dynamoctl: Redis clients cannot read the bucket {}: their databases are 0 to 15\n",
-                               LineText(bucket));
+  *settings.err << fmt::format(
+      "dynamoctl: Redis clients cannot read the bucket {}: they can only use databases 0 to 15\n", LineText(bucket));
 }
 
 ObjectName StoredName(const ObjectName& given) {
@@ -117,8 +117,8 @@ Result<bool> HidesOrdinaryBucket(ObjectClient& client, const std::string& type, 
 }
 
 std::string HiddenBucketText(const std::string& type, const std::string& bucket) {
-  return fmt::format("the type {} has an ordinary bucket {} beside the database: name that bucket {}", type, bucket,
-                     redis::GivenBucketName(type, bucket));
+  return fmt::format("the type {} has both a Redis database and an ordinary bucket named {}: refer to the bucket as {}",
+                     type, bucket, redis::GivenBucketName(type, bucket));
 }
 
 Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query) {

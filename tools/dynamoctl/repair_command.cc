@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "common/admin/client.h"
+#include "common/base/text.h"
 #include "tools/dynamoctl/commands.h"
 
 namespace dynamo::ctl {
@@ -29,10 +30,10 @@ std::string DrawId() {
 }
 
 std::string Describe(const admin::Repair& repair) {
-  return fmt::format(
-      "{}: {} of {} exchanges, {} leaves differed, {} keys repaired, {} keys failed, {} exchanges failed", repair.state,
-      repair.exchanges_done + repair.exchanges_failed, repair.exchanges, repair.leaves_differing, repair.keys_repaired,
-      repair.keys_failed, repair.exchanges_failed);
+  return fmt::format("{}: {} of {}, {} differed, {} repaired, {} failed, {} failed", repair.state,
+                     repair.exchanges_done + repair.exchanges_failed, CountText(repair.exchanges, "exchange"),
+                     CountText(repair.leaves_differing, "leaf", "leaves"), CountText(repair.keys_repaired, "key"),
+                     CountText(repair.keys_failed, "key"), CountText(repair.exchanges_failed, "exchange"));
 }
 
 // Polls the repair until it ends, and prints its progress.
@@ -82,7 +83,7 @@ void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       ->check(CLI::NonNegativeNumber);
   repair->add_flag("--wait", arguments->wait, "Show the progress until the repair ends");
   repair->add_option("--operation-id", arguments->operation_id,
-                     "Id of the repair; repeating the command with the same id starts no second one");
+                     "Id of the repair; repeating the command with the same id does not start another repair");
   repair->callback([=] { *chosen = [=] { return Repair(*settings, *arguments); }; });
 }
 

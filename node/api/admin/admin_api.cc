@@ -167,7 +167,8 @@ Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
   const http::verb method = http::string_to_verb(call.method);
   HttpResponse response;
   if ((method != http::verb::get && method != http::verb::put) || call.target.starts_with(kNodesPath)) {
-    response = JsonError({Errc::kInvalidArgument, "members pass on GET and PUT, and only once"});
+    response =
+        JsonError({Errc::kInvalidArgument, "only GET and PUT requests can be forwarded to a member, and only once"});
   } else {
     HttpRequest request(method, call.target, kHttp11);
     request.body() = std::move(call.body);
@@ -197,7 +198,8 @@ Async<HttpResponse> AdminApi::CallMembers(HttpRequest request) {
 }
 
 Async<HttpResponse> AdminApi::CallAllMembers(AdminCall call) {
-  if (call.method != "GET") co_return TextResponse(HttpStatus::method_not_allowed, "all members at once allow GET");
+  if (call.method != "GET")
+    co_return TextResponse(HttpStatus::method_not_allowed, "only GET can be sent to all members at once");
   const auto topology = handler_->CurrentTopology();
   const std::vector<NodeId> members = topology->MemberIds();
   const auto replies = co_await handler_->CallMembers(members, std::move(call));
@@ -489,7 +491,7 @@ Async<Status> AdminApi::Create(admin::Operation* operation, std::string body) {
   if (!created) co_return Fail(created.error());
   operation->cluster_id = ToString((*created)->cluster);
   operation->message =
-      fmt::format("cluster of {} members, {} partitions", (*created)->members.size(), (*created)->partitions);
+      fmt::format("{}, {} partitions", CountText((*created)->members.size(), "member"), (*created)->partitions);
   co_return Status{};
 }
 
@@ -501,7 +503,7 @@ Async<Status> AdminApi::CreateType(admin::Operation* operation, std::string body
   const auto epoch = co_await handler_->Change(std::move(*change));
   if (!epoch) co_return Fail(epoch.error());
   operation->epoch = *epoch;
-  operation->message = fmt::format("bucket type {} since epoch {}", wanted->name, *epoch);
+  operation->message = fmt::format("bucket type '{}' (epoch {})", wanted->name, *epoch);
   if (const auto topology = handler_->CurrentTopology()) operation->cluster_id = ToString(topology->cluster);
   co_return Status{};
 }

@@ -31,7 +31,7 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
     return Fail(Errc::kInvalidArgument, "'url' is missing: file:///FOLDER or s3://BUCKET/PREFIX");
   if ((!operation.key.empty() && operation.bucket.empty()) ||
       (!operation.bucket.empty() && operation.bucket_type.empty())) {
-    return Fail(Errc::kInvalidArgument, "a key needs its bucket, and a bucket its type");
+    return Fail(Errc::kInvalidArgument, "a key requires a bucket, and a bucket requires a bucket type");
   }
   BackupJob job;
   job.kind = kind->second;

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/text.h"
 #include "node/api/admin/admin_loss.h"
 #include "node/core/topology/ready_owners.h"
 
@@ -161,18 +162,18 @@ void SetVerdict(const std::set<NodeId>& without, admin::Safety* out) {
   for (const admin::Safety::Partition& partition : out->partitions) {
     const uint32_t majority = partition.owners / 2 + 1;
     if (partition.ready_without >= majority) continue;
-    out->why = fmt::format("partition {} with N={} would have {} live owners; a majority of {} is {}",
-                           partition.partition, partition.n_val, partition.ready_without, partition.owners, majority);
+    out->why =
+        fmt::format("partition {} with N={} would have {}; a majority of {} is {}", partition.partition,
+                    partition.n_val, CountText(partition.ready_without, "live owner"), partition.owners, majority);
     return;
   }
   const auto holder = std::ranges::find_if(out->holders, [&without](const admin::Safety::Holder& each) {
     return without.contains(ParseNodeId(each.node_id).value_or(NodeId{}));
   });
   if (holder != out->holders.end()) {
-    out->why = fmt::format(
-        "{} stores {} hints and {} unowned objects, which may be the only copies; wait until they are delivered to "
-        "their owners",
-        holder->name, holder->hints, holder->unowned);
+    out->why =
+        fmt::format("{} stores {} and {}, which may be the only copies; wait until they are delivered to their owners",
+                    holder->name, CountText(holder->hints, "hint"), CountText(holder->unowned, "unowned object"));
     return;
   }
   out->verdict = out->unanswered.empty() ? "safe" : "unknown";
@@ -182,7 +183,7 @@ void SetVerdict(const std::set<NodeId>& without, admin::Safety* out) {
 
 // What a change waits for when all partitions have moved.
 std::string DescribeDepartures(const KnownNodes& known) {
-  std::string text = "all partitions have moved; leaving members deliver their hints and unowned objects";
+  std::string text = "all partitions have moved; leaving members are delivering their hints and unowned objects";
   for (const Member& member : known.topology->members) {
     if (member.state != MemberState::kLeaving) continue;
     const auto info = std::ranges::find(known.nodes, member.id, &NodeInfo::id);

@@ -52,7 +52,7 @@ Status CheckMajorityIsLost(const Topology& topology, const std::set<NodeId>& los
       topology.voters, [&](NodeId voter) { return !lost.contains(voter) && TakesPart(topology, voter); }));
   const size_t majority = topology.voters.size() / 2 + 1;
   if (left < majority) return {};
-  return Fail(Errc::kConflict, fmt::format("{} of {} voters are not declared lost, and {} are a majority: replace the "
+  return Fail(Errc::kConflict, fmt::format("a majority of the voters remains ({} of {}, {} needed): replace the "
                                            "lost members instead",
                                            left, topology.voters.size(), majority));
 }

@@ -126,7 +126,7 @@ void AddMembers(const Topology& before, const Topology& after, TopologyPlan* pla
 }  // namespace
 
 Result<TopologyPlan> PlanChange(const Topology& topology, const StagedChanges& staged) {
-  if (staged.empty()) return Fail(Errc::kInvalidArgument, "plan: no members to join, leave or change their capacity");
+  if (staged.empty()) return Fail(Errc::kInvalidArgument, "plan: no join, leave or capacity change given");
   if (topology.change_since != 0) {
     return Fail(Errc::kConflict, "plan: " + NameOfChange(topology) + " is in progress: wait for it, or cancel it");
   }

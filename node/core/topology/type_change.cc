@@ -45,10 +45,10 @@ Status CheckSame(const std::string& name, const BucketType& there, const BucketT
                                                 name, Describe(there.datatype)));
   }
   if (there.n_val != wanted.n_val) {
-    return Fail(Errc::kUnsupported,
-                fmt::format("bucket type {} exists with N = {}: use a change of the type to change N, "
-                            "which moves data",
-                            name, there.n_val));
+    return Fail(
+        Errc::kUnsupported,
+        fmt::format("bucket type {} exists with N = {}: to change N, use dynamoctl type change, which moves data", name,
+                    there.n_val));
   }
   if (there.policy != wanted.policy) {
     return Fail(Errc::kUnsupported, fmt::format("bucket type {} exists with another conflict policy, which cannot be "

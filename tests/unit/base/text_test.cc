@@ -38,6 +38,13 @@ TEST(Words, RemovesSurroundingQuotes) {
   EXPECT_EQ(*ReadUnquoted("a \"b\""), "a \"b\"");
 }
 
+TEST(Words, CountsInSingularAndPlural) {
+  EXPECT_EQ(CountText(0, "key"), "0 keys");
+  EXPECT_EQ(CountText(1, "key"), "1 key");
+  EXPECT_EQ(CountText(1, "leaf", "leaves"), "1 leaf");
+  EXPECT_EQ(CountText(2, "leaf", "leaves"), "2 leaves");
+}
+
 TEST(Words, ComparesWithoutCase) {
   EXPECT_TRUE(SameWord("INFO", "info"));
   EXPECT_TRUE(SameWord("", ""));

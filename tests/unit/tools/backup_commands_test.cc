@@ -94,15 +94,15 @@ TEST_F(BackupCommandsTest, ListShowsWhichCannotBeUsed) {
 TEST_F(BackupCommandsTest, EmptyListSaysThatTwoSlashesAreNotOne) {
   const Outcome listed = Run({"list", "s3://b//shop"});
   EXPECT_EQ(listed.code, 0);
-  EXPECT_THAT(listed.err, HasSubstr("another place"));
+  EXPECT_THAT(listed.err, HasSubstr("double slash"));
 }
 
 TEST_F(BackupCommandsTest, RestoreSaysWhatItDoesAndTakesTheLatest) {
   const Outcome restored = Run({"restore", "file:///b", "--dry-run"});
   EXPECT_EQ(restored.code, 0) << restored.err;
   EXPECT_THAT(restored.out,
-              StartsWith("Restores backup monday of 1970-01-01 00:00:01 UTC with 5 objects. What was "
-                         "deleted since then comes back. Objects that exist stay as they are. This only"));
+              StartsWith("Restoring backup monday from 1970-01-01 00:00:01 UTC (5 objects). Objects "
+                         "deleted since then will reappear. Existing objects are not changed. This is a dry run"));
   EXPECT_THAT(started_.at(0), HasSubstr(R"("backup":"monday")"));
   EXPECT_EQ(Run({"restore", "file:///b", "friday"}).err, "dynamoctl: there is no backup friday in file:///b\n");
   EXPECT_EQ(Run({"restore", "file:///b", "tuesday"}).err, "dynamoctl: damaged\n");
@@ -122,7 +122,7 @@ TEST_F(BackupCommandsTest, RestoreTakesANameThatIsNoTextAndCountsExpiredKeys) {
   ended_ = R"({"id":"a","type":"restore","state":"done","backup":"monday","objects":1,"expired":2})";
   const Outcome restored = Run({"restore", "file:///b", "--type", "redis", "--bucket", "0", "--key", "k\xf6"});
   EXPECT_THAT(started_.at(0), HasSubstr(R"("key":"k%F6","percentEncoded":true)"));
-  EXPECT_THAT(restored.out, HasSubstr(", 2 have expired"));
+  EXPECT_THAT(restored.out, HasSubstr(", 2 expired"));
 }
 
 TEST_F(BackupCommandsTest, CancelWaitsForTheEnd) {
@@ -148,8 +148,8 @@ TEST_F(BackupCommandsTest, DeleteTakesOneBackupOrTheNumberToKeep) {
 TEST_F(BackupCommandsTest, DeleteNamesWhatItDeleted) {
   ended_ = R"({"id":"a","type":"delete-backup","state":"done","parts":12,"deleted":["a","b"],"inUse":["c"]})";
   EXPECT_THAT(Run({"delete", "file:///b", "--keep", "7"}).out,
-              EndsWith("deleted a, b, with 12 files that no other backup uses\n"
-                       "c stays: it is being restored or verified\n"));
+              EndsWith("deleted a, b and 12 files that no other backup uses\n"
+                       "c was not deleted: it is being restored or verified\n"));
 }
 
 }  // namespace

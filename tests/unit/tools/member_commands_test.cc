@@ -145,7 +145,8 @@ TEST_F(MemberCommands, PlanPrintsMovesAndUnsatisfiedConstraints) {
   EXPECT_THAT(asked, HasSubstr(R"("join":[{"nodeID":"new","zone":"z2","capacity":4}])"));
   EXPECT_THAT(asked, HasSubstr(R"("leave":["node-3"])"));
   EXPECT_THAT(asked, HasSubstr(R"("capacities":[{"nodeID":"node-1","zone":"","capacity":2}])"));
-  EXPECT_THAT(plan.out, HasSubstr("9 of 64 tokens change owners; 27 partition replicas are copied (N = 3)."));
+  EXPECT_THAT(plan.out,
+              HasSubstr("9 of 64 tokens would change owners; 27 partition replicas would be copied (N = 3)."));
   EXPECT_THAT(plan.out, HasSubstr("29.5"));
   EXPECT_THAT(plan.out, HasSubstr("Cannot be satisfied: one zone only"));
   EXPECT_THAT(plan.out, HasSubstr("cluster commit --epoch 7"));

@@ -63,7 +63,7 @@ TEST_F(RedisKeysTest, ImportsTheLaterOfTwoSiblingsAndNoKeyThatHasExpired) {
   expired.Do({{"set", "k", "dead", "px", "1"}});
   const Outcome skipped =
       Run({"import", "-", "--existing", "replace"}, line_of({ValueOfRedisKey({expired.object, 0})}));
-  EXPECT_THAT(skipped.out, HasSubstr("1 have expired"));
+  EXPECT_THAT(skipped.out, HasSubstr("1 expired"));
   EXPECT_EQ(store_.objects[Stored(0, "greeting")].begin()->data, "hello");
 
   std::vector<Value> both(2);
@@ -159,11 +159,11 @@ TEST_F(RedisKeysTest, ImportsNoHashOrSetIntoAnOrdinaryBucket) {
   std::string lines = Run({"export", "-", "--type", "redis"}).out;
   lines += ExportLineOf("ann", {"hset", "", "f", "v"}) + ExportLineOf("tags", {"sadd", "", "a"});
   const Outcome into_type = Run({"import", "-", "--into", "siblings"}, lines);
-  EXPECT_EQ(into_type.out, "Imported 1 objects; 2 failed\n");
+  EXPECT_EQ(into_type.out, "Imported 1 object; 2 failed\n");
   EXPECT_EQ(store_.objects.erase({"siblings", "0", "greeting"}), 1u);
   const Outcome imported = Run({"import", "-", "--into", "default/copy"}, lines);
   EXPECT_EQ(imported.code, 1);
-  EXPECT_EQ(imported.out, "Imported 1 objects; 2 failed\n");
+  EXPECT_EQ(imported.out, "Imported 1 object; 2 failed\n");
   EXPECT_THAT(imported.err, HasSubstr("redis/0/ann is a hash"));
   EXPECT_THAT(imported.err, HasSubstr("redis/0/tags is a set"));
   EXPECT_EQ(store_.objects.size(), 2u);
@@ -186,7 +186,7 @@ TEST_F(RedisKeysTest, ImportsNoPropertiesAndNoSiblingsOfAnOrdinaryBucketIntoADat
   store_.allow_mult["redis/" + redis::BucketOf(0)] = true;
   const Outcome imported = Run({"import", "-", "--into", "redis/0", "--existing", "replace"}, lines);
   EXPECT_EQ(imported.code, 1);
-  EXPECT_EQ(imported.out, "Imported 1 objects; 1 failed\n");
+  EXPECT_EQ(imported.out, "Imported 1 object; 1 failed\n");
   EXPECT_THAT(imported.err, HasSubstr("default/carts/ann has siblings"));
   EXPECT_TRUE(store_.allow_mult["redis/" + redis::BucketOf(0)]);
 }
@@ -195,7 +195,7 @@ TEST_F(RedisKeysTest, ImportsNoExpiredKeyIntoAnOrdinaryBucket) {
   const Outcome imported =
       Run({"import", "-", "--into", "default/copy"}, ExportLineOf("token", {"set", "", "v", "px", "1"}));
   EXPECT_EQ(imported.code, 0);
-  EXPECT_THAT(imported.out, HasSubstr("1 have expired"));
+  EXPECT_THAT(imported.out, HasSubstr("1 expired"));
   EXPECT_EQ(store_.writes, 0);
 }
 
@@ -252,7 +252,7 @@ TEST_F(RedisKeysTest, NamesRepeatedRowsThatCannotBecomeSiblings) {
   const Outcome rows = Run({"import", "-", "--into", "redis/0", "--key", "id", "--value", "name", "--existing", "add",
                             "--retry-seconds", "0"},
                            "id,name\n1,Ann\n1,Bob\n");
-  EXPECT_THAT(rows.err, HasSubstr("name another column with --key.\n"));
+  EXPECT_THAT(rows.err, HasSubstr("choose another column with --key.\n"));
 }
 
 TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {
@@ -261,7 +261,7 @@ TEST_F(RedisKeysTest, ImportsNoScriptAsAKeyOfADatabase) {
   store_.objects.clear();
   const Outcome imported = Run({"import", "-", "--into", "redis/1"}, exported.out);
   EXPECT_EQ(imported.code, 0);
-  EXPECT_THAT(imported.err, HasSubstr("go to redis/scripts"));
+  EXPECT_THAT(imported.err, HasSubstr("imported into redis/scripts"));
   EXPECT_TRUE(store_.objects.contains(Stored(redis::kScriptsDatabase, "sha")));
   EXPECT_FALSE(store_.objects.contains(Stored(1, "sha")));
 }
@@ -291,8 +291,8 @@ TEST_F(RedisKeysTest, AdvisesTheDurabilityOfTheSourceAndLeavesUnusedDatabasesAlo
 
 TEST_F(RedisKeysTest, SaysThatACopySelectsNothing) {
   const Outcome copy = Run({"import", "http://" + store_.endpoint(), "--type", "redis", "--bucket", "db0"});
-  EXPECT_THAT(copy.err, HasSubstr("their databases are 0 to 15"));
-  EXPECT_THAT(copy.err, HasSubstr("The source has no object"));
+  EXPECT_THAT(copy.err, HasSubstr("can only use databases 0 to 15"));
+  EXPECT_THAT(copy.err, HasSubstr("No objects in the source"));
 }
 
 TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScriptsOrOfAnEmptyOne) {
@@ -305,7 +305,7 @@ TEST_F(RedisKeysTest, GivesNoDatabaseThePropertiesOfScriptsOrOfAnEmptyOne) {
 }
 
 TEST_F(RedisKeysTest, SaysThatACopyOfTheDefaultTypeLacksThem) {
-  EXPECT_THAT(Run({"import", "http://" + store_.endpoint()}).err, HasSubstr("give --type redis"));
+  EXPECT_THAT(Run({"import", "http://" + store_.endpoint()}).err, HasSubstr("use --type redis"));
 }
 
 TEST(RedisKeys, AMissingTypeIsToBeCreatedAsTheManualSays) {
@@ -339,7 +339,8 @@ TEST_F(RedisKeysTest, SaysThatTwoDatabasesAreImportedIntoOne) {
   store_.objects.clear();
   for (const int database : {0, 1}) store_.objects[Stored(database, "k")] = {{"text/plain", "v", {}}};
   const std::string file = Run({"export", "-", "--type", "redis"}).out;
-  EXPECT_THAT(Run({"import", "-", "--into", "redis/2"}, file).err, HasSubstr("Both redis/0 and redis/1 go to redis/2"));
+  EXPECT_THAT(Run({"import", "-", "--into", "redis/2"}, file).err,
+              HasSubstr("Both redis/0 and redis/1 are imported into redis/2"));
   EXPECT_EQ(Run({"import", "-", "--into", "redis/3", "--bucket", "1"}, file).err, "");
   EXPECT_EQ(Run({"import", "-", "--into", "redis"}, file).err, "");
 }
@@ -347,7 +348,7 @@ TEST_F(RedisKeysTest, SaysThatTwoDatabasesAreImportedIntoOne) {
 TEST_F(RedisKeysTest, ReachesAnOrdinaryBucketWithTheNameOfADatabase) {
   AddOrdinaryBucket();
   EXPECT_EQ(Run({"buckets", "--type", "redis"}).out, "0\n%30\n");
-  EXPECT_THAT(Run({"keys", "0", "--type", "redis"}).err, HasSubstr("name that bucket %30"));
+  EXPECT_THAT(Run({"keys", "0", "--type", "redis"}).err, HasSubstr("refer to the bucket as %30"));
   EXPECT_THAT(Run({"get", "redis/%30/plain"}).out, HasSubstr("ordinary"));
   EXPECT_EQ(Run({"delete", "--type", "redis", "--bucket", "0", "--yes"}).code, 2);
   EXPECT_EQ(store_.objects.size(), 2u);

@@ -88,11 +88,9 @@ Status CsvReader::FindHeader(std::string_view key) {
     // Databases and jq write tables with tabs and escapes; spreadsheets write tabs, too, and C:\new as it is.
     const bool as_good = fit.dialect.delimiter == '\t' && fit.escape_line > 0 && fit.wrong_rows <= best.wrong_rows;
     if (best.dialect.escapes || !as_good) continue;
-    return Fail(
-        Errc::kInvalidArgument,
-        fmt::format("line {}: the backslash can be a character of the text, or begin an escape such as \\n for a "
-                    "line end: add --escapes no or --escapes yes",
-                    fit.escape_line));
+    return Fail(Errc::kInvalidArgument, fmt::format("line {}: the backslash could be a literal character or begin an "
+                                                    "escape sequence such as \\n: add --escapes no or --escapes yes",
+                                                    fit.escape_line));
   }
   dialect_ = best.dialect;
   if (Status found = ReadHeader(key, &widest); !found) return found;
@@ -166,7 +164,8 @@ Result<bool> CsvReader::Next(std::vector<std::string>* fields) {
   // Spreadsheets omit empty fields at the end of a row, or add some.
   while (fields->size() > columns_.size() && fields->back().empty()) fields->pop_back();
   if (fields->size() > columns_.size()) {
-    return Wrong(fmt::format("the row has {} fields, but there are {} columns", fields->size(), columns_.size()));
+    return Wrong(fmt::format("the row has {}, but the header has {}", CountText(fields->size(), "field"),
+                             CountText(columns_.size(), "column")));
   }
   if (fields->size() < columns_.size() && short_rows_++ == 0) first_short_line_ = line_;
   fields->resize(columns_.size());
@@ -203,8 +202,8 @@ Status CsvReader::ReadRow(size_t* at, std::vector<std::string>* fields) {
   }
   if (!options_.quotes && HasRowsWithin(*at)) {
     return Wrong(
-        fmt::format("a quote is closed in line {}, and each line up to there looks like a row; if they are a "
-                    "text, add --quotes yes",
+        fmt::format("a quoted field ends on line {}, but each line up to there looks like a row; if these lines are "
+                    "one field, add --quotes yes",
                     line_ + LinesUpTo(*at)));
   }
   ++*at;
@@ -227,7 +226,7 @@ Result<std::string> CsvReader::ReadPlain(size_t* at) {
   }
   const std::string_view raw = std::string_view(text_).substr(begin, *at - begin);
   if (bare_quote && dialect_.quotes && line_ <= suspect_until_) {
-    return Wrong("there is a quote within a field, which may belong to the wrong row before");
+    return Wrong("there is a quote within a field, which may belong to the preceding malformed row");
   }
   if (IsDoubtful(raw, bare_quote, *at + 1 == text_.size())) ++doubts_;
   if (dialect_.padded) field = Trimmed(field);
@@ -264,7 +263,7 @@ Result<std::string> CsvReader::ReadQuoted(size_t* at) {
   }
   *at = text_.find_first_not_of(' ', *at + 1);
   if (text_[*at] == dialect_.delimiter || text_[*at] == '\n') return field;
-  return Wrong("a text follows the quote that closes a field; if quotes are characters of the text, add --quotes no");
+  return Wrong("unexpected text after the closing quote of a field; if quotes are literal characters, add --quotes no");
 }
 
 Status CsvReader::ReadEscape(size_t* at, std::string* field) {
@@ -275,11 +274,12 @@ Status CsvReader::ReadEscape(size_t* at, std::string* field) {
   if (const size_t known = kNames.find(name); known != std::string_view::npos) {
     *field += kCharacters[known];
   } else if (name == '\n' && *at == text_.size() && !Fill()) {
-    return Wrong("a backslash at the end of the table");
+    return Wrong("the file ends with a backslash");
   } else if (name == '\n' || name == '\\' || name == '"' || name == '\'' || name == dialect_.delimiter) {
     *field += name;
   } else if (name != 'N') {
-    return Wrong(fmt::format("\\{} is no escape; if backslashes are characters of the text, add --escapes no", name));
+    return Wrong(fmt::format(
+        "\\{} is not a valid escape sequence; if backslashes are literal characters, add --escapes no", name));
   }
   return {};
 }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/base/text.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
@@ -64,9 +65,10 @@ Result<Selection> SelectionOf(const Settings& settings, const ExportArguments& a
   // The HTTP API does not list types.
   const auto topology = admin::Client(settings.admin).GetTopology();
   if (!topology) {
-    return Fail(topology.error().code,
-                fmt::format("the admin port lists the bucket types, but: {}; to export one type, name it with --type",
-                            topology.error().message));
+    return Fail(
+        topology.error().code,
+        fmt::format("cannot get the bucket types from the admin port: {}; to export one type, name it with --type",
+                    topology.error().message));
   }
   if (Status same = CheckSameCluster(settings, *topology); !same) return Fail(same.error());
   Selection selection;
@@ -168,7 +170,8 @@ Status ExportTo(const Settings& settings, const ExportArguments& arguments, cons
   *end = exporter.end();
   if (!done) return Fail(done.error().code, fmt::format("the export is incomplete: {}", done.error().message));
   if (end->failed == 0) return {};
-  return Fail(Errc::kCorrupt, fmt::format("the export is incomplete: {} objects could not be read", end->failed));
+  return Fail(Errc::kCorrupt,
+              fmt::format("the export is incomplete: {} could not be read", CountText(end->failed, "object")));
 }
 
 Status Export(const Settings& settings, const ExportArguments& arguments) {
@@ -183,11 +186,12 @@ Status Export(const Settings& settings, const ExportArguments& arguments) {
   if (Status opened = file.Open(); !opened) return opened;
   if (Status done = ExportTo(settings, arguments, *selection, file.stream(), &end); !done) {
     return Fail(done.error().code,
-                fmt::format("{}; what was read is in {}", done.error().message, file.incomplete_path()));
+                fmt::format("{}; the partial export is in {}", done.error().message, file.incomplete_path()));
   }
   if (Status stored = file.Commit(); !stored) return stored;
-  *settings.out << (settings.json() ? ToJson(end)
-                                    : fmt::format("Exported {} objects to {}", end.objects, arguments.file))
+  *settings.out << (settings.json()
+                        ? ToJson(end)
+                        : fmt::format("Exported {} to {}", CountText(end.objects, "object"), arguments.file))
                 << '\n';
   return {};
 }
@@ -197,14 +201,13 @@ Status Export(const Settings& settings, const ExportArguments& arguments) {
 void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   const auto arguments = std::make_shared<ExportArguments>();
   CLI::App* command = app.add_subcommand(
-      "export",
-      "Write objects, counters and sets as JSON lines, which import reads: the whole store, a type or a bucket");
+      "export", "Export all data, a bucket type or a bucket as JSON lines, which dynamoctl import can read");
   command
       ->add_option("file", arguments->file,
                    "File to write; until it is complete, its name ends in .incomplete; -: standard output")
       ->capture_default_str();
   command->add_option("--type", arguments->type,
-                      "Bucket type; default: all types, or the type default if there is a --bucket");
+                      "Bucket type; default: all types, or the type 'default' if --bucket is given");
   command->add_option("--bucket", arguments->bucket, "Bucket; default: all buckets");
   for (const char* selection : {"--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")

@@ -258,7 +258,7 @@ Result<ExportLine> ParseExportLine(std::string_view line) {
   boost::system::error_code error;
   const json::value parsed = json::parse(line, error);
   if (error || !parsed.is_object()) {
-    return Fail(Errc::kInvalidArgument, fmt::format("expected one JSON document a line: {}",
+    return Fail(Errc::kInvalidArgument, fmt::format("expected one JSON document per line: {}",
                                                     error ? error.message() : "this one is not an object"));
   }
   const json::object& object = parsed.get_object();

@@ -121,9 +121,9 @@ class ExportedCount {
       objects_ = 0;
     } else if (const auto* end = line ? std::get_if<ExportEnd>(&*line) : nullptr) {
       if (end->objects != objects_) {
-        Miss(fmt::format("it has {} objects, but had {} when it was written", objects_, end->objects));
+        Miss(fmt::format("it has {}, but had {} when it was written", CountText(objects_, "object"), end->objects));
       }
-      if (end->failed > 0) Miss(fmt::format("the export could not read {} objects", end->failed));
+      if (end->failed > 0) Miss(fmt::format("the export could not read {}", CountText(end->failed, "object")));
       begun_ = false;
       ended_ = true;
       objects_ = 0;
@@ -140,7 +140,7 @@ class ExportedCount {
   }
 
  private:
-  static constexpr const char* kNoEnd = "it has no last line with the number of objects";
+  static constexpr const char* kNoEnd = "the last line, with the number of objects, is missing";
 
   void Miss(const std::string& what) {
     if (missing_.empty()) missing_ = what;
@@ -155,9 +155,9 @@ class ExportedCount {
 tl::unexpected<Error> NoExport(std::string_view first, uint64_t number, const Error& error) {
   if (error.code == Errc::kUnsupported) return Fail(error);
   const bool json = first.starts_with('{') || first.starts_with('[');
-  return Fail(Errc::kInvalidArgument, fmt::format("line {}: this is not a file of dynamoctl export: {}", number,
+  return Fail(Errc::kInvalidArgument, fmt::format("line {}: this file was not written by dynamoctl export: {}", number,
                                                   json ? error.message + " (jq -c writes each document on one line)"
-                                                       : "for CSV, name the column of the keys with --key"));
+                                                       : "for CSV, specify the key column with --key"));
 }
 
 Status ImportExport(const ImportArguments& arguments, LineReader& lines, const ReadShare& share, Importer& importer) {
@@ -181,8 +181,9 @@ Status ImportExport(const ImportArguments& arguments, LineReader& lines, const R
                         : importer.AddFailure(more ? where : "", line.error().message);
     if (!state) return state;
   }
-  if (count.IsPart()) importer.Report("The file has no first and no last line: it was taken as a part of an export.");
-  if (!found) importer.Report("The file has no object under this --type and --bucket.");
+  if (count.IsPart())
+    importer.Report("The file has no header or trailer line, so it was treated as part of an export.");
+  if (!found) importer.Report("No objects in the file match --type and --bucket.");
   return count.Finish();
 }
 
@@ -212,9 +213,9 @@ Status ImportFile(const Settings& settings, const ImportArguments& arguments, Im
     in = &file;
   }
   if (in == &file && IsRedisSnapshot(arguments.source)) {
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("{} is a snapshot of Redis: start a redis-server on it, and import redis://HOST",
-                            arguments.source));
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("{} is a Redis snapshot: load it into a redis-server, then import redis://HOST", arguments.source));
   }
   LineReader lines(in);
   const ReadShare share(arguments.source);
@@ -245,9 +246,9 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
   visitor.gap = [&importer](const std::string& where) { return importer.AddFailure(where, kListedInPart); };
   const std::string type = arguments.type.empty() ? "default" : arguments.type;
   if (arguments.type.empty() && client.GetProperties(std::string(redis::kBucketType), ""))
-    importer.Report("Only the bucket type default is read. To copy the keys of Redis, give --type redis.");
+    importer.Report("Only the bucket type 'default' is read. To copy Redis keys, use --type redis.");
   Status visited = Visit(client, retries, {{type}, arguments.bucket}, visitor);
-  if (visited && !found) importer.Report("The source has no object under this --type and --bucket.");
+  if (visited && !found) importer.Report("No objects in the source match --type and --bucket.");
   return visited;
 }
 
@@ -260,14 +261,15 @@ void PrintCounts(const Settings& settings, const ImportCounts& counts) {
     *settings.out << json::serialize(all) << '\n';
     return;
   }
-  *settings.out << fmt::format("Imported {} objects", counts.written);
-  if (counts.unchanged > 0) *settings.out << fmt::format("; {} were there already", counts.unchanged);
+  *settings.out << fmt::format("Imported {}", CountText(counts.written, "object"));
+  if (counts.unchanged > 0) *settings.out << fmt::format("; {} already existed", counts.unchanged);
   if (counts.kept > 0) {
-    *settings.out << fmt::format("; {} have another value, and keep it (see --existing)", counts.kept);
+    *settings.out << fmt::format("; {} (see --existing)", CountText(counts.kept, "has another value and keeps it",
+                                                                    "have another value and keep it"));
   }
-  if (counts.expired > 0) *settings.out << fmt::format("; {} have expired since the export", counts.expired);
+  if (counts.expired > 0) *settings.out << fmt::format("; {} expired since the export", counts.expired);
   if (counts.gone > 0)
-    *settings.out << fmt::format("; {} were deleted or have expired at the source meanwhile", counts.gone);
+    *settings.out << fmt::format("; {} deleted or expired at the source during the import", counts.gone);
   if (counts.failed > 0) *settings.out << fmt::format("; {} failed", counts.failed);
   *settings.out << '\n';
 }
@@ -277,7 +279,8 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
   if (state || counts.written + counts.unchanged + counts.kept > 0) PrintCounts(settings, counts);
   if (!state && IsTransient(state.error().code)) {
     return Fail(state.error().code,
-                state.error().message + "\nRun the same command again to go on: what is there is not written twice.");
+                state.error().message +
+                    "\nRun the same command again to resume; objects that were already imported are skipped.");
   }
   if (!state) return state;
   if (counts.failed == 0) return {};
@@ -309,7 +312,7 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
   if (arguments.existing == "add" ||
       !(arguments.into + arguments.type + arguments.bucket + arguments.table.key).empty()) {
     return Fail(Errc::kInvalidArgument,
-                "keys of Redis come to the database of the same number: --into, --type, --bucket, --key and "
+                "Redis keys are imported into the database with the same number: --into, --type, --bucket, --key and "
                 "--existing add are for other sources");
   }
   source.tls = TlsOfSource(settings, arguments);
@@ -389,12 +392,11 @@ Status Import(const Settings& settings, ImportArguments arguments) {
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   const auto arguments = std::make_shared<ImportArguments>();
   CLI::App* command = app.add_subcommand(
-      "import",
-      "Write objects from a file of export, from CSV or from a running Riak or Redis; it can be repeated at any time");
+      "import", "Import objects from an export file, a CSV file or a running Riak or Redis server; safe to repeat");
   command
       ->add_option("source", arguments->source,
-                   "File to read; -: standard input; http://HOST:8098: a node of Riak or of another cluster; "
-                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis")
+                   "File to read; -: standard input; http://HOST:8098: a Riak node or a node of another cluster; "
+                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server")
       ->required();
   command
       ->add_option("--existing", arguments->existing,
@@ -405,40 +407,39 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_option("--into", arguments->into,
                       "Where to write: TYPE or TYPE/BUCKET; default: the names in the source. Required for CSV");
   command->add_option("--type", arguments->type,
-                      "Bucket type to read; default: all types of a file, the type default of a node");
+                      "Bucket type to read; default: all types from a file, the type 'default' from a node");
   command->add_option("--bucket", arguments->bucket, "Bucket to read; default: all buckets");
   for (const char* selection : {"--into", "--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
-  command->add_option("--key", arguments->table.key, "Read CSV with a header; the name of the column with the keys");
+  command->add_option("--key", arguments->table.key,
+                      "Name of the key column; the file is then read as CSV with a header");
   command->add_option(
       "--value", arguments->table.value,
-      "Column with the values; default: all columns but that of the key, as a JSON document. Required for "
+      "Column with the values; default: all columns except the key column, as a JSON document. Required for "
       "counters (whole numbers) and sets (each row adds an element)");
   command
       ->add_option("--content-type", arguments->table.content_type, "Content type of the values in the column --value")
       ->capture_default_str()
       ->each([arguments](const std::string&) { arguments->table.has_content_type = true; });
-  command->add_option(
-      "--quotes", arguments->table.csv.quotes,
-      "CSV: yes: fields can be within quotes; no: a quote is a character like any other; default: as the "
-      "first part of the table shows");
-  command->add_option(
-      "--escapes", arguments->table.csv.escapes,
-      "CSV: yes: a backslash begins an escape, such as \\\" or \\n, as databases write them; no: it is a "
-      "character like any other; default: as the first part of the table shows");
+  command->add_option("--quotes", arguments->table.csv.quotes,
+                      "Whether CSV fields can be quoted (yes) or quotes are literal characters (no); default: detected "
+                      "from the start of the file");
+  command->add_option("--escapes", arguments->table.csv.escapes,
+                      "Whether a backslash in CSV begins an escape sequence such as \\\" or \\n (yes) or is a literal "
+                      "character (no); default: detected from the start of the file");
   CLI::Option* password = command
                               ->add_option("--source-password-file", arguments->source_password_file,
-                                           "File with the password for the node to read from in its first line")
+                                           "File whose first line is the password for the source")
                               ->check(CLI::ExistingFile);
-  command->add_option("--source-user", arguments->source_user, "User name for the node to read from")->needs(password);
+  command->add_option("--source-user", arguments->source_user, "User name for the source")->needs(password);
   CLI::Option* certificate = command->add_option("--source-tls-cert", arguments->source_certificate_file,
-                                                 "PEM file with the client certificate for the node to read from");
+                                                 "PEM file with the client certificate for the source");
   CLI::Option* key = command->add_option("--source-tls-key", arguments->source_key_file,
                                          "PEM file with the private key of that certificate");
   certificate->check(CLI::ExistingFile)->needs(key);
   key->check(CLI::ExistingFile)->needs(certificate);
   command
       ->add_option("--redis-port", arguments->redis_port,
-                   "For keys of Redis: the port of the node in --http for clients of Redis")
+                   "Redis port of the node given by --http; used to import Redis keys")
       ->envname("DYNAMO_REDIS_PORT")
       // Kubernetes sets the variable to tcp://ADDRESS:PORT for a Service called dynamo-redis.
       ->transform(

@@ -82,7 +82,7 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
   const bool was_key = NamesRedisKey(before), is_key = NamesRedisKey(*name);
   if (is_key && !redis::DatabaseIn(redis::kBucketType, before.bucket) && HasSeveralValues(object->siblings)) {
     return Fail(Errc::kUnsupported,
-                fmt::format("not imported: {} has siblings, but a key of Redis has one value; resolve them first",
+                fmt::format("not imported: {} has siblings, but a Redis key has only one value; resolve them first",
                             LineText(before)));
   }
   if (!was_key || is_key) return true;
@@ -94,7 +94,7 @@ Result<bool> Importer::MoveTo(StoredObject* object) const {
     object->siblings = {AsOrdinaryValue(key, std::move(object->siblings))};
     return true;
   }
-  return Fail(Errc::kUnsupported, fmt::format("not imported: {} is a {}, which only a database of Redis can hold",
+  return Fail(Errc::kUnsupported, fmt::format("not imported: {} is a {}, which only a Redis database can hold",
                                               LineText(before), kind == redis::Kind::kHash ? "hash" : "set"));
 }
 
@@ -108,8 +108,9 @@ void Importer::NoteIfScript(const ObjectName& name) {
   if (options_.bucket.empty() || redis::DatabaseIn(name.type, name.bucket) != redis::kScriptsDatabase) return;
   if (std::exchange(has_scripts_, true)) return;
   Report(redis::DatabaseNamed(options_.type, options_.bucket)
-             ? "The objects include scripts. These belong to no database, and go to redis/scripts."
-             : "The objects include the scripts of redis/scripts. Their texts go to the same bucket as the keys.");
+             ? "The objects include scripts. Scripts do not belong to a database and are imported into redis/scripts."
+             : "The objects include the scripts of redis/scripts. Their source code is imported into the same bucket "
+               "as the keys.");
 }
 
 void Importer::NoteIfBucketsMeet(const ObjectName& name) {
@@ -122,19 +123,21 @@ void Importer::NoteIfBucketsMeet(const ObjectName& name) {
   if (first == from) return;
   buckets_meet_ = true;
   const char* outcome = options_.existing == Existing::kAdd
-                            ? "gets the values of both; of two Redis strings the later one stays"
+                            ? "gets both values; for Redis strings, the later write wins"
                         : options_.existing == Existing::kReplace ? "keeps only the value that is imported last"
                                                                   : "keeps only the value that is imported first";
-  Report(fmt::format("Both {} and {} go to {}. A key that both have {}.", NameOfBucket(first.first, first.second),
-                     NameOfBucket(from.first, from.second), NameOfBucket(to.first, to.second), outcome));
+  Report(fmt::format("Both {} and {} are imported into {}. A key that exists in both {}.",
+                     NameOfBucket(first.first, first.second), NameOfBucket(from.first, from.second),
+                     NameOfBucket(to.first, to.second), outcome));
 }
 
 void Importer::NoteIfNoDatabase(ObjectName name) {
   MoveTo(&name.type, &name.bucket);
   if (name.type != redis::kBucketType || redis::DatabaseIn(name.type, name.bucket)) return;
   if (std::exchange(has_no_database_, true)) return;
-  Report(fmt::format("Redis clients cannot read the bucket {}; for one of their databases use --into redis/0 to 15.",
-                     LineText(redis::GivenBucketName(name.type, name.bucket))));
+  Report(fmt::format(
+      "Redis clients cannot read the bucket {}; to import into a Redis database, use --into redis/N (0 to 15).",
+      LineText(redis::GivenBucketName(name.type, name.bucket))));
 }
 
 Status Importer::Check(const std::vector<StoredType>& types) {
@@ -148,9 +151,9 @@ Status Importer::Check(const std::vector<StoredType>& types) {
     if (!found && found.error().code == Errc::kNotFound) missing += "\n  " + CommandFor(type);
   }
   if (missing.empty()) return {};
-  state_ =
-      Fail(Errc::kNotFound,
-           "the store lacks bucket types; create them, or choose another with --into, and import again:" + missing);
+  state_ = Fail(
+      Errc::kNotFound,
+      "some bucket types do not exist; create them, or choose another type with --into, and import again:" + missing);
   return state_;
 }
 
@@ -221,7 +224,7 @@ Status Importer::WriteProperties(StoredBucket bucket) {
   if (!written) {
     Take({fmt::format("properties of the bucket {}", name), Fail(written.error()), 0});
   } else if (*written == Written::kKept) {
-    Report(fmt::format("The bucket {} keeps its properties, which differ.", name));
+    Report(fmt::format("The bucket {} keeps its properties, which differ from those in the source.", name));
   } else if (*written == Written::kWritten) {
     Report(
         fmt::format("The bucket {} gets these properties from the import: {}", name, boost::json::serialize(changed)));
@@ -268,7 +271,7 @@ void Importer::Take(const Done& done) {
   // What is not supported concerns some objects of a store, not all.
   if (++counts_.failed == kFailuresMax && !any_good && error.code != Errc::kUnsupported) {
     state_ =
-        Fail(Errc::kCorrupt, fmt::format("the import has stopped, since the first {} objects failed", kFailuresMax));
+        Fail(Errc::kCorrupt, fmt::format("the import was stopped because the first {} objects failed", kFailuresMax));
   }
 }
 

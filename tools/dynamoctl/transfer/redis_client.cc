@@ -48,7 +48,7 @@ Status ApplyUrlOptions(std::string_view options, RedisAddress* address) {
     if (name == "db") {
       const auto number = NumberIn(value);
       if (!number || *number < 0 || *number > INT32_MAX || address->database.value_or(*number) != *number) {
-        return Fail(Errc::kInvalidArgument, "the address of the Redis must name one database, by its number");
+        return Fail(Errc::kInvalidArgument, "the Redis URL must specify a single database, by number");
       }
       address->database = static_cast<int>(*number);
     } else if (name == "username") {
@@ -56,9 +56,8 @@ Status ApplyUrlOptions(std::string_view options, RedisAddress* address) {
     } else if (name == "password") {
       address->password = std::move(value);
     } else {
-      return Fail(
-          Errc::kInvalidArgument,
-          fmt::format("the address of the Redis has the option '{}': only db, username and password are known", name));
+      return Fail(Errc::kInvalidArgument,
+                  fmt::format("unknown option '{}' in the Redis URL: expected db, username or password", name));
     }
   }
   return {};
@@ -81,7 +80,7 @@ Result<std::optional<RedisAddress>> ParseRedisUrl(std::string_view text) {
   }
   const auto wrong = [&] {
     return Fail(Errc::kInvalidArgument,
-                fmt::format("no address of a Redis: expected {}://[[USER][:PASSWORD]@]HOST[:PORT][/DATABASE]", name));
+                fmt::format("invalid Redis URL: expected {}://[[USER][:PASSWORD]@]HOST[:PORT][/DATABASE]", name));
   };
   RedisAddress address;
   std::string_view rest = text.substr(scheme + 3);

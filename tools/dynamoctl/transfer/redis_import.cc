@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/text.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/ordered_work.h"
@@ -93,8 +94,8 @@ class RedisImporter {
     if (copied && state_) copied = CheckLinkOfReplica();
     if (copied && state_) copied = CheckQuorumsOfSource();
     for (const auto& [kind, some] : unsupported_) {
-      Report(fmt::format("{} {}{} not copied, for example {}: the store has strings, hashes and sets", some.count, kind,
-                         some.count == 1 ? " was" : "s were", some.example));
+      Report(fmt::format("{} {}{} not copied, for example {}: only strings, hashes and sets are supported", some.count,
+                         kind, some.count == 1 ? " was" : "s were", some.example));
     }
     return state_ ? copied : state_;
   }
@@ -153,7 +154,7 @@ class RedisImporter {
     const bool silent = reply.error().message.starts_with("no response");
     if (silent) return Fail(reply.error().code, reply.error().message + " with --redis-port");
     const bool of_key = reply.error().message.find("redis/") != std::string::npos;
-    return Fail(reply.error().code, (of_key ? "a trial read of the store has failed: " : "") + reply.error().message);
+    return Fail(reply.error().code, (of_key ? "a test read from the cluster failed: " : "") + reply.error().message);
   }
 
   // The source often has the usual port on the node's machine. No node has a run_id, or refuses INFO.
@@ -165,10 +166,11 @@ class RedisImporter {
     const std::string name = FieldOfInfo(info->text, "dynamo_node_name"),
                       id = FieldOfInfo(info->text, "dynamo_node_id");
     if (of_store && (name.empty() || !ObjectClient(settings_.http).IsOfAnotherCluster(name, id))) return {};
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("the port {} at {} is that of {}, not of the node: name the node's with --redis-port",
-                            import_.target.server.port, import_.target.server.host,
-                            of_store ? "another cluster" : "a Redis server"));
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("the port {} at {} belongs to {}, not to the node: specify the node's Redis port with --redis-port",
+                    import_.target.server.port, import_.target.server.host,
+                    of_store ? "another cluster" : "a Redis server"));
   }
 
   // A server that misses a client certificate may end the connection without a reason.
@@ -196,7 +198,7 @@ class RedisImporter {
     if (policy.empty() || policy == "noeviction" || FieldOfInfo(info->text, "maxmemory") == "0") return {};
     Report(
         fmt::format("dynamoctl: the source evicts keys ({}), but the store evicts none and refuses writes once its "
-                    "disks are full: give each key of a cache an expiry",
+                    "disks are full: set a time to live on every cache key",
                     LineText(policy)));
     return {};
   }
@@ -243,7 +245,7 @@ class RedisImporter {
         fmt::format("dynamoctl: the source is a replica that {}, so its keys may be outdated or missing: import from "
                     "the master, or {}",
                     refused ? "does not show whether it is connected to its master" : "is not connected to its master",
-                    refused ? "allow the user INFO (+info)" : "send the replica REPLICAOF NO ONE"));
+                    refused ? "allow the user to run INFO (+info)" : "send the replica REPLICAOF NO ONE"));
     ++counts_->failed;
     return {};
   }
@@ -268,7 +270,7 @@ class RedisImporter {
       if (!same) return Fail(same.error());
       if (Status checked = *same ? Status() : CheckLinkOfReplica(); !checked) return Fail(checked.error());
       if (*same || (cursor == "0" && of_reply == source_connection_)) return reply;
-      const char* advice = source_refuses_info_ ? "; allow the user INFO (+info), which shows whether it has" : "";
+      const char* advice = source_refuses_info_ ? "; to detect restarts, allow the user to run INFO (+info)" : "";
       if (++listing_restarts_ > kListingRestartsMax) {
         return Fail(Errc::kCorrupt,
                     fmt::format("the source keeps ending the connection that lists its keys, and may have restarted{}",
@@ -313,8 +315,9 @@ class RedisImporter {
     const auto used = size->number > 0 ? Result<bool>(true) : MayHaveKeys(database);
     if (!used) return Fail(used.error());
     if (!*used) return {};
-    Report(fmt::format("{} keys of database {} were not copied: the store has the databases 0 to {}",
-                       size->number > 0 ? std::to_string(size->number) : "The", database, kDatabases - 1));
+    Report(fmt::format("{} not copied from database {}: only databases 0 to {} are supported",
+                       size->number > 0 ? CountText(size->number, "key was", "keys were") : "The keys were", database,
+                       kDatabases - 1));
     counts_->failed += static_cast<uint64_t>(std::max<int64_t>(1, size->number));
     return {};
   }
@@ -341,7 +344,8 @@ class RedisImporter {
       if (*refusal) return IsNoSuchDatabase(**refusal) ? Status() : ReportDatabasesFrom(database, **refusal);
       if (Status added = AddDatabase(database); !added) return added;
     }
-    return ReportDatabasesFrom(kSourceDatabasesMax, fmt::format("the store has the databases 0 to {}", kDatabases - 1));
+    return ReportDatabasesFrom(kSourceDatabasesMax,
+                               fmt::format("only databases 0 to {} are supported", kDatabases - 1));
   }
 
   // Counts the databases that cannot be selected as failed, unless INFO shows that they are empty. A user's rights can
@@ -359,12 +363,12 @@ class RedisImporter {
     if (!info) return Fail(info.error());
     const auto keys = KeysInInfo(info->text, first, allowed);
     if (keys == 0) return {};
-    std::string which = fmt::format("databases from {} on", first);
+    std::string which = fmt::format("databases {} and above", first);
     if (!allowed.empty()) which += fmt::format(", except {},", fmt::join(allowed, ", "));
-    Report(keys
-               ? fmt::format("{} keys of the {} were not copied: {}", *keys, which, why)
-               : fmt::format("The {} could not be looked at: {}; if only database 0 is in use, end the address with /0",
-                             which, why));
+    Report(keys ? fmt::format("{} in {} {} not copied: {}", CountText(*keys, "key"), which, *keys == 1 ? "was" : "were",
+                              why)
+                : fmt::format("The {} could not be checked: {}; if only database 0 is in use, end the address with /0",
+                              which, why));
     counts_->failed += keys.value_or(1);
     return {};
   }
@@ -446,7 +450,7 @@ class RedisImporter {
     }
     if (state_) state_ = done.state;
     if (state_ && failures_ >= kFailedKeysMax && counts_->written + counts_->unchanged + counts_->kept == 0) {
-      state_ = Fail(Errc::kCorrupt, fmt::format("the import has stopped, since the first {} keys failed", failures_));
+      state_ = Fail(Errc::kCorrupt, fmt::format("the import was stopped because the first {} keys failed", failures_));
       stopped_ = true;
     }
   }

@@ -362,7 +362,7 @@ Result<std::vector<bool>> KeyCopier::GoneFieldsOf(ImportedKey* hash) {
       hash->End(ImportedKey::Fate::kFailed, Unexpected("HPTTL", times));
     } else if (std::ranges::any_of(times.items, [](const RedisReply& time) { return time.number >= 0; })) {
       hash->End(ImportedKey::Fate::kFieldsExpire,
-                "not copied: it has fields with a time to live, which the store has for keys only");
+                "not copied: it has fields with a time to live, which is supported only for whole keys");
     }
     for (const RedisReply& time : times.items) gone.push_back(time.number == -2);
   }
@@ -618,7 +618,7 @@ Result<bool> KeyCopier::WriteWatched(const ImportedKey& key, std::vector<RedisCo
     if (error != nullptr && (any || !error->text.starts_with("WRONGTYPE"))) return Fail(Errc::kCorrupt, error->text);
     if (replies->back().kind != RedisReply::Kind::kNull) return any;
   }
-  return Fail(Errc::kConflict, "clients keep writing the key, of which a part may be in the store; import it again");
+  return Fail(Errc::kConflict, "clients keep writing the key, so it may be partly imported; import it again");
 }
 
 }  // namespace dynamo::ctl

@@ -77,8 +77,7 @@ void DropRepeatedElements(const KindOfValue& kind, RedisReply* value) {
 }
 
 std::string Unexpected(std::string_view command, const RedisReply& reply) {
-  return reply.kind == RedisReply::Kind::kError ? reply.text
-                                                : fmt::format("{} was not answered as Redis does", command);
+  return reply.kind == RedisReply::Kind::kError ? reply.text : fmt::format("unexpected reply to {}", command);
 }
 
 std::vector<Piece> PiecesOf(const KindOfValue& kind, Piece words) {

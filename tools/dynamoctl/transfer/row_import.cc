@@ -34,14 +34,15 @@ class RepeatedKeys {
     const std::hash<std::string> hash;
     const auto [earlier, is_new] = rows_.try_emplace(hash(key), Entry{line, hash(value)});
     if (is_new || earlier->second.value_hash == hash(value)) return;
-    if (count_++ == 0) first_ = fmt::format("line {} that of line {}", line, earlier->second.line);
+    if (count_++ == 0) first_ = fmt::format("line {} repeats the key of line {}", line, earlier->second.line);
   }
   void ReportTo(Importer& importer, bool may_have_siblings) const {
     if (count_ == 0) return;
     importer.Report(
-        fmt::format("{} rows have the key of an earlier row, first {}. Only one row of each key is kept: "
-                    "name another column with --key{}.",
-                    count_, first_, may_have_siblings ? ", or keep all as siblings with --existing add" : ""));
+        fmt::format("{} the same key as an earlier row; for example, {}. Only one row per key is kept: choose another "
+                    "column with --key{}.",
+                    CountText(count_, "row has", "rows have"), first_,
+                    may_have_siblings ? ", or keep all as siblings with --existing add" : ""));
   }
 
  private:
@@ -114,7 +115,7 @@ class RowImport {
       int64_t number = 0;
       const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
       if (error != std::errc() || end != digits.data() + digits.size()) {
-        return importer_.AddFailure(where, fmt::format("\"{}\" is no whole number for a counter", text));
+        return importer_.AddFailure(where, fmt::format("\"{}\" is not a whole number, which a counter requires", text));
       }
       object.data = number;
     }
@@ -125,12 +126,11 @@ class RowImport {
   Status Finish() {
     Status state = AddSet();
     repeated_.ReportTo(importer_, arguments_.datatype.empty() && !arguments_.of_redis);
-    if (has_unnamed_) importer_.Report("Texts in columns without a name were left out.");
+    if (has_unnamed_) importer_.Report("Values in unnamed columns were ignored.");
     if (table_.short_rows() > 0) {
       importer_.Report(
-          fmt::format("{} rows have fewer fields than the header, first line {}; the missing ones were "
-                      "taken as empty.",
-                      table_.short_rows(), table_.first_short_line()));
+          fmt::format("{} fewer fields than the header (first on line {}); the missing fields were treated as empty.",
+                      CountText(table_.short_rows(), "row has", "rows have"), table_.first_short_line()));
     }
     return state;
   }

@@ -157,7 +157,7 @@ Result<std::optional<StoredObject>> ReadObject(ObjectClient& client, const Objec
     stored.siblings = std::move(found->values);
     if (stored.siblings.empty()) return std::nullopt;
     if (stored.siblings.front().content_type == "application/riak_counter") {
-      return Fail(Errc::kUnsupported, "counters of Riak 1.4 cannot be read as objects");
+      return Fail(Errc::kUnsupported, "Riak 1.4 counters cannot be read as objects");
     }
     return stored;
   }

@@ -7,12 +7,12 @@ const kLog = '`journalctl -u dynamo` with the Debian package';
 
 const kOnServers = {
   DynamoMemberDown: () =>
-    `Start it again, or check its network if it runs. Its log says what happened (${kLog}). If its disk is lost, ${kReplace}.`,
+    `Start it again, or check its network if it is running. Its log says what happened (${kLog}). If its disk is lost, ${kReplace}.`,
   DynamoMemberLost: () => `Start an empty node, and ${kReplace}.`,
   DynamoStorageFailed: () => `Its log has the cause (${kLog}). Stop it, and ${kReplace}.`,
-  DynamoDiskFull: () => 'Other members keep its writes as hints. Make room on the disk of its `data-dir`.',
+  DynamoDiskFull: () => 'Other members store its writes as hints. Free up space on the disk of its `data-dir`.',
   DynamoDiskFillsUp: () =>
-    'Make room on the disk of its `data-dir`, or [add nodes](operations.md#grow), which takes a while.',
+    'Free up space on the disk of its `data-dir`, or [add nodes](operations.md#grow), which takes a while.',
 };
 
 // People paste the commands into a shell.
@@ -25,11 +25,11 @@ export const kubectl = (words) =>
 // A pod has the name of its member.
 const kInPods = {
   DynamoMemberDown: (pod) =>
-    `\`${kubectl(`describe pod ${pod}`)}\` says whether it runs, or what holds it up. If it runs, check the network ` +
+    `\`${kubectl(`describe pod ${pod}`)}\` shows whether it is running, and if not, why. If it is running, check the network ` +
     `and its policies for port 8099. If it has restarted, \`${kubectl(`logs --previous ${pod}`)}\` says why. ` +
     'The operator [replaces a lost volume](kubernetes.md#lost-volumes).',
   DynamoMemberLost: () =>
-    `\`${kubectl('describe dyn')}\` says what its [replacement](kubernetes.md#lost-volumes) waits for.`,
+    `\`${kubectl('describe dyn')}\` shows what its [replacement](kubernetes.md#lost-volumes) is waiting for.`,
   DynamoDiskFillsUp: () => '[Enlarge the volume](kubernetes.md#change-a-cluster), or add nodes, which takes a while.',
   DynamoStorageFailed: (pod) =>
     `\`${kubectl(`logs ${pod}`)}\` has the cause. [Replace its disk](monitoring.md#replace-a-broken-disk).`,

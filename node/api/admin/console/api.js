@@ -44,12 +44,13 @@ async function refusalOf(response) {
     // Answers of the client API are text.
   }
   // No error of a node is a page.
-  if (headers.get('Content-Type')?.startsWith('text/html')) message = `a proxy answers ${status} ${statusText}`.trim();
+  if (headers.get('Content-Type')?.startsWith('text/html'))
+    message = `a proxy responded with ${status} ${statusText}`.trim();
   return new Refusal(status, message || `HTTP status ${status}`, headers.get('Dynamo-Sign-In'));
 }
 
 /** For a success that no node has sent, such as the page on which a proxy asks for a password. */
-export const notOfNode = ({ status }) => new Refusal(status, `a proxy answers ${status} in place of the node`, null);
+export const notOfNode = ({ status }) => new Refusal(status, `a proxy, not the node, responded with ${status}`, null);
 
 /** The response, if its status is one of `accept` or a success; otherwise throws a Refusal. */
 export async function request(path, { accept = [], headers = {}, ...options } = {}) {

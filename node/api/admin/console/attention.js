@@ -1,4 +1,4 @@
-// What needs attention, worst first, and whether the cluster is well. Each finding names the alert that it resembles.
+// What needs attention, worst first, and whether the cluster is healthy. Each finding names a similar alert.
 import { hourOf, recentFailures, recentlyShed, latencyOf, kOperations } from './figures.js';
 import { bytes, list, micros, percent, plural } from './text.js';
 
@@ -17,7 +17,7 @@ export const isStarting = (member, figures) =>
 const kStates = {
   'storage failed': ['DynamoStorageFailed', 'cannot write to its disk'],
   'wrong clock': ['DynamoClocksApart', 'has a clock that differs from the others'],
-  'rolled back': ['DynamoStorageFailed', 'has an old copy of its data, and never serves again'],
+  'rolled back': ['DynamoStorageFailed', 'has an old copy of its data, and cannot serve requests again'],
 };
 
 const rejectsWrites = (figures) =>
@@ -36,22 +36,22 @@ function aboutMember(member, { figures, hints }) {
     say(
       'bad',
       'DynamoMemberDown',
-      `is down${waiting > 0 ? `; ${plural(waiting, 'write waits', 'writes wait')} for it` : ''}`,
+      `is down${waiting > 0 ? `; ${plural(waiting, 'write is waiting', 'writes are waiting')} for it` : ''}`,
     );
     return found;
   }
-  if (member.liveness === 'suspect') say('warn', null, 'does not answer at the moment');
+  if (member.liveness === 'suspect') say('warn', null, 'is not responding');
   const now = figures.get(member.id);
   if (!now) return found;
   if (now.error && member.liveness === 'alive') {
-    say('note', null, `does not tell its figures: ${now.error}`);
+    say('note', null, `is not reporting statistics: ${now.error}`);
     return found;
   }
   if (now.state in kStates) say('bad', ...kStates[now.state]);
   if (isStarting(member, now))
-    say('warn', null, 'is starting, and serves nothing yet; if that lasts, its log says why');
+    say('warn', null, 'is starting and not serving requests yet; if this persists, check its log');
   const { capacityBytes, freeBytes, reserveBytes, readOnly } = now.disk ?? {};
-  if (readOnly) say('bad', 'DynamoDiskFull', `rejects writes: ${bytes(freeBytes)} are free`);
+  if (readOnly) say('bad', 'DynamoDiskFull', `rejects writes: only ${bytes(freeBytes)} free`);
   else if (freeBytes < capacityBytes / 10 || freeBytes < 3 * reserveBytes) {
     say('warn', 'DynamoDiskFillsUp', `has a disk that is ${percent(1 - freeBytes / capacityBytes)} full`);
   }
@@ -64,7 +64,7 @@ function aboutRequests(members) {
   for (const [name, many] of kOperations) {
     const failed = recentFailures(hour, name);
     if (failed > 0.01)
-      found.push({ level: 'bad', alert: 'DynamoRequestsFail', text: `${percent(failed)} of the ${many} fail` });
+      found.push({ level: 'bad', alert: 'DynamoRequestsFail', text: `${percent(failed)} of ${many} are failing` });
     const slow = latencyOf(hour, name)
       .slice(-30)
       .filter((us) => us !== null);
@@ -72,7 +72,7 @@ function aboutRequests(members) {
       found.push({
         level: 'warn',
         alert: 'DynamoRequestsSlow',
-        text: `One of a hundred ${many} takes ${micros(Math.min(...slow))} or more`,
+        text: `The slowest 1 % of ${many} take ${micros(Math.min(...slow))} or more`,
       });
     }
   }
@@ -82,7 +82,11 @@ function aboutRequests(members) {
     found.push({ level: 'warn', alert: 'DynamoRequestsShed', text });
   }
   if (waitsForLong(hour) && !members.some(isDown)) {
-    found.push({ level: 'warn', alert: 'DynamoHintsWait', text: 'Writes wait for members that are up' });
+    found.push({
+      level: 'warn',
+      alert: 'DynamoHintsWait',
+      text: 'Hints are not being delivered to members that are up',
+    });
   }
   return found;
 }
@@ -114,7 +118,7 @@ export function attention(known) {
     found.push({
       level: 'bad',
       alert: 'DynamoTransferStuck',
-      text: `The change of the members waits for ${list(waited)}`,
+      text: `The membership change is waiting for ${list(waited)}`,
     });
   }
   const order = ['bad', 'warn', 'note'];
@@ -136,8 +140,8 @@ function withoutMajority(members, safety) {
 function majorityText(lacking, unfit) {
   if (lacking === null) return 'It is not known yet whether every key has a majority of its owners.';
   if (lacking === 0 && unfit.length > 0)
-    return `Every key has a majority of its owners, but ${sentence(unfit, 'takes', 'take')} no writes, so some may fail.`;
-  if (lacking === 0) return 'Every key has a majority of its owners: reads and writes go on.';
+    return `Every key has a majority of its owners, but ${sentence(unfit, 'is', 'are')} not accepting writes, so some writes may fail.`;
+  if (lacking === 0) return 'Every key has a majority of its owners: reads and writes continue.';
   return `${plural(lacking, 'partition has', 'partitions have')} no majority of owners: some requests fail.`;
 }
 
@@ -146,13 +150,13 @@ function sentence(members, one, many) {
   return `${list(names.length > 3 ? [...names.slice(0, 3), 'others'] : names)} ${names.length > 1 ? many : one}`;
 }
 
-/** {level, title, text}: the answer to "is it well?". */
+/** {level, title, text}: the answer to "is it healthy?". */
 export function verdict(known, found) {
   if (known.problem) {
     return {
       level: 'bad',
-      title: `${known.self.name} does not answer`,
-      text: 'This is what it knew when it last did.',
+      title: `${known.self.name} is not responding`,
+      text: 'This page shows the last state that it reported.',
     };
   }
   const members = known.members.filter(isMember);
@@ -166,7 +170,7 @@ export function verdict(known, found) {
   const silent = members.filter((m) => m.liveness !== 'alive');
   if (silent.length > 0) {
     const level = lacking > 0 || worst === 'bad' ? 'bad' : 'warn';
-    return { level, title: sentence(silent, 'does not answer', 'do not answer'), text: keys };
+    return { level, title: sentence(silent, 'is not responding', 'are not responding'), text: keys };
   }
   if (starting.length > 0) {
     const isAll = starting.length === members.length;
@@ -174,20 +178,22 @@ export function verdict(known, found) {
     return {
       level: isAll || worst === 'bad' ? 'bad' : 'warn',
       title,
-      text: isAll ? 'No member serves yet: all requests fail.' : keys,
+      text: isAll ? 'No member is serving yet: all requests fail.' : keys,
     };
   }
-  if (lacking > 0) return { level: 'bad', title: 'The cluster needs help', text: keys };
-  if (worst === 'bad') return { level: 'bad', title: 'The cluster needs help', text: 'See below what to do.' };
-  if (worst === 'warn') return { level: 'warn', title: 'The cluster works, with a warning', text: keys };
-  const change = known.topology?.change ? 'Partitions are moving; requests do not notice it.' : 'Nothing is moving.';
+  if (lacking > 0) return { level: 'bad', title: 'The cluster needs attention', text: keys };
+  if (worst === 'bad') return { level: 'bad', title: 'The cluster needs attention', text: 'See below for what to do.' };
+  if (worst === 'warn') return { level: 'warn', title: 'The cluster is running with warnings', text: keys };
+  const change = known.topology?.change
+    ? 'Partitions are moving; requests are served as usual.'
+    : 'No partitions are moving.';
   const joining = members.filter((m) => m.state === 'joining').length;
   const serving = members.length - joining;
   const serve =
     joining > 0
-      ? `${plural(serving, 'member serves', 'members serve')}, and ${plural(joining, 'joins', 'join')}.`
+      ? `${plural(serving, 'member is', 'members are')} serving, and ${plural(joining, 'is', 'are')} joining.`
       : serving > 1
-        ? `All ${serving} members serve.`
-        : 'Its only member serves.';
-  return { level: 'good', title: 'The cluster is well', text: `${serve} ${change}` };
+        ? `All ${serving} members are serving.`
+        : 'The only member is serving.';
+  return { level: 'good', title: 'The cluster is healthy', text: `${serve} ${change}` };
 }

@@ -59,7 +59,7 @@ export function chart({ title, note, series, format, least, endMs }) {
   const ticks = ticksOf(end, endMs);
   const minutes = ((end + 1) * kSlotMs) / 60_000;
   const shown = (values) => (at === null ? lastOf(values) : values[at]);
-  const when = all.length === 0 ? 'no figures' : at === null ? note : `at ${secondOf(endMs - (end - at) * kSlotMs)}`;
+  const when = all.length === 0 ? 'no data' : at === null ? note : `at ${secondOf(endMs - (end - at) * kSlotMs)}`;
   const spoken = series.map(
     ({ name, values }) =>
       `${name}: ${lastOf(values) === null ? 'none' : format(lastOf(values))}, at most ${format(Math.max(0, ...values))}`,

@@ -10,7 +10,7 @@ import { bytes, encode, list, plural, whole } from './text.js';
 const kTitles = {
   repair: 'Repair',
   backup: 'Backup',
-  'verify-backup': 'Check of a backup',
+  'verify-backup': 'Backup verification',
   restore: 'Restore',
   'delete-backup': 'Deletion of a backup',
   'delete-backups-except': 'Deletion of old backups',
@@ -23,7 +23,7 @@ async function cancel(node, nodeID, operationID, changed) {
     title: 'Cancel the job?',
     action: 'Cancel the job',
     dismiss: 'Let it run',
-    text: `${node} ends it after the parts that it is working on.`,
+    text: `${node} will stop the job after finishing the parts in progress.`,
   });
   if (!answer) return;
   try {
@@ -31,7 +31,7 @@ async function cancel(node, nodeID, operationID, changed) {
     // Nodes of earlier releases ignore the id, and cancel whichever job runs.
     const { state } = await get(`nodes/${nodeID}/operations/${encode(operationID)}`);
     if (state === 'running') await start({ type: 'cancel-backup', operationID }, nodeID);
-    else refused = 'The job has ended meanwhile, so nothing was cancelled.';
+    else refused = 'The job has already ended, so nothing was cancelled.';
     refresh();
   } catch (problem) {
     refused = problem.message;
@@ -63,12 +63,12 @@ function detailsOf(operation) {
       operation.type.startsWith('delete-')
         ? `deleted: ${list(operation.deleted ?? []) || 'none'}`
         : `${plural(objects, 'object')}, ${bytes(size)}`,
-      kept > 0 && `${whole(kept)} there already`,
+      kept > 0 && `${whole(kept)} already existed`,
       younger > 0 && `${whole(younger)} written or deleted since it began`,
       expired > 0 && `${whole(expired)} expired`,
       [backup, url].filter(Boolean).join(' in '),
     ],
-    but: foundNothing ? 'found no objects to restore' : inUse.length > 0 && `left what is in use: ${list(inUse)}`,
+    but: foundNothing ? 'found no objects to restore' : inUse.length > 0 && `skipped backups in use: ${list(inUse)}`,
     problem: error || (gaps.length > 1 ? `${gaps[0]} (and ${whole(gaps.length - 1)} more)` : gaps[0]),
     trouble: Boolean(error) || gaps.length > 0,
   };
@@ -102,7 +102,7 @@ function jobRow({ node, nodeID, operation }, changed) {
 
 /** Says what is not known, and that nothing runs only as far as it is known. */
 function gapsView(isIdle) {
-  if (!known.jobs) return h('p', { class: 'soft' }, 'Asking the members.');
+  if (!known.jobs) return h('p', { class: 'soft' }, 'Loading jobs…');
   const { problem, untold } = known.jobs;
   if (problem) return h('p', { class: 'problem', role: 'alert' }, `The jobs cannot be read: ${problem.message}`);
   const nodesWith = (error) => untold.filter((one) => one.error === error).map(({ node }) => node);
@@ -110,7 +110,7 @@ function gapsView(isIdle) {
     [...new Set(untold.map(({ error }) => error))].map((error) =>
       h('p', null, mark('warn'), `The jobs of ${list(nodesWith(error))} are not known: ${error}`),
     ),
-    isIdle && h('p', null, untold.length > 0 ? 'The other members run no job.' : 'Nothing runs.'),
+    isIdle && h('p', null, untold.length > 0 ? 'No jobs are running on the other members.' : 'No jobs are running.'),
   ];
 }
 

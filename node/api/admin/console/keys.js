@@ -179,12 +179,12 @@ async function write([type, bucket, key], question, { body, contentType, fields 
   changed();
 }
 
-const kMeanwhile = 'A value that another client writes meanwhile stays.';
+const kMeanwhile = 'Any value that another client writes in the meantime is kept.';
 
 function keep(names, { body, headers, fields }, changed) {
   const others = plural(seen.object.siblings.length - 1, 'other value');
   const question = {
-    title: 'Keep this value alone?',
+    title: 'Keep only this value?',
     action: 'Keep this value',
     text: `It replaces the ${others} that you see. ${kMeanwhile}`,
   };
@@ -203,7 +203,7 @@ function faultOf(text, contentType) {
     JSON.parse(text);
     return null;
   } catch (error) {
-    return `Nothing was written, since the values are JSON and this is not: ${error.message}`;
+    return `Nothing was written, because the values are JSON and your text is not: ${error.message}`;
   }
 }
 
@@ -224,7 +224,7 @@ function replaceAll(names, siblings, typed, changed) {
     action: 'Replace all values',
     text: [
       `Your text replaces the ${plural(seen.object.siblings.length, 'value')} that you see, as ${headerText(contentType)}.`,
-      lost.length > 0 && `They differ in ${list(lost)}, which it will not have.`,
+      lost.length > 0 && `They differ in ${list(lost)}, which the new value will not have.`,
       kMeanwhile,
     ]
       .filter(Boolean)
@@ -253,7 +253,7 @@ function signIn(changed) {
   return h(
     'form',
     { class: 'sign-in', onsubmit },
-    h('p', null, 'Objects need a user of the store with grants.'),
+    h('p', null, 'To access objects, sign in as a user with the required grants.'),
     tried !== null && h('p', { class: 'problem', role: 'alert' }, 'The name or the password is wrong.'),
     h('label', null, 'User', h('input', { name: 'user', value: tried, autocomplete: 'username', required: true })),
     h('label', null, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
@@ -271,7 +271,7 @@ function userView(changed) {
     'p',
     { class: 'soft' },
     name !== null && [
-      'As the user ',
+      'Signed in as ',
       h('bdi', null, name),
       h('button', { class: 'quiet', onclick }, 'Change the user'),
     ],
@@ -354,7 +354,7 @@ const kRoles = { owner: 'owner', fallback: 'fallback' };
 
 function copyOf(holder, common) {
   if (!holder) return ['note', 'not asked'];
-  if (!holder.reachable) return ['bad', 'does not answer'];
+  if (!holder.reachable) return ['bad', 'not responding'];
   const hint = holder.hint ? ', kept for an owner' : '';
   if (!holder.hasObject) return ['note', holder.hint ? 'keeps a hint' : 'no copy'];
   const tombstones = holder.tombstones ?? 0;
@@ -373,7 +373,7 @@ function commonDigest(holders) {
 }
 
 function whereView(where) {
-  if (!where || where.reading) return h('p', { class: 'soft' }, 'Asking the owners.');
+  if (!where || where.reading) return h('p', { class: 'soft' }, 'Loading replicas…');
   if (where.problem) return problemView(where.problem);
   const { position, partition, walk, holders, nVal } = where;
   const all = known.topology.partitions;
@@ -382,7 +382,7 @@ function whereView(where) {
   return h(
     'section',
     { class: 'where' },
-    h('h2', null, 'Where it is'),
+    h('h2', null, 'Location'),
     s(
       'svg',
       {
@@ -458,7 +458,7 @@ function merge(names, all, changed) {
     return h(
       'p',
       { class: 'soft' },
-      `The values have ${bytes(size)}, and the console merges up to ${bytes(kMergeBytesMost)}. Keep one, or merge them with a client.`,
+      `The values total ${bytes(size)}, but the console can merge at most ${bytes(kMergeBytesMost)}. Keep one, or merge them with a client.`,
     );
   }
   const texts = siblings.map(({ body }) => readableTextOf(body));
@@ -474,7 +474,7 @@ function merge(names, all, changed) {
     h(
       'label',
       null,
-      'Or write what they should become',
+      'Or enter a merged value',
       h('textarea', { name: 'merged', rows: 4, dir: 'auto' }, [...new Set(texts)].join('\n')),
     ),
     h('button', { class: 'main' }, 'Replace all values'),

@@ -40,7 +40,7 @@ function askForToken() {
     h(
       'p',
       null,
-      'This port needs the token in the file that the setting ',
+      'This port requires the admin token, which is in the file that the setting ',
       h('code', null, 'admin-token-file'),
       ' names. The operator keeps it in the Secret ',
       h('code', null, 'CLUSTER-admin'),
@@ -56,19 +56,19 @@ const noCluster = () =>
   h(
     'div',
     { 'data-key': 'none' },
-    h('h1', null, 'This node is in no cluster'),
+    h('h1', null, 'This node is not in a cluster'),
     h(
       'p',
       null,
-      `${known.self?.name ?? 'This node'} runs, and stores nothing. `,
+      `${known.self?.name ?? 'This node'} is running but stores no data. `,
       known.inPod && [
         'The operator creates the cluster once all its pods run, adds new pods and replaces lost volumes: ',
         h('code', null, kubectl('describe dyn')),
-        ' says what it waits for. What follows is for nodes without the operator. ',
+        ' shows what it is waiting for. The following applies only to nodes without the operator. ',
       ],
       'If a cluster exists, ',
       link('manual/operations/grow', 'let this node join it'),
-      '. Only for a new cluster, make it a cluster of one, or name more nodes:',
+      '. Otherwise, create a new cluster from this node alone, or list more nodes:',
     ),
     h(
       'pre',
@@ -100,13 +100,13 @@ function silence() {
     { class: 'silence' },
     mark('bad'),
     known.heardAt === 0
-      ? 'This node does not answer'
-      : `${known.self?.name ?? 'This node'} has not answered for ${seconds((Date.now() - known.heardAt) / 1000)}`,
+      ? 'This node is not responding'
+      : `${known.self?.name ?? 'This node'} has not responded for ${seconds((Date.now() - known.heardAt) / 1000)}`,
     problem.status ? `: ${problem.message}. ` : '. ',
     !known.inPod &&
       isDirect &&
       others.length > 0 && [
-        'Ask another: ',
+        'Try another node: ',
         others.map((m, i) => [
           i > 0 && ', ',
           h('a', { href: `${location.protocol}//${m.adminAddress}/console${location.hash}` }, m.name),
@@ -131,7 +131,7 @@ function header(view) {
         .filter(([id]) => id !== 'member')
         .map(([id, [title]]) => h('a', { href: `#${id}`, 'aria-current': id === view ? 'page' : null }, title)),
     ),
-    known.self && h('span', { class: 'soft seen' }, 'as ', h('bdi', null, known.self.name), ' sees it'),
+    known.self && h('span', { class: 'soft seen' }, 'as seen by ', h('bdi', null, known.self.name)),
     (hasToken() || userName()) && h('button', { class: 'quiet', onclick: signOut }, 'Sign out'),
   ];
 }
@@ -149,7 +149,7 @@ function contents(view, parts) {
       ? noCluster()
       : reads
         ? kViews[view][1](parts, changed)
-        : !known.problem && h('p', { class: 'soft' }, 'Asking this node.'),
+        : !known.problem && h('p', { class: 'soft' }, 'Loading…'),
   ];
 }
 

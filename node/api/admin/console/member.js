@@ -74,7 +74,7 @@ function factsOf(member) {
       ['Zone', member.zone],
       ['Id', member.id],
       ['Owns', partitions && `${whole(member.tokens)} of ${plural(partitions, 'partition')}`],
-      ['Hints for it', whole(hintsFor(known.figures).get(member.id) ?? 0)],
+      ['Pending hints', whole(hintsFor(known.figures).get(member.id) ?? 0)],
     ]),
     factsView('Addresses', [
       ['Peers', member.peerAddress],
@@ -93,10 +93,10 @@ function factsOf(member) {
       ['Cores', figures?.cores],
       ['Connections', metrics && connections(metrics)],
     ]),
-    factsView('Since its start', [
-      ['Requests of clients', total('dynamo_coordinator_requests_total')],
+    factsView('Since startup', [
+      ['Client requests', total('dynamo_coordinator_requests_total')],
       ['Redis commands', total('dynamo_redis_commands_total')],
-      ['Requests of peers', total('dynamo_peer_requests_total')],
+      ['Peer requests', total('dynamo_peer_requests_total')],
       ['Hints kept for others', total('dynamo_hints_stored_total')],
     ]),
   );
@@ -113,7 +113,13 @@ export function memberView([id], changed) {
     h(
       'section',
       { class: `verdict ${level}` },
-      h('h1', null, mark(level), h('bdi', null, member.name), h('span', { class: 'soft' }, ` ${words || 'no member'}`)),
+      h(
+        'h1',
+        null,
+        mark(level),
+        h('bdi', null, member.name),
+        h('span', { class: 'soft' }, ` ${words || 'not a member'}`),
+      ),
     ),
     attentionList(found, changed),
     factsOf(member),

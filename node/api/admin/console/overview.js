@@ -59,7 +59,7 @@ function charts(ids) {
   return h(
     'div',
     { class: 'charts' },
-    chart({ ...common, title: 'Requests a second', series: series(requestsOf) }),
+    chart({ ...common, title: 'Requests per second', series: series(requestsOf) }),
     chart({
       ...common,
       title: 'Latency, 99th percentile',
@@ -68,7 +68,7 @@ function charts(ids) {
       format: micros,
       least: 1000,
     }),
-    chart({ ...common, title: 'Failed requests a second', series: series(failedOf) }),
+    chart({ ...common, title: 'Failed requests per second', series: series(failedOf) }),
   );
 }
 
@@ -151,7 +151,7 @@ function memberRow(member, waiting) {
     h(
       'td',
       { class: 'trend' },
-      spark(rates, `${member.name}: at most ${rate(Math.max(0, ...rates))} requests a second`),
+      spark(rates, `${member.name}: at most ${rate(Math.max(0, ...rates))} requests per second`),
     ),
   );
 }
@@ -162,11 +162,11 @@ const kHeads = [
   ['State', 'state'],
   ['Disk', 'disk'],
   ['CPU', 'number load'],
-  ['Hints', 'number hints', 'Writes that wait for the member'],
-  ['Reads/s', 'number', 'Reads of clients that the member coordinates'],
-  ['p99', 'number latency', 'Latency: 99 of 100 requests take less'],
-  ['Writes/s', 'number', 'Writes of clients that the member coordinates; it stores those of others, too'],
-  ['p99', 'number latency', 'Latency: 99 of 100 requests take less'],
+  ['Hints', 'number hints', 'Writes waiting to be delivered to the member'],
+  ['Reads/s', 'number', 'Client reads that the member coordinates'],
+  ['p99', 'number latency', '99th percentile of latency'],
+  ['Writes/s', 'number', 'Client writes that the member coordinates; it also stores writes that others coordinate'],
+  ['p99', 'number latency', '99th percentile of latency'],
   ['Requests', 'trend'],
 ];
 
@@ -215,8 +215,8 @@ function newcomersView() {
     'p',
     null,
     mark('note'),
-    `${free.map((m) => m.name).join(', ')}: started, but no ${free.length > 1 ? 'members' : 'member'} yet. `,
-    link('ring', 'Plan to add it'),
+    `${free.map((m) => m.name).join(', ')}: started, but not in the cluster yet. `,
+    link('ring', free.length > 1 ? 'Plan to add them' : 'Plan to add it'),
   );
 }
 

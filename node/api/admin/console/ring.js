@@ -140,21 +140,19 @@ function ownersTable() {
 
 /** Who joins and leaves in the running change. */
 export function nameOfChange({ members, types, cancelling }) {
-  if (cancelling) return 'a cancelled change is taken back';
+  if (cancelling) return 'a cancelled change is being rolled back';
   const type = types.find(({ nNext }) => nNext > 0);
   if (type) return `N of the type ${type.name} changes from ${type.nVal} to ${type.nNext}`;
   const named = (state) => members.filter((m) => m.state === state).map((m) => m.name);
   const [joining, leaving] = [named('joining'), named('leaving')];
   const verb = (names, one, many) => (names.length > 0 ? `${list(names)} ${names.length > 1 ? many : one}` : null);
-  const both = [verb(joining, 'joins', 'join'), verb(leaving, 'leaves', 'leave')].filter(Boolean);
+  const both = [verb(joining, 'is joining', 'are joining'), verb(leaving, 'is leaving', 'are leaving')].filter(Boolean);
   return both.length > 0 ? both.join(', ') : 'partitions change owners';
 }
 
 /** It counts all partitions that get a new copy, which are more than those that get another first owner. */
 export const progressOf = ({ moved, toMove }) =>
-  toMove === 0
-    ? 'No partition has to be copied any more'
-    : `${whole(moved)} of the ${plural(toMove, 'partition')} that get new copies have them`;
+  toMove === 0 ? 'No partitions are left to copy' : `${whole(moved)} of ${plural(toMove, 'partition')} copied`;
 
 function changeView(changed) {
   const { change, moved, toMove, owners, pendingOwners, members } = known.topology;
@@ -166,7 +164,7 @@ function changeView(changed) {
   const details = [
     progressOf(known.topology),
     copies,
-    bytesPerSecond > 0 && `${bytes(bytesPerSecond)} a second`,
+    bytesPerSecond > 0 && `${bytes(bytesPerSecond)}/s`,
     secondsLeft >= 0 && moved < toMove && `${seconds(secondsLeft)} left`,
   ];
   return h(
@@ -185,14 +183,14 @@ async function cancel(changed) {
   const answer = await confirmed({
     title: 'Cancel the change?',
     action: 'Cancel the change',
-    dismiss: 'Let it go on',
+    dismiss: 'Let it continue',
     text: 'Partitions that have moved go back to their earlier owners. Nothing is lost.',
   });
   if (!answer) return;
   await attempt(async () => {
     const { change, changeID } = await get('topology');
     if (change !== shown.change || changeID !== shown.changeID)
-      throw new Error('The change has ended meanwhile, so nothing was cancelled.');
+      throw new Error('The change has already ended, so nothing was cancelled.');
     await start({ type: 'cancel', epoch: shown.epoch });
   }, changed);
 }
@@ -234,7 +232,7 @@ async function commit(changed) {
     title: 'Change the members?',
     action: 'Commit the plan',
     dismiss: 'Not yet',
-    text: `${plural(moves, 'partition')} get another owner, and ${plural(replicasToCopy, 'copy', 'copies')} are made. Requests go on.`,
+    text: `${plural(moves, 'partition')} will change owners, and ${plural(replicasToCopy, 'copy', 'copies')} will be made. Requests are served as usual.`,
   });
   if (!answer) return;
   await attempt(async () => {
@@ -257,7 +255,7 @@ function keepOnly(set, offered) {
   for (const id of set) if (!offered.some((m) => m.id === id)) set.delete(id);
 }
 
-const kChanges = { stays: '', joins: 'joins', leaves: 'leaves', capacity: 'other capacity' };
+const kChanges = { stays: '', joins: 'joins', leaves: 'leaves', capacity: 'changes capacity' };
 
 function planTable({ members }) {
   return h(
@@ -326,7 +324,7 @@ function planView(changed) {
         { class: 'soft' },
         'If the operator runs this cluster, ',
         link('manual/kubernetes/change-a-cluster', 'change the DynamoCluster'),
-        ' instead: it keeps the members as that says.',
+        ' instead: the operator keeps the members in line with that resource.',
       ),
     h(
       'div',
@@ -359,7 +357,7 @@ function planView(changed) {
         h(
           'p',
           null,
-          `${plural(wanted.moves, 'partition')} of ${whole(wanted.partitions)} would get another owner, and ${plural(wanted.replicasToCopy, 'copy', 'copies')} would be made. Nothing has changed yet.`,
+          `${plural(wanted.moves, 'partition')} of ${whole(wanted.partitions)} would change owners, and ${plural(wanted.replicasToCopy, 'copy', 'copies')} would be made. Nothing has changed yet.`,
         ),
         wanted.unsatisfied.length > 0 &&
           h(
@@ -383,7 +381,7 @@ export function ringView(_, changed) {
     h(
       'p',
       { class: 'soft' },
-      `${plural(partitions, 'partition')}. A key belongs to one of them: its owner and the next members on the ring, in other zones where possible, store it. Epoch ${epoch}.`,
+      `${plural(partitions, 'partition')}. Each key belongs to one partition and is stored on its owner and the next members on the ring, in different zones where possible. Epoch ${epoch}.`,
     ),
     changeView(changed),
     ownersTable(),

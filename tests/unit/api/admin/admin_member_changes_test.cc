@@ -238,7 +238,7 @@ TEST_F(MemberChangesTest, SafetyListsPartitionsThatWouldLackAnOwner) {
   const admin::Safety weak = Safety("?without=0000000000000002");
   EXPECT_EQ(weak.partitions[0].ready_without, 1u) << "unknown never means ready";
   EXPECT_EQ(weak.verdict, "unsafe");
-  EXPECT_EQ(weak.why, "partition 0 with N=3 would have 1 live owners; a majority of 3 is 2");
+  EXPECT_EQ(weak.why, "partition 0 with N=3 would have 1 live owner; a majority of 3 is 2");
   EXPECT_EQ(Ask(verb::get, "/safety?without=missing").result_int(), 400u);
 }
 

@@ -53,14 +53,14 @@ TEST(CsvReader, TablesWithoutQuotedFieldsKeepTheirQuotes) {
 
 TEST(CsvReader, AWrongQuoteTakesNoOtherRowWithIt) {
   const std::string quoted = "id,note\n1,\"a, b\"\n2,\"c, d\"\n3,\"e, f\"\n";
-  EXPECT_THAT(
-      Read(quoted + "4,\"Al\" Y\n5,g\n"),
-      ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]", StartsWith("line 5: a text follows the quote"), "[5][g]"));
+  EXPECT_THAT(Read(quoted + "4,\"Al\" Y\n5,g\n"),
+              ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]",
+                          StartsWith("line 5: unexpected text after the closing quote"), "[5][g]"));
   EXPECT_THAT(Read(quoted + "4,\"g\n5,h\n6,i\n"),
               ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]", "line 5: a quote is not closed", "[5][h]", "[6][i]"));
   const std::string closed = quoted + "4,\"g\n5,h\n6,i\"\n7,j\n";
   EXPECT_THAT(Read(closed),
-              ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]", HasSubstr("line 5: a quote is closed in line 7"),
+              ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]", HasSubstr("line 5: a quoted field ends on line 7"),
                           "[5][h]", HasSubstr("line 7: there is a quote"), "[7][j]"));
   EXPECT_THAT(Read(closed, {true, {}}),
               ElementsAre("[1][a, b]", "[2][c, d]", "[3][e, f]", "[4][g\n5,h\n6,i]", "[7][j]"));
@@ -92,7 +92,7 @@ TEST(CsvReader, ABackslashIsACharacterElsewhere) {
 
 TEST(CsvReader, AnAmbiguousBackslashIsAQuestion) {
   const std::string table = "id\tnote\n1\ta\\nb\n";
-  EXPECT_THAT(Read(table), ElementsAre(HasSubstr("line 2: the backslash can be a character")));
+  EXPECT_THAT(Read(table), ElementsAre(HasSubstr("line 2: the backslash could be a literal character")));
   EXPECT_THAT(Read(table, {{}, false}), ElementsAre("[1][a\\nb]"));
   EXPECT_THAT(Read(table, {{}, true}), ElementsAre("[1][a\nb]"));
 }
@@ -128,7 +128,7 @@ TEST(CsvReader, ReadsLargeTables) {
   EXPECT_NEAR(static_cast<double>(read.size()), static_cast<double>(rows), 20);
   EXPECT_EQ(read.back(), "[3][c]");
   EXPECT_EQ(read.front(), "[1][" + std::string(1000, 'x') + "\n\"]");
-  EXPECT_THAT(read[read.size() - 2], HasSubstr("a text follows"));
+  EXPECT_THAT(read[read.size() - 2], HasSubstr("unexpected text after"));
 }
 
 }  // namespace

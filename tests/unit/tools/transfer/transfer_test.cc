@@ -72,10 +72,10 @@ TEST_F(TransferTest, NamesCanHaveAnyBytes) {
   from_.objects[{"siblings", "b\xff", "%41+\xc3"}] = {Text("milk")};
   const Outcome exported = Export({});
   EXPECT_EQ(exported.code, 0) << exported.err;
-  EXPECT_EQ(Import({"-"}, exported.out).out, "Imported 1 objects\n");
+  EXPECT_EQ(Import({"-"}, exported.out).out, "Imported 1 object\n");
   EXPECT_EQ(to_.objects, from_.objects);
   to_.objects.clear();
-  EXPECT_EQ(Import({"http://" + from_.endpoint(), "--type", "siblings"}).out, "Imported 1 objects\n");
+  EXPECT_EQ(Import({"http://" + from_.endpoint(), "--type", "siblings"}).out, "Imported 1 object\n");
   EXPECT_EQ(to_.objects, from_.objects);
 }
 
@@ -95,7 +95,7 @@ TEST_F(TransferTest, ARepeatedImportWritesNothing) {
 TEST_F(TransferTest, AnInterruptedImportIsCompleted) {
   from_.objects[{"siblings", "carts", "ann"}] = {Text("milk"), Text("eggs")};
   to_.objects[{"siblings", "carts", "ann"}] = {Text("eggs")};
-  EXPECT_EQ(Import({"-"}, Export({"--type", "siblings"}).out).out, "Imported 1 objects\n");
+  EXPECT_EQ(Import({"-"}, Export({"--type", "siblings"}).out).out, "Imported 1 object\n");
   EXPECT_EQ(to_.objects, from_.objects);
 }
 
@@ -110,9 +110,9 @@ TEST_F(TransferTest, AnExistingObjectIsKeptReplacedOrGetsASibling) {
     to_.data = {{set, boost::json::array{"b", "c"}}, {home, 7}};
     return Import({"-", "--existing", existing}, text).out;
   };
-  EXPECT_EQ(import("keep"), "Imported 0 objects; 3 have another value, and keep it (see --existing)\n");
+  EXPECT_EQ(import("keep"), "Imported 0 objects; 3 have another value and keep it (see --existing)\n");
   EXPECT_EQ(to_.objects[ann], Siblings{Text("tea")});
-  EXPECT_EQ(import("add"), "Imported 2 objects; 1 have another value, and keep it (see --existing)\n");
+  EXPECT_EQ(import("add"), "Imported 2 objects; 1 has another value and keeps it (see --existing)\n");
   EXPECT_EQ(to_.objects[ann], (Siblings{Text("tea"), Text("milk")}));
   EXPECT_EQ(to_.data[set], (boost::json::array{"b", "c", "a"}));
   EXPECT_EQ(import("replace"), "Imported 3 objects\n");
@@ -142,7 +142,7 @@ TEST_F(TransferTest, ObjectsThatCannotBeReadAreNamed) {
   const Outcome part = Export({File("part"), "--type", "siblings"});
   EXPECT_EQ(part.code, 1);
   EXPECT_THAT(part.err, HasSubstr("siblings/carts/ann: out of order"));
-  EXPECT_THAT(part.err, HasSubstr("1 objects could not be read"));
+  EXPECT_THAT(part.err, HasSubstr("1 object could not be read"));
   EXPECT_FALSE(std::filesystem::exists(File("part")));
   EXPECT_THAT(Contents(File("part.incomplete")), HasSubstr("eggs"));
 }
@@ -152,7 +152,7 @@ TEST_F(TransferTest, AListingWithoutAMajorityIsNotTakenForAllKeys) {
   from_.no_majority = true;
   const auto expect = [](int code, const Outcome& outcome) {
     EXPECT_EQ(outcome.code, code);
-    EXPECT_THAT(outcome.err, HasSubstr("the listing may lack names"));
+    EXPECT_THAT(outcome.err, HasSubstr("the listing may be incomplete"));
   };
   expect(1, Export({File("part"), "--type", "siblings", "--bucket", "carts"}));
   EXPECT_THAT(Contents(File("part.incomplete")), HasSubstr("milk"));
@@ -204,7 +204,7 @@ TEST_F(TransferTest, AnImportGoesOnAfterAnObjectWithoutAQuorumAndCountsWhatItHas
     to_.objects.clear();
     const Outcome part = Import({"-"}, text);
     EXPECT_EQ(part.code, 1);
-    EXPECT_EQ(part.out, "Imported 1 objects; 1 failed\n");
+    EXPECT_EQ(part.out, "Imported 1 object; 1 failed\n");
   }
 }
 
@@ -311,14 +311,15 @@ TEST_F(TransferTest, MissingLinesOfAnExportAreReported) {
     (line.find("milk") != std::string::npos ? only_ann : without_ann) += line + "\n";
   const Outcome edited = Import({"-"}, without_ann);
   EXPECT_EQ(edited.code, 1);
-  EXPECT_THAT(edited.err, HasSubstr("it has 1 objects, but had 2 when it was written"));
+  EXPECT_THAT(edited.err, HasSubstr("it has 1 object, but had 2 when it was written"));
   const Outcome part = Import({"-"}, only_ann);
   EXPECT_EQ(part.code, 0);
-  EXPECT_THAT(part.err, HasSubstr("it was taken as a part of an export"));
+  EXPECT_THAT(part.err, HasSubstr("it was treated as part of an export"));
   EXPECT_EQ(to_.objects, from_.objects);
   EXPECT_EQ(Import({"-"}, text + text).code, 0);
-  EXPECT_THAT(Import({"-", "--bucket", "cart"}, text).err, HasSubstr("no object under this --type and --bucket"));
-  EXPECT_THAT(Import({"-", "--bucket", "carts"}, text).err, ::testing::Not(HasSubstr("no object")));
+  EXPECT_THAT(Import({"-", "--bucket", "cart"}, text).err,
+              HasSubstr("No objects in the file match --type and --bucket"));
+  EXPECT_THAT(Import({"-", "--bucket", "carts"}, text).err, ::testing::Not(HasSubstr("No objects")));
   EXPECT_EQ(Import({"-"}, text.substr(0, text.rfind("{\"obj")) + text).code, 1);
   EXPECT_THAT(Import({"-"}, "{\n  \"format\": \"dynamo-export\"\n}\n").err, HasSubstr("jq -c"));
 }
@@ -330,7 +331,7 @@ TEST_F(TransferTest, WrongLinesAreNamedAndTheOthersImported) {
   const Outcome part = Import({"-"}, text);
   EXPECT_EQ(part.code, 1);
   EXPECT_THAT(part.err, HasSubstr("line 2: \"bucket\" is missing"));
-  EXPECT_THAT(part.err, HasSubstr("line 3: expected one JSON document a line"));
+  EXPECT_THAT(part.err, HasSubstr("line 3: expected one JSON document per line"));
   EXPECT_EQ(to_.objects, from_.objects);
   EXPECT_THAT(Import({"-"}, "id;name\n1;Ann\n").err, HasSubstr("--key"));
   EXPECT_THAT(Import({"-"}, "{\"format\":\"dynamo-export\",\"version\":2}\n").err, HasSubstr("a later release"));
@@ -362,7 +363,7 @@ TEST_F(TransferTest, WrongRowsOfCsvAreNamed) {
   const std::vector<std::string> csv{"-", "--into", "siblings/people", "--key", "id", "--value", "name"};
   const Outcome wrong = Import(csv, "id,name\n1,Ann,x\n,Bob\n3,Cy\n4,\"Di\n");
   EXPECT_EQ(wrong.code, 1);
-  EXPECT_THAT(wrong.err, HasSubstr("line 2: the row has 3 fields, but there are 2 columns"));
+  EXPECT_THAT(wrong.err, HasSubstr("line 2: the row has 3 fields, but the header has 2 columns"));
   EXPECT_THAT(wrong.err, HasSubstr("line 3: the column \"id\" is empty"));
   EXPECT_THAT(wrong.err, HasSubstr("line 5: a quote is not closed"));
   EXPECT_EQ(to_.objects.size(), 1u);
@@ -377,7 +378,7 @@ TEST_F(TransferTest, ManyWrongRowsLeaveTheOthers) {
   std::string wrong;
   for (int i = 0; i < 150; ++i) wrong += ",Ann\n";
   EXPECT_EQ(Import(csv, "id,name\n1,Bob\n" + wrong + "2,Cy\n").out, "Imported 2 objects; 150 failed\n");
-  EXPECT_THAT(Import(csv, "id,name\n" + wrong).err, HasSubstr("stopped, since the first 100 objects failed"));
+  EXPECT_THAT(Import(csv, "id,name\n" + wrong).err, HasSubstr("stopped because the first 100 objects failed"));
 }
 
 TEST_F(TransferTest, TheFirstRowOfAKeyStays) {
@@ -385,8 +386,10 @@ TEST_F(TransferTest, TheFirstRowOfAKeyStays) {
   std::string text = "id,name\n";
   for (int i = 0; i < 300; ++i) text += "7," + std::to_string(i) + "\n";
   const Outcome first = Import(csv, text);
-  EXPECT_EQ(first.out, "Imported 1 objects; 299 have another value, and keep it (see --existing)\n");
-  EXPECT_THAT(first.err, HasSubstr("299 rows have the key of an earlier row, first line 3 that of line 2."));
+  EXPECT_EQ(first.out, "Imported 1 object; 299 have another value and keep it (see --existing)\n");
+  EXPECT_THAT(
+      first.err,
+      HasSubstr("299 rows have the same key as an earlier row; for example, line 3 repeats the key of line 2."));
   EXPECT_EQ(to_.objects.at({"siblings", "people", "7"}), Siblings{Text("0")});
   EXPECT_EQ(Import(csv, "id,name\n8,Ann\n8,Ann\n").err, "");
 }
@@ -395,9 +398,9 @@ TEST_F(TransferTest, RowsBecomeCountersAndSets) {
   const std::vector<std::string> csv{"-", "--into", "counters/pages", "--key", "url", "--value", "hits"};
   const Outcome counted = Import(csv, "url,hits\nhome, 12\nabout,-3\nshop,many\nblog,1.5\n");
   EXPECT_EQ(counted.out, "Imported 2 objects; 2 failed\n");
-  EXPECT_THAT(counted.err, HasSubstr("line 4: \"many\" is no whole number for a counter"));
+  EXPECT_THAT(counted.err, HasSubstr("line 4: \"many\" is not a whole number, which a counter requires"));
   EXPECT_EQ(to_.data.at({"counters", "pages", "home"}), 12);
-  EXPECT_EQ(Import(csv, "url,hits\nhome,12\nabout,-3\n").out, "Imported 0 objects; 2 were there already\n");
+  EXPECT_EQ(Import(csv, "url,hits\nhome,12\nabout,-3\n").out, "Imported 0 objects; 2 already existed\n");
   EXPECT_EQ(to_.data.at({"counters", "pages", "about"}), -3);
 
   const std::vector<std::string> sets{"-", "--into", "sets/carts", "--key", "who", "--value", "what"};
@@ -413,8 +416,8 @@ TEST_F(TransferTest, RowsBecomeCountersAndSets) {
 TEST_F(TransferTest, RowsThatLackFieldsOrNamesAreReported) {
   const Outcome done = Import({"-", "--into", "siblings/people", "--key", "id"}, ",id,town\n0,7,Kiel\n1,8\n");
   EXPECT_EQ(done.out, "Imported 2 objects\n");
-  EXPECT_THAT(done.err, HasSubstr("Texts in columns without a name were left out."));
-  EXPECT_THAT(done.err, HasSubstr("1 rows have fewer fields than the header, first line 3"));
+  EXPECT_THAT(done.err, HasSubstr("Values in unnamed columns were ignored."));
+  EXPECT_THAT(done.err, HasSubstr("1 row has fewer fields than the header (first on line 3)"));
 }
 
 TEST_F(TransferTest, AllKeysOfABucketAreDeletedOnceConfirmed) {
@@ -423,7 +426,7 @@ TEST_F(TransferTest, AllKeysOfABucketAreDeletedOnceConfirmed) {
   std::vector<std::string> command{"delete", "--bucket", "carts", "--type", "siblings", "--http", from_.endpoint()};
   const Outcome asked = Ctl(command);
   EXPECT_EQ(asked.code, 2);
-  EXPECT_THAT(asked.err, HasSubstr("the bucket siblings/carts has 500 keys; to delete them all, add --yes"));
+  EXPECT_THAT(asked.err, HasSubstr("the bucket siblings/carts has 500 keys; to delete all its keys, add --yes"));
   EXPECT_EQ(from_.objects.size(), 501u);
   command.emplace_back("--yes");
   EXPECT_EQ(Ctl(command).out, "deleted 500 keys\n");
@@ -438,13 +441,13 @@ TEST_F(TransferTest, CopiesFromARunningNode) {
   EXPECT_EQ(Import({"http://" + from_.endpoint()}).out, "Imported 500 objects\n");
   EXPECT_EQ(Import({"http://" + from_.endpoint(), "--type", "siblings", "--bucket", "carts"}).code, 0);
   EXPECT_EQ(to_.objects, from_.objects);
-  EXPECT_EQ(Import({from_.endpoint()}).out, "Imported 0 objects; 500 were there already\n");
+  EXPECT_EQ(Import({from_.endpoint()}).out, "Imported 0 objects; 500 already existed\n");
 }
 
 TEST_F(TransferTest, WhatTheSourceNoLongerHasIsCountedAsGone) {
   from_.objects[{"default", "b", "k"}] = {};
   EXPECT_EQ(Import({"http://" + from_.endpoint()}).out,
-            "Imported 0 objects; 1 were deleted or have expired at the source meanwhile\n");
+            "Imported 0 objects; 1 deleted or expired at the source during the import\n");
 }
 
 TEST_F(TransferTest, ANodeBehindAProxyIsWaitedFor) {
@@ -462,7 +465,7 @@ TEST_F(TransferTest, UnsupportedObjectsDoNotStopACopy) {
     from_.objects[{"default", "carts", std::to_string(i)}] = {FakeStore::Sibling{"application/riak_counter", "5", {}}};
   }
   from_.objects[{"default", "carts", "ann"}] = {Text("milk")};
-  EXPECT_EQ(Import({"http://" + from_.endpoint()}).out, "Imported 1 objects; 150 failed\n");
+  EXPECT_EQ(Import({"http://" + from_.endpoint()}).out, "Imported 1 object; 150 failed\n");
   EXPECT_THAT(Import({"http://" + from_.endpoint(), "--type", "maps"}).err,
               HasSubstr("the bucket type maps has the data type map, which is not supported"));
 }
