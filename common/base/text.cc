@@ -94,6 +94,18 @@ Result<std::string> ReadUnquoted(std::string_view text) {
   return word;
 }
 
+std::string_view TrimAscii(std::string_view text) {
+  static constexpr std::string_view kBlanks = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+}
+
+std::string ToLower(std::string_view text) {
+  std::string lower(text);
+  std::ranges::transform(lower, lower.begin(), LowerCase);
+  return lower;
+}
+
 bool SameWord(std::string_view a, std::string_view b) { return std::ranges::equal(a, b, {}, LowerCase, LowerCase); }
 
 size_t FindInvalidUtf8(std::string_view text) {

@@ -13,6 +13,10 @@ namespace dynamo {
 
 // Removes white space at both ends: spaces, line ends, no-break spaces, a byte-order mark.
 std::string_view Trimmed(std::string_view text);
+// The same for the white space of ASCII only, as protocols define it.
+std::string_view TrimAscii(std::string_view text);
+// Changes only the letters of ASCII.
+std::string ToLower(std::string_view text);
 
 // Returns `text` without white space at its ends; the result may be empty. kInvalidArgument: it is not
 // UTF-8, or contains a control character.

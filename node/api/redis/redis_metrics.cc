@@ -64,7 +64,7 @@ void RedisMetrics::OnConnection() {
 
 void RedisMetrics::OnUnsupported(std::string_view name) {
   const size_t dot = name.find('.');
-  const std::string lower = redis::LowerCase(name.substr(0, dot)) + (dot == std::string_view::npos ? "" : ".*");
+  const std::string lower = ToLower(name.substr(0, dot)) + (dot == std::string_view::npos ? "" : ".*");
   if (!std::ranges::binary_search(kUnsupported, std::string_view(lower))) return;
   metrics_
       ->counter("dynamo_redis_unsupported_total", "Commands of Redis clients that the store lacks",

@@ -88,7 +88,7 @@ struct ScriptsAhead {
 };
 
 Async<redis::Reply> FindScript(RedisClient* client, const ScriptsAhead* ahead, std::string sha) {
-  const auto found = ahead->loaded.find(redis::LowerCase(sha));
+  const auto found = ahead->loaded.find(ToLower(sha));
   if (found != ahead->loaded.end()) co_return redis::Reply::Bulk(*found->second);
   if (ahead->flushed) co_return RedisScripts::NoScript();
   co_return co_await client->shard->scripts.Find(client->env, std::move(sha));

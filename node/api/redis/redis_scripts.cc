@@ -104,7 +104,7 @@ redis::Reply RedisScripts::NoScript() { return redis::Reply::Error("NOSCRIPT No 
 
 Async<redis::Reply> RedisScripts::Find(const ApiEnv* env, std::string sha) {
   if (sha.size() != kShaDigits) co_return NoScript();
-  sha = redis::LowerCase(sha);
+  sha = ToLower(sha);
   const RedisKeyspace keys(env);
   // The renewal comes first, since the text is not counted against the memory budget while this waits.
   if (const Known* known = Recall(sha, env->clock->Now()); known == nullptr) {
@@ -154,7 +154,7 @@ redis::Reply RedisScripts::WithoutText(const ApiEnv* env, const std::string& sha
 Async<redis::Reply> RedisScripts::Exists(const ApiEnv* env, std::string sha) {
   if (sha.size() != kShaDigits) co_return redis::Reply::Flag(false);
   const RedisKeyspace keys(env);
-  sha = redis::LowerCase(sha);
+  sha = ToLower(sha);
   redis::Reply exists = co_await keys.RunOne(KeyOfScript(sha), {"exists", ""});
   co_return OwnersAreDown(exists) ? redis::Reply::Flag(known_.contains(sha)) : std::move(exists);
 }

@@ -29,7 +29,7 @@ std::optional<redis::Reply> CheckRedisSubcommand(const redis::CommandType& type,
   if (!type.of_session() || command.size() < 2 ||
       std::ranges::count(kRedisSubcommands, type.name, &RedisSubcommand::command) == 0)
     return std::nullopt;
-  const std::string given = command[1].substr(0, 128), name = redis::LowerCase(given);
+  const std::string given = command[1].substr(0, 128), name = ToLower(given);
   const std::string full_name = fmt::format("{}|{}", type.name, name);
   for (const RedisSubcommand& known : kRedisSubcommands) {
     if (known.command != type.name || known.name != name) continue;

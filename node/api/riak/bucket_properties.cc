@@ -60,7 +60,7 @@ tl::unexpected<Error> Invalid(std::string_view name, std::string_view what) {
 // Converts "true" to true and " 3" to 3, since some clients send all values as strings.
 json::value Plain(const json::value& value) {
   if (!value.is_string()) return value;
-  const std::string word = ToLower(Trim(std::string_view(value.get_string())));
+  const std::string word = ToLower(TrimAscii(std::string_view(value.get_string())));
   if (word == "true" || word == "false") return word == "true";
   const auto number = QuorumFromText("", word);
   return number ? ToJson(*number) : value;

@@ -39,26 +39,14 @@ std::optional<std::string> WholeNumber(std::string_view text) {
 
 bool IsControl(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
-std::string ToLower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return out;
-}
-
-std::string_view Trim(std::string_view text) {
-  static constexpr std::string_view kBlanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 std::string_view Unquoted(std::string_view text) {
-  text = Trim(text);
+  text = TrimAscii(text);
   if (text.size() < 2 || text.front() != '"' || text.back() != '"') return text;
   return text.substr(1, text.size() - 2);
 }
 
 Status CheckSyncOnWrite(std::string_view wanted) {
-  const std::string word = ToLower(Trim(wanted));
+  const std::string word = ToLower(TrimAscii(wanted));
   if (word == "default" || word == "backend") return {};
   if (word == "one" || word == "all") {
     return Fail(Errc::kUnsupported,
@@ -94,7 +82,7 @@ uint32_t QuorumToWire(const QuorumValue& value) {
 }
 
 Result<QuorumValue> QuorumFromText(std::string_view parameter, std::string_view text) {
-  const std::string word = ToLower(Trim(text));
+  const std::string word = ToLower(TrimAscii(text));
   if (word == "one") return QuorumValue::One();
   if (word == "quorum") return QuorumValue::Quorum();
   if (word == "all") return QuorumValue::All();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "node/api/net/limits.h"
 #include "node/core/replication/quorum.h"
@@ -28,10 +29,6 @@ Status CheckSyncOnWrite(std::string_view wanted);
 
 // Whether `c` is a control character, such as a line end, which a header cannot contain.
 bool IsControl(char c);
-// Converts ASCII letters to lower case.
-std::string ToLower(std::string_view text);
-// Removes blanks and line ends at both ends.
-std::string_view Trim(std::string_view text);
 // Trims the text and removes quotes around it.
 std::string_view Unquoted(std::string_view text);
 

@@ -14,8 +14,6 @@ bool HasSiblingOf(const Object& object, ActorId actor) {
 
 }  // namespace
 
-Object PruneObject(const Object& object) { return object.deleted() ? Object() : PruneVector(object, object.vclock); }
-
 VersionVector DeadEntriesOf(const Object& object) {
   VersionVector dead;
   for (const Dot& entry : object.vclock.entries()) {

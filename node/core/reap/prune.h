@@ -17,9 +17,6 @@
 
 namespace dynamo {
 
-// Returns an object that was never written if nothing is left. Equal objects have equal results.
-Object PruneObject(const Object& object);
-
 // Empty for last-writer-wins objects, whose vectors are never pruned.
 VersionVector DeadEntriesOf(const Object& object);
 // Whether the object has exactly this entry and the entry is dead.

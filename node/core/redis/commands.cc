@@ -53,7 +53,7 @@ uint64_t WorkOfMagnitude(long double number) {
 }
 
 const CommandType* FindType(std::string_view name) {
-  const std::string lower = LowerCase(name);
+  const std::string lower = ToLower(name);
   const std::span<const CommandType> all = CommandTypes();
   const auto found = std::ranges::lower_bound(all, std::string_view(lower), {}, &CommandType::name);
   return found == all.end() || found->name != lower ? nullptr : &*found;
@@ -115,14 +115,8 @@ Reply Combine(const CommandType& type, std::vector<Reply> replies) {
   return type.combine == nullptr ? std::move(replies.front()) : type.combine(std::move(replies));
 }
 
-std::string LowerCase(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-  return lower;
-}
-
 Reply ArityError(std::string_view name) {
-  return Reply::Error(fmt::format("ERR wrong number of arguments for '{}' command", LowerCase(name)));
+  return Reply::Error(fmt::format("ERR wrong number of arguments for '{}' command", ToLower(name)));
 }
 
 Reply UnknownCommand(std::string_view name) {
@@ -150,7 +144,7 @@ std::string Call::TextOf(long double number) const {
 }
 
 Reply Call::InvalidExpiry() const {
-  return Reply::Error(fmt::format("ERR invalid expire time in '{}' command", LowerCase(words[0])));
+  return Reply::Error(fmt::format("ERR invalid expire time in '{}' command", ToLower(words[0])));
 }
 
 bool Step::MayAdd(uint64_t fields, uint64_t bytes) {

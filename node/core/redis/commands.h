@@ -13,6 +13,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/reply.h"
@@ -127,8 +128,6 @@ std::variant<std::vector<size_t>, Reply> KeysOf(const CommandType& type, const C
 // The reply to a command of keys from those for each key. The first error stands for all.
 Reply Combine(const CommandType& type, std::vector<Reply> replies);
 
-// A name as the table has it.
-std::string LowerCase(std::string_view text);
 // What Redis replies to a wrong number of arguments.
 Reply ArityError(std::string_view name);
 Reply UnknownCommand(std::string_view name);

@@ -97,11 +97,6 @@ void WriteTally::OnStored(bool primary, bool durable) {
   durable_ += durable;
 }
 
-void WriteTally::OnDurable() {
-  DYNAMO_CHECK(durable_ < stored_);
-  ++durable_;
-}
-
 void WriteTally::OnFailed(bool primary) { Answered(primary); }
 
 std::array<QuorumRequirement, 4> WriteTally::Requirements() const {

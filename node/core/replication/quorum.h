@@ -94,8 +94,6 @@ class WriteTally {
   void OnAsked(bool primary);
   // The replica has stored the write; `durable`: it has also synced it.
   void OnStored(bool primary, bool durable);
-  // A replica that had stored the write has now synced it.
-  void OnDurable();
   void OnFailed(bool primary);
   // From now on the verdict waits for the primaries that were asked, until W of them have stored the write.
   void PreferPrimaries() { prefers_primaries_ = true; }

@@ -23,9 +23,6 @@ bool IsValidPartitionCount(uint32_t partitions);
 // The top k bits of the position. `partitions` must be valid.
 PartitionId PartitionOf(const Hash128& position, uint32_t partitions);
 
-// The first and last position of a partition, inclusive.
-std::pair<Hash128, Hash128> PartitionRange(PartitionId partition, uint32_t partitions);
-
 // owners()[p] is the node with token p. The ring order is the index order, and the last token is followed by the first.
 class TokenMap {
  public:

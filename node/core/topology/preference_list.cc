@@ -129,15 +129,6 @@ PreferenceList WalkRing(const Topology& topology, PartitionId partition, uint32_
   return ListOf(RingWalker(topology, topology.MapOf(partition)), topology, partition, NAt(topology, partition, n_val));
 }
 
-PreferenceList WalkTarget(const Topology& topology, PartitionId partition, uint32_t n_val) {
-  const TokenMap& map = topology.pending.empty() ? topology.current : topology.pending;
-  return ListOf(RingWalker(topology, map), topology, partition, NAfter(n_val));
-}
-
-std::vector<NodeId> PendingOwners(const Topology& topology, PartitionId partition, uint32_t n_val) {
-  return Without(WalkTarget(topology, partition, n_val), WalkRing(topology, partition, n_val));
-}
-
 std::shared_ptr<const Topology> AfterChange(const Topology& topology) {
   auto after = std::make_shared<Topology>(topology);
   after->moved.assign(after->pending.partitions(), true);

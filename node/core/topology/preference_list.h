@@ -44,13 +44,6 @@ struct WalkStep {
 // PlacedBy (ns_in_use.h).
 PreferenceList WalkRing(const Topology& topology, PartitionId partition, uint32_t n_val);
 std::vector<WalkStep> ExplainWalk(const Topology& topology, PartitionId partition, uint32_t n_val);
-// The same for the pending map: the owners after the change, whether the partition has moved or not. Same as WalkRing
-// if no change is in progress.
-PreferenceList WalkTarget(const Topology& topology, PartitionId partition, uint32_t n_val);
-
-// The future owners of a partition that do not own it yet, in walk order. They receive every write but do not count
-// toward quorums. Empty if the partition has moved or only loses owners.
-std::vector<NodeId> PendingOwners(const Topology& topology, PartitionId partition, uint32_t n_val);
 
 // Returns the topology with all partitions moved, whose lists are those after the change.
 std::shared_ptr<const Topology> AfterChange(const Topology& topology);
@@ -61,7 +54,8 @@ class PreferenceLists {
   explicit PreferenceLists(std::shared_ptr<const Topology> topology);
 
   const PreferenceList& For(PartitionId partition, uint32_t n_val);
-  // As PendingOwners.
+  // The future owners of a partition that do not own it yet, in walk order. They receive every write but do not count
+  // toward quorums. Empty if the partition has moved or only loses owners.
   const std::vector<NodeId>& PendingFor(PartitionId partition, uint32_t n_val);
   const Topology& topology() const { return *topology_; }
 

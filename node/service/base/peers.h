@@ -38,8 +38,6 @@ class Peers {
   }
 
   const PeerLatency& latency() const { return latency_; }
-  // A call is still pending after `waited`: the next calls should prefer other peers.
-  void OnSlow(NodeId peer, Duration waited) { latency_.Record(peer, waited, shard_->Now()); }
 
   // Called when a peer that was marked down responds. The transport itself reports peers that
   // are unreachable; a failed request proves nothing, since this node may be overloaded.

@@ -86,13 +86,6 @@ uint32_t ShardContext::NOf(const ObjectKey& key) const {
 
 const PreferenceList& ShardContext::ListOf(const PlacedKey& key) { return ListOf(key.partition, NOf(key.key)); }
 
-std::vector<NodeId> ShardContext::CurrentAndPendingOwners(const PlacedKey& key) {
-  std::vector<NodeId> owners = ListOf(key).owners;
-  const std::vector<NodeId>& pending = PendingOwnersOf(key);
-  owners.insert(owners.end(), pending.begin(), pending.end());
-  return owners;
-}
-
 bool ShardContext::IsPendingOwner(NodeId node, const PlacedKey& key) {
   return std::ranges::find(PendingOwnersOf(key), node) != PendingOwnersOf(key).end();
 }

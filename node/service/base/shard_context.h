@@ -96,7 +96,7 @@ class ShardContext {
   // The current owners of the partition and their fallbacks.
   const PreferenceList& ListOf(PartitionId partition, uint32_t n) { return lists_->For(partition, n); }
   const std::vector<NodeId>& OwnersOf(PartitionId partition, uint32_t n) { return ListOf(partition, n).owners; }
-  // The nodes that the partition is moving to; see PendingOwners.
+  // The nodes that the partition is moving to; see PreferenceLists::PendingFor.
   const std::vector<NodeId>& PendingOwnersOf(PartitionId partition, uint32_t n) {
     return lists_->PendingFor(partition, n);
   }
@@ -104,8 +104,6 @@ class ShardContext {
   const PreferenceList& ListOf(const PlacedKey& key);
   bool IsOwner(NodeId node, const PlacedKey& key) { return ListOf(key).Owns(node); }
   bool IsPendingOwner(NodeId node, const PlacedKey& key);
-  // The current owners of the key, then its pending owners.
-  std::vector<NodeId> CurrentAndPendingOwners(const PlacedKey& key);
   const std::vector<NodeId>& PendingOwnersOf(const PlacedKey& key);
 
   uint64_t epoch() const { return topology().version.epoch; }

@@ -8,6 +8,7 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/service/replica/hint_store.h"
+#include "tests/lib/pending_owners.h"
 
 namespace dynamo::sim {
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/core/topology/preference_list.h"
+#include "tests/lib/pending_owners.h"
 #include "tests/sim/cluster/ring_watch.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/configs.h"

@@ -191,7 +191,7 @@ Reply Config(const redis::Command& command) {
   if (bytes > kPatternBytesMax) return Reply::Error(fmt::format("ERR the patterns exceed {} bytes", kPatternBytesMax));
   Reply found = Reply::Map();
   for (const auto& [name, value] : kRedisSettings) {
-    const auto matches = [&](const Bytes& pattern) { return redis::MatchesGlob(redis::LowerCase(pattern), name); };
+    const auto matches = [&](const Bytes& pattern) { return redis::MatchesGlob(ToLower(pattern), name); };
     if (std::any_of(command.begin() + 2, command.end(), matches)) found.AddBulk(name).AddBulk(value);
   }
   return found;

@@ -66,7 +66,7 @@ Status CheckDigest(const HttpRequest& request) {
   if (header == request.end()) return {};
   const std::string digest = Md5Of(request.body());
   if (digest.empty()) return Fail(Errc::kUnsupported, "Content-MD5 cannot be checked: this system forbids MD5");
-  if (Trim(header->value()) == Base64Encode(digest)) return {};
+  if (TrimAscii(header->value()) == Base64Encode(digest)) return {};
   return Fail(Errc::kInvalidArgument, "Content-MD5 header does not match request body.");
 }
 
@@ -77,7 +77,7 @@ std::optional<std::string_view> VtagOf(const HttpRoute& route) {
 }
 
 Result<Bytes> TokenFrom(const HttpRequest& request, std::string_view name) {
-  auto token = Base64Decode(Trim(request[name]));
+  auto token = Base64Decode(TrimAscii(request[name]));
   if (!token) return Fail(Errc::kBadContext, fmt::format("{} is not base64", name));
   return std::move(*token);
 }

@@ -34,12 +34,12 @@ std::optional<std::string> AfterPrefix(std::string_view name, std::string_view p
 // Splits "text/plain; charset=utf-8" into type and charset. Other parameters stay with the type.
 void SplitContentType(std::string_view header, Content* content) {
   static constexpr std::string_view kCharset = "charset=";
-  content->content_type = Trim(header);
+  content->content_type = TrimAscii(header);
   const size_t semicolon = header.rfind(';');
   if (semicolon == std::string_view::npos) return;
-  const std::string_view last = Trim(header.substr(semicolon + 1));
+  const std::string_view last = TrimAscii(header.substr(semicolon + 1));
   if (last.size() <= kCharset.size() || ToLower(last.substr(0, kCharset.size())) != kCharset) return;
-  content->content_type = Trim(header.substr(0, semicolon));
+  content->content_type = TrimAscii(header.substr(0, semicolon));
   content->charset = Unquoted(last.substr(kCharset.size()));
 }
 
@@ -61,7 +61,7 @@ std::string_view TakeUpTo(char end, std::string_view* rest) {
 
 // Removes `</path>; riaktag="tag"` from the front of `rest` and parses it. nullopt: the link to the bucket.
 Result<std::optional<Content::Link>> TakeLink(std::string_view* rest) {
-  *rest = Trim(*rest);
+  *rest = TrimAscii(*rest);
   const size_t close = rest->find('>');
   if (!rest->starts_with("</") || close == std::string_view::npos) return InvalidLink();
   const HttpRoute route = ParseTarget(rest->substr(1, close - 1));
@@ -72,8 +72,8 @@ Result<std::optional<Content::Link>> TakeLink(std::string_view* rest) {
   while (!parameters.empty()) {
     const std::string_view parameter = TakeUpTo(';', &parameters);
     const size_t equals = std::min(parameter.find('='), parameter.size());
-    const std::string name = ToLower(Trim(parameter.substr(0, equals)));
-    const std::string_view value = Trim(parameter.substr(std::min(equals + 1, parameter.size())));
+    const std::string name = ToLower(TrimAscii(parameter.substr(0, equals)));
+    const std::string_view value = TrimAscii(parameter.substr(std::min(equals + 1, parameter.size())));
     if (value.starts_with('"') && (value.size() < 2 || !value.ends_with('"'))) return InvalidLink();
     if (name == "riaktag") tag = PercentDecode(Unquoted(value));
     if (name == "rel") up = ToLower(Unquoted(value)) == "up";
@@ -98,7 +98,9 @@ bool IsPlainName(std::string_view name) {
            std::string_view("!#$%&'+-.^_`|~").find(c) != std::string_view::npos;
   });
 }
-bool IsPlainValue(std::string_view value) { return Trim(value) == value && std::ranges::none_of(value, IsControl); }
+bool IsPlainValue(std::string_view value) {
+  return TrimAscii(value) == value && std::ranges::none_of(value, IsControl);
+}
 
 // Appends to the list `name: item, item, ...`.
 void AppendItem(const std::string& name, const std::string& item, HeaderList* out) {
@@ -126,7 +128,7 @@ std::vector<std::string> SplitIndexValues(std::string_view header) {
   while (!header.empty()) {
     const auto separates = [](char first, char second) { return first == ',' && (second == ' ' || second == '\t'); };
     const auto comma = static_cast<size_t>(std::ranges::adjacent_find(header, separates) - header.begin());
-    values.emplace_back(Trim(header.substr(0, comma)));
+    values.emplace_back(TrimAscii(header.substr(0, comma)));
     header.remove_prefix(std::min(header.size(), comma + 2));
   }
   return values;
@@ -177,7 +179,7 @@ Status UnpackMetadata(HttpRequest* request) {
 
 Result<std::vector<Content::Link>> ParseLinks(std::string_view header) {
   std::vector<Content::Link> out;
-  while (!Trim(header).empty()) {
+  while (!TrimAscii(header).empty()) {
     auto link = TakeLink(&header);
     if (!link) return Fail(link.error());
     if (*link) out.push_back(std::move(**link));

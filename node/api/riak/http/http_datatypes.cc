@@ -121,7 +121,7 @@ Async<HttpResponse> UpdateJson(const ApiEnv* env, HttpRoute route, CrdtType type
 
 // Parses "5", "-5" or "+5". nullopt: anything else.
 std::optional<int64_t> IntegerFrom(std::string_view text) {
-  text = Trim(text);
+  text = TrimAscii(text);
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);

@@ -123,7 +123,7 @@ Result<ListingOptions> ListingOptionsFrom(const HttpRoute& route, const std::str
     return Fail(Errc::kInvalidArgument, fmt::format("unknown query parameter '{}'", name));
   }
   ListingOptions options;
-  const std::string form = ToLower(Trim(route.Parameter(field).value_or("")));
+  const std::string form = ToLower(TrimAscii(route.Parameter(field).value_or("")));
   options.stream = form == "stream";
   options.one_page = form == "page";
   if (form != "true" && !options.stream && !options.one_page) {

@@ -40,7 +40,7 @@ Preference PreferenceFor(std::string_view accept, std::string_view type) {
     const size_t end = std::min(accept.find(','), accept.size());
     const std::string one = ToLower(accept.substr(0, end));
     accept.remove_prefix(std::min(end + 1, accept.size()));
-    const auto range = std::ranges::find(ranges, Trim(one.substr(0, one.find(';'))));
+    const auto range = std::ranges::find(ranges, TrimAscii(one.substr(0, one.find(';'))));
     const auto exactness = static_cast<int>(range - std::begin(ranges));
     if (range == std::end(ranges) || exactness < preference.exactness) continue;
     preference = {1, exactness};

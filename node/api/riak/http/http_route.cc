@@ -38,7 +38,7 @@ std::map<std::string, std::string> ParseQuery(std::string_view query) {
     const size_t equals = pair.find('=');
     const std::string name = PercentDecode(pair.substr(0, equals));
     std::string value = PercentDecode(equals == std::string_view::npos ? "" : pair.substr(equals + 1));
-    if (!Trim(name).empty()) out.insert_or_assign(ToLower(Trim(name)), std::move(value));
+    if (!TrimAscii(name).empty()) out.insert_or_assign(ToLower(TrimAscii(name)), std::move(value));
   }
   return out;
 }
@@ -186,7 +186,7 @@ Status SetFlag(const HttpRoute& route, const char* name, std::optional<bool>* ou
 Result<std::optional<uint32_t>> NumberFrom(const HttpRoute& route, const char* name) {
   const auto text = route.Parameter(name);
   if (!text) return std::nullopt;
-  const std::string_view digits = Trim(*text);
+  const std::string_view digits = TrimAscii(*text);
   uint32_t number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   if (error != std::errc() || end != digits.data() + digits.size()) {
@@ -234,7 +234,7 @@ HttpRoute ParseTarget(std::string_view target) {
     RoutePath(SplitPath(path, /*empty_parts=*/true), &route);
   }
   route.query = std::move(query);
-  const bool keys = ToLower(Trim(route.Parameter("keys").value_or("false"))) != "false";
+  const bool keys = ToLower(TrimAscii(route.Parameter("keys").value_or("false"))) != "false";
   if (route.kind == HttpRoute::Kind::kBucket && keys) route.kind = HttpRoute::Kind::kKeys;
   // No path can have the empty name.
   if (const auto name = route.query.find("name");
@@ -323,7 +323,7 @@ Result<WriteOptions> WriteOptionsFrom(const HttpRoute& route) {
 
 Result<std::optional<bool>> FlagFrom(const HttpRoute& route, const std::string& name) {
   const auto text = route.Parameter(name);
-  const std::string word = ToLower(Trim(text.value_or("default")));
+  const std::string word = ToLower(TrimAscii(text.value_or("default")));
   if (word == "default") return std::nullopt;
   if (word == "true") return true;
   if (word == "false") return false;

@@ -12,7 +12,7 @@ namespace {
 bool Lists(std::string_view tags, std::string_view tag) {
   while (!tags.empty()) {
     const size_t end = std::min(tags.find(','), tags.size());
-    if (Trim(tags.substr(0, end)) == tag) return true;
+    if (TrimAscii(tags.substr(0, end)) == tag) return true;
     tags.remove_prefix(std::min(end + 1, tags.size()));
   }
   return false;

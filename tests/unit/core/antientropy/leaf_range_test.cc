@@ -4,6 +4,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "node/core/version/object_key.h"
+#include "tests/unit/core/ring/ring_testing.h"
 
 namespace dynamo {
 namespace {

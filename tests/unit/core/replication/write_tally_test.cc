@@ -43,7 +43,6 @@ class Model {
       move(primary, kAsked, kStored, [primary](WriteTally& tally) { tally.OnStored(primary, false); });
       move(primary, kAsked, kDurable, [primary](WriteTally& tally) { tally.OnStored(primary, true); });
       move(primary, kAsked, kFailed, [primary](WriteTally& tally) { tally.OnFailed(primary); });
-      move(primary, kStored, kDurable, [](WriteTally& tally) { tally.OnDurable(); });
       if (world.nodes[0][kSpare] == 0 || world.nodes[primary][kAsked] == 0) continue;
       // A fallback replaces it.
       World after = world;

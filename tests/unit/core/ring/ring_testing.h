@@ -1,6 +1,7 @@
 // Members and topologies for the ring's tests.
 #pragma once
 
+#include <bit>
 #include <string>
 #include <utility>
 #include <vector>
@@ -83,6 +84,13 @@ inline Topology RandomTopology(Rng& rng) {
     topology.losses.push_back(std::move(loss));
   }
   return topology;
+}
+
+// The first and last position of a partition, inclusive.
+inline std::pair<Hash128, Hash128> PartitionRange(PartitionId partition, uint32_t partitions) {
+  const int bits = std::countr_zero(partitions);
+  const uint64_t first = uint64_t{partition} << (64 - bits);
+  return {{first, 0}, {first | (~uint64_t{0} >> bits), ~uint64_t{0}}};
 }
 
 }  // namespace dynamo

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "tests/unit/core/ring/ring_testing.h"
+
 namespace dynamo {
 namespace {
 

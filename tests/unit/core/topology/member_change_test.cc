@@ -9,6 +9,7 @@
 #include "node/core/ring/placement.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/topology/topology_plan.h"
+#include "tests/lib/pending_owners.h"
 #include "tests/unit/core/topology/ring_changing.h"
 
 namespace dynamo {

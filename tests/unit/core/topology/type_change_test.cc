@@ -7,6 +7,7 @@
 
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
+#include "tests/lib/pending_owners.h"
 #include "tests/unit/core/topology/ring_changing.h"
 
 namespace dynamo {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "node/core/reap/prune.h"
 #include "node/core/version/object.h"
 
 namespace dynamo::model {
@@ -124,6 +125,11 @@ inline rc::Gen<Object> AnyRichObject() {
     }
     return object;
   });
+}
+
+// What a reap round leaves of the object.
+inline Object PruneObject(const Object& object) {
+  return object.deleted() ? Object() : PruneVector(object, object.vclock);
 }
 
 }  // namespace dynamo::model

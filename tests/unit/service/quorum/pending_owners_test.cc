@@ -1,5 +1,7 @@
 // Changes of members: pending owners get writes but are not counted, messages of older epochs are rejected, and hints
 // follow the topology.
+#include "tests/lib/pending_owners.h"
+
 #include <algorithm>
 
 #include "node/core/topology/preference_list.h"

@@ -2,6 +2,7 @@
 #include <iterator>
 
 #include "node/core/topology/preference_list.h"
+#include "tests/lib/pending_owners.h"
 #include "tests/unit/service/transfer/transfer_testing.h"
 
 namespace dynamo::sim {
