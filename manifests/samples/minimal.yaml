@@ -4,4 +4,4 @@ kind: DynamoCluster
 metadata: {name: demo}
 spec:
   replicas: 3
-  version: 0.1.0
+  version: 0.2.0

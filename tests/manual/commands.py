@@ -38,6 +38,7 @@ PAGES = {
     "docs/configuration.md": "./quickstart",
     "docs/operations.md": "./quickstart",
     "docs/backup.md": "./quickstart",
+    "docs/admin-api.md": "./quickstart",
 }
 BLOCK = re.compile(
     r"(?:^<!-- (?P<comment>.*?) -->\n+)?^```sh\n(?P<commands>.*?)^```\n(?:\n*^```text\n(?P<output>.*?)^```\n)?",

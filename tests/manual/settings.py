@@ -20,7 +20,7 @@ SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P
 
 
 def table_of(help_text: str) -> str:
-    rows = ["| setting | default | |", "| --- | --- | --- |"]
+    rows = ["| setting | default | meaning |", "| --- | --- | --- |"]
     for line in help_text[help_text.index("\n\n\n"):].splitlines():
         if topic := TOPIC.match(line):
             rows.append(f"| **{topic['topic']}** | | |")

@@ -16,8 +16,15 @@ def text(*parts: str) -> str:
 
 
 class ManifestsTest(unittest.TestCase):
-    def test_definition_deployment_and_chart_name_one_version(self) -> None:
-        version = re.search(r"^appVersion: (.+)$", text("charts", "dynamo-operator", "Chart.yaml"), re.M)
+    def test_all_files_name_the_release_of_the_build(self) -> None:
+        version = re.search(r"^project\(dynamo VERSION (\S+)", text("CMakeLists.txt"), re.M)
+        for chart in ("dynamo-operator", "dynamo-cluster"):
+            self.assertIn(f"\nversion: {version[1]}\nappVersion: {version[1]}\n", text("charts", chart, "Chart.yaml"))
+        for sample in (ROOT / "manifests" / "samples").iterdir():
+            self.assertIn(f"  version: {version[1]}\n", sample.read_text())
+        self.assertIn(f'image.version="{version[1]}"', text("Dockerfile"))
+        self.assertIn(f"--tag dynamo:{version[1]} ", text("README.md"))
+        self.assertIn(f"\n| {version[1]} |", text("docs", "releases.md"))
         self.assertIn(f' version: {{type: string, minLength: 1, maxLength: 255, default: "{version[1]}",', text(*DEFINITION))
         self.assertIn(f"image: dynamo:{version[1]}\n", text("manifests", "operator", "deployment.yaml"))
 
@@ -44,13 +51,13 @@ class ManifestsTest(unittest.TestCase):
 
     def test_the_definition_refuses_what_the_operator_ignores_with_the_same_words(self) -> None:
         definition = text(*DEFINITION)
-        ignored = re.findall(r'^    \{"(?:\w+\.)?([\w-]+)", "([^"]+)"', text("operator", "cluster", "offered.cc"), re.M)
+        ignored = re.findall(r'^    \{"(?:\w+\.)?([\w-]+)", "([^"]+)"', text("operator", "cluster", "spec", "offered.cc"), re.M)
         self.assertGreater(len(ignored), 20)
         for field, words in ignored:
             self.assertTrue(re.search(rf' {field}: \{{.*message: "{re.escape(words)}"', definition), field)
 
     def test_the_definition_takes_no_longer_name_of_a_type_than_the_nodes(self) -> None:
-        most = re.findall(r"kTypeNameBytesMax = (\d+);", text("node", "core", "ring", "type_change.cc"))[0]
+        most = re.findall(r"kTypeNameBytesMax = (\d+);", text("node", "core", "topology", "type_change.cc"))[0]
         self.assertIn(f"typeName: {{type: string, minLength: 1, maxLength: {most},",
                       text("charts", "dynamo-operator", "crd", "dynamobuckettypes.yaml"))
 

@@ -15,6 +15,9 @@ export const kPages = {
   security: 'Security',
   kubernetes: 'Kubernetes',
   installation: 'Installation',
+  releases: 'Releases',
+  performance: 'Performance',
+  'admin-api': 'Admin API',
 };
 
 const anchorOf = (heading) =>
