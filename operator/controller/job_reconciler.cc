@@ -19,7 +19,10 @@ constexpr int kJobAttemptsMax = 3;
 constexpr Duration kPollJob = std::chrono::seconds(5), kPollPending = std::chrono::seconds(10);
 constexpr Duration kPollCancelled = std::chrono::seconds(1), kPollFiles = std::chrono::hours(1);
 constexpr Duration kPollFilesAgain = std::chrono::minutes(10);  // After the folder could not be listed.
+constexpr Duration kPollFilesFirst = std::chrono::seconds(30);  // After a node could not look at it.
 constexpr WallMicros kSilenceMax = 5 * WallMicros{60'000'000};
+// A restore that cannot list its folder holds up the backups of that folder for so long, and then fails.
+constexpr WallMicros kChoiceMax = 60 * WallMicros{60'000'000};
 // The backups of one folder share a listing for so long. A node may see a new backup in a shared folder that late.
 constexpr WallMicros kListingAgeMax = 10 * WallMicros{60'000'000}, kBackupSeenAfter = 2 * WallMicros{60'000'000};
 // Of all listings together. One that does not fit is not shared.
@@ -264,13 +267,7 @@ NextPass JobReconciler::Begin(Subject* subject, const JobNodes& nodes) {
   const bool has_begun = source && IsSameFolder(source->url, job.asks.url);
   if (const auto obstacle = WhyNotBegin(job, subject->object(), nodes, has_begun)) return Report(subject, *obstacle);
   if (!job.restores) return BeginBackup(subject, nodes);
-  // One restore of a cluster begins at a time, so that the next one sees it.
-  const std::string cluster = kube::UidOf(nodes.cluster);
-  if (const std::lock_guard lock(mutex_); !beginning_.insert(cluster).second) return kPollJob;
-  NextPass next = BeginRestore(subject, nodes, source);
-  const std::lock_guard lock(mutex_);
-  beginning_.erase(cluster);
-  return next;
+  return BeginRestore(subject, nodes, source);
 }
 
 NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
@@ -279,8 +276,9 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
   if (!restores) return tl::unexpected(restores.error());
   // This backup would become the latest, with the mistake that the restore is to take back.
   for (const Job& restore : *restores) {
-    const bool chooses = restore.ChosenBackup().empty() && restore.Reason() != kBackupsUnreadable;
-    if (!chooses || restore.cluster != job.cluster || !IsSameFolder(restore.asks.url, job.asks.url)) continue;
+    if (!restore.ChosenBackup().empty() || restore.cluster != job.cluster ||
+        !IsSameFolder(restore.asks.url, job.asks.url))
+      continue;
     return Report(subject,
                   {"Pending", "NodesBusy", fmt::format("the restore {} chooses its backup first", restore.name)});
   }
@@ -290,14 +288,13 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
 NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
                                      const std::optional<RestoreLog::Source>& source) {
   Job job = JobOf(*subject);
-  RestoreLog restores(client(), nodes.cluster);
   if (source) {
     if (job.asks.backup.empty()) job.asks.backup = source->backup;
     if (!IsSameFolder(job.asks.url, source->url) || job.asks.backup != source->backup)
       return Report(subject, OtherBackup(job, *source));
   }
   const auto backup = ChooseBackup(job, nodes);
-  if (!backup) return Report(subject, backup.error());
+  if (!backup) return ReportNoChoice(subject, backup.error());
   // The choice holds while the restore waits.
   const Object choice{{"backup", *backup}, {"clusterID", kube::StringAt(nodes.cluster, "status.clusterID")}};
   if (const auto chosen = subject->WriteStatus(choice); !chosen) return tl::unexpected(chosen.error());
@@ -308,10 +305,34 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
   if (const kube::Condition* available = conditions.Get("Available");
       available != nullptr && available->reason == "VolumeFull")
     return Report(subject, {"Pending", "ClusterUnavailable", available->message});
+  // One restore of a cluster is claimed at a time, so that the next one sees it.
+  const std::string cluster = kube::UidOf(nodes.cluster);
+  if (const std::lock_guard lock(mutex_); !beginning_.insert(cluster).second) return kPollJob;
+  NextPass next = ClaimRestore(subject, nodes, job, *backup, /*claimed_first=*/source.has_value());
+  const std::lock_guard lock(mutex_);
+  beginning_.erase(cluster);
+  return next;
+}
+
+NextPass JobReconciler::ReportNoChoice(Subject* subject, const JobState& why) {
+  const Job job = JobOf(*subject);
+  // A cluster that waits for its first restore makes no backups.
+  if (why.reason != kBackupsUnreadable || job.of_operator) return Report(subject, why);
+  const WallMicros now = Now(), since = kube::ParseTime(job.silent_since).value_or(now);
+  if (now - since >= kChoiceMax)
+    return Report(subject, {"Failed", "JobFailed", "the folder could not be listed for an hour: " + why.message});
+  Object fields = ReportJob(job, why, std::nullopt, kube::Time(now));
+  fields["silentSince"] = kube::Time(since);
+  return After(subject->WriteStatus(fields), kPollPending);
+}
+
+NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, const std::string& backup,
+                                     bool claimed_first) {
+  RestoreLog restores(client(), nodes.cluster);
   const auto others = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(subject->object()));
   if (!others) return tl::unexpected(others.error());
   for (const Job& other : *others) {
-    if (job.attempts > 0 || !WouldMixWith(other, job, *backup)) continue;
+    if (job.attempts > 0 || !WouldMixWith(other, job, backup)) continue;
     return Report(subject, {"Pending", "NodesBusy",
                             fmt::format("the restore {} writes another backup to the same objects", other.name)});
   }
@@ -320,10 +341,10 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
     const auto earlier = restores.Claim(job);
     if (!earlier) return tl::unexpected(earlier.error());
     if (const std::optional<std::string>& when = *earlier) return Report(subject, RanBefore(*when));
-  } else if (!source) {
-    if (const auto noted = restores.ClaimFirst(job, *backup); !noted) return tl::unexpected(noted.error());
+  } else if (!claimed_first) {
+    if (const auto noted = restores.ClaimFirst(job, backup); !noted) return tl::unexpected(noted.error());
   }
-  return Launch(subject, nodes, *backup);
+  return Launch(subject, nodes, backup);
 }
 
 NextPass JobReconciler::Launch(Subject* subject, const JobNodes& nodes, const std::string& backup) {
@@ -483,7 +504,11 @@ tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const
   const WallMicros now = Now();
   {
     const std::lock_guard lock(mutex_);
-    std::erase_if(listings_, [now](const auto& listing) { return listing.second.at + kListingAgeMax < now; });
+    std::erase_if(listings_, [now](const auto& listing) {
+      return listing.second.at +
+                 (listing.second.storage_is_away ? static_cast<WallMicros>(kPollFilesFirst.count()) : kListingAgeMax) <=
+             now;
+    });
     const auto known = listings_.find(key);
     if (known != listings_.end() && known->second.at >= since && nodes.unavailable.empty()) return known->second;
     // A cluster that serves again is asked anew.
@@ -531,7 +556,12 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   } else if (const std::string& unreadable = listing->ids.at(job.backup); !unreadable.empty()) {
     state = {"Complete", kBackupsUnreadable, unreadable};
   }
-  const Duration wait = listing && listing->error.empty() ? kPollFiles : kPollFilesAgain;
+  Duration wait = listing && listing->error.empty() ? kPollFiles : kPollFilesAgain;
+  if (!listing) {
+    // The pause grows with the outage.
+    const auto since = unchecked ? kube::ParseTime(job.conditions.Get("Ready")->since) : std::nullopt;
+    wait = std::clamp(Duration(Now() - std::min(Now(), since.value_or(Now()))), kPollFilesFirst, kPollFilesAgain);
+  }
   if (job.Reason() == state.reason && !unchecked) return wait;
   return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), wait);
 }

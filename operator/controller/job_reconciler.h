@@ -46,6 +46,9 @@ class JobReconciler final : public ResourceReconciler {
   NextPass BeginBackup(Subject* subject, const JobNodes& nodes);
   // `source`: what an earlier attempt of a first restore has read.
   NextPass BeginRestore(Subject* subject, const JobNodes& nodes, const std::optional<RestoreLog::Source>& source);
+  NextPass ReportNoChoice(Subject* subject, const JobState& why);
+  NextPass ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, const std::string& backup,
+                        bool claimed_first);
   // Notes the run, and asks the nodes. `backup`: of a restore.
   NextPass Launch(Subject* subject, const JobNodes& nodes, const std::string& backup);
   // The backup that a restore is to use, or the state that the restore gets instead.

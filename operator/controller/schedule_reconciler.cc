@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
+#include "common/base/text.h"
 #include "operator/controller/resource_metrics.h"
 
 namespace dynamo::op {
@@ -132,13 +133,16 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   if (!nodes->unavailable.empty()) return Deletion{.error = nodes->unavailable};
   if (const Status allowed = CheckUrlAllowed(nodes->cluster, newest.asks.url, /*first_restore=*/false); !allowed)
     return Deletion{.error = allowed.error().message};
-  admin::Client node = nodes_.connect(nodes->ready.front(), nodes_.operation_timeout);
-  const auto stored = ListBackups(nodes_, nodes->ready.front(), newest.asks.url);
+  // A node runs one job at a time, so the schedules of a cluster use different nodes.
+  const NodeView& chosen = nodes->ready[Checksum64(kube::UidOf(object)) % nodes->ready.size()];
+  admin::Client node = nodes_.connect(chosen, nodes_.operation_timeout);
+  const auto stored = ListBackups(nodes_, chosen, newest.asks.url);
   if (!stored) return Deletion{.error = stored.error().message};
   const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(object));
   if (!restores) return tl::unexpected(restores.error());
   // Each is deleted by its id, since others may add backups to the folder at any time.
-  for (const std::string& id : schedule.Expired(stored->backups, newest, nodes->cluster)) {
+  const std::vector<std::string> expired = schedule.Expired(stored->backups, newest, nodes->cluster);
+  for (const std::string& id : expired) {
     // Nodes protect only the backup of a restore that runs. This one stays until the next backup.
     if (std::ranges::count(*restores, id, &Job::ChosenBackup) > 0) continue;
     admin::BackupOperation asks;
@@ -146,8 +150,11 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
     asks.backup = id;
     const auto deletion = node.Start<admin::Backup>(DeletionIdOf(newest, id), "delete-backup", asks);
     // kUnavailable: the node runs another job.
+    constexpr size_t kBacklogMax = 2;
+    if (!deletion && deletion.error().code == Errc::kUnavailable && expired.size() <= kBacklogMax) return Deletion{};
     if (!deletion)
-      return Deletion{.error = deletion.error().code == Errc::kUnavailable ? "" : deletion.error().message};
+      return Deletion{.error = fmt::format("{} to delete; {}: {}", CountText(expired.size(), "backup", "backups"),
+                                           chosen.name, deletion.error().message)};
     if (deletion->state == "running") return Deletion{};
     // One that is being restored stays until the next backup.
     if (deletion->state != "done" && deletion->in_use.empty()) return Deletion{.error = deletion->error};

@@ -21,6 +21,7 @@ spec:
       additionalPrinterColumns:
         - {name: Cluster, type: string, jsonPath: .spec.cluster, description: Name of the cluster.}
         - {name: State, type: string, jsonPath: .status.state, description: State of the job.}
+        - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason', description: Reason of the condition Ready.}
         - {name: Backup, type: string, jsonPath: .status.backup, description: ID of the backup.}
         - {name: Objects, type: integer, jsonPath: .status.objects, description: Number of objects.}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation.}

@@ -698,6 +698,30 @@ TEST_F(JobTest, BackupWaitsForTheChoiceOfARestoreWhoseUrlEndsInASlash) {
   EXPECT_EQ(Said("backups", "monday"), "False NodesBusy: the restore back chooses its backup first");
 }
 
+TEST_F(JobTest, NoBackupPassesARestoreThatCannotListTheFolder) {
+  StoreBackup("good");
+  storage_hangs = true;
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False BackupsUnreadable"));
+  storage_hangs = false;
+  Add("backups", "monday");
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "False NodesBusy: the restore back chooses its backup first");
+  RunFor({});
+  EXPECT_EQ(StringAt(Get("restores", "back"), "status.backup"), "good");
+}
+
+TEST_F(JobTest, RestoreThatCannotListTheFolderFailsAfterAnHour) {
+  storage_hangs = true;
+  Add("restores", "back");
+  RunFor({});
+  RunFor(std::chrono::minutes(59));
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False BackupsUnreadable"));
+  RunFor(std::chrono::minutes(2));
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False JobFailed: the folder could not be listed for an hour"));
+}
+
 TEST_F(JobTest, AnnotationWithAStateThatIsNoEndIsIgnored) {
   StoreBackup("good");
   for (const char* plural : {"restores", "backups"}) {
