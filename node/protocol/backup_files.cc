@@ -252,6 +252,14 @@ Result<std::vector<peer::BackupRecord>> RecordsOf(std::string_view stored, const
   return records;
 }
 
+bool IsFileOfThisFolder(std::string_view name) {
+  const std::string id = BackupOf(std::string(name));
+  const bool of_parts = name.starts_with("packs/") || name.starts_with("indexes/");
+  if (std::ranges::count(name, '/') != (of_parts ? 2 : 1)) return false;
+  return !name.ends_with(of_parts ? "/folder" : "running/folder") &&
+         !(of_parts && (id == "manifests" || id == "running"));
+}
+
 std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,
                                        const std::map<std::string, peer::BackupRunning>& running,
                                        const std::vector<peer::BackupManifest>& manifests) {

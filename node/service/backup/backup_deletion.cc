@@ -15,9 +15,9 @@ constexpr Duration kFoldersCached = std::chrono::minutes(1);
 constexpr Duration kLookEvery = std::chrono::seconds(1);  // Whether the job was cancelled.
 
 Async<Result<std::vector<std::string>>> FilesOf(BackupStoragePtr storage) {
-  auto files = co_await storage->List("packs");
+  auto files = co_await ListFiles(storage, "packs");
   if (!files) co_return files;
-  auto indexes = co_await storage->List("indexes");
+  auto indexes = co_await ListFiles(storage, "indexes");
   if (!indexes) co_return indexes;
   std::ranges::move(*indexes, std::back_inserter(*files));
   co_return files;

@@ -46,14 +46,21 @@ bool IsIdFromBefore(std::string_view id, WallMicros time) {
   return std::ranges::equal(begin, then, alike) && begin < then;
 }
 
+Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder) {
+  auto names = co_await storage->List(std::move(folder));
+  if (names) std::erase_if(*names, [](const std::string& name) { return !IsFileOfThisFolder(name); });
+  co_return names;
+}
+
 Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
-  const auto names = co_await storage->List("manifests");
+  const auto names = co_await ListFiles(storage, "manifests");
   if (!names) co_return Fail(names.error());
   std::vector<StoredBackup> backups;
   for (const std::string& name : *names) {
     auto manifest = co_await ReadBackupFile<peer::BackupManifest>(storage, name);
     if (!manifest && manifest.error().code == Errc::kNotFound) continue;  // It has just been deleted.
     if (!manifest && !IsUnreadable(manifest.error())) co_return Fail(std::move(manifest.error()));
+    if (name == ManifestOf("folder") && (!manifest || manifest->id() != "folder")) continue;
     backups.push_back(StoredBackup{BaseName(name), std::move(manifest)});
   }
   std::ranges::sort(backups, {}, AgeOf);
@@ -61,7 +68,7 @@ Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
 }
 
 Async<Result<RunningBackups>> ReadRunning(BackupStoragePtr storage, WallMicros now) {
-  const auto names = co_await storage->List("running");
+  const auto names = co_await ListFiles(storage, "running");
   if (!names) co_return Fail(names.error());
   RunningBackups running;
   for (const std::string& name : *names) {

@@ -26,6 +26,9 @@ Async<Result<Message>> ReadBackupFile(BackupStoragePtr storage, std::string name
   co_return message;
 }
 
+// As BackupStorage::List, without the files of other backup folders inside this one.
+Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder);
+
 inline std::string ManifestOf(const std::string& id) { return "manifests/" + id; }
 inline std::string RunningOf(const std::string& id) { return "running/" + id; }
 

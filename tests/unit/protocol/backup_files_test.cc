@@ -521,5 +521,14 @@ TEST(BackupFormat, Version1CanBeRead) {
   ExpectExample(files);
 }
 
+TEST(BackupFiles, OfAFolderInsideAnotherOneAreNotThoseOfTheOuterFolder) {
+  const std::string files[] = {"running/a", "manifests/a", "packs/a/3-3-f-1", "indexes/a/3-3-f"};
+  for (const std::string& file : files) EXPECT_TRUE(IsFileOfThisFolder(file)) << file;
+  for (const std::string inner : {"running/", "manifests/", "packs/", "indexes/", "packs/deeper/"}) {
+    for (const std::string& file : files) EXPECT_FALSE(IsFileOfThisFolder(inner + file)) << inner + file;
+    EXPECT_EQ(IsFileOfThisFolder(inner + "folder"), inner == "manifests/") << inner;
+  }
+}
+
 }  // namespace
 }  // namespace dynamo
