@@ -91,8 +91,11 @@ Result<std::string> DecodeText(std::string_view bytes, const std::string& name) 
 
 Result<std::string> ReadToken(const std::string& path) {
   auto bytes = ReadSmallFile(path);
-  if (!bytes) return bytes;
-  auto text = DecodeText(*bytes, path);
+  return bytes ? TokenIn(*bytes, path) : bytes;
+}
+
+Result<std::string> TokenIn(std::string_view bytes, const std::string& path) {
+  auto text = DecodeText(bytes, path);
   if (!text) return text;
   const std::string_view token = Trimmed(*text);
   if (token.empty()) return Fail(Errc::kInvalidArgument, path + " contains no token");

@@ -19,6 +19,8 @@ Result<std::string> DecodeText(std::string_view bytes, const std::string& name);
 
 // Reads a token from a file with one line and trims white space. Errors name the path.
 Result<std::string> ReadToken(const std::string& path);
+// The same for the content of that file.
+Result<std::string> TokenIn(std::string_view bytes, const std::string& path);
 
 // Returns the first line of `text`, including trailing spaces. kInvalidArgument: it is empty.
 Result<std::string> PasswordIn(std::string_view text, const std::string& name);

@@ -82,16 +82,15 @@ Error Wrong(const char* file, const std::string& how) {
   return {Errc::kInvalidArgument, fmt::format("{}: {}", file, how)};
 }
 
-Status CheckTimes(const X509* certificate) {
-  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) {
-    const std::time_t when = UnixTime(X509_get0_notAfter(certificate));
+Status CheckTimes(const X509* certificate, std::time_t now) {
+  if (const std::time_t when = UnixTime(X509_get0_notAfter(certificate)); when <= now) {
     std::tm parts{};
     gmtime_r(&when, &parts);
     return Fail(
         Wrong("tls.crt", fmt::format("expired at {:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z", parts.tm_year + 1900,
                                      parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec)));
   }
-  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) return Fail(Wrong("tls.crt", "is not valid yet"));
+  if (UnixTime(X509_get0_notBefore(certificate)) > now) return Fail(Wrong("tls.crt", "is not valid yet"));
   return {};
 }
 
@@ -108,12 +107,12 @@ std::string_view TlsUseName(TlsUse use) {
 
 void FreeTlsSession::operator()(SSL* session) const { SSL_free(session); }
 
-Result<std::shared_ptr<const TlsContext>> TlsContext::Make(TlsUse use, const TlsFiles& files) {
+Result<std::shared_ptr<const TlsContext>> TlsContext::Make(TlsUse use, const TlsFiles& files, std::time_t now) {
   ERR_clear_error();
   SSL_CTX* made = SSL_CTX_new(TLS_method());
   if (made == nullptr) return Fail(Errc::kInternal, "cannot create an OpenSSL context: " + TakeOpensslError());
   std::shared_ptr<TlsContext> context(new TlsContext(use, made));
-  if (Status loaded = context->LoadCertificate(files); !loaded) return Fail(std::move(loaded.error()));
+  if (Status loaded = context->LoadCertificate(files, now); !loaded) return Fail(std::move(loaded.error()));
   // An empty ca.crt is probably a failed copy, and must not turn authentication off.
   if (use != TlsUse::kClient && files.authorities_blank) return Fail(Wrong("ca.crt", "is empty"));
   const bool authorities = use != TlsUse::kClient && !files.authorities.empty();
@@ -134,11 +133,11 @@ TlsContext::~TlsContext() { SSL_CTX_free(context_); }
 
 TlsSession TlsContext::NewSession() const { return TlsSession(SSL_new(context_)); }
 
-Status TlsContext::LoadCertificate(const TlsFiles& files) {
+Status TlsContext::LoadCertificate(const TlsFiles& files, std::time_t now) {
   const auto chain = ReadCertificates(files.certificate);
   if (!chain) return Fail(Wrong("tls.crt", chain.error().message));
   const Certificate& own = chain->front();
-  if (Status valid = CheckTimes(own.get()); !valid) return valid;
+  if (Status valid = CheckTimes(own.get(), now); !valid) return valid;
   if (SSL_CTX_use_certificate(context_, own.get()) != 1) return Fail(Wrong("tls.crt", TakeOpensslError()));
   for (size_t i = 1; i < chain->size(); ++i) {
     if (SSL_CTX_add1_chain_cert(context_, (*chain)[i].get()) != 1) return Fail(Wrong("tls.crt", TakeOpensslError()));

@@ -4,6 +4,7 @@
 #include <openssl/types.h>
 
 #include <cstdint>
+#include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,7 +31,8 @@ class TlsContext {
  public:
   // kInvalidArgument: the message names the invalid file and the reason: not PEM, expired, the key
   // of another certificate, or a required authority or cluster name is missing.
-  static Result<std::shared_ptr<const TlsContext>> Make(TlsUse use, const TlsFiles& files);
+  static Result<std::shared_ptr<const TlsContext>> Make(TlsUse use, const TlsFiles& files,
+                                                        std::time_t now = std::time(nullptr));
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
@@ -51,7 +53,7 @@ class TlsContext {
 
  private:
   TlsContext(TlsUse use, SSL_CTX* context) : use_(use), context_(context) {}
-  Status LoadCertificate(const TlsFiles& files);
+  Status LoadCertificate(const TlsFiles& files, std::time_t now);
   Status LoadAuthorities(const std::string& pem);
   Status Configure(bool authorities);
 

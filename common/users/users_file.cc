@@ -1,6 +1,7 @@
 // Parser of auth-users-file. Structure: users -> name, password_hash or password, grants ->
 // permissions, on.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
@@ -54,7 +55,10 @@ class Reader {
       if (!entry.first.IsScalar()) return Wrong(entry.first, fmt::format("{}: expected the name of a field", of));
       const std::string& name = entry.first.Scalar();
       if (std::ranges::find(fields, name) == fields.end()) {
-        return Wrong(entry.first, fmt::format("{}: unknown field \"{}\"", of, name));
+        // Beside a password, a typing error makes the password a field. The operator shows these errors in conditions.
+        const bool secret = std::ranges::find(fields, "password") != fields.end();
+        return Wrong(entry.first, secret ? fmt::format("{}: unknown field; expected {}", of, fmt::join(fields, ", "))
+                                         : fmt::format("{}: unknown field \"{}\"", of, name));
       }
       if (!seen.insert(name).second) return Wrong(entry.first, fmt::format("{}: \"{}\" is given twice", of, name));
     }

@@ -4,8 +4,11 @@
 #include <yaml-cpp/eventhandler.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <sstream>
 #include <utility>
+#include <vector>
 
 #include "common/base/small_file.h"
 
@@ -14,6 +17,8 @@ namespace {
 
 // Nesting depth of collections.
 constexpr int kDepthMax = 32;
+// Readers copy what an alias stands for. A long text counts as several values.
+constexpr size_t kAliasedValuesMax = 250'000, kBytesOfAValue = 64;
 
 // Whether a comment or a collection may begin after `c`.
 bool IsBetweenWords(char c) { return std::string_view(" \t\n,:").find(c) != std::string_view::npos; }
@@ -84,20 +89,42 @@ std::string HintAtTabs(std::string_view text) {
   return "";
 }
 
-// Records where the latest document began.
-class DocumentStart : public YAML::EventHandler {
+// Records where the latest document began, and counts the values that its aliases stand for.
+class DocumentOutline : public YAML::EventHandler {
  public:
-  YAML::Mark mark;
+  YAML::Mark start;
+  std::optional<YAML::Mark> too_many_aliased;
 
-  void OnDocumentStart(const YAML::Mark& at) override { mark = at; }
+  void OnDocumentStart(const YAML::Mark& at) override { start = at; }
   void OnDocumentEnd() override {}
-  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t, const std::string&) override {}
-  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {}
-  void OnSequenceEnd() override {}
-  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {}
-  void OnMapEnd() override {}
+  void OnNull(const YAML::Mark&, YAML::anchor_t anchor) override { sizes_[anchor] = 1, ++values_; }
+  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t anchor, const std::string& text) override {
+    values_ += sizes_[anchor] = 1 + text.size() / kBytesOfAValue;
+  }
+  void OnAlias(const YAML::Mark& at, YAML::anchor_t anchor) override {
+    if (too_many_aliased) return;
+    values_ += sizes_[anchor];
+    aliased_ += sizes_[anchor];
+    if (aliased_ > kAliasedValuesMax) too_many_aliased = at;
+  }
+  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t anchor,
+                       YAML::EmitterStyle::value) override {
+    open_.emplace_back(anchor, values_++);
+  }
+  void OnMapStart(const YAML::Mark& at, const std::string& tag, YAML::anchor_t anchor,
+                  YAML::EmitterStyle::value style) override {
+    OnSequenceStart(at, tag, anchor, style);
+  }
+  void OnSequenceEnd() override {
+    sizes_[open_.back().first] = values_ - open_.back().second;
+    open_.pop_back();
+  }
+  void OnMapEnd() override { OnSequenceEnd(); }
+
+ private:
+  std::map<YAML::anchor_t, size_t> sizes_;
+  std::vector<std::pair<YAML::anchor_t, size_t>> open_;  // Collections, with the number of values before each.
+  size_t values_ = 0, aliased_ = 0;
 };
 
 // Does not use YAML::LoadAll: on input where the parser makes no progress, such as a leading comma, it
@@ -105,10 +132,15 @@ class DocumentStart : public YAML::EventHandler {
 Status CheckOneDocument(const std::string& text, const std::string& file) {
   std::istringstream stream(text);
   YAML::Parser parser(stream);
-  DocumentStart start;
-  if (!parser.HandleNextDocument(start) || !parser) return {};
-  parser.HandleNextDocument(start);
-  return Fail(YamlErrorAt(file, start.mark, "a second document"));
+  DocumentOutline outline;
+  const bool more = parser.HandleNextDocument(outline) && parser;
+  if (outline.too_many_aliased) {
+    return Fail(YamlErrorAt(file, *outline.too_many_aliased,
+                            fmt::format("the aliases stand for more than {} values", kAliasedValuesMax)));
+  }
+  if (!more) return {};
+  parser.HandleNextDocument(outline);
+  return Fail(YamlErrorAt(file, outline.start, "a second document"));
 }
 
 }  // namespace
@@ -131,7 +163,8 @@ Result<YAML::Node> LoadYaml(std::string_view bytes, const std::string& file) {
     if (error.msg == YAML::ErrorMsg::EOF_IN_SCALAR) {
       return Fail(YamlErrorAt(file, error.mark, "the file ends within quotes; a closing quote is missing"));
     }
-    return Fail(YamlErrorAt(file, error.mark, error.msg + HintAtTabs(*text)));
+    // After a colon the parser quotes the file, which may be a part of a password.
+    return Fail(YamlErrorAt(file, error.mark, error.msg.substr(0, error.msg.find(": ")) + HintAtTabs(*text)));
   }
 }
 

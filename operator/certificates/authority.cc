@@ -181,15 +181,6 @@ Result<std::vector<CertificateFacts>> Inspect(const std::string& certificates) {
   return out;
 }
 
-Status CheckKeyPair(const KeyPair& pair) {
-  const auto chain = ReadCertificates(pair.certificate);
-  if (!chain) return Fail(Errc::kInvalidArgument, "tls.crt: " + chain.error().message);
-  const auto key = ReadPrivateKey(pair.key);
-  if (!key) return Fail(Errc::kInvalidArgument, "tls.key: " + key.error().message);
-  if (EVP_PKEY_eq(X509_get0_pubkey(chain->front().get()), key->get()) == 1) return {};
-  return Fail(Errc::kInvalidArgument, "tls.key: is not the key of tls.crt");
-}
-
 bool IsSignedBy(const std::string& leaf, const std::string& authority) {
   const Certificate issued = ReadCertificate(leaf), issuer = ReadCertificate(authority);
   if (issued == nullptr || issuer == nullptr) return false;

@@ -37,8 +37,4 @@ Result<std::vector<CertificateFacts>> Inspect(const std::string& certificates);
 // Whether the first certificate of `leaf` is signed by the first one of `authority`.
 bool IsSignedBy(const std::string& leaf, const std::string& authority);
 
-// kInvalidArgument: one of the two cannot be read, or the key is another certificate's. The message begins with
-// "tls.crt" or "tls.key".
-Status CheckKeyPair(const KeyPair& pair);
-
 }  // namespace dynamo::op

@@ -118,6 +118,7 @@ struct Observed {
   bool binding_outdated = false;    // The binding Secret exists, and differs from `clients`.
   ClientsView clients;
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
+  std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.
   std::string backup_secret_fault;  // Why spec.backup.credentialsSecret is of no use; empty: no reason is known.
   // Ready owners of each partition, with and without the nodes that are about to leave or restart.
   // nullopt: unknown.

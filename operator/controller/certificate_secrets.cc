@@ -294,7 +294,8 @@ Answer<std::optional<CertificatesView>> ReadCertificates(const kube::LiveReader&
   const auto moves_to_cert_manager = MovesToCertManager(reader, spec, cluster_id);
   if (!moves_to_cert_manager) return tl::unexpected(moves_to_cert_manager.error());
   view.moves_to_cert_manager = *moves_to_cert_manager;
-  auto missing = FindMissingSecret(reader, spec, cluster_id, observed.cert_manager, view.moves_to_cert_manager);
+  auto missing =
+      FindMissingSecret(reader, spec, cluster_id, observed.cert_manager, view.moves_to_cert_manager, observed.now);
   if (!missing) return tl::unexpected(missing.error());
   view.missing = std::move(*missing);
   return std::optional<CertificatesView>(std::move(view));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/small_file.h"
 #include "common/kube/conditions.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/controller/node_access.h"
@@ -83,6 +84,7 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
   std::string token;
   if (std::ranges::any_of(pods->items, [](const auto& pod) { return !VariableOf(pod, kAdminTokenVariable).empty(); })) {
     auto read = ReadAdminToken(reader, namespace_, cluster + "-admin");
+    if (read) read = TokenIn(*read, "token").value_or("");
     if (!read) return tl::unexpected(read.error());
     token = std::move(*read);
   }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/tls/pem.h"
+#include "common/tls/tls_context.h"
 #include "common/users/users.h"
 #include "operator/certificates/authority.h"
 #include "operator/cluster/objects/objects.h"
@@ -20,25 +20,26 @@ using Missing = std::optional<MissingSecret>;
 
 constexpr std::string_view kUsersFile = "users.yaml";
 
-// Parsing takes about a hundred times as much memory, in each pass.
+// Each pass parses the file, and the parser takes much more memory than the text.
 constexpr size_t kCheckedUsersBytesMax = size_t{128} << 10;
 
-// As a node reads that file.
-Status CheckContent(const Object& secret, std::string_view file) {
-  if (file == "tls.key") return CheckKeyPair({Held(secret, "tls.crt"), Held(secret, "tls.key")});
-  if (file == "ca.crt") {
-    const auto authorities = dynamo::ReadCertificates(Held(secret, "ca.crt"));
-    return authorities ? Status() : Fail(Errc::kInvalidArgument, "ca.crt: " + authorities.error().message);
-  }
-  const std::string users = file == kUsersFile ? Held(secret, "users.yaml") : "";
-  if (users.empty() || users.size() > kCheckedUsersBytesMax) return {};
-  const auto parsed = Users::Parse(users, "users.yaml");
-  return parsed ? Status() : Fail(parsed.error());
+// These read the files as a node does.
+Status CheckUsers(const std::string& users) {
+  if (users.size() > kCheckedUsersBytesMax) return {};
+  return Users::Parse(users, "users.yaml").map([](const Users&) {});
+}
+
+Status CheckCertificate(const Object& secret, TlsUse use, WallMicros now) {
+  const TlsFiles files{Held(secret, "tls.crt"), Held(secret, "tls.key"), Held(secret, "ca.crt")};
+  // An expired certificate has a reason of its own.
+  if (const auto facts = Inspect(files.certificate); facts && !facts->empty())
+    now = std::min(now, facts->front().not_after - 1);
+  return TlsContext::Make(use, files, static_cast<std::time_t>(now / 1'000'000)).map([](const auto&) {});
 }
 
 // `files`: those that it must have.
 Answer<Missing> CheckProvidedSecret(const kube::LiveReader& reader, const ClusterSpec& spec, const std::string& name,
-                                    std::initializer_list<const char*> files) {
+                                    std::initializer_list<const char*> files, WallMicros now) {
   const bool of_users = *files.begin() == kUsersFile;
   const auto found = reader.Get(kube::Secrets(), spec.namespace_, name);
   if (!found) return tl::unexpected(found.error());
@@ -48,16 +49,11 @@ Answer<Missing> CheckProvidedSecret(const kube::LiveReader& reader, const Cluste
       return Missing({"SecretMissing", fmt::format("the Secret {} has no {}; nodes cannot start with it", name, file),
                       /*degraded=*/true, of_users});
     }
-    for (const char* file : files) {
-      const Status valid = of_users && spec.auth_by_resources ? Status() : CheckContent(*secret, file);
-      if (valid) continue;
-      return Missing(
-          {"SecretInvalid",
-           fmt::format("the Secret {} is invalid: {}; running nodes keep what they had, and no node can start with it",
-                       name, valid.error().message),
-           /*degraded=*/true, of_users});
-    }
-    return Missing();
+    const TlsUse use = std::ranges::count(files, std::string_view("ca.crt")) > 0 ? TlsUse::kPeer : TlsUse::kClient;
+    if (of_users && spec.auth_by_resources) return Missing();
+    const Status valid = of_users ? CheckUsers(Held(*secret, "users.yaml")) : CheckCertificate(*secret, use, now);
+    if (valid) return Missing();
+    return Missing({"SecretInvalid", InvalidSecretText(name, valid.error()), /*degraded=*/true, of_users});
   }
   const std::string message =
       fmt::format("the Secret {} with the {} does not exist", name, of_users ? "users" : "certificates");
@@ -106,6 +102,11 @@ Answer<Missing> CheckIssuedSecret(const kube::LiveReader& reader, const ClusterS
 
 }  // namespace
 
+std::string InvalidSecretText(const std::string& name, const Error& why) {
+  return fmt::format("the Secret {} is invalid: {}; running nodes keep what they had, and no node can start with it",
+                     name, why.message);
+}
+
 bool HasNames(const std::string& certificate, const std::vector<std::string>& names) {
   const auto facts = Inspect(certificate);
   if (!facts || facts->empty()) return false;
@@ -115,9 +116,10 @@ bool HasNames(const std::string& certificate, const std::vector<std::string>& na
 }
 
 Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterSpec& spec,
-                                  const std::string& cluster_id, bool cert_manager, bool moves_to_cert_manager) {
+                                  const std::string& cluster_id, bool cert_manager, bool moves_to_cert_manager,
+                                  WallMicros now) {
   if (!spec.auth_users_secret.empty()) {
-    auto missing = CheckProvidedSecret(reader, spec, spec.auth_users_secret, {"users.yaml"});
+    auto missing = CheckProvidedSecret(reader, spec, spec.auth_users_secret, {"users.yaml"}, now);
     if (!missing || *missing) return missing;
   }
   if (moves_to_cert_manager) return NotIssued(reader, spec, spec.PeerSecretName(), cert_manager);
@@ -125,7 +127,8 @@ Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterS
     auto missing = CheckIssuedSecret(reader, spec, spec.PeerSecretName(), {PeerUri(cluster_id)}, true, cert_manager);
     if (!missing || *missing) return missing;
   } else if (!spec.OwnsPeerSecret() && spec.UsesPeerTls()) {
-    const auto checked = CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"});
+    const auto checked =
+        CheckProvidedSecret(reader, spec, spec.PeerSecretName(), {"tls.crt", "tls.key", "ca.crt"}, now);
     if (!checked) return tl::unexpected(checked.error());
     if (Missing missing = *checked) {
       if (spec.tls_peers_secret.empty())
@@ -137,7 +140,7 @@ Answer<Missing> FindMissingSecret(const kube::LiveReader& reader, const ClusterS
   if (spec.AsksForClientCertificate())
     return CheckIssuedSecret(reader, spec, spec.ClientSecretName(), ApiNames(spec), false, cert_manager);
   if (spec.tls_clients == ClusterSpec::ClientTls::kDisabled || spec.OwnsClientSecret()) return Missing();
-  return CheckProvidedSecret(reader, spec, spec.ClientSecretName(), {"tls.crt", "tls.key"});
+  return CheckProvidedSecret(reader, spec, spec.ClientSecretName(), {"tls.crt", "tls.key"}, now);
 }
 
 }  // namespace dynamo::op

@@ -11,6 +11,9 @@
 
 namespace dynamo::op {
 
+// The message of the reason SecretInvalid.
+std::string InvalidSecretText(const std::string& name, const Error& why);
+
 // The first certificate exists and is valid for all these names.
 bool HasNames(const std::string& certificate, const std::vector<std::string>& names);
 
@@ -19,6 +22,6 @@ bool HasNames(const std::string& certificate, const std::vector<std::string>& na
 // certificates of the operator.
 kube::Answer<std::optional<MissingSecret>> FindMissingSecret(const kube::LiveReader& reader, const ClusterSpec& spec,
                                                              const std::string& cluster_id, bool cert_manager,
-                                                             bool moves_to_cert_manager);
+                                                             bool moves_to_cert_manager, WallMicros now);
 
 }  // namespace dynamo::op

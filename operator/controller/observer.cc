@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "operator/cluster/objects/drift.h"
 #include "operator/cluster/objects/template_hash.h"
@@ -18,6 +19,7 @@
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
+#include "operator/controller/missing_secret.h"
 #include "operator/controller/node_access.h"
 #include "operator/controller/restore_log.h"
 #include "operator/controller/volumes.h"
@@ -489,7 +491,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   if (spec.admin_token || std::ranges::any_of(observed.nodes, &NodeView::asks_for_token)) {
     auto token = ReadAdminToken(reader, spec.namespace_, spec.AdminSecretName());
     if (!token) return tl::unexpected(token.error());
-    observed.admin_token = std::move(*token);
+    if (const auto valid = TokenIn(*token, "token"); !valid && !token->empty()) {
+      observed.admin_secret_fault = InvalidSecretText(spec.AdminSecretName(), valid.error());
+    } else {
+      observed.admin_token = valid.value_or("");
+    }
     for (NodeView& node : observed.nodes) node.admin_token = observed.admin_token;
   }
   AskNodesAbout(options.nodes, &observed.nodes);

@@ -325,6 +325,7 @@ std::optional<Wait> WaitForExternalCertificate(const Observed& observed) {
 }
 
 std::optional<Wait> WaitForSecret(const Observed& observed) {
+  if (!observed.admin_secret_fault.empty()) return Wait{"SecretInvalid", observed.admin_secret_fault, true};
   if (!observed.certificates || !observed.certificates->missing) return WaitForExternalCertificate(observed);
   const MissingSecret& missing = *observed.certificates->missing;
   return Wait{missing.reason, missing.message, missing.degraded};

@@ -135,6 +135,25 @@ TEST(Users, ErrorsNameTheLineAndField) {
   }
 }
 
+TEST(Users, ErrorsDoNotShowAPassword) {
+  for (const char* user : {"{name: a, password:hunter2}", "{name: a, password hunter2}",
+                           "{name: a, password: x,hunter2}", "{name: a, password: *hunter2}"}) {
+    EXPECT_THAT(ErrorOf(fmt::format("users:\n- {}\n", user)),
+                ::testing::AllOf(StartsWith("users.yaml:2: "), ::testing::Not(HasSubstr("hunter2"))));
+  }
+}
+
+TEST(Users, AliasesAreLimitedByWhatTheyStandFor) {
+  const auto file_of = [](int users) {
+    std::string text = "users:\n- name: a\n  password: p\n  grants: &all\n";
+    for (int i = 0; i < 1000; ++i) text += "  - {permissions: [riak_kv.get], on: any}\n";
+    for (int i = 0; i < users; ++i) text += fmt::format("- {{name: u{}, password: p, grants: *all}}\n", i);
+    return text;
+  };
+  EXPECT_EQ(Parse(file_of(2)).Find("u1")->grants.size(), 1000u);
+  EXPECT_THAT(ErrorOf(file_of(1400)), HasSubstr("the aliases stand for more than 250000 values"));
+}
+
 TEST(Users, AcceptsTheOutputOfYaml11Tools) {
   const Users users = Parse(
       "users:\r\n- name: \"app\u00a0\"\r\n  password: p\r\n  grants:\r\n"

@@ -40,6 +40,17 @@ TEST_F(AdminTokenTest, IsMadeForANewCluster) {
   EXPECT_EQ(world_.refused(), 0);
 }
 
+TEST_F(AdminTokenTest, OfSeveralLinesIsReportedAndStaysInItsSecret) {
+  Ask("Token");
+  ASSERT_TRUE(world_.RunUntilReady());
+  world_.api.Do("PATCH", kAdminSecret, {{"data", {{"token", Base64Encode("first\nsecond\n")}}}});
+  world_.Turn(3);
+  EXPECT_EQ(world_.GetCondition("Degraded").reason, "SecretInvalid");
+  EXPECT_THAT(world_.GetCondition("Degraded").message,
+              ::testing::HasSubstr("demo-admin is invalid: token has several lines"));
+  EXPECT_THAT(world_.SecretText("demo-admin", "token"), ::testing::StartsWith("first\nsecond"));
+}
+
 TEST_F(AdminTokenTest, ComesAndGoesByRollingRestarts) {
   ASSERT_TRUE(world_.RunUntilReady());
   EXPECT_TRUE(world_.api.Get(kAdminSecret).empty());

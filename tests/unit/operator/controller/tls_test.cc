@@ -396,6 +396,13 @@ TEST_F(Tls, MountsProvidedSecretAndReportsIfItIsMissing) {
   EXPECT_THAT(said_after("tls.key", authority.key), HasSubstr("tls.key: is not the key of tls.crt"));
   EXPECT_THAT(said_after("tls.key", leaf.key), HasSubstr("invalid: ca.crt"));
   EXPECT_THAT(said_after("ca.crt", authority.certificate), ::testing::Not(HasSubstr("SecretInvalid")));
+  const auto reissued = [&](const char* uri, WallMicros at) {
+    return Issue(authority, {"node", {uri}, {}}, at, leaf.key)->certificate;
+  };
+  EXPECT_THAT(said_after("tls.crt", reissued("dynamo://theirs", world_.clock.Wall() + kDay)),
+              HasSubstr("is not valid yet"));
+  EXPECT_THAT(said_after("tls.crt", reissued("https://theirs", world_.clock.Wall())), HasSubstr("names no cluster"));
+  said_after("tls.crt", leaf.certificate);
   world_.RunUntilReady(5);
   const Object set = world_.api.Get("/apis/apps/v1/namespaces/shop/statefulsets/demo-a");
   EXPECT_THAT(kube::json::serialize(set), HasSubstr("\"secretName\":\"theirs\""));
