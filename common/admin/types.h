@@ -17,10 +17,11 @@ struct Identity {
   // "empty", "normal", "starting", "leaving", "removed", "rolled back", "storage failed" or "wrong clock".
   std::string state;
   bool empty_volume = true;
+  std::vector<std::string> unreached = {};  // Names of the members that other nodes reach, but this node does not.
 
   void Visit(auto& v) {
     v("nodeID", node_id), v("clusterID", cluster_id), v("bootNumber", boot_number), v("state", state);
-    v("emptyVolume", empty_volume);
+    v("emptyVolume", empty_volume), v("unreached", unreached);
   }
 };
 

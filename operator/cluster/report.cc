@@ -343,10 +343,12 @@ void SetUpdatePending(const ClusterSpec& spec, const ClusterStatus& status, cons
     if (rack.updated >= rack.created) continue;
     return set(
         "UpdatePending", "True", "PodsOfOlderTemplate",
-        fmt::format("rack {}: {} of {} pods have the template of their StatefulSet, which another version of the "
-                    "operator or another client has changed. The others get it with their next restart, which "
-                    "spec.restartToken triggers",
-                    rack.name, rack.updated, rack.created));
+        fmt::format(
+            "rack {}: {} of {} pods have the template of their StatefulSet, which has changed without a change of the "
+            "spec, for example through a Secret or an upgrade of the operator. The others get it with their next "
+            "restart, which "
+            "spec.restartToken triggers",
+            rack.name, rack.updated, rack.created));
   }
   for (const RackView& rack : observed.racks) {
     const auto asked = std::ranges::find(spec.racks, rack.name, &RackSpec::name);
@@ -511,7 +513,7 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
   for (const RackView& rack : observed.racks) ready += rack.ready, updated += rack.updated;
   const bool settled =
       std::holds_alternative<Settled>(action) || (IsBackground(status, action) && !status.restore.IsPending() &&
-                                                  !WaitForSecret(observed) && CutOffNodes(observed).empty());
+                                                  !WaitForSecret(observed) && !WaitForCutOff(observed));
   const bool all_ready = settled && converged && ready >= spec.replicas && !spec.hibernated;
   set("Ready", all_ready ? "True" : "False",
       all_ready                    ? "Ready"

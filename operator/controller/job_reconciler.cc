@@ -42,8 +42,9 @@ std::string WhyNotAsk(const NodeAdminOptions& options, const NodeView& node) {
   const auto members = AskForMembers(options, node);
   if (!members) return node.name + " does not answer";
   const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
-  const bool cut_off =
-      std::cmp_greater(DeadAmong(*members).size() * 2, std::ranges::count_if(members->members, is_member));
+  const auto identity = options.connect(node, options.timeout).GetIdentity();
+  const size_t unreached = DeadAmong(*members).size() + (identity ? identity->unreached.size() : 0);
+  const bool cut_off = std::cmp_greater(unreached * 2, std::ranges::count_if(members->members, is_member));
   return cut_off ? node.name + " does not reach most members" : "";
 }
 

@@ -69,8 +69,9 @@ admin::Member ToAdmin(const Member& member, const Topology& topology) {
 }  // namespace
 
 admin::Identity ToAdmin(const NodeIdentity& identity) {
-  return {ToString(identity.node), identity.cluster ? ToString(identity.cluster) : "", identity.boot_number,
-          identity.state, identity.empty_volume};
+  return {ToString(identity.node), identity.cluster ? ToString(identity.cluster) : "",
+          identity.boot_number,    identity.state,
+          identity.empty_volume,   identity.unreached};
 }
 
 admin::Topology ToAdmin(const Topology& topology) {

@@ -43,6 +43,7 @@ struct NodeIdentity {
   // "empty", "starting", "normal", "storage failed", "wrong clock", "leaving", "rolled back", "removed".
   std::string state;
   bool empty_volume = true;
+  std::vector<std::string> unreached = {};  // Members that this node has not reached for a while, although others do.
 };
 
 struct HintCount {

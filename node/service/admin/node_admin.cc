@@ -80,6 +80,14 @@ NodeIdentity NodeAdmin::Identity() const {
                      : here.departing()  ? "leaving"
                      : here.CheckClock() ? "normal"
                                          : "wrong clock";
+    // A member that has just started answers indirect probes first.
+    constexpr Duration kUnreachedMin = std::chrono::seconds(15);
+    if (here.view() == nullptr) return identity;
+    for (const Member& member : topology->members) {
+      const auto since = here.view()->unreached_since.find(member.id);
+      if (since != here.view()->unreached_since.end() && here.Now() - since->second >= kUnreachedMin)
+        identity.unreached.push_back(member.name);
+    }
   }
   return identity;
 }

@@ -44,6 +44,10 @@ void MembershipContext::Refresh() {
   fresh->nodes.emplace(self_id(), table.self());
   fresh->nodes_hash = table.hash();
   fresh->up = std::move(up);
+  for (const NodeId node : reached_by_others) {
+    const bool known = view_ && view_->unreached_since.contains(node);
+    fresh->unreached_since[node] = known ? view_->unreached_since.at(node) : env.clock->Now();
+  }
   fresh->reached_by_others = std::move(reached_by_others);
   fresh->refuse_writes = refuse_writes;
   fresh->full_disks = full_disks;

@@ -80,6 +80,8 @@ std::optional<Wait> WhyNotRestart(const ClusterSpec& spec, const Operation& oper
       }))
     return std::nullopt;
   if (auto wait = WaitForSecret(observed)) return wait;
+  // The owners that remain may be those that do not reach each other.
+  if (auto wait = WaitForLinks(observed)) return wait;
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);
   if (ring == nullptr) return Wait{"RingNotConverged", "the nodes do not agree on one ring"};
   if (!AllNormal(*ring)) return Wait{"RingChanging", "a member is joining or leaving" + TransferProgress(*ring)};

@@ -133,9 +133,17 @@ std::optional<Action> BringUpNewNode(const std::string& name, const ClusterStatu
   return Wait{blocked ? "PodsBlocked" : "PodsStarting", fmt::format("waiting for {} {}", name, node->trouble), blocked};
 }
 
+std::optional<Wait> WaitForLinks(const Observed& observed) {
+  const auto unreached = [](const NodeView& node) { return node.identity ? node.identity->unreached.size() : 0; };
+  const auto worst = std::ranges::max_element(observed.nodes, {}, unreached);
+  if (worst == observed.nodes.end() || unreached(*worst) == 0) return std::nullopt;
+  return Wait{"NodeCutOff", fmt::format("{} does not reach {} on port {}", worst->name,
+                                        fmt::join(worst->identity->unreached, ", "), kPeerPort)};
+}
+
 std::optional<Wait> WaitForCutOff(const Observed& observed) {
   const std::vector<std::string> cut_off = CutOffNodes(observed);
-  if (cut_off.empty()) return std::nullopt;
+  if (cut_off.empty()) return WaitForLinks(observed);
   return Wait{"NodeCutOff",
               fmt::format("other members do not reach {} on port {}", fmt::join(cut_off, ", "), kPeerPort)};
 }

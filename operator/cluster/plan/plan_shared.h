@@ -39,6 +39,8 @@ const char* WhoThenReplaces(const ClusterSpec& spec);
 std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observed& observed);
 // nullopt: the members hear all nodes that answer the operator.
 std::optional<Wait> WaitForCutOff(const Observed& observed);
+// The part of it that gossip does not show: two members do not reach each other, although a third one reaches both.
+std::optional<Wait> WaitForLinks(const Observed& observed);
 // Why the node would not come back if its pod stopped: its claim was deleted, or it lies outside its rack's zone.
 std::optional<Wait> WhyNotStop(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.

@@ -167,5 +167,18 @@ TEST(Reports, PassesCallsOnToTheAdminApisOfMembers) {
   EXPECT_FALSE(replies[3]) << "its API has not started";
 }
 
+TEST(Reports, ANodeNamesTheMembersThatOnlyOthersReach) {
+  SimClusterConfig config;
+  config.nodes = 3;
+  TestCluster cluster(config);
+  cluster.CutLink(0, 1);
+  const auto unreached = [&cluster](size_t node) { return cluster.node(node).admin().Identity().unreached.size(); };
+  cluster.RunFor(std::chrono::seconds(10));
+  EXPECT_EQ(unreached(0), 0u) << "not for a moment";
+  cluster.RunFor(std::chrono::seconds(20));
+  EXPECT_EQ(unreached(0), 1u);
+  EXPECT_EQ(unreached(2), 0u);
+}
+
 }  // namespace
 }  // namespace dynamo::sim

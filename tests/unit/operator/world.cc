@@ -173,8 +173,8 @@ admin::Client::Reply World::AnswerNode(const std::string& pod, const std::string
   if (path == "/identity") {
     const bool member = !volume.cluster_id.empty();
     const char* state = pod == rolled_back_ ? "rolled back" : member ? "normal" : "empty";
-    return {200,
-            json::serialize(admin::ToJson(admin::Identity{volume.node_id, volume.cluster_id, 1, state, volume.empty}))};
+    return {200, json::serialize(admin::ToJson(
+                     admin::Identity{volume.node_id, volume.cluster_id, 1, state, volume.empty, unreached_[pod]}))};
   }
   if (path == "/metrics") return {200, StatisticsOf(pod)};
   if (path == "/disk") return {200, json::serialize(admin::ToJson(disk_))};

@@ -36,6 +36,7 @@ class WorldMemory {
   std::set<std::string> broken_;               // Pods that cannot start, because their image is "broken".
   std::map<std::string, bool> repairs_;        // By ID; true: completed.
   std::string cut_off_, rolled_back_;
+  std::map<std::string, std::vector<std::string>> unreached_;
   std::optional<admin::Topology> ring_;
   std::vector<std::string> violations_, log_;
   std::map<std::string, int64_t> replicas_;                // Last seen size of each StatefulSet.
@@ -102,6 +103,7 @@ class World : private WorldMemory {
   std::string StateOf(const std::string& pod);  // State of the member in the ring; empty: no member.
   void FillVolume(const std::string& pod);      // Puts data of no cluster on the volume.
   void set_node_silent(const std::string& pod, bool silent);
+  void set_unreached(const std::string& pod, std::vector<std::string> pods) { unreached_[pod] = std::move(pods); }
   void set_cut_off(const std::string& pod) { cut_off_ = pod; }  // From its peers; empty: no pod is.
   void set_rolled_back(const std::string& pod) { rolled_back_ = pod; }
   void LoseVolume(const std::string& pod);  // Deletes the claim and the pod; both are recreated.

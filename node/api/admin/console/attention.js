@@ -44,7 +44,7 @@ function aboutMember(member, { figures, hints }) {
   const now = figures.get(member.id);
   if (!now) return found;
   if (now.error && member.liveness === 'alive') {
-    say('note', null, `is not reporting statistics: ${now.error}`);
+    say('warn', null, `is not reporting statistics: ${now.error}`);
     return found;
   }
   if (now.state in kStates) say('bad', ...kStates[now.state]);

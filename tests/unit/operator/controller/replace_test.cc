@@ -226,6 +226,19 @@ TEST_F(ReplaceWorld, ReportsANodeThatIsCutOffAlsoInACalmCluster) {
   }
 }
 
+TEST_F(ReplaceWorld, ReportsABrokenLinkAndRestartsNoNodeBesideIt) {
+  const int pods = world_.pods_made();
+  world_.set_unreached("demo-b-0", {"demo-c-0"});
+  world_.PassUndisturbed();
+  EXPECT_EQ(world_.GetCondition("Ready").message, "NodeCutOff: demo-b-0 does not reach demo-c-0 on port 8099");
+  world_.Apply({{"restartToken", "now"}});
+  world_.Turn(5);
+  EXPECT_EQ(world_.pods_made(), pods);
+  world_.set_unreached("demo-b-0", {});
+  EXPECT_TRUE(world_.RunUntilReady());
+  EXPECT_GT(world_.pods_made(), pods);
+}
+
 TEST_F(ReplaceWorld, AddsNoNodeBesideOneThatIsCutOff) {
   world_.set_cut_off("demo-b-0");
   world_.ScaleTo(4);
