@@ -357,7 +357,8 @@ test('says that a value does not have its encoding', async () => {
   const read = await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=k'), { method: 'HEAD' });
   assert.equal(read.headers.get('Cache-Control'), 'no-store');
   await page.goto(cluster.admin(1, '/console#keys/lww/zip/k'));
-  await see(page, 'The value is stored as gzip, and cannot be decoded.');
+  await see(page, 'stored as gzip in 14 B · shown without decoding');
+  await see(page, 'no gzip at all');
 });
 
 test('says that the browser has decoded a value, and how much is stored', async () => {
@@ -366,6 +367,18 @@ test('says that the browser has decoded a value, and how much is stored', async 
   assert.equal((await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=2&w=3'), put)).status, 204);
   await page.goto(cluster.admin(1, '/console#keys/lww/zip/2'));
   await see(page, `stored as gzip in ${body.length} B`);
+});
+
+test('decodes only the beginning of a value that expands much', async () => {
+  const put = {
+    method: 'PUT',
+    body: gzipSync('many '.repeat(20e6)),
+    headers: { 'Content-Encoding': 'gzip', 'Content-Type': 'text/plain' },
+  };
+  assert.equal((await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=3&w=3'), put)).status, 204);
+  await page.goto(cluster.admin(1, '/console#keys/lww/zip/3'));
+  await see(page, 'many many');
+  assert.match(await page.locator('.value pre').innerText(), /… ([\d,.]+ KiB|[12](\.\d+)? MiB) more$/);
 });
 
 test('reads keys and listings each time they are opened', async () => {

@@ -1,4 +1,4 @@
-// nginx in front of admin ports, with nothing set but where it listens and keeps its files.
+// nginx in front of admin ports, with Debian's `gzip on`, and nothing else set but where it listens and keeps its files.
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ export async function startNginx(program, admin) {
     join(directory, 'nginx.conf'),
     `daemon off; master_process off; pid pid; error_log stderr crit; events {}
     http {
-      access_log off; ${folders.join(' ')}
+      access_log off; gzip on; ${folders.join(' ')}
       server {
         listen ${kProxyAddress}:8080;
         location / { proxy_pass ${admin(1)}; }

@@ -73,17 +73,26 @@ function parseData(text) {
   return data.type === 'counter' ? { ...data, value: BigInt(text.match(/"value":\s*(-?\d+)/)[1]) } : data;
 }
 
-/** A browser decodes a value by its Content-Encoding, and gives no bytes if that fails. */
-async function bodyOf(response) {
+const kDecodedMost = 1 << 20;
+
+/** The beginning of a compressed value, or null if it does not have its encoding. */
+async function decoded({ headers, body }) {
+  const encoding = headers.get('Content-Encoding')?.toLowerCase();
+  if (encoding !== 'gzip' && encoding !== 'deflate') return null;
+  // The decoder gets small pieces, because it expands all that it is given.
+  let at = 0;
+  const pull = (to) => (at < body.length ? to.enqueue(body.subarray(at, (at += 1024))) : to.close());
+  const reader = new ReadableStream({ pull }).pipeThrough(new DecompressionStream(encoding)).getReader();
+  const pieces = [];
   try {
-    return new Uint8Array(await response.arrayBuffer());
-  } catch (problem) {
-    const encoding = response.headers.get('Content-Encoding');
-    if (!encoding || problem.name === 'TimeoutError') throw problem;
-    throw new Error(
-      `The value is stored as ${encoding}, and cannot be decoded. A client that does not decode it, such as curl, gets its bytes.`,
-    );
+    for (let size = 0, next; size < kDecodedMost && !(next = await reader.read()).done; size += next.value.length) {
+      pieces.push(next.value);
+    }
+    await reader.cancel();
+  } catch {
+    if (pieces.length === 0) return null;
   }
+  return new Uint8Array(await new Blob(pieces).arrayBuffer());
 }
 
 async function readObject(type, bucket, key) {
@@ -95,16 +104,17 @@ async function readObject(type, bucket, key) {
   }
   const response = await requestKey(byName('keys', { type, bucket, key }), {
     accept: [300],
-    headers: { Accept: 'multipart/mixed, */*;q=0.5' },
+    headers: { Accept: 'multipart/mixed;always, */*;q=0.5' },
   });
   const context = response.headers.get('X-Riak-Vclock');
   if (response.status === 404) return { missing: true, context };
   if (context === null) throw notOfNode(response);
-  const body = await bodyOf(response);
+  const body = new Uint8Array(await response.arrayBuffer());
   const siblings =
     response.status === 300
       ? parseMultipart(body, response.headers.get('Content-Type'))
       : [{ headers: response.headers, body }];
+  if (siblings.length === 1) siblings[0].decoded = await decoded(siblings[0]);
   return { context, siblings };
 }
 
@@ -427,13 +437,12 @@ function siblingView(sibling, names, among, changed) {
   const several = among > 1;
   const { headers, body } = sibling;
   const modified = headers.get('Last-Modified');
-  // The browser decodes a single value, and silently ends at damage or after the first member of a gzip file.
-  const encoding = !several && headers.get('Content-Encoding');
-  const stored = headers.has('Content-Length') ? ` in ${bytes(Number(headers.get('Content-Length')))}` : '';
+  const encoding = headers.get('Content-Encoding');
+  const shown = sibling.decoded ?? body;
   const facts = [
     headerText(headers.get('Content-Type') ?? ''),
-    bytes(body.length),
-    encoding && `stored as ${headerText(encoding)}${stored}, of which the browser may decode only the beginning`,
+    encoding ? `stored as ${headerText(encoding)} in ${bytes(body.length)}` : bytes(body.length),
+    encoding && (sibling.decoded ? 'decoded, perhaps only its beginning' : 'shown without decoding'),
     modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
   ];
   const metadata = (sibling.fields ?? [...headers]).filter(isMetadata).map(metadataText);
@@ -443,7 +452,7 @@ function siblingView(sibling, names, among, changed) {
     h('p', { class: 'soft' }, facts.filter(Boolean).join(' · ')),
     isDeleted(sibling)
       ? h('p', null, 'Deleted.')
-      : h('pre', { tabindex: 0, dir: 'auto' }, valueText(body, body.length, among)),
+      : h('pre', { tabindex: 0, dir: 'auto' }, valueText(shown, shown.length, among)),
     metadata.map(([name, value]) => h('p', { class: 'soft' }, `${name}: `, h('bdi', null, value))),
     several && !isDeleted(sibling) && h('button', { onclick: () => keep(names, sibling, changed) }, 'Keep this value'),
   );

@@ -8,6 +8,7 @@
 
 #include "common/base/md5.h"
 #include "common/base/text.h"
+#include "node/api/net/body_budget.h"
 #include "node/api/riak/data_types.h"
 #include "node/api/riak/http/http_auth.h"
 #include "node/api/riak/http/http_content.h"
@@ -240,6 +241,11 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   auto content = ContentFromHttp(std::move(request));
   if (!content) co_return ErrorResponse(content.error());
   put.content = std::move(*content);
+  // A short header can make megabytes of index entries.
+  size_t index_bytes = 0;
+  for (const auto& entry : put.content.indexes) index_bytes += sizeof entry + entry.first.size() + entry.second.size();
+  BodyReservation indexes(env_.limits.bodies);
+  if (!indexes.Add(index_bytes)) co_return ErrorResponse({Errc::kOverloaded, kTooManyBodies});
 
   // Failed conditions are 412 for those of HTTP, and 409 for Riak's own.
   const auto refusal = [by_http = conditions->any()](const Error& error) {

@@ -81,7 +81,7 @@ HttpResponse ObjectResponse(const ObjectToSend& send) {
                                     [&send](const Sibling* sibling) { return EntityTagOf(*sibling) == *send.vtag; });
     if (found == siblings.end()) return TextResponse(HttpStatus::not_found, "no sibling has this vtag");
     response = OneValue(**found, send.key);
-  } else if (siblings.size() == 1) {
+  } else if (siblings.size() == 1 && !send.accept.starts_with("multipart/mixed;always")) {
     response = OneValue(*siblings[0], send.key);
   } else {
     response = Siblings(siblings, send);

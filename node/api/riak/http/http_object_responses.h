@@ -20,7 +20,7 @@ struct ObjectToSend {
 };
 
 // 200 with the value, or 300 with the siblings: as multipart/mixed if `accept` names that, otherwise as a list
-// of their tags.
+// of their tags. With "multipart/mixed;always" a single value is a part, too, which no proxy or browser changes.
 HttpResponse ObjectResponse(const ObjectToSend& send);
 
 // 304, for a conditional read.
