@@ -346,8 +346,7 @@ void SetUpdatePending(const ClusterSpec& spec, const ClusterStatus& status, cons
         fmt::format(
             "rack {}: {} of {} pods have the template of their StatefulSet, which has changed without a change of the "
             "spec, for example through a Secret or an upgrade of the operator. The others get it with their next "
-            "restart, which "
-            "spec.restartToken triggers",
+            "restart, which spec.restartToken triggers",
             rack.name, rack.updated, rack.created));
   }
   for (const RackView& rack : observed.racks) {

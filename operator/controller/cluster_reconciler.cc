@@ -34,6 +34,7 @@ bool SaysTheSame(const NodeView& before, const NodeView& now) {
   const auto full = [](const NodeView& node) { return node.disk && node.disk->read_only; };
   if (full(before) != full(now) || before.hints.value_or(0) != now.hints.value_or(0)) return false;
   if (before.identity && before.identity->node_id != now.identity->node_id) return false;
+  if (before.identity && before.identity->unreached != now.identity->unreached) return false;
   return !before.topology ||
          (before.topology->hash == now.topology->hash && before.topology->change == now.topology->change);
 }
@@ -167,9 +168,8 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
       return ReconcileResult{true, std::nullopt};
     return std::nullopt;
   }
-  auto observed = Observe(kube::LiveReader(client_), spec, status, options_);
+  auto observed = Observe(kube::LiveReader(client_), spec, status, options_, client_->clock()->Wall());
   if (!observed) return Stuck(object, status, TroubleOf(observed.error()));
-  observed->now = client_->clock()->Wall();
   observed->growth_refused = once->growth_refused;
   if (once->refused) observed->objects_current = true, observed->objects_changed = observed->binding_outdated = false;
   if (observed->objects_changed) observed->objects_changed = !std::exchange(once->reapplied, true);

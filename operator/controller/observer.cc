@@ -449,8 +449,9 @@ Answer<ObjectState> CompareObject(const kube::LiveReader& reader, const ClusterS
 }
 
 Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
-                         const OperatorOptions& options) {
+                         const OperatorOptions& options, WallMicros now) {
   Observed observed;
+  observed.now = now;
   auto racks = ReadRacks(reader, spec);
   if (!racks) return tl::unexpected(racks.error());
   observed.racks = std::move(*racks);
@@ -491,12 +492,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   if (spec.admin_token || std::ranges::any_of(observed.nodes, &NodeView::asks_for_token)) {
     auto token = ReadAdminToken(reader, spec.namespace_, spec.AdminSecretName());
     if (!token) return tl::unexpected(token.error());
-    if (const auto valid = TokenIn(*token, "token"); !valid && !token->empty()) {
+    const auto valid = TokenIn(*token, "token");
+    if (!valid && !token->empty())
       observed.admin_secret_fault = InvalidSecretText(spec.AdminSecretName(), valid.error());
-    } else {
-      observed.admin_token = valid.value_or("");
-    }
-    for (NodeView& node : observed.nodes) node.admin_token = observed.admin_token;
+    observed.admin_token = std::move(*token);
+    for (NodeView& node : observed.nodes) node.admin_token = valid.value_or("");
   }
   AskNodesAbout(options.nodes, &observed.nodes);
   NoteTroubleOfRunningPods(spec, &observed);

@@ -33,6 +33,6 @@ kube::Answer<ObjectState> CompareObject(const kube::LiveReader& reader, const Cl
 
 // An error means that the state is unknown.
 kube::Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
-                               const OperatorOptions& options);
+                               const OperatorOptions& options, WallMicros now);
 
 }  // namespace dynamo::op

@@ -141,7 +141,7 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(object));
   if (!restores) return tl::unexpected(restores.error());
   // Each is deleted by its id, since others may add backups to the folder at any time.
-  const std::vector<std::string> expired = schedule.Expired(stored->backups, newest, nodes->cluster);
+  const std::set<std::string> expired = schedule.Expired(stored->backups, newest, nodes->cluster);
   for (const std::string& id : expired) {
     // Nodes protect only the backup of a restore that runs. This one stays until the next backup.
     if (std::ranges::count(*restores, id, &Job::ChosenBackup) > 0) continue;

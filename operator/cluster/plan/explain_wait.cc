@@ -97,8 +97,10 @@ Action DegradeIfEndless(const ClusterSpec& spec, const ClusterStatus& status, co
   const Wait* wait = std::get_if<Wait>(&action);
   if (wait == nullptr || wait->degraded || spec.paused) return action;
   if (const auto machine = WaitForMachine(observed)) return *machine;
-  // A pod without its Secret only seems to be starting.
   const auto secret = WaitForSecret(observed);
+  // The nodes only seem to be down.
+  if (!observed.admin_secret_fault.empty()) return *secret;
+  // A pod without its Secret only seems to be starting.
   if (secret && secret->degraded && std::ranges::any_of(observed.nodes, &NodeView::pod_pending)) return *secret;
   if (status.operation || status.progress != ProgressOf(wait->reason, observed)) return action;
   if (MillisecondsSince(status.progressed_at, observed.now) < spec.progress_deadline_ms) return action;

@@ -46,10 +46,10 @@ bool IsBelow(std::string_view url, std::string_view prefix) {
 }
 
 std::string StatisticsOf(const admin::Backup& job) {
-  std::string text = fmt::format("{} objects", job.objects);
-  if (job.kept > 0) text += fmt::format("; {} were there already, and keep their values", job.kept);
-  if (job.younger > 0) text += fmt::format("; {} stay as clients have written or deleted them meanwhile", job.younger);
-  if (job.expired > 0) text += fmt::format("; {} keys of Redis have expired", job.expired);
+  std::string text = CountText(job.objects, "object");
+  if (job.kept > 0) text += fmt::format("; {} skipped because the key exists", job.kept);
+  if (job.younger > 0) text += fmt::format("; {} skipped because clients changed them during the restore", job.younger);
+  if (job.expired > 0) text += fmt::format("; {} skipped because they have expired", job.expired);
   return text;
 }
 
@@ -264,7 +264,7 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
     std::string names = job.asks.bucket_type;
     for (const std::string& name : {job.asks.bucket, job.asks.key}) names += name.empty() ? "" : "/" + name;
     const std::string has =
-        progress.expired == 0 ? "no objects" : fmt::format("only {} expired keys of Redis", progress.expired);
+        progress.expired == 0 ? "no objects" : "only " + CountText(progress.expired, "expired Redis key");
     return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
   if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress)};

@@ -603,8 +603,8 @@ TEST_F(JobTest, RestoreSaysWhatItHasLeftOut) {
   jobs.back().progress.kept = 1, jobs.back().progress.younger = 2, jobs.back().progress.expired = 3;
   Restore();
   EXPECT_EQ(Said("restores", "back"),
-            "True Complete: 7 objects; 1 were there already, and keep their values; 2 stay as clients have written or "
-            "deleted them meanwhile; 3 keys of Redis have expired");
+            "True Complete: 7 objects; 1 skipped because the key exists; 2 skipped because clients changed them "
+            "during the restore; 3 skipped because they have expired");
   EXPECT_EQ(kube::IntAt(Get("restores", "back"), "status.expired"), 3);
 }
 
@@ -616,7 +616,7 @@ TEST_F(JobTest, RestoreThatFoundNothingMayBeCreatedAgain) {
     jobs.back().progress.parts = jobs.back().progress.parts_done = 16, jobs.back().progress.expired = 1;
     Restore();
     EXPECT_EQ(Said("restores", "back"),
-              "False NothingRestored: backup b1 has only 1 expired keys of Redis under redis/none");
+              "False NothingRestored: backup b1 has only 1 expired Redis key under redis/none");
     Delete("restores", "back");
   }
 }

@@ -54,7 +54,9 @@ class ObserverTest : public ::testing::Test {
     labels[kClusterIdLabel] = "c1";
     api_.Do("POST", kClaims, {{"metadata", {{"name", name}, {"labels", labels}}}, {"status", {{"phase", phase}}}});
   }
-  kube::Answer<Observed> Look() { return Observe(kube::LiveReader(client_.get()), spec_, status_, options_); }
+  kube::Answer<Observed> Look() {
+    return Observe(kube::LiveReader(client_.get()), spec_, status_, options_, client_->clock()->Wall());
+  }
 
   testing::FakeApiServer api_;
   testing::ManualClock clock_;

@@ -25,7 +25,7 @@ struct Rule {
   bool Grants(const Right& right) const { return resources.contains(right.first) && verbs.contains(right.second); }
 };
 
-std::set<std::string> ListOf(const std::string& text) {
+std::set<std::string> PreferenceListOf(const std::string& text) {
   std::set<std::string> out;
   std::istringstream in(std::regex_replace(text, std::regex("[,\"]"), " "));
   for (std::string word; in >> word;) out.insert(word);
@@ -41,7 +41,7 @@ std::vector<Rule> RulesOfTheManifest() {
   std::vector<Rule> rules;
   const std::regex rule(R"(resources: \[(.*)\]\n\s*verbs: \[(.*)\])");
   for (std::sregex_iterator it(all.begin(), all.end(), rule), end; it != end; ++it) {
-    if ((*it)[1] != "leases") rules.push_back({ListOf((*it)[1]), ListOf((*it)[2])});
+    if ((*it)[1] != "leases") rules.push_back({PreferenceListOf((*it)[1]), PreferenceListOf((*it)[2])});
   }
   return rules;
 }

@@ -21,7 +21,6 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::IsSupersetOf;
 using ::testing::Not;
-using What = CertificateStep::What;
 
 constexpr WallMicros kToday = 1'700'000'000'000'000;
 
