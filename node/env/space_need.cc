@@ -9,7 +9,7 @@ SpaceNeed SpaceNeedOf(const WriteOps& ops) {
   SpaceNeed need = SpaceNeed::kNone;
   for (const WriteOp& op : ops) {
     if (op.kind == WriteOp::Kind::kDelete || op.family == ColumnFamily::kMeta) continue;
-    if (op.family == ColumnFamily::kNames || HasValue(op.value)) return SpaceNeed::kMore;
+    if (op.family == ColumnFamily::kNames || HasValue(op.value)) return SpaceNeed::kNewData;
     need = SpaceNeed::kTombstones;
   }
   return need;

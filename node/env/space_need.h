@@ -13,7 +13,7 @@ enum class SpaceNeed : uint8_t {
   kNone,
   // Clients' deletes. They write tombstones, which take some space before they free any, so they are limited.
   kTombstones,
-  kMore,
+  kNewData,
 };
 
 SpaceNeed SpaceNeedOf(const WriteOps& ops);

@@ -78,7 +78,8 @@ bool Model::Believable(const Plan& plan, const State& state) const {
 
 std::string Model::PlanText(const Plan& plan) const {
   std::string text = NameOf(plan.coordinator);
-  if (plan.replicas.self_for) text += " (for " + NameOf(static_cast<NodeNo>(plan.replicas.self_for.value)) + ")";
+  if (plan.replicas.self_is_fallback_for)
+    text += " (for " + NameOf(static_cast<NodeNo>(plan.replicas.self_is_fallback_for.value)) + ")";
   bool took_any = false;
   for (NodeNo node = 1; node <= scope_.nodes; ++node) {
     if (!HasBit(plan.unavailable, node)) continue;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
 

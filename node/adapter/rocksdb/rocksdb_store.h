@@ -48,9 +48,9 @@ struct StoreHooks {
   rocksdb::Env* env = nullptr;
 };
 
-// Elements and names share RocksDB's default family, because release 0.1 cannot open a store with further ones. Names
-// are behind the elements: these begin with a position on the ring, and no key has this one, except with a probability
-// of 2^-64.
+// kElements (records of large sets and hashes) and kNames (the key index) share RocksDB's default family, because
+// release 0.1.0 cannot open a store with further ones. Names are behind the elements: these begin with a position on
+// the ring, and no key has this one, except with a probability of 2^-64.
 inline constexpr std::string_view kNamesPrefix = "\xff\xff\xff\xff\xff\xff\xff\xff";
 // The key as it is stored. `prefixed` holds it if it differs.
 const Bytes& StoredKey(ColumnFamily family, const Bytes& key, Bytes* prefixed);

@@ -190,7 +190,8 @@ Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
   const Status turn =
       co_await long_steps.Await(client->env->scope, clock, &commands, clock->Now() + LongSteps::kWaitMax);
   if (!turn) co_return RedisErrorOf(turn.error());
-  redis::ExecContext context{client->env->redis->TrueTime(), client->protocol, client->env->limits.object_bytes_max};
+  redis::ExecContext context{client->env->redis->CorrectedWallTime(), client->protocol,
+                             client->env->limits.object_bytes_max};
   context.thread_time = clock->thread_time();
   redis::KeyState none({}, context.now);
   Result<redis::Results> results = long_steps.Run(*clock, commands, context, &none);

@@ -27,7 +27,7 @@ redis::Command RenewScript() { return {"expire", "", std::to_string(kKeptAfterUs
 
 // Less the time that a command and the difference between two clocks may take.
 WallMicros SureFor(const ApiEnv* env, std::chrono::seconds kept) {
-  return env->redis->TrueTime() + Duration(kept - kScriptKnownFor).count();
+  return env->redis->CorrectedWallTime() + Duration(kept - kScriptKnownFor).count();
 }
 
 bool OwnersAreDown(const Error& error) { return error.code == Errc::kQuorumUnmet || error.code == Errc::kTimeout; }
@@ -142,7 +142,7 @@ redis::Reply RedisScripts::WithoutStore(const std::string& sha, redis::Reply err
 redis::Reply RedisScripts::WithoutText(const ApiEnv* env, const std::string& sha) {
   const auto known = known_.find(sha);
   if (known == known_.end()) return NoScript();
-  if (env->redis->TrueTime() >= known->second.kept_until) {
+  if (env->redis->CorrectedWallTime() >= known->second.kept_until) {
     known->second.until = env->clock->Now() + kScriptKnownFor;
     return redis::Reply::Bulk(known->second.text);
   }

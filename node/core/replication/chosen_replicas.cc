@@ -9,14 +9,14 @@ ChosenReplicas WithOwnRole(ReplicaPlan plan, NodeId self) {
   for (const ReplicaTarget& target : replicas.plan.targets) {
     if (target.node != self) continue;
     replicas.self = true;
-    replicas.self_for = target.fallback_for;
+    replicas.self_is_fallback_for = target.fallback_for;
   }
   return replicas;
 }
 
 LocalWrite LocalWriteOf(const ChosenReplicas& replicas) {
-  LocalWrite local{!replicas.self_for, replicas.plan.without_fallback};
-  if (replicas.self_for) local.hints_for.push_back(replicas.self_for);
+  LocalWrite local{!replicas.self_is_fallback_for, replicas.plan.without_fallback};
+  if (replicas.self_is_fallback_for) local.hints_for.push_back(replicas.self_is_fallback_for);
   return local;
 }
 

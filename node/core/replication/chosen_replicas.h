@@ -10,15 +10,15 @@ namespace dynamo {
 // The nodes that take part: first `plan.targets`, then `plan.fallbacks` to replace those that fail.
 struct ChosenReplicas {
   ReplicaPlan plan;
-  bool self = false;  // This node is among the targets.
-  NodeId self_for;    // The owner for which this node is a fallback; none if it is an owner.
+  bool self = false;            // This node is among the targets.
+  NodeId self_is_fallback_for;  // The owner for which this node is a fallback; none if it is an owner.
 };
 ChosenReplicas WithOwnRole(ReplicaPlan plan, NodeId self);
 
 // Whether the node may coordinate a write. `needs_owner`: of a counter, set or Redis key. A fallback does not have all
 // of these, and the next write builds on the last. Owners may change while a write waits: ask again afterwards.
 inline bool MayCoordinate(const ChosenReplicas& replicas, bool needs_owner) {
-  return replicas.self && !(needs_owner && replicas.self_for);
+  return replicas.self && !(needs_owner && replicas.self_is_fallback_for);
 }
 
 // What the coordinator writes to its own disk.

@@ -105,7 +105,7 @@ std::array<QuorumRequirement, 4> WriteTally::Requirements() const {
   const uint32_t all = stored_ + asked_;
   return {{{{Which::kW, quorum_.w, stored_}, all},
            {{Which::kPW, quorum_.pw, stored_primary_}, primaries},
-           {{Which::kDW, quorum_.dw, durable_}, all},
+           {{Which::kDW, quorum_.dw, durable_}, durable_ + asked_},
            {{Which::kNodeConfirms, quorum_.node_confirms, stored_}, all}}};
 }
 

@@ -129,7 +129,7 @@ bool ReadReconciler::Met(const Tally& tally) const {
   return enough || not_found || all;
 }
 
-bool ReadReconciler::OutOfReach(const Tally& tally) const {
+bool ReadReconciler::IsQuorumImpossible(const Tally& tally) const {
   const uint32_t owners_without = tally.owners_without + tally.owners_awaited;
   if (!object_exists_ && owners_without >= OwnersToSayNotFound()) return false;
   const bool may_come = !joined_.empty() || tally.to_fetch > 0 || tally.awaited > tally.owners_awaited;
@@ -141,7 +141,7 @@ Verdict ReadReconciler::verdict() const {
   if (met_) return Verdict::kMet;
   const Tally tally = Count();
   const bool decided_early = MajorityFoundNothing(tally) && tally.to_fetch == 0;
-  return decided_early || OutOfReach(tally) ? Verdict::kUnreachable : Verdict::kUndecided;
+  return decided_early || IsQuorumImpossible(tally) ? Verdict::kUnreachable : Verdict::kUndecided;
 }
 
 std::optional<QuorumShortfall> ReadReconciler::shortfall() const {

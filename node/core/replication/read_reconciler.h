@@ -104,7 +104,7 @@ class ReadReconciler {
   };
   Tally Count() const;
   bool Met(const Tally& tally) const;
-  bool OutOfReach(const Tally& tally) const;
+  bool IsQuorumImpossible(const Tally& tally) const;
   bool MajorityFoundNothing(const Tally& tally) const;
   // How many owners must answer "not found" if no node has the object.
   uint32_t OwnersToSayNotFound() const;

@@ -16,7 +16,7 @@ bool IsAmong(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges
 
 }  // namespace
 
-std::optional<QuorumShortfall> OutOfReach(const ReplicaPlan& plan, const WriteQuorum& quorum) {
+std::optional<QuorumShortfall> ShortfallOfPlan(const ReplicaPlan& plan, const WriteQuorum& quorum) {
   using Which = QuorumShortfall::Which;
   const auto nodes = static_cast<uint32_t>(plan.targets.size() + plan.fallbacks.size());
   const auto owners = static_cast<uint32_t>(std::ranges::count_if(plan.targets, CountsAsOwner));
@@ -27,7 +27,7 @@ std::optional<QuorumShortfall> OutOfReach(const ReplicaPlan& plan, const WriteQu
   return FirstShortfall(requirements);
 }
 
-void SpareFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan) {
+void DeferUnneededFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan) {
   const size_t needed = std::max({quorum.w, quorum.dw, quorum.node_confirms});
   for (size_t i = plan->targets.size(); i > 0 && plan->targets.size() > needed; --i) {
     const auto target = plan->targets.begin() + static_cast<ptrdiff_t>(i - 1);
@@ -136,7 +136,8 @@ bool ReplicatedWrite::Decides(const ReplicaTarget& to, Verdict of_node, bool was
   for (auto& [node, verdict] : asked_owners_) {
     if (node == to.node && CountsAsOwner(to)) verdict = of_node;
   }
-  by_all_owners_ = now_.all_suffice && tally_.verdict() != Verdict::kMet ? VerdictOfAllOwners() : std::nullopt;
+  by_all_owners_ =
+      now_.all_owners_satisfy_quorum && tally_.verdict() != Verdict::kMet ? VerdictOfAllOwners() : std::nullopt;
   return decided();
 }
 
@@ -153,7 +154,7 @@ std::optional<Verdict> ReplicatedWrite::VerdictOfAllOwners() const {
 
 // If this node has failed, it keeps no hint in place of the fallback.
 bool ReplicatedWrite::IsFallbackSpared(const ReplicaTarget& failed) const {
-  if (!spares_fallbacks_ || failed.node == self_) return false;
+  if (!defers_fallbacks_ || failed.node == self_) return false;
   WriteTally without = tally_;
   without.OnFailed(CountsAsOwner(failed));
   return decided() || without.verdict() != Verdict::kUnreachable;

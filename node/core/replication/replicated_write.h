@@ -21,14 +21,14 @@
 //                           else                                                 KeepHint
 //   not stored by it                                                             KeepHint
 //
-//   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict. See also SpareFallbacks.
-//   (2) A pending owner, or an owner that the plan did not include.
-//   (3) Also if the request was one of many in a message, and was not stored.
+//   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict. See also
+//   DeferUnneededFallbacks. (2) A pending owner, or an owner that the plan did not include. (3) Also if the request was
+//   one of many in a message, and was not stored.
 //
 // Guarantees:
 //  - Each request is counted once: when it is stored, or has failed. The fallback that replaces a failed node is
 //    counted as asked before the failure. So the verdict is final, and "unreachable" means that no node is left to ask.
-//  - With WriteOwners::all_suffice the write is also met once all owners have stored it.
+//  - With WriteOwners::all_owners_satisfy_quorum the write is also met once all owners have stored it.
 //  - An owner that did not store the write gets it by a hint, on a fallback or here. The only exception is the last
 //    line of the first table.
 //  - All pending owners of an epoch are sent the write, or get a hint, before any replica is sent it at that epoch: a
@@ -50,20 +50,20 @@
 namespace dynamo {
 
 // The requirement that the plan cannot meet even if each of its nodes stores the write.
-std::optional<QuorumShortfall> OutOfReach(const ReplicaPlan& plan, const WriteQuorum& quorum);
+std::optional<QuorumShortfall> ShortfallOfPlan(const ReplicaPlan& plan, const WriteQuorum& quorum);
 
 // Takes the fallbacks that the quorum does not need out of the targets. They are the next ones to be asked, and their
 // owners are `without_fallback`.
-void SpareFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan);
+void DeferUnneededFallbacks(const WriteQuorum& quorum, ReplicaPlan* plan);
 
 // The nodes that must have a write by the topology of one epoch.
 struct WriteOwners {
   uint64_t epoch = 0;
   std::vector<NodeId> owners;
-  std::vector<NodeId> pending;  // See PendingOwners.
+  std::vector<NodeId> pending;  // The nodes that the partition is moving to.
   std::vector<NodeId> down;     // Those of them that cannot be reached.
   // N has fallen since the write was planned, and a new write would ask for no more nodes than the owners.
-  bool all_suffice = false;
+  bool all_owners_satisfy_quorum = false;
 };
 
 struct ReplicaReply {
@@ -116,7 +116,7 @@ class ReplicatedWrite {
   // Must be called before any other event if the epoch has changed.
   Actions OnTopology(WriteOwners now);
   // From now on a fallback is asked only if the quorum is out of reach without it.
-  void SpareFallbacks() { spares_fallbacks_ = true; }
+  void DeferUnneededFallbacks() { defers_fallbacks_ = true; }
   // Before Start. Fallbacks decide the write only once the owners have answered or timed out, so that the write is on W
   // owners whenever so many answer. A read of R owners then finds it.
   void PreferOwners() { tally_.PreferPrimaries(); }
@@ -154,7 +154,7 @@ class ReplicatedWrite {
   std::optional<Verdict> by_all_owners_;  // Overrides the tally.
   WriteOwners now_;
   bool late_ = false;
-  bool spares_fallbacks_ = false;
+  bool defers_fallbacks_ = false;
   std::vector<NodeId> planned_for_;  // The owners when the write was planned.
   std::vector<NodeId> fallbacks_;    // Not asked yet; the next one first.
   std::set<NodeId> new_owners_;      // Those that have been sent the write.

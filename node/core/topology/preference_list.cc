@@ -101,7 +101,8 @@ void RingWalker::Walk(PartitionId first, uint32_t n_val, size_t fallbacks_max, V
   for (size_t i = 0; i < tokenless_.size() && taken < most; ++i) take(partitions, tokenless_[i]);
 }
 
-PreferenceList ListOf(const RingWalker& walker, const Topology& topology, PartitionId partition, uint32_t n_val) {
+PreferenceList PreferenceListOf(const RingWalker& walker, const Topology& topology, PartitionId partition,
+                                uint32_t n_val) {
   PreferenceList list;
   const size_t owners = std::min<size_t>(n_val, topology.members.size());
   list.owners.reserve(owners);
@@ -126,7 +127,8 @@ std::vector<NodeId> Without(const PreferenceList& later, const PreferenceList& n
 bool PreferenceList::Owns(NodeId node) const { return std::find(owners.begin(), owners.end(), node) != owners.end(); }
 
 PreferenceList WalkRing(const Topology& topology, PartitionId partition, uint32_t n_val) {
-  return ListOf(RingWalker(topology, topology.MapOf(partition)), topology, partition, NAt(topology, partition, n_val));
+  return PreferenceListOf(RingWalker(topology, topology.MapOf(partition)), topology, partition,
+                          NAt(topology, partition, n_val));
 }
 
 std::shared_ptr<const Topology> AfterChange(const Topology& topology) {
@@ -153,13 +155,13 @@ const PreferenceLists::Lists& PreferenceLists::ListsFor(uint32_t n_val) {
   if (!lists.now.empty()) return lists;
   const RingWalker current(*topology_, topology_->current);
   for (PartitionId each = 0; each < topology_->partitions; ++each) {
-    lists.now.push_back(ListOf(current, *topology_, each, NBefore(n_val)));
+    lists.now.push_back(PreferenceListOf(current, *topology_, each, NBefore(n_val)));
   }
   if (topology_->pending.empty()) return lists;
   const RingWalker target(*topology_, topology_->pending);
   lists.pending.resize(topology_->partitions);
   for (PartitionId each = 0; each < topology_->partitions; ++each) {
-    PreferenceList list = ListOf(target, *topology_, each, NAfter(n_val));
+    PreferenceList list = PreferenceListOf(target, *topology_, each, NAfter(n_val));
     if (topology_->moved[each]) {
       lists.now[each] = std::move(list);
     } else {

@@ -38,7 +38,7 @@ std::vector<NodeId> DonorsOf(const OwnersChange& change, NodeId receiver, const 
 //    owners changes, it also needs the data of each other owner that is up;
 //  - if the predecessor is down, or there is none: the data of all other owners, because a write with W=1 may be on any
 //    one of them. Without other owners the receiver must wait: data that only the predecessor has must not be lost.
-// Owners in `given_up` are not waited for while they are down (NotWaitedFor, ring/disaster_recovery.h).
+// Owners in `given_up` are not waited for while they are down (NotWaitedFor, disaster_recovery.h).
 //
 // Owners in `damaged` permanently cannot read part of their data. Then the data of all other owners suffices, if at
 // least one of them can read it.

@@ -127,7 +127,7 @@ ObjectHeader HeaderOf(const Object& object) {
 
 bool Dominates(const ObjectHeader& a, const ObjectHeader& b) {
   if (b.never_written()) return true;
-  if (a.merges || b.merges) return false;
+  if (a.unordered || b.unordered) return false;
   return RegisterOf(a) >= RegisterOf(b) && a.vclock.Dominates(b.vclock);
 }
 

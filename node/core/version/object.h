@@ -123,10 +123,10 @@ struct ObjectHeader {
   uint64_t timestamp = 0;
   Dot lww_dot;  // Of the register's value: breaks ties between timestamps. Zero: none.
   // A counter or set (core/crdt). Headers do not order their states, so only their digests are compared.
-  bool merges = false;
+  bool unordered = false;
   bool has_value = false;  // A read finds one: not all siblings are tombstones, and the set is not empty.
 
-  bool never_written() const { return vclock.empty() && timestamp == 0 && !merges; }
+  bool never_written() const { return vclock.empty() && timestamp == 0 && !unordered; }
   friend bool operator==(const ObjectHeader&, const ObjectHeader&) = default;
 };
 ObjectHeader HeaderOf(const Object& object);

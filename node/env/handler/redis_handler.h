@@ -43,7 +43,7 @@ class RedisHandler {
   // on who is up. The errors are those of RequestHandler; kQuorumUnmet and kTimeout: a write may still take effect.
   virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
   // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
-  virtual WallMicros TrueTime() const = 0;
+  virtual WallMicros CorrectedWallTime() const = 0;
   // The error that all commands of keys get, if this node was removed from its cluster.
   virtual Status CheckNotRemoved() const = 0;
   // Of the shard. Scripts without a key and compilations count there, too.

@@ -64,7 +64,7 @@ Async<Result<KeyLocation>> LocateKey(Shard* shard, KeyPtr key) {
   location.walk = ExplainWalk(context.topology(), key->partition, placed_by);
   std::vector<NodeId> asked;
   std::vector<Async<KeyLocation::Holder>> calls;
-  const PreferenceList list = context.ListOf(*key);
+  const PreferenceList list = context.PreferenceListOf(*key);
   const std::vector<NodeId> pending = context.PendingOwnersOf(*key);
   for (const std::vector<NodeId>* nodes : {&list.owners, &list.fallbacks, &pending}) {
     for (const NodeId node : *nodes) {

@@ -138,7 +138,7 @@ std::vector<HintCount> NodeAdmin::Hints() const {
 Async<Result<KeyLocation>> NodeAdmin::Locate(ObjectKey key) {
   ShardContext& here = shards_->front()->context();
   if (!Serving()) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster, or is starting");
-  const KeyPtr placed = Place(std::move(key), here.topology());
+  const KeyPtr placed = PlaceOnRing(std::move(key), here.topology());
   const ShardIndex index = here.ShardOf(placed->partition);
   Shard* owner = (*shards_)[index].get();
   ShardWork<Result<KeyLocation>> work = [owner, placed] { return LocateKey(owner, placed); };

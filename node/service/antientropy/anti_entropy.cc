@@ -73,7 +73,7 @@ std::vector<AntiEntropy::Step> AntiEntropy::StepsOf(ReplicaRange tree, bool all_
   // A node with unreadable leaves must compare with all other owners.
   const bool all = all_owners || trees_.HasUnreadable(tree);
   std::vector<Step> steps;
-  for (const NodeId owner : shard_->ListOf(tree.partition, tree.n_val).owners) {
+  for (const NodeId owner : shard_->PreferenceListOf(tree.partition, tree.n_val).owners) {
     if (owner == shard_->self) continue;
     if (all || InitiatesExchange(shard_->self, owner, tree.partition)) steps.push_back({tree, owner});
   }
@@ -220,7 +220,7 @@ Async<uint64_t> AntiEntropy::RepairCorrupt() {
 Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
   const Result<Bytes> own = co_await shard_->replica.Read(key);
   if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
-  const bool last_copy = shard_->ListOf(*key).owners == std::vector{shard_->self};
+  const bool last_copy = shard_->PreferenceListOf(*key).owners == std::vector{shard_->self};
   if (co_await shard_->replica.RepairRecords(key, last_copy)) co_return true;
   ReapGeneration reap_generation = shard_->generations.Of(key->partition);
   std::optional<Bytes> joined = co_await JoinOfOthers(key, &reap_generation);
@@ -235,7 +235,7 @@ Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
 // nullopt: an owner did not answer. Owners whose copy is corrupt, or whose disk was declared lost, are skipped.
 // `reap_generation` is lowered to the lowest of those that answered.
 Async<std::optional<Bytes>> AntiEntropy::JoinOfOthers(KeyPtr key, ReapGeneration* reap_generation) {
-  const std::vector<NodeId> owners = shard_->ListOf(*key).owners;
+  const std::vector<NodeId> owners = shard_->PreferenceListOf(*key).owners;
   Bytes joined;
   for (const NodeId owner : owners) {
     if (owner == shard_->self || shard_->topology().StatusOf(owner) == MembershipStatus::kRemoved) continue;

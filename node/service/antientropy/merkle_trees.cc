@@ -51,7 +51,7 @@ std::vector<ReplicaRange> MerkleTrees::Owned() const {
 }
 
 bool MerkleTrees::Owns(ReplicaRange tree) const {
-  return shard_->ListOf(tree.partition, tree.n_val).Owns(shard_->self);
+  return shard_->PreferenceListOf(tree.partition, tree.n_val).Owns(shard_->self);
 }
 
 void MerkleTrees::OnTopology() {

@@ -151,7 +151,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
   const ShardEnv& here = shard_->env;
   std::map<ShardIndex, std::shared_ptr<Batch>> batches;
   for (peer::BackupRecord& record : *objects.mutable_records()) {
-    KeyPtr key = Place({record.type(), record.bucket(), record.key()}, shard_->topology());
+    KeyPtr key = PlaceOnRing({record.type(), record.bucket(), record.key()}, shard_->topology());
     std::shared_ptr<Batch>& batch = batches[shard_->ShardOf(key->partition)];
     if (batch == nullptr) batch = std::make_shared<Batch>(TermsOf(objects.run()), objects.run().dry_run());
     batch->items->push_back({std::move(key), std::move(*record.mutable_object())});

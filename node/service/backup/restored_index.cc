@@ -61,8 +61,8 @@ std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecor
   std::vector<Sending> messages;
   std::map<NodeId, size_t> last_of;  // Indices of messages.
   for (peer::BackupRecord& record : records) {
-    const KeyPtr key = Place({record.type(), record.bucket(), record.key()}, shard.topology());
-    const NodeId owner = FirstUp(shard, shard.ListOf(*key).owners, attempt);
+    const KeyPtr key = PlaceOnRing({record.type(), record.bucket(), record.key()}, shard.topology());
+    const NodeId owner = FirstUp(shard, shard.PreferenceListOf(*key).owners, attempt);
     const size_t bytes = record.ByteSizeLong();
     const auto [last, is_first] = last_of.try_emplace(owner, messages.size());
     const auto full = [&](const Sending& message) {

@@ -20,7 +20,7 @@ uint32_t MajorityOf(size_t owners) { return static_cast<uint32_t>(owners / 2 + 1
 Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up, RestoreTerms terms, bool dry_run,
                                                     TimePoint deadline) {
   if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
-  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FindType(key->key);
+  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FetchTopologyIfTypeUnknown(key->key);
   // A dry run does not create the types that are missing.
   if (shard_->TypeOf(key->key) == nullptr && dry_run) co_return RestoreOutcome::kRestored;
   const Result<KeyLocks::Guard> guard = co_await restoring_.Acquire(key->position);
@@ -52,7 +52,7 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
 }
 
 bool RestoredKeys::AllOwnersAreUp(const PlacedKey& key) const {
-  const std::vector<NodeId>& owners = shard_->ListOf(key).owners;
+  const std::vector<NodeId>& owners = shard_->PreferenceListOf(key).owners;
   return shard_->TypeOf(key.key) != nullptr && shard_->PendingOwnersOf(key).empty() &&
          shard_->IsOwner(shard_->self, key) &&
          std::ranges::all_of(owners, [this](NodeId owner) { return shard_->TakesWrites(owner); });
@@ -73,7 +73,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
     guards.push_back(std::move(*guard));
     is_new[i] = true;
     generations[i] = shard_->generations.Of(key.partition);
-    for (const NodeId owner : shard_->ListOf(key).owners) of_owners[owner].push_back(i);
+    for (const NodeId owner : shard_->PreferenceListOf(key).owners) of_owners[owner].push_back(i);
   }
 
   std::vector<Async<Result<std::vector<bool>>>> looks;
@@ -124,7 +124,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
 }
 
 Async<Status> RestoredKeys::WriteAgain(KeyPtr key, ObjectAtGeneration there, TimePoint deadline) {
-  const std::vector<NodeId> owners = shard_->ListOf(*key).owners;
+  const std::vector<NodeId> owners = shard_->PreferenceListOf(*key).owners;
   const SharedBytes body = ReplicaPutBody(*shard_, *key, there, /*hint_for=*/{}, /*sync=*/true);
   std::vector<Async<Result<peer::ReplicaStored>>> calls;
   for (const NodeId owner : owners) {
@@ -139,9 +139,9 @@ Async<Status> RestoredKeys::WriteAgain(KeyPtr key, ObjectAtGeneration there, Tim
 }
 
 Async<Result<Bytes>> RestoredKeys::Look(KeyPtr key, TimePoint deadline) {
-  const auto owners = static_cast<uint32_t>(shard_->ListOf(*key).owners.size());
-  ChosenReplicas replicas = ChooseReplicas(*shard_, shard_->ListOf(*key), /*sloppy=*/true, {});
-  if (!replicas.self || replicas.self_for)
+  const auto owners = static_cast<uint32_t>(shard_->PreferenceListOf(*key).owners.size());
+  ChosenReplicas replicas = ChooseReplicas(*shard_, shard_->PreferenceListOf(*key), /*sloppy=*/true, {});
+  if (!replicas.self || replicas.self_is_fallback_for)
     co_return Fail(Errc::kUnavailable, "this node does not own the key: ask an owner");
   const auto up =
       static_cast<uint32_t>(std::ranges::count(replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for));

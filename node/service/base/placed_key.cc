@@ -4,7 +4,7 @@
 
 namespace dynamo {
 
-KeyPtr Place(ObjectKey key, const Topology& topology) {
+KeyPtr PlaceOnRing(ObjectKey key, const Topology& topology) {
   auto placed = std::make_shared<PlacedKey>();
   placed->storage_key = StorageKeyOf(key, topology.ring_seed);
   placed->key = std::move(key);

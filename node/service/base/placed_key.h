@@ -18,9 +18,10 @@ struct PlacedKey {
   Hash128 position;
   PartitionId partition = 0;
 };
+// Coroutines and callbacks share a key with its ring position and partition.
 using KeyPtr = std::shared_ptr<const PlacedKey>;
 
-KeyPtr Place(ObjectKey key, const Topology& topology);
+KeyPtr PlaceOnRing(ObjectKey key, const Topology& topology);
 // Takes the position from the storage key instead of hashing again. kCorrupt if malformed.
 Result<KeyPtr> PlaceStorageKey(Bytes storage_key, const Topology& topology);
 

@@ -7,7 +7,7 @@
 namespace dynamo {
 
 bool MayHold(ShardContext& shard, NodeId node, ReplicaRange tree) {
-  if (shard.ListOf(tree.partition, tree.n_val).Owns(node)) return true;
+  if (shard.PreferenceListOf(tree.partition, tree.n_val).Owns(node)) return true;
   const std::vector<NodeId>& pending = shard.PendingOwnersOf(tree.partition, tree.n_val);
   return std::find(pending.begin(), pending.end(), node) != pending.end();
 }
@@ -36,7 +36,7 @@ Status CheckOwnsTree(ShardContext& shard, const peer::TreeId& tree) {
     return Fail(Errc::kUnavailable,
                 fmt::format("this node is behind: it holds epoch {}.{}", here.generation, here.epoch));
   }
-  if (shard.ListOf(tree.partition(), tree.n_val()).Owns(shard.self)) return {};
+  if (shard.PreferenceListOf(tree.partition(), tree.n_val()).Owns(shard.self)) return {};
   return Fail(Errc::kNotOwner, fmt::format("this node does not own partition {} with N={} in epoch {}.{}",
                                            tree.partition(), tree.n_val(), here.generation, here.epoch));
 }

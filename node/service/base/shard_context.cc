@@ -26,7 +26,7 @@ Duration ShardContext::OffAt(WallMicros wall) const {
   return std::chrono::abs(off) > config->membership.clock_ahead_max ? off : Duration(0);
 }
 
-WallMicros ShardContext::TrueTime() const {
+WallMicros ShardContext::CorrectedWallTime() const {
   const WallMicros wall = env.clock->WallNow();
   return wall - static_cast<WallMicros>(OffAt(wall).count());
 }
@@ -75,7 +75,7 @@ const BucketType* ShardContext::TypeOf(const ObjectKey& key) const {
   return type == topology().types.end() ? nullptr : &type->second;
 }
 
-Async<> ShardContext::FindType(ObjectKey key) {
+Async<> ShardContext::FetchTopologyIfTypeUnknown(ObjectKey key) {
   if (catch_up && TypeOf(key) == nullptr) static_cast<void>(co_await catch_up());
 }
 
@@ -84,7 +84,9 @@ uint32_t ShardContext::NOf(const ObjectKey& key) const {
   return type == nullptr ? BucketType{}.n_val : PlacedBy(*type);
 }
 
-const PreferenceList& ShardContext::ListOf(const PlacedKey& key) { return ListOf(key.partition, NOf(key.key)); }
+const PreferenceList& ShardContext::PreferenceListOf(const PlacedKey& key) {
+  return PreferenceListOf(key.partition, NOf(key.key));
+}
 
 bool ShardContext::IsPendingOwner(NodeId node, const PlacedKey& key) {
   return std::ranges::find(PendingOwnersOf(key), node) != PendingOwnersOf(key).end();

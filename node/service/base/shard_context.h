@@ -58,7 +58,7 @@ class ShardContext {
   Duration ClockOff() const { return OffAt(env.clock->WallNow()); }
   // The wall clock, or that of the other members if this node's is wrong.
   // Whatever judges expiry uses this: WallNow and CheckClock are two readings, between which a clock may jump.
-  WallMicros TrueTime() const;
+  WallMicros CorrectedWallTime() const;
   // The clock of another member is known, or there is no other member.
   bool IsClockCompared() const;
   // More than half of all members are known to have this node's time.
@@ -87,22 +87,24 @@ class ShardContext {
   const BucketType* TypeOf(const ObjectKey& key) const;
   // If the key's bucket type is unknown here, asks other members for a newer topology first: a type
   // must be usable at every node as soon as its creation is acknowledged.
-  Async<> FindType(ObjectKey key);
+  Async<> FetchTopologyIfTypeUnknown(ObjectKey key);
   // The N that places the key: that of its type, or a combination while N changes (PlacedBy).
   uint32_t NOf(const ObjectKey& key) const;
   ShardIndex ShardOf(PartitionId partition) const { return partition % env.link->count(); }
   // The shard of another member that has the partition, as far as gossip tells.
   ShardIndex ShardAt(NodeId member, PartitionId partition) const;
   // The current owners of the partition and their fallbacks.
-  const PreferenceList& ListOf(PartitionId partition, uint32_t n) { return lists_->For(partition, n); }
-  const std::vector<NodeId>& OwnersOf(PartitionId partition, uint32_t n) { return ListOf(partition, n).owners; }
+  const PreferenceList& PreferenceListOf(PartitionId partition, uint32_t n) { return lists_->For(partition, n); }
+  const std::vector<NodeId>& OwnersOf(PartitionId partition, uint32_t n) {
+    return PreferenceListOf(partition, n).owners;
+  }
   // The nodes that the partition is moving to; see PreferenceLists::PendingFor.
   const std::vector<NodeId>& PendingOwnersOf(PartitionId partition, uint32_t n) {
     return lists_->PendingFor(partition, n);
   }
   // The same with the N of the key's type.
-  const PreferenceList& ListOf(const PlacedKey& key);
-  bool IsOwner(NodeId node, const PlacedKey& key) { return ListOf(key).Owns(node); }
+  const PreferenceList& PreferenceListOf(const PlacedKey& key);
+  bool IsOwner(NodeId node, const PlacedKey& key) { return PreferenceListOf(key).Owns(node); }
   bool IsPendingOwner(NodeId node, const PlacedKey& key);
   const std::vector<NodeId>& PendingOwnersOf(const PlacedKey& key);
 

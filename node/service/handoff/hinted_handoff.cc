@@ -106,7 +106,8 @@ bool HintedHandoff::IsTried(NodeId owner) const { return MayDeliver(owner) && !r
 
 HintRoute HintedHandoff::RouteOf(const PlacedKey& key, NodeId owner) const {
   const BucketType* type = shard_->TypeOf(key.key);
-  const HintedKey owners{shard_->ListOf(key), shard_->PendingOwnersOf(key), type != nullptr && type->n_since != 0};
+  const HintedKey owners{shard_->PreferenceListOf(key), shard_->PendingOwnersOf(key),
+                         type != nullptr && type->n_since != 0};
   const auto takes_writes = [this](NodeId node) { return shard_->TakesWrites(node); };
   return RouteHint(owner, owners, takes_writes, shard_->departing() ? shard_->self : NodeId{});
 }

@@ -29,7 +29,7 @@ constexpr int kPageAttempts = 5;
 // For a topology that the asking node has. It brings this one up to date.
 constexpr Duration kTopologyWait{500'000};
 
-// `entry`: the directory's, without the prefix and the type. Returns the bucket with its length.
+// `entry`: of the key index, without the prefix and the type. Returns the bucket with its length.
 Bytes BucketOf(std::string_view entry) {
   ByteReader in(entry);
   in.String();
@@ -62,7 +62,7 @@ class NamesServer::InPartitions {
       : ring_seed_(topology.ring_seed), prefix_bytes_(prefix_bytes), partitions_(topology.partitions) {}
 
   void Set(PartitionId partition, bool in) { partitions_[partition] = in; }
-  // `entry`: of the directory.
+  // `entry`: of the key index.
   bool Has(std::string_view entry) const {
     const Hash128 position = PositionOfName(entry.substr(prefix_bytes_), ring_seed_);
     return partitions_[PartitionOf(position, static_cast<uint32_t>(partitions_.size()))];
@@ -143,7 +143,7 @@ Async<Result<NamesServer::Holding>> NamesServer::LookAt(NamesServer* here, std::
   Holding holding{shard.topology().version, {}, 0};
   for (const PartitionId partition : asked->partitions) {
     if (shard.ShardOf(partition) != shard.env.link->self()) continue;
-    const bool owned = type != nullptr && shard.ListOf(partition, PlacedBy(*type)).Owns(shard.self);
+    const bool owned = type != nullptr && shard.PreferenceListOf(partition, PlacedBy(*type)).Owns(shard.self);
     if (owned && here->shard_->key_index.complete(partition)) continue;
     holding.refused.push_back(partition);
     if (owned) ++holding.incomplete;
@@ -151,7 +151,7 @@ Async<Result<NamesServer::Holding>> NamesServer::LookAt(NamesServer* here, std::
   co_return holding;
 }
 
-// ---- The directory: the prefix, then type and bucket with their lengths, then the key
+// ---- The key index: the prefix, then type and bucket with their lengths, then the key
 
 Async<Result<std::vector<KeyValue>>> NamesServer::Scan(Bytes begin, Bytes end, size_t max_names, bool gives_way) {
   const ShardEnv& env = shard_->env;
@@ -226,7 +226,7 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
   co_return bytes;
 }
 
-// `entry`: the directory's, without the prefix.
+// `entry`: of the key index, without the prefix.
 Async<Result<bool>> NamesServer::IsShown(Bytes entry) {
   const Result<ObjectKey> key = ParseStorageKey(Bytes(kHash128Bytes, '\0') + entry);
   if (!key || !MayHideValue(*shard_, *key)) co_return true;

@@ -44,7 +44,7 @@ class NamesServer {
   Async<Result<NamesPage>> ReadBuckets(std::shared_ptr<const Asked> asked, InPartitions answered);
   Async<Result<std::vector<KeyValue>>> Scan(Bytes begin, Bytes end, size_t max_names, bool gives_way);
 
-  // The directory also names values that reads do not show; see replica/shown_value.h.
+  // The key index also names values that reads do not show; see key_properties.h.
   Async<Result<NamesPage>> WithoutHidden(ObjectKey bucket, NamesPage page, bool gives_way);
   // Reads the objects of these names in the bucket. Returns their size.
   Async<Result<size_t>> AddShown(ObjectKey bucket, std::span<const Bytes> names, std::vector<Bytes>* shown);

@@ -37,7 +37,7 @@ Result<StoredIdentity> Decode(std::string_view encoded) {
   return identity;
 }
 
-// The last start that kept the directory of names, and the one that began it.
+// The last start that kept the key index, and the one that began it.
 struct NamesMark {
   uint64_t last_boot = 0;
   uint64_t first_boot = 0;

@@ -18,11 +18,11 @@ struct StoredIdentity {
 };
 
 // Reads or creates the identity. Increments the boot number and syncs it, so that each start has its own. Decides
-// whether this start keeps the directory of names that it finds. kCorrupt: the stored identity is malformed; it is left
+// whether this start keeps the key index that it finds. kCorrupt: the stored identity is malformed; it is left
 // unchanged.
 Async<Result<StoredIdentity>> LoadIdentity(ShardEnv env);
 
-// The boot number of the start that began the directory of names (service/replica/key_index.h). A new one begins if the
+// The boot number of the start that began the key index (service/replica/key_index.h). A new one begins if the
 // last start was of a release without it, which wrote objects without their names, or if damaged tables were dropped.
 Async<Result<uint64_t>> FirstBootOfNames(ShardEnv env);
 

@@ -36,7 +36,8 @@ std::set<NodeId> Coordinator::UnavailableForWrites(const WriteTask& task, const 
 
 NodeId Coordinator::CoordinatorOf(const WriteTask& task, const std::set<NodeId>& unavailable,
                                   const Origin& origin) const {
-  const ChosenReplicas replicas = ChooseReplicas(*shard_, shard_->ListOf(*task.key), task.sloppy, unavailable);
+  const ChosenReplicas replicas =
+      ChooseReplicas(*shard_, shard_->PreferenceListOf(*task.key), task.sloppy, unavailable);
   // Two nodes may disagree on who is up: then the one that was asked goes on.
   const bool first_owner = task.traits().at_first_owner && !origin.forwarded;
   if (first_owner) return FirstUsableOwner(*shard_, replicas.plan);
@@ -49,9 +50,10 @@ NodeId Coordinator::CoordinatorOf(const WriteTask& task, const std::set<NodeId>&
   return shard_->peers.latency().Fastest(by_fallback ? fallbacks : owners, shard_->Now());
 }
 
-bool Coordinator::IsOutOfReach(const WriteTask& task) const {
-  const ChosenReplicas replicas = ChooseReplicas(*shard_, shard_->ListOf(*task.key), task.sloppy, task.unavailable);
-  return OutOfReach(replicas.plan, task.quorum).has_value();
+bool Coordinator::IsQuorumImpossible(const WriteTask& task) const {
+  const ChosenReplicas replicas =
+      ChooseReplicas(*shard_, shard_->PreferenceListOf(*task.key), task.sloppy, task.unavailable);
+  return ShortfallOfPlan(replicas.plan, task.quorum).has_value();
 }
 
 Error Coordinator::NoCoordinator(const WriteTask& task) {

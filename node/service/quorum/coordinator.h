@@ -59,7 +59,7 @@ class Coordinator {
   std::set<NodeId> UnavailableForWrites(const WriteTask& task, const Origin& origin) const;
   // This node if possible, else the fastest node that can coordinate the write; none: no node can.
   NodeId CoordinatorOf(const WriteTask& task, const std::set<NodeId>& unavailable, const Origin& origin) const;
-  bool IsOutOfReach(const WriteTask& task) const;
+  bool IsQuorumImpossible(const WriteTask& task) const;
   static Error NoCoordinator(const WriteTask& task);
 
   LocalShard* shard_;
@@ -72,7 +72,7 @@ Async<Reply> Coordinator::Serve(Operation operation, KeyPtr key, Origin origin, 
   const ScopedCount request_in_flight(&in_flight_);
   if (Status admitted = CheckAdmission(); !admitted) co_return Fail(std::move(admitted.error()));
   const TimePoint began = shard_->Now();
-  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FindType(key->key);
+  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FetchTopologyIfTypeUnknown(key->key);
   Reply reply = co_await std::move(work);
   // Only the node that the client asked counts a request.
   if (!origin.forwarded)
@@ -102,7 +102,7 @@ Async<Reply> Coordinator::Write(Kind* kind, KeyPtr key, Request request, Origin 
         for (const NodeId node : full_disks) task->unavailable.erase(node);
         task->full_disks = full_disks;
       }
-      if (no_space && IsOutOfReach(*task)) co_return Fail(*no_space);
+      if (no_space && IsQuorumImpossible(*task)) co_return Fail(*no_space);
       std::optional<Reply> reply = co_await kind->RunHere(std::move(*task), *properties, &request);
       if (!reply) continue;
       // If the first owner's copy is damaged or cannot catch up, another owner runs the write.
@@ -138,7 +138,8 @@ template <class Request>
 Async<Result<peer::Response>> Coordinator::Forward(NodeId to, const Request* request, TimePoint deadline,
                                                    peer::ForwardCommands::Purpose purpose) {
   shard_->metrics->forwards.Add();
-  for (Forwarding attempt{.sent_at = shard_->TrueTime(), .purpose = purpose};; attempt.by_receivers_clock = true) {
+  for (Forwarding attempt{.sent_at = shard_->CorrectedWallTime(), .purpose = purpose};;
+       attempt.by_receivers_clock = true) {
     attempt.request_id = shard_->env.random->rng().Next();
     Result<peer::Response> response = co_await shard_->peers.Ask(to, EncodeForward(*request, attempt), deadline);
     if (!response || !response->has_forward_late()) co_return response;

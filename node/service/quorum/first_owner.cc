@@ -23,7 +23,7 @@ NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan) {
 }
 
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) {
-  for (const NodeId owner : shard.ListOf(key).owners) {
+  for (const NodeId owner : shard.PreferenceListOf(key).owners) {
     if (owner != shard.self && owner != except && shard.TakesWrites(owner)) return owner;
   }
   return {};
@@ -32,7 +32,7 @@ NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) 
 std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& key) {
   constexpr size_t kMembersMax = 4;
   std::vector<NodeId> members;
-  for (const NodeId member : shard.ListOf(key).fallbacks) {
+  for (const NodeId member : shard.PreferenceListOf(key).fallbacks) {
     if (members.size() < kMembersMax && member != shard.self && shard.IsUp(member)) members.push_back(member);
   }
   return members;
@@ -41,7 +41,7 @@ std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& ke
 bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {
   const std::set<NodeId>& beyond = shard.view()->reached_by_others;
   if (beyond.empty() || shard.TypeOf(key.key) == nullptr || !shard.IsOwner(shard.self, key)) return false;
-  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
+  const std::vector<NodeId>& owners = shard.PreferenceListOf(key).owners;
   const auto cut = std::ranges::count_if(owners, [&](NodeId node) { return beyond.contains(node); });
   return 2 * static_cast<size_t>(cut) > owners.size();
 }

@@ -79,7 +79,7 @@ void GetOperation::Start() {
 NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
   const ChosenReplicas& replicas = plan_.replicas;
   // A fallback has only hints: the whole object comes from an owner.
-  if (replicas.self && (!replicas.self_for || owners.empty())) return shard_->self;
+  if (replicas.self && (!replicas.self_is_fallback_for || owners.empty())) return shard_->self;
   if (owners.empty()) return replicas.plan.targets.front().node;
   return shard_->peers.latency().Fastest(owners, shard_->Now());
 }
@@ -287,7 +287,7 @@ bool GetOperation::MayBeDamagedOnAllOwners() const {
     owners += asked.damaged || asked.has_nothing || asked.outstanding > 0;
     damaged = damaged || asked.damaged;
   }
-  return damaged && owners == shard_->ListOf(*plan_.key).owners.size();
+  return damaged && owners == shard_->PreferenceListOf(*plan_.key).owners.size();
 }
 
 void GetOperation::ArmPatience() {

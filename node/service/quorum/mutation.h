@@ -12,7 +12,7 @@ namespace dynamo {
 struct NewVersion {
   NewState state;
   Dot dot;                    // Of this write. Each stored state that contains the write Includes it.
-  bool by_timestamp = false;  // See Includes.
+  bool by_timestamp = false;  // Last write wins: `dot` holds a timestamp, and is not in the version vector.
   bool incomplete = false;    // Mutation::Complete has to follow.
 };
 

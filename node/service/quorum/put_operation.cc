@@ -31,9 +31,11 @@ bool LacksSpace(ShardContext& shard, const WriteTask& task, const WriteOps& ops)
   std::set<NodeId> without = shard.view()->full_disks;
   without.insert(task.full_disks.begin(), task.full_disks.end());
   if (shard.HasFullDisk(shard.self)) without.insert(shard.self);
-  if (without.empty() || SpaceNeedOf(ops) != SpaceNeed::kMore) return false;
+  if (without.empty() || SpaceNeedOf(ops) != SpaceNeed::kNewData) return false;
   without.insert(task.unavailable.begin(), task.unavailable.end());
-  return OutOfReach(ChooseReplicas(shard, shard.ListOf(*task.key), task.sloppy, without).plan, task.quorum).has_value();
+  return ShortfallOfPlan(ChooseReplicas(shard, shard.PreferenceListOf(*task.key), task.sloppy, without).plan,
+                         task.quorum)
+      .has_value();
 }
 
 }  // namespace
@@ -68,8 +70,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   if (op->task_.traits().at_first_owner) op->write_.PreferOwners();
   // A fallback would need the whole value for each change.
   if (op->OwnsLarge()) {
-    SpareFallbacks(op->task_.quorum, &op->replicas_.plan);
-    op->write_.SpareFallbacks();
+    DeferUnneededFallbacks(op->task_.quorum, &op->replicas_.plan);
+    op->write_.DeferUnneededFallbacks();
   }
 
   // A node with a full disk writes here first, so that it can reject the write without effect.
@@ -89,7 +91,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   }
   Status stored = written ? Status{} : Fail(written.error());
   if (stored && op->task_.sync) stored = co_await shard->env.storage->Sync(*written);
-  op->OnReply({.to = {op->shard_->self, op->replicas_.self_for}}, stored ? op->ReplyOfStored() : ReplicaReply{});
+  op->OnReply({.to = {op->shard_->self, op->replicas_.self_is_fallback_for}},
+              stored ? op->ReplyOfStored() : ReplicaReply{});
 }
 
 void PutOperation::Refuse(Error error) {
@@ -99,7 +102,7 @@ void PutOperation::Refuse(Error error) {
 
 Status PutOperation::Begin() {
   if (shard_->Now() >= task_.deadline) return Fail(BusyUntilDeadline());
-  const PreferenceList& list = shard_->ListOf(*task_.key);
+  const PreferenceList& list = shard_->PreferenceListOf(*task_.key);
   replicas_ = ChooseReplicas(*shard_, list, task_.sloppy, task_.unavailable);
   // W was computed for another number of owners.
   if (!MayCoordinate(replicas_, task_.traits().needs_owner) || list.owners.size() != task_.quorum.n) {
@@ -111,7 +114,7 @@ Status PutOperation::Begin() {
     return current;
   }
   // Rejects a write whose quorum cannot be reached, before it has any effect.
-  if (const auto shortfall = OutOfReach(replicas_.plan, task_.quorum)) {
+  if (const auto shortfall = ShortfallOfPlan(replicas_.plan, task_.quorum)) {
     Error error = QuorumOutOfReach(*shortfall, task_.quorum.n, task_.key->key);
     error.effect = Effect::kNone;
     return Fail(std::move(error));
@@ -126,12 +129,14 @@ Status PutOperation::Begin() {
 }
 
 WriteOwners PutOperation::OwnersNow() const {
-  WriteOwners now{shard_->epoch(), shard_->ListOf(*task_.key).owners, shard_->PendingOwnersOf(*task_.key), {}};
+  WriteOwners now{
+      shard_->epoch(), shard_->PreferenceListOf(*task_.key).owners, shard_->PendingOwnersOf(*task_.key), {}};
   for (const std::vector<NodeId>* owners : {&now.owners, &now.pending}) {
     std::ranges::copy_if(*owners, std::back_inserter(now.down),
                          [&](NodeId node) { return !shard_->IsUp(node) || task_.unavailable.contains(node); });
   }
-  now.all_suffice = now.owners.size() < task_.quorum.n && now.owners.size() >= task_.n_min;
+  now.all_owners_satisfy_quorum =
+      now.owners.size() < task_.quorum.n && now.owners.size() >= task_.largest_numeric_quorum;
   return now;
 }
 
@@ -199,6 +204,7 @@ void PutOperation::SendPatch(const Send& request) {
 void PutOperation::Perform(const Send& request) {
   // Replicas take the epoch in a message as proof that the pending owners of that epoch were sent the write.
   DYNAMO_CHECK(write_.epoch() == shard_->epoch());
+  // A patch is a change of some elements of a large value. It is sent in order with the other patches of its key.
   if (MergeMethodOf(*message_) == MergeMethod::kAsPatch) return SendPatch(request);
   if (SendInBatch(request)) return;
   const NodeId hint_for = request.to.fallback_for;

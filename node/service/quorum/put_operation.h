@@ -2,7 +2,8 @@
 //
 // In the key's critical section it lets the mutation create the new version, sends that to the other replicas and
 // writes it here. ReplicatedWrite decides what each node is sent; this class reports the events to it and performs its
-// actions, also after the client has its answer.
+// actions, also after the client has its answer. Pending owners, the nodes that the key's partition is moving to, get
+// every write but do not count towards W.
 #pragma once
 
 #include <memory>
@@ -43,8 +44,11 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   void Refuse(Error error);
   // Chooses the nodes and creates the new version.
   Status Begin();
-  // Whether this node stores the write as an owner of a large value. Its hints then refer to its object.
-  bool OwnsLarge() const { return new_version_->state.cached.has_records && !replicas_.self_for && !failed_here_; }
+  // Whether this node stores the write as an owner of a large set or hash, which has one record for each element. Its
+  // hints then refer to its object.
+  bool OwnsLarge() const {
+    return new_version_->state.cached.has_records && !replicas_.self_is_fallback_for && !failed_here_;
+  }
   WriteOwners OwnersNow() const;
   ReplicaReply ReplyOfStored() const {
     return {task_.sync ? ReplicaReply::Kind::kDurable : ReplicaReply::Kind::kStored};
@@ -84,10 +88,12 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   Event decided_;
   ChosenReplicas replicas_;
   std::optional<NewVersion> new_version_;
-  SharedBytes message_;                 // To all replicas.
-  ReapGeneration reap_generation_ = 0;  // Before the state was read that the message is based on.
-  SharedBytes owners_body_;             // The request to owners at this epoch.
-  std::vector<NodeId> stored_by_;       // Before the verdict.
+  SharedBytes message_;  // To all replicas.
+  // How often the partition's tombstones had been removed when the message's state was read. Replicas that have removed
+  // tombstones since then reject the message, which could bring a deleted value back.
+  ReapGeneration reap_generation_ = 0;
+  SharedBytes owners_body_;        // The request to owners at this epoch.
+  std::vector<NodeId> stored_by_;  // Before the verdict.
   std::optional<Error> refused_;
   std::optional<Error> no_space_;  // Of a replica that has refused the write for that reason.
   bool alone_ = false;             // No batch has stored it: it was refused, or had no company.

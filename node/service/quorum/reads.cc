@@ -13,7 +13,7 @@ namespace dynamo {
 namespace {
 
 // The requirement that the planned nodes cannot meet.
-std::optional<QuorumShortfall> OutOfReach(const GetPlan& plan) {
+std::optional<QuorumShortfall> ShortfallOfPlan(const GetPlan& plan) {
   using Which = QuorumShortfall::Which;
   const std::vector<ReplicaTarget>& targets = plan.replicas.plan.targets;
   const auto nodes = static_cast<uint32_t>(targets.size());
@@ -41,7 +41,8 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   const Result<uint32_t> asked = NForRead(options, properties);
   if (!asked) return Fail(asked.error());
   // A request that lowers N gets that N, any other the N that the partition has now.
-  const PreferenceList& list = shard.ListOf(key->partition, *asked < properties.n_val ? *asked : shard.NOf(key->key));
+  const PreferenceList& list =
+      shard.PreferenceListOf(key->partition, *asked < properties.n_val ? *asked : shard.NOf(key->key));
   Result<ResolvedRead> read = ResolveRead(options, properties, static_cast<uint32_t>(list.owners.size()));
   if (!read) return Fail(std::move(read.error()));
   // A fallback has only single operations of such a value.
@@ -56,7 +57,7 @@ Result<GetPlan> PlanRead(ShardContext& shard, const KeyPtr& key, const BucketPro
   const bool owner_is_up = std::ranges::count(plan.replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for) > 0;
   if (owner_is_up && MayBePatched(key->key)) plan.quorum.pr = std::max(plan.quorum.pr, 1U);
   if (MayBePatched(key->key)) plan.owners_awaited = OwnersAwaited(shard, plan);
-  if (const auto shortfall = OutOfReach(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
+  if (const auto shortfall = ShortfallOfPlan(plan)) return Fail(QuorumOutOfReach(*shortfall, plan.quorum.n, key->key));
   return plan;
 }
 
@@ -73,7 +74,8 @@ Result<GetPlan> PlanComparison(LocalShard* shard, const KeyPtr& key, const Bucke
 // The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
 Async<std::optional<std::vector<NodeId>>> NodesWith(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
   const bool hurries = plan->deadline < shard->ReplicaDeadline();
-  if (!plan->replicas.self || plan->replicas.self_for || hurries || plan->owners_awaited != 0) co_return std::nullopt;
+  if (!plan->replicas.self || plan->replicas.self_is_fallback_for || hurries || plan->owners_awaited != 0)
+    co_return std::nullopt;
   const ReadQuorum& quorum = plan->quorum;
   const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
   std::optional<std::vector<NodeId>> others = shard->digest_checks.Choose(plan->replicas.plan.targets, needed - 1);
@@ -146,7 +148,7 @@ constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
 Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
-  if (!plan->replicas.self || plan->replicas.self_for) co_return false;
+  if (!plan->replicas.self || plan->replicas.self_is_fallback_for) co_return false;
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
@@ -266,7 +268,7 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   Result<GetPlan> plan = PlanRead(*shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
   plan->limits = limits;
-  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_for || shard->store.read_only();
+  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_is_fallback_for || shard->store.read_only();
   const TimePoint began = shard->Now();
   Result<ReadState> state;
   if (std::optional<ReadState> known = co_await ReadMemory(shard, &*plan)) {

@@ -23,7 +23,7 @@ Result<WriteQuorum> ResolveWrite(const WriteOptions& options, const BucketProper
 
 Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
                                 const WriteOptions& options, TimePoint deadline) {
-  const auto effective_n = static_cast<uint32_t>(shard.ListOf(*key).owners.size());
+  const auto effective_n = static_cast<uint32_t>(shard.PreferenceListOf(*key).owners.size());
   const Result<WriteQuorum> quorum = ResolveWrite(options, properties, effective_n);
   if (!quorum) return Fail(quorum.error());
   WriteTask task;
@@ -32,7 +32,7 @@ Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const Bu
   task.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
   task.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
   task.deadline = deadline;
-  task.n_min =
+  task.largest_numeric_quorum =
       std::max({Resolve(options.w, properties.w, 1), Resolve(options.pw, properties.pw, 1),
                 Resolve(options.dw, properties.dw, 1), Resolve(options.node_confirms, properties.node_confirms, 1)});
   return task;

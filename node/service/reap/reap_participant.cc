@@ -22,7 +22,7 @@ Result<ReapItems> ReapParticipant::ItemsOf(NodeId from, const Message& message) 
   const ReplicaRange tree = NameOf(message.tree());
   auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard_->topology().partitions);
   if (!items) return items;
-  const PreferenceList& list = shard_->ListOf(tree.partition, tree.n_val);
+  const PreferenceList& list = shard_->PreferenceListOf(tree.partition, tree.n_val);
   if (!items->empty() && !(list.Owns(shard_->self) && list.Owns(from))) {
     return Fail(Errc::kNotOwner, "reap: not both nodes own the partition");
   }

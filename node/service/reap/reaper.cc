@@ -156,7 +156,7 @@ Async<> Reaper::ReapTree(ReplicaRange tree) {
 Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
   const KeyRange range = LeafKeyRange(tree.partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
   const Duration age = shard_->config->reap_age_min;
-  const WallMicros now = shard_->TrueTime();
+  const WallMicros now = shard_->CorrectedWallTime();
   const ReapLimits old{shard_->config->reap_vclock_entries_max, now - age.count(), now};
   const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
   Found found;

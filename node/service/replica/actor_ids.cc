@@ -10,7 +10,7 @@ ActorId ActorIds::For(PartitionId partition) {
   return actor;
 }
 
-uint64_t ActorIds::FloorOf(PartitionId partition) const { return actors_.Of(partition).floor; }
+uint64_t ActorIds::HighestReapedCounterOf(PartitionId partition) const { return actors_.Of(partition).floor; }
 
 void ActorIds::OnReaped(PartitionId partition, const VersionVector& vector) {
   ActorState& state = actors_[partition];

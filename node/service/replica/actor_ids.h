@@ -22,7 +22,7 @@ class ActorIds {
 
   // For Write::floor: the highest counter of the actor that was reaped from any key of the partition. The actor id
   // stays valid after a reap, but must not use a reaped dot again.
-  uint64_t FloorOf(PartitionId partition) const;
+  uint64_t HighestReapedCounterOf(PartitionId partition) const;
   // A reap round removes this version vector, or entries of it.
   void OnReaped(PartitionId partition, const VersionVector& vector);
   // The same for counters and sets, whose dots are much higher.

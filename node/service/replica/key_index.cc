@@ -12,7 +12,7 @@
 namespace dynamo {
 namespace {
 
-// The partitions that are complete, each with the prefix of its directory.
+// The partitions that are complete, each with the prefix of its index.
 constexpr const char* kCompletePrefix = "names/";
 constexpr size_t kNamesPageItems = 4096;
 // After a failed read or write, or damaged objects, which the other owners repair.
@@ -121,7 +121,7 @@ Async<> KeyIndex::Collect(PartitionId partition) {
   --incomplete_;
 }
 
-// Page by page, because the store has no range deletions. Prefixes increase from one directory to the next.
+// Page by page, because the store has no range deletions. Prefixes increase from one index to the next.
 Async<> KeyIndex::DeleteOlder() {
   Storage* storage = shard_->env.storage;
   Bytes begin;

@@ -1,11 +1,11 @@
-// The directory of names: an entry for each object that this node stores and that has a value, sorted by bucket type,
+// The key index: an entry for each object that this node stores and that has a value, sorted by bucket type,
 // bucket and key. An entry is written in the batch of its object, and only when the value comes or goes.
 //
-// A start begins a new directory if the last one did not keep it (see FirstBootOfNames), and collects its names in the
+// A start begins a new index if the last one did not keep it (see FirstBootOfNames), and collects its names in the
 // background. Until a partition is complete, each write of an object writes its name, whatever was there before. So the
 // collection adds only names of objects that are not written meanwhile.
 //
-// The directory also has the notes of expiry (expiry_notes.h), which are collected with the names.
+// The index also has the notes of expiry (expiry_notes.h), which are collected with the names.
 #pragma once
 
 #include <cstdint>
@@ -29,18 +29,18 @@ class KeyIndex {
 
   // Needs a topology, as all below. May be called again after a failure.
   Async<Status> Load();
-  // Completes the directory, then deletes older ones. No partition is complete until `prepare` has succeeded for it.
+  // Completes the index, then deletes older ones. No partition is complete until `prepare` has succeeded for it.
   // Ends with the shard's scope.
   Async<> Run(std::function<Async<Status>(PartitionId)> prepare);
 
   // Where the entries begin in ColumnFamily::kNames. What follows is the object's storage key without its position.
   const Bytes& prefix() const { return prefix_; }
-  // Whether the directory has all names of this partition, which belongs to this shard.
+  // Whether the index has all names of this partition, which belongs to this shard.
   bool complete(PartitionId partition) const { return partition < complete_.size() && complete_[partition]; }
   // Partitions of this shard that are not complete yet.
   uint32_t incomplete() const { return incomplete_; }
 
-  // Adds what keeps the directory right to the operations that write the object. The caller holds the key's lock, and
+  // Adds what keeps the index right to the operations that write the object. The caller holds the key's lock, and
   // passes the operations to the storage in the same step.
   void OnWrite(const PlacedKey& key, ValueChange change, WriteOps* ops);
   void OnWriteFailed(PartitionId partition);

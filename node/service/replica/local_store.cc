@@ -119,10 +119,11 @@ void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
 
 Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValueChange> change) {
   CheckLocked(*key);
+  // Listings read the key index. The key's name is added or removed in the batch of the object.
   if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   if (writing_) writing_(*key, ops);
   // A write that a nearly full disk accepts does not show that there is space again.
-  const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kMore;
+  const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kNewData;
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
   if (change && object_written_) object_written_(*key);
   if (change && !written) shard_->key_index.OnWriteFailed(key->partition);
@@ -165,6 +166,7 @@ Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
 
 WriteOps LocalStore::ObjectOps(const PlacedKey& key, Bytes object) const {
   WriteOps ops;
+  // A key that expires gets an entry in an index by time, where the Expirer finds it.
   if (auto note = ExpiryNote(shard_->key_index.prefix(), key, object, shard_->env.clock->WallNow()))
     ops.push_back(std::move(*note));
   ops.push_back(PutObject(key, std::move(object)));
@@ -199,7 +201,7 @@ void LocalStore::AddRemoval(KeyPtr key, KeyLocks::Guard guard, std::string_view 
 
 Async<Status> LocalStore::WriteBatch(Batch batch) {
   if (batch.ops.empty()) co_return Status{};
-  const bool needs_space = !read_only_ || SpaceNeedOf(batch.ops) == SpaceNeed::kMore;
+  const bool needs_space = !read_only_ || SpaceNeedOf(batch.ops) == SpaceNeed::kNewData;
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(batch.ops));
   OnBatchWritten(batch.objects, written ? Status{} : Fail(written.error()));
   written = OnWritten(std::move(written), needs_space);

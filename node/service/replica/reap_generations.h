@@ -1,5 +1,5 @@
-// The reap generation of each partition of one shard. Reads are marked with it, and objects that were read at an older
-// one are rejected. See docs/dev/protocols.md.
+// The reap generation of each partition of one shard. It rises when the partition's tombstones are removed. An object
+// that was read at an older generation is rejected, because it could bring a deleted value back.
 //
 // A generation takes effect once it is on stable storage, and never decreases. It costs nothing while it stays the
 // same.

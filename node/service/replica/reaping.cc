@@ -101,7 +101,7 @@ Async<Status> Reaping::PruneLocked(KeyPtr key, VersionVector entries) {
 
 bool Reaping::WasPruned(const PlacedKey& key) const { return pruned_.Of(key.position, shard_->Now()) != nullptr; }
 
-Object Reaping::WithoutPruned(const PlacedKey& key, Object object) const {
+Object Reaping::WithoutPrunedVclockEntries(const PlacedKey& key, Object object) const {
   const VersionVector* pruned = pruned_.Of(key.position, shard_->Now());
   if (pruned == nullptr) return object;
   return dynamo::PruneVector(std::move(object), *pruned);

@@ -27,7 +27,7 @@ class Reaping {
   // Whether entries were recently pruned from the key's version vector.
   bool WasPruned(const PlacedKey& key) const;
   // The object without these entries: it may date from before the pruning.
-  Object WithoutPruned(const PlacedKey& key, Object object) const;
+  Object WithoutPrunedVclockEntries(const PlacedKey& key, Object object) const;
 
  private:
   Async<Result<Removal>> Reap(KeyPtr key, Hash128 digest);

@@ -100,7 +100,7 @@ Async<std::optional<CachedState>> Replica::ReadHeader(KeyPtr key) {
   Result<Bytes> stored = co_await store_->Get(key);
   if (!stored || shard_->hints.Has(key->position)) co_return std::nullopt;
   Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
-  if (!header || header->merges) co_return std::nullopt;
+  if (!header || header->unordered) co_return std::nullopt;
   const CachedState state = CachedStateOf(std::move(*header), *stored);
   if (guard)
     store_->cache().Store(key->position, state,
@@ -154,11 +154,11 @@ Async<Status> Replica::Merge(KeyPtr key, Bytes object, ReapGeneration reap_gener
 Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   if (shard_->reaping.WasPruned(*key)) {
     Result<Object> incoming = DecodeObject(object);
-    if (incoming) object = EncodeObject(shard_->reaping.WithoutPruned(*key, std::move(*incoming)));
+    if (incoming) object = EncodeObject(shard_->reaping.WithoutPrunedVclockEntries(*key, std::move(*incoming)));
   }
   Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
-  if (header->merges) co_return co_await MergeByContent(std::move(key), std::move(object));
+  if (header->unordered) co_return co_await MergeUnordered(std::move(key), std::move(object));
   shard_->hybrid_clock.Observe(header->timestamp);
   std::optional<CachedState> known = store_->Cached(key->position);
   Result<Bytes> on_disk;
@@ -194,7 +194,7 @@ Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   co_return co_await store_->WriteObject(key, std::move(*header), std::move(object), had_value, had_records);
 }
 
-Async<Status> Replica::MergeByContent(KeyPtr key, Bytes incoming) {
+Async<Status> Replica::MergeUnordered(KeyPtr key, Bytes incoming) {
   Result<Bytes> stored = co_await store_->Get(key);
   if (!stored) co_return Fail(std::move(stored.error()));
   auto prepared = co_await PrepareMergeByContent(shard_->env.storage, key, *std::move(stored), std::move(incoming));
@@ -227,7 +227,8 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   if (!known || !Dominates(*known, header)) {
     const bool has_base = IsPatchableHead(*stored) && DigestOf(*stored) == decoded->before;
     const bool has_pruned_entries =
-        shard_->reaping.WithoutPruned(*key, std::move(decoded->head)).vclock.size() != header.vclock.size();
+        shard_->reaping.WithoutPrunedVclockEntries(*key, std::move(decoded->head)).vclock.size() !=
+        header.vclock.size();
     if (!has_base || has_pruned_entries) co_return Patched::kNeedsWhole;
     const Result<bool> complete = co_await HasRecordsOf(shard_->env.storage, key, *std::move(stored));
     if (!complete) co_return Fail(complete.error());
@@ -262,7 +263,7 @@ Async<Status> Replica::Replace(KeyPtr key, Bytes object, ReapGeneration reap_gen
   Status written;
   if (!damaged) {
     written = co_await MergeLocked(key, std::move(object));
-  } else if (header->merges) {
+  } else if (header->unordered) {
     auto prepared = co_await PrepareOverwrite(shard_->env.storage, key, std::move(object));
     written = co_await Write(key, std::move(prepared));
   } else {
@@ -301,7 +302,7 @@ Async<Result<Bytes>> Replica::ReadLocked(KeyPtr key, Bytes stored) {
 }
 
 Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, NewState state) {
-  // The object was read before: a reap generation that is adopted until the write is visible is not clean.
+  // Marks a hint as being written, so that a reap round meanwhile does not count this node as free of hints.
   std::optional<ReapGenerations::Writing> writing;
   if (!write.hints_for.empty()) writing.emplace(shard_->generations.WritingHint(key->partition));
   WriteOps ops;
@@ -327,7 +328,8 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
     std::move(change->ops.begin(), change->ops.end(), std::back_inserter(ops));
     changes.push_back(std::move(*change));
   }
-  const auto mark = state.cached.header.timestamp == 0 ? std::nullopt : shard_->hybrid_clock.AddMark(&ops);
+  const auto high_water =
+      state.cached.header.timestamp == 0 ? std::nullopt : shard_->hybrid_clock.AddHighWaterMarkIfDue(&ops);
   std::optional<ValueChange> value;
   if (write.replica) value = {state.replaces_value, state.cached.header.has_value};
   const auto written = co_await store_->Write(key, std::move(ops), value);
@@ -335,7 +337,7 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
     shard_->actors.Invalidate(key->partition);
     co_return Fail(written.error());
   }
-  if (mark) shard_->hybrid_clock.OnMarkWritten(*mark);
+  if (high_water) shard_->hybrid_clock.OnMarkWritten(*high_water);
   if (write.replica) store_->cache().Store(key->position, state.cached, state.stored);
   for (const HintChange& change : changes) shard_->hint_writer.OnWritten(*key, change);
   co_return *written;

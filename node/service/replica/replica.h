@@ -74,7 +74,7 @@ class Replica {
   Result<Bytes> JoinHints(const PlacedKey& key, Bytes stored, const std::vector<Hint>& hints);
   Async<> RepairOwn(KeyPtr key, Bytes joined, ReapGeneration reap_generation);
   Async<Status> MergeLocked(KeyPtr key, Bytes object);
-  Async<Status> MergeByContent(KeyPtr key, Bytes incoming);
+  Async<Status> MergeUnordered(KeyPtr key, Bytes incoming);
   Async<Status> Write(KeyPtr key, Result<PreparedWrite> prepared);
 
   LocalShard* shard_;

@@ -52,14 +52,14 @@ void ShardClock::SetBackIfAhead(WallMicros now) {
 Async<Status> ShardClock::ObserveDurably(uint64_t timestamp) {
   if (!Observe(timestamp)) co_return Fail(Errc::kInvalidArgument, "the time is far ahead of this node's clock");
   WriteOps ops;
-  const std::optional<uint64_t> mark = AddMark(&ops);
+  const std::optional<uint64_t> mark = AddHighWaterMarkIfDue(&ops);
   if (!mark) co_return Status{};
   const Status synced = co_await WriteAndSync(shard_->env.storage, std::move(ops));
   if (synced) OnMarkWritten(*mark);
   co_return synced;
 }
 
-std::optional<uint64_t> ShardClock::AddMark(WriteOps* ops) const {
+std::optional<uint64_t> ShardClock::AddHighWaterMarkIfDue(WriteOps* ops) const {
   const std::optional<uint64_t> mark = clock_.MarkToWrite();
   if (!mark) return mark;
   ops->push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kPrefix + std::to_string(shard_->env.link->self()), {}});

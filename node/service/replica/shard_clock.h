@@ -26,10 +26,10 @@ class ShardClock {
 
   uint64_t last() const { return clock_.last(); }
   // The last timestamp, or the time if that is later; also if this node's clock is wrong.
-  uint64_t Latest() const { return std::max<uint64_t>(last(), shard_->TrueTime()); }
+  uint64_t Latest() const { return std::max<uint64_t>(last(), shard_->CorrectedWallTime()); }
 
   // Adds the mark to the write of a timestamp, if the mark is due. Returns it for OnMarkWritten.
-  std::optional<uint64_t> AddMark(WriteOps* ops) const;
+  std::optional<uint64_t> AddHighWaterMarkIfDue(WriteOps* ops) const;
   void OnMarkWritten(uint64_t mark) { clock_.OnMarkWritten(mark); }
 
  private:

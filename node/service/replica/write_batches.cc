@@ -45,9 +45,10 @@ Async<> WriteBatches::SendSoon(WriteBatches* self) {
 void WriteBatches::Send(const Address& to, Batch batch) {
   peer::Request request;
   peer::ReplicaPutMany* put = request.mutable_replica_put_many();
+  // The partition selects the receiving shard.
   put->mutable_tree()->set_partition(batch.writes.front().key->partition);
   put->mutable_tree()->set_epoch(to.epoch);
-  put->set_of_clients(true);
+  put->set_of_clients(true);  // The receiver keeps these objects in its cache.
   put->set_without_sync(!to.sync);
   for (const Write& write : batch.writes) AddObject(*write.key, {*write.object, write.reap_generation}, put);
   peers_->Call<peer::ReplicaStoredMany>(

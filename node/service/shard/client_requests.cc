@@ -45,8 +45,8 @@ Result<TimePoint> ClientRequests::DeadlineOf(const std::optional<Duration>& time
   return context.Now() + std::min(wanted, context.config->request_timeout_max);
 }
 
-Result<ClientRequests::Admitted> ClientRequests::Admit(const ObjectKey& key,
-                                                       const std::optional<Duration>& timeout) const {
+Result<ClientRequests::Routed> ClientRequests::ValidateAndRoute(const ObjectKey& key,
+                                                                const std::optional<Duration>& timeout) const {
   if (key.type.empty()) return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
   if (key.bucket.empty()) return Fail(Errc::kInvalidArgument, "Bucket cannot be zero-length");
   if (key.key.empty()) return Fail(Errc::kInvalidArgument, "Key cannot be zero-length");
@@ -57,25 +57,25 @@ Result<ClientRequests::Admitted> ClientRequests::Admit(const ObjectKey& key,
   const Result<TimePoint> deadline = DeadlineOf(timeout);
   if (!deadline) return Fail(deadline.error());
   const ShardContext& context = shard_->context();
-  Admitted admitted;
-  admitted.key = Place(key, context.topology());
-  admitted.origin.deadline = *deadline;
-  admitted.owner = shard_->shards()[context.ShardOf(admitted.key->partition)].get();
-  return admitted;
+  Routed routed;
+  routed.key = PlaceOnRing(key, context.topology());
+  routed.origin.deadline = *deadline;
+  routed.key_shard = shard_->shards()[context.ShardOf(routed.key->partition)].get();
+  return routed;
 }
 
 template <class Reply, class Request>
 Async<Reply> ClientRequests::Dispatch(Request request) {
-  const Result<Admitted> admitted = Admit(request.key, request.options.timeout);
-  if (!admitted) co_return Fail(admitted.error());
-  const auto& [key, origin, owner] = *admitted;
-  if (owner == shard_) co_return co_await owner->values().Serve(key, std::move(request), origin);
+  const Result<Routed> routed = ValidateAndRoute(request.key, request.options.timeout);
+  if (!routed) co_return Fail(routed.error());
+  const auto& [key, origin, key_shard] = *routed;
+  if (key_shard == shard_) co_return co_await key_shard->values().Serve(key, std::move(request), origin);
   const ShardContext& here = shard_->context();
   auto moved = std::make_shared<Request>(std::move(request));
-  ShardWork<Reply> work = [owner, moved, key, origin]() -> Async<Reply> {
-    return owner->values().Serve(key, std::move(*moved), origin);
+  ShardWork<Reply> work = [key_shard, moved, key, origin]() -> Async<Reply> {
+    return key_shard->values().Serve(key, std::move(*moved), origin);
   };
-  co_return co_await CallShard<Reply>(here.env, owner->context().env, here.ShardOf(key->partition),
+  co_return co_await CallShard<Reply>(here.env, key_shard->context().env, here.ShardOf(key->partition),
                                       origin.deadline + kShardGrace, std::move(work));
 }
 
@@ -109,7 +109,7 @@ Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
   return Dispatch<Result<CommandsReply>>(std::move(request));
 }
 
-WallMicros ClientRequests::TrueTime() const { return shard_->context().TrueTime(); }
+WallMicros ClientRequests::CorrectedWallTime() const { return shard_->context().CorrectedWallTime(); }
 
 Status ClientRequests::CheckNotRemoved() const {
   return shard_->context().removed() ? Fail(shard_->context().WhyNotServing()) : Status();
@@ -127,7 +127,7 @@ Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
 
 Async<Result<BucketProperties>> ClientRequests::GetProperties(std::string type, std::string bucket) {
   if (!shard_->context().has_topology()) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster");
-  co_await shard_->context().FindType({type, bucket, {}});
+  co_await shard_->context().FetchTopologyIfTypeUnknown({type, bucket, {}});
   co_return shard_->coordinator().PropertiesOf(type, bucket);
 }
 
@@ -179,13 +179,13 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
 }
 
 Async<Result<std::vector<PreferredNode>>> ClientRequests::GetPreferenceList(ObjectKey key) {
-  const Result<Admitted> admitted = Admit(key, std::nullopt);
-  if (!admitted) co_return Fail(admitted.error());
+  const Result<Routed> routed = ValidateAndRoute(key, std::nullopt);
+  if (!routed) co_return Fail(routed.error());
   ShardContext& here = shard_->context();
-  co_await here.FindType(key);
+  co_await here.FetchTopologyIfTypeUnknown(key);
   if (here.TypeOf(key) == nullptr) co_return Fail(UnknownTypeError(key.type));
-  const PlacedKey& placed = *admitted->key;
-  const ReplicaPlan plan = ChooseReplicas(here, here.ListOf(placed), /*sloppy=*/true, {}).plan;
+  const PlacedKey& placed = *routed->key;
+  const ReplicaPlan plan = ChooseReplicas(here, here.PreferenceListOf(placed), /*sloppy=*/true, {}).plan;
   std::vector<PreferredNode> out;
   for (const ReplicaTarget& target : plan.targets) {
     out.push_back({placed.partition, here.topology().Find(target.node)->name, !target.fallback_for});

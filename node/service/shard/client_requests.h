@@ -28,7 +28,7 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
   Async<Result<FetchReply>> Fetch(FetchRequest request) override;
   Async<Result<UpdateReply>> Update(UpdateRequest request) override;
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override;
-  WallMicros TrueTime() const override;
+  WallMicros CorrectedWallTime() const override;
   Status CheckNotRemoved() const override;
   LongSteps& long_steps() override;
   Async<Result<NamePage>> List(ListRequest request) override;
@@ -41,15 +41,15 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
   bool Leaving() const override { return shard_->context().leaving(); }
 
  private:
-  struct Admitted {
+  struct Routed {
     KeyPtr key;
     Origin origin;
-    Shard* owner = nullptr;
+    Shard* key_shard = nullptr;
   };
   Status CheckServing() const;
   // `timeout`: as the client asks for it. kInvalidArgument: not more than 0.
   Result<TimePoint> DeadlineOf(const std::optional<Duration>& timeout) const;
-  Result<Admitted> Admit(const ObjectKey& key, const std::optional<Duration>& timeout) const;
+  Result<Routed> ValidateAndRoute(const ObjectKey& key, const std::optional<Duration>& timeout) const;
   // Calls the method of the shard that has the key.
   template <class Reply, class Request>
   Async<Reply> Dispatch(Request request);

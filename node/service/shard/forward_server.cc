@@ -60,7 +60,7 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
   const TimePoint now = shard_->Now();
   const Duration margin = std::min(Duration(10'000), (deadline - now) / 10);
   // The deadline counts from the arrival. A write that ran after its client's timeout could undo the client's next one.
-  const WallMicros wall = shard_->TrueTime();
+  const WallMicros wall = shard_->CorrectedWallTime();
   const Duration age = AgeOf(request, wall);
   const Origin origin{deadline - margin - age, /*forwarded=*/true, request.forward_commands().purpose()};
   const uint64_t number = NumberOf(request);

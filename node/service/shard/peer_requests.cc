@@ -66,7 +66,7 @@ void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
   if (forwards_->RepeatRejection(request.from, *parsed, respond)) return;
   const Status wanted = CheckSender(request.from);
   if (!wanted) return forwards_->Reject(request.from, request.deadline, *parsed, wanted.error(), std::move(respond));
-  KeyPtr placed = key == nullptr ? nullptr : Place(FromProto(*key), context_->topology());
+  KeyPtr placed = key == nullptr ? nullptr : PlaceOnRing(FromProto(*key), context_->topology());
   // A partition that does not exist is rejected by whichever shard gets the request.
   const PartitionId partition = placed == nullptr ? tree->partition() : placed->partition;
   const ShardIndex owner = context_->ShardOf(partition);

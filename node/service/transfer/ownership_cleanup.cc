@@ -213,7 +213,7 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
 }
 
 Async<uint64_t> OwnershipCleanup::CleanUp(ReplicaRange range, std::vector<Unowned> unowned) {
-  const std::vector<NodeId> owners = shard_->ListOf(range.partition, range.n_val).owners;
+  const std::vector<NodeId> owners = shard_->PreferenceListOf(range.partition, range.n_val).owners;
   // Each owner gets what it lacks, even if another one is silent or rejects it.
   std::vector<Async<Result<std::set<uint32_t>>>> proofs;
   for (const NodeId owner : owners) {

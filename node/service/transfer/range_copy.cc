@@ -39,7 +39,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     if (!chunk) co_return Fail(chunk.error());
     get.set_after(chunk->last);
     more = chunk->more;
-    auto objects = Place(std::move(chunk->objects), reap_generation);
+    auto objects = PlaceOnRing(std::move(chunk->objects), reap_generation);
     if (!objects) co_return Fail(objects.error());
     Waiting read{waiting.end, leaves.second + 1};
     if (more) read.end = std::max(read.begin, LeafOfStorageKey(get.after(), partitions));
@@ -64,8 +64,8 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
   co_return copied_;
 }
 
-Result<std::vector<SentObject>> RangeCopy::Place(std::vector<ChunkObject> objects,
-                                                 ReapGeneration reap_generation) const {
+Result<std::vector<SentObject>> RangeCopy::PlaceOnRing(std::vector<ChunkObject> objects,
+                                                       ReapGeneration reap_generation) const {
   std::vector<SentObject> sent;
   sent.reserve(objects.size());
   for (ChunkObject& object : objects) {

@@ -56,7 +56,7 @@ class RangeCopy {
     uint64_t bytes = 0;
   };
 
-  Result<std::vector<SentObject>> Place(std::vector<ChunkObject> objects, ReapGeneration reap_generation) const;
+  Result<std::vector<SentObject>> PlaceOnRing(std::vector<ChunkObject> objects, ReapGeneration reap_generation) const;
   // Whether so much is left of the run that tables are worth it.
   bool IsMuch(LeafRun leaves, const Waiting& chunk) const;
   bool IsFull(const Waiting& waiting) const;

@@ -82,7 +82,7 @@ bool Transfer::IsMoving(PartitionId partition) const {
 }
 
 OwnersChange Transfer::ChangeOf(ReplicaRange range) {
-  OwnersChange change{shard_->ListOf(range.partition, range.n_val).owners, {}};
+  OwnersChange change{shard_->PreferenceListOf(range.partition, range.n_val).owners, {}};
   if (!IsMoving(range.partition)) return change;
   change.pending = target_->For(range.partition, range.n_val).owners;
   change.shrinks = NAfter(range.n_val) < NBefore(range.n_val);

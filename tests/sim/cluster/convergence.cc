@@ -8,6 +8,7 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/key_text.h"
 
 namespace dynamo::sim {
 namespace {

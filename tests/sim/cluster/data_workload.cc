@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/core/crdt/crdt_codec.h"
+#include "node/core/values/key_text.h"
 #include "tests/sim/cluster/elements.h"
 
 namespace dynamo::sim {

@@ -8,6 +8,7 @@
 
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/object_key.h"
 #include "node/service/replica/hint_store.h"
 #include "node/service/values/stored/crdt_records.h"

@@ -7,6 +7,7 @@
 
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
+#include "node/core/values/key_text.h"
 #include "node/service/replica/hint_store.h"
 #include "tests/lib/pending_owners.h"
 

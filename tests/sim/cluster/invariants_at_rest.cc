@@ -8,6 +8,7 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/key_text.h"
 #include "node/service/replica/hint_store.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/cluster/invariants.h"

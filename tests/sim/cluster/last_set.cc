@@ -8,6 +8,7 @@
 
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/ring/token_map.h"
+#include "node/core/values/key_text.h"
 
 namespace dynamo::sim {
 namespace {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/values/key_text.h"
+
 namespace dynamo::sim {
 namespace {
 

@@ -34,7 +34,7 @@ struct ServedClient : RedisHandler {
     request.options = options;
     return store->Execute(std::move(request));
   }
-  WallMicros TrueTime() const override { return store->TrueTime(); }
+  WallMicros CorrectedWallTime() const override { return store->CorrectedWallTime(); }
   Status CheckNotRemoved() const override { return store->CheckNotRemoved(); }
   LongSteps& long_steps() override { return store->long_steps(); }
 

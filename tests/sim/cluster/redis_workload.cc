@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/resp_writer.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/hybrid_clock.h"
 #include "tests/sim/cluster/redis_races.h"
 

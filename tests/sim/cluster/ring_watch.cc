@@ -14,6 +14,7 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
 
 namespace dynamo::sim {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "node/core/values/key_text.h"
 #include "node/service/shard/shard.h"
 #include "tests/oracle/sessions.h"
 #include "tests/sim/cluster/availability.h"
@@ -42,7 +43,7 @@ bool AreNamesCollected(SimCluster& cluster) {
     if (cluster.IsOut(i) || !cluster.node(i).running()) continue;
     NodeService& service = cluster.node(i).service();
     for (ShardIndex shard = 0; shard < service.shard(0).context().env.link->count(); ++shard) {
-      if (service.shard(shard).names().incomplete() > 0) return false;
+      if (service.shard(shard).key_index().incomplete() > 0) return false;
     }
   }
   return true;

@@ -8,6 +8,7 @@
 
 #include "node/core/antientropy/hash_tree.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
 
 namespace dynamo::sim {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "node/core/values/key_text.h"
+
 namespace dynamo::sim {
 namespace {
 

@@ -1,6 +1,7 @@
 // Misuse by clients. Nodes may refuse it, and it must do no harm.
 #include <fmt/format.h>
 
+#include "node/core/values/key_text.h"
 #include "node/env/async/task_group.h"
 #include "tests/sim/cluster/workload.h"
 

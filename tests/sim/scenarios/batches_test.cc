@@ -63,7 +63,7 @@ class ClusterWithTable : public TestCluster {
   }
 
   LocalShard& shard() { return node(1).service().shard(0).context(); }
-  KeyPtr placed() { return Place(kKey, *TopologyAt(1)); }
+  KeyPtr placed() { return PlaceOnRing(kKey, *TopologyAt(1)); }
   BulkLoad BeginTable() {
     BulkLoad bulk(&shard());
     Must(Await(bulk.Add({{placed(), missed_, 0}})));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/values/key_text.h"
 #include "tests/oracle/check.h"
 #include "tests/oracle/sessions.h"
 #include "tests/sim/cluster/convergence.h"

@@ -33,7 +33,7 @@ WallMicros TimestampOf(TestCluster& cluster, const std::string& key) {
   return Must(cluster.Get(1, LwwKey(key), WithR(QuorumValue::All()))).object.timestamp;
 }
 
-WallMicros TrueTime(TestCluster& cluster) {
+WallMicros CorrectedWallTime(TestCluster& cluster) {
   return kWallEpoch + static_cast<WallMicros>(cluster.now().time_since_epoch().count());
 }
 
@@ -117,7 +117,7 @@ TEST(WrongClocks, NodeWithWrongClockReportsItAndAssignsNoTimestamps) {
     EXPECT_EQ(admin.Identity().state, "wrong clock");
     // Another node coordinates, so its clients are not affected.
     PutLww(cluster, 0, "key", "value");
-    EXPECT_LE(TimestampOf(cluster, "key"), TrueTime(cluster));
+    EXPECT_LE(TimestampOf(cluster, "key"), CorrectedWallTime(cluster));
     EXPECT_GT(TimestampOf(cluster, "key"), kWallEpoch);
     cluster.RunFor(seconds(10));
     EXPECT_TRUE(cluster.node(1).admin().Ready());
@@ -140,7 +140,7 @@ TEST(WrongClocks, KeyWithFutureTimestampKeepsWriteOrder) {
   cluster.RunFor(seconds(2));
   EXPECT_THAT(cluster.Read(1, LwwKey("future"), WithR(QuorumValue::All())), ElementsAre("third"));
   PutLww(cluster, 0, "present", "x");
-  EXPECT_LE(TimestampOf(cluster, "present"), TrueTime(cluster));
+  EXPECT_LE(TimestampOf(cluster, "present"), CorrectedWallTime(cluster));
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/values/key_text.h"
+
 namespace dynamo::sim {
 
 SimClusterConfig ReapingOften(std::string_view planted) {

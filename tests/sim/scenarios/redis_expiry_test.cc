@@ -52,7 +52,8 @@ TEST(Redis, APutReplacesAValueWhoseStampIsAhead) {
   EXPECT_EQ(cluster.Do(first, kKeyName, {{"get", ""}}), "$5\r\nlater\r\n");
   // A restore that begins now must not take it for a later write.
   const Object stored = Must(DecodeObject(*cluster.StoredAt(first, key)));
-  EXPECT_LE(stored.siblings.back().last_modified_us, cluster.node(first).service().shard(0).context().TrueTime());
+  EXPECT_LE(stored.siblings.back().last_modified_us,
+            cluster.node(first).service().shard(0).context().CorrectedWallTime());
 }
 
 TEST(Redis, APutWithTheMetadataOfAGetSetsTheStringAndKeepsItsExpiry) {
@@ -153,7 +154,7 @@ RestoreOutcome RestoreAfter(const std::function<void(RedisCluster*)>& mistake, s
   const Object backed_up = stored();
   mistake(&cluster);
   cluster.RunFor(std::chrono::seconds(1));
-  const WallMicros began = cluster.node(first).service().shard(0).context().TrueTime();
+  const WallMicros began = cluster.node(first).service().shard(0).context().CorrectedWallTime();
   const Object before = stored();
   cluster.RunFor(std::chrono::milliseconds(10));
   cluster.Do(first, kKeyName, std::move(meanwhile));
@@ -167,7 +168,7 @@ TEST(Redis, ARestoreTakesNeitherAMergeNorTheRemovalOfAnExpiredValueForTheWriteOf
   // As an import does.
   const auto add_sibling = [](RedisCluster* cluster) {
     redis::KeyCopy other{.actor = {9}, .format = redis::MetadataFormat::kFirst};
-    other.now = cluster->node(0).service().shard(0).context().TrueTime();
+    other.now = cluster->node(0).service().shard(0).context().CorrectedWallTime();
     other.Do({{"set", "", "wrong", "ex", "9"}, {"persist", ""}});
     PutRequest put;
     put.key = redis::ObjectOf(0, kKeyName);
@@ -414,7 +415,7 @@ class ExpiringKeys : public RedisCluster {
     RunFor(std::chrono::seconds(10));
   }
 
-  NotesPlace PlaceAt(size_t index) { return NotesOfDirectory(node(index).service().shard(0).names().prefix()); }
+  NotesPlace PlaceAt(size_t index) { return NotesOfIndex(node(index).service().shard(0).key_index().prefix()); }
   // With the prefix.
   std::vector<Bytes> NotesAt(size_t index, const NotesPlace& place) {
     std::vector<Bytes> notes;

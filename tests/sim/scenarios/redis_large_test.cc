@@ -109,7 +109,7 @@ class BusyHash : public RedisCluster {
 
   void RaiseReapGeneration(size_t place) {
     ReapGenerations& generations = node(at(place)).service().shard(0).generations();
-    const PartitionId partition = Place(key_, *NewestTopology())->partition;
+    const PartitionId partition = PlaceOnRing(key_, *NewestTopology())->partition;
     Must(Await(generations.Raise(partition, generations.Of(partition) + 1)));
   }
   void Hold() { Must(Await(Send({{std::string(redis::kHoldCommand), "", "token"}}))); }

@@ -93,7 +93,8 @@ TEST(RedisMemory, ValuesCountThatTheNodeHasNotUsedSinceItsStart) {
 // Eight keys of one partition are written and expire together. Returns the numbers of them that an owner has meanwhile.
 std::set<ptrdiff_t> CountsWhileKeysExpire(const Command& write) {
   RedisCluster cluster;
-  const std::string at = std::to_string(cluster.node(0).service().shard(0).context().TrueTime() / 1'000'000 + 20);
+  const std::string at =
+      std::to_string(cluster.node(0).service().shard(0).context().CorrectedWallTime() / 1'000'000 + 20);
   std::vector<ObjectKey> keys;
   for (int i = 0; i < 8; ++i) {
     const std::string name = "{one partition}" + std::to_string(i);

@@ -105,7 +105,7 @@ TEST(Redis, ACommandWaitsUntilANewReapGenerationIsInEffect) {
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitWhole());
   ReapGenerations& generations = cluster.node(owner).service().shard(0).generations();
-  const PartitionId partition = Place(key, *cluster.NewestTopology())->partition;
+  const PartitionId partition = PlaceOnRing(key, *cluster.NewestTopology())->partition;
   cluster.node(owner).disk().SetSlowness(100);
   cluster.Begin(generations.Raise(partition, generations.Of(partition) + 1));
   EXPECT_EQ(cluster.Do(owner, kKeyName, {{"incr", ""}}), ":2\r\n");

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/core/replication/local_state.h"
+#include "node/core/values/key_text.h"
 #include "tests/lib/test_form.h"
 #include "tests/sim/scenarios/backup_jobs.h"
 #include "tests/sim/scenarios/reaping.h"

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/core/topology/preference_list.h"
+#include "node/core/values/key_text.h"
 #include "tests/lib/pending_owners.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/scenarios/configs.h"

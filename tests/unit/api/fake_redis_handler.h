@@ -35,7 +35,7 @@ class FakeRedisHandler : public RedisHandler {
                             .unknown = std::move(results->unknown),
                             .at_limit = results->at_limit};
   }
-  WallMicros TrueTime() const override { return true_time; }
+  WallMicros CorrectedWallTime() const override { return true_time; }
   Status CheckNotRemoved() const override { return membership; }
   LongSteps& long_steps() override { return long_steps_; }
 

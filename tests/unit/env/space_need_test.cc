@@ -32,9 +32,9 @@ TEST(SpaceNeed, IsTombstonesForDeletesThatLeaveNoSibling) {
   const Object deleted = ApplyWrite(value, ContextOf(value), By(1, /*tombstone=*/true));
   const Object half_deleted = ApplyWrite(value, {}, By(2, /*tombstone=*/true));
   EXPECT_EQ(SpaceNeedOf({Put(deleted), Put(deleted, ColumnFamily::kHints)}), SpaceNeed::kTombstones);
-  EXPECT_EQ(SpaceNeedOf({Put(half_deleted)}), SpaceNeed::kMore);
-  EXPECT_EQ(SpaceNeedOf({Put(deleted), Put(value)}), SpaceNeed::kMore);
-  EXPECT_EQ(SpaceNeedOf({{WriteOp::Kind::kPut, ColumnFamily::kObjects, "k", "no object"}}), SpaceNeed::kMore);
+  EXPECT_EQ(SpaceNeedOf({Put(half_deleted)}), SpaceNeed::kNewData);
+  EXPECT_EQ(SpaceNeedOf({Put(deleted), Put(value)}), SpaceNeed::kNewData);
+  EXPECT_EQ(SpaceNeedOf({{WriteOp::Kind::kPut, ColumnFamily::kObjects, "k", "no object"}}), SpaceNeed::kNewData);
 }
 
 TEST(SpaceNeed, CountsNamesOnlyIfTheyAreAdded) {
@@ -43,7 +43,7 @@ TEST(SpaceNeed, CountsNamesOnlyIfTheyAreAdded) {
   const WriteOp name{WriteOp::Kind::kPut, ColumnFamily::kNames, "k", {}};
   const WriteOp no_name{WriteOp::Kind::kDelete, ColumnFamily::kNames, "k", {}};
   EXPECT_EQ(SpaceNeedOf({Put(deleted), no_name}), SpaceNeed::kTombstones);
-  EXPECT_EQ(SpaceNeedOf({name}), SpaceNeed::kMore);
+  EXPECT_EQ(SpaceNeedOf({name}), SpaceNeed::kNewData);
 }
 
 }  // namespace

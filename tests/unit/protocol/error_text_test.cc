@@ -25,7 +25,7 @@ TEST(ErrorText, FactsSurviveTheWayBetweenNodes) {
       {{Errc::kStorage, "modified: a file"}, "modified: a file"}};
   for (const auto& [error, text] : cases) {
     EXPECT_EQ(FullText(error), text);
-    const Error received = DecodeResponse(*EncodeFailure(error)).error();
+    const Error received = ParseResponse(*EncodeFailure(error)).error();
     EXPECT_EQ(received, error) << text;
     EXPECT_EQ(received.detail.type(), error.detail.type()) << text;
     EXPECT_EQ(TermOf(received), TermOf(error));

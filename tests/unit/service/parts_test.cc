@@ -30,18 +30,18 @@ TEST(ActorIds, ContinueAboveReapedDots) {
   reaped.Add({actors.For(3), 7});
   reaped.Add({ActorId{5}, 100});
   actors.OnReaped(3, reaped);
-  EXPECT_EQ(actors.FloorOf(3), 7u);
+  EXPECT_EQ(actors.HighestReapedCounterOf(3), 7u);
   actors.OnReaped(3, {});
-  EXPECT_EQ(actors.FloorOf(3), 7u);
-  EXPECT_EQ(actors.FloorOf(4), 0u);
+  EXPECT_EQ(actors.HighestReapedCounterOf(3), 7u);
+  EXPECT_EQ(actors.HighestReapedCounterOf(4), 0u);
   DotSet operations;
   operations.Add(Dot{actors.For(3), 1'000'000});
   actors.OnOperationsReaped(3, operations);
   EXPECT_EQ(actors.OperationFloorOf(3), 1'000'000u);
-  EXPECT_EQ(actors.FloorOf(3), 7u) << "version vectors stay short";
+  EXPECT_EQ(actors.HighestReapedCounterOf(3), 7u) << "version vectors stay short";
   actors.Invalidate(3);
   actors.OnReaped(3, reaped);
-  EXPECT_EQ(actors.FloorOf(3), 0u);
+  EXPECT_EQ(actors.HighestReapedCounterOf(3), 0u);
 }
 
 TEST(PrunedEntries, ExpireAndForgetTheOldestFirst) {

@@ -102,7 +102,7 @@ inline Topology AllTakenOver(const Topology& topology) {
 inline std::optional<uint64_t> ReleasedAt(TestCluster& cluster, size_t node, ColumnFamily family,
                                           const ObjectKey& key) {
   const Topology& topology = *cluster.NewestTopology();
-  const Bytes begin = LeafKeyRange(Place(key, topology)->partition, topology.partitions, 0, 0).begin;
+  const Bytes begin = LeafKeyRange(PlaceOnRing(key, topology)->partition, topology.partitions, 0, 0).begin;
   const SimDisk::Released& released = cluster.node(node).disk().released();
   const auto found = released.find({family, begin});
   return found == released.end() ? std::nullopt : std::optional(found->second);

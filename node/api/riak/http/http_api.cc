@@ -42,7 +42,7 @@ HttpResponse Resources() {
 HttpResponse Ping(const ApiEnv& env) {
   HttpResponse response = TextResponse(HttpStatus::ok, "OK");
   if (env.redis != nullptr) {
-    for (const char* name : {"Date", "X-Dynamo-Date"}) response.set(name, HttpDate(env.redis->TrueTime()));
+    for (const char* name : {"Date", "X-Dynamo-Date"}) response.set(name, HttpDate(env.redis->CorrectedWallTime()));
   }
   response.body() = "OK";
   return response;

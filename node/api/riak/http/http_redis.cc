@@ -216,7 +216,7 @@ Async<HttpResponse> AnswerRedisObject(const ApiEnv* env, GetRequest request, siz
     co_return has_quorum ? TooLargeForAQuorum() : ResponseWithRedisKey(*env, *by_commands, limit);
   }
   if (!reply) co_return ErrorResponse(reply.error());
-  const auto shown = ShowObject(reply->object, limit, env->redis->TrueTime());
+  const auto shown = ShowObject(reply->object, limit, env->redis->CorrectedWallTime());
   if (!shown) co_return ErrorResponse(shown.error());
   HttpResponse response = ResponseWithRedisKey(*env, *shown, limit);
   if (!reply->context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply->context));

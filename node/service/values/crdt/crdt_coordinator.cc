@@ -65,7 +65,7 @@ class CrdtMutation final : public Mutation {
     version.state.message = std::make_shared<const Bytes>(EncodeOperation(*operation));
     version.state.ops = ReplaceCrdt(*key_, before, after_);
     version.state.replaces_value = !before.state.head.absent();
-    version.state.cached.header.merges = true;
+    version.state.cached.header.unordered = true;
     version.state.cached.header.has_value = !after_.head.absent();
     return version;
   }

@@ -66,7 +66,7 @@ Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperti
 
 Object ObjectCoordinator::ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const {
   return redis::IsRedisKey(key.key)
-             ? redis::WithMergedSiblings(std::move(object), shard_->TrueTime(), redis_format_->Current())
+             ? redis::WithMergedSiblings(std::move(object), shard_->CorrectedWallTime(), redis_format_->Current())
              : AsRead(std::move(object), properties.allow_mult);
 }
 

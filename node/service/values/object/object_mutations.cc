@@ -45,7 +45,8 @@ class RestoredObjectMutation final : public Mutation {
   // What was written since the restore has looked stays beside the restored values, or wins.
   Result<NewVersion> Apply() override {
     ObjectBefore before = std::exchange(before_, {});
-    const Object after = shard_->reaping.WithoutPruned(*key_, Join(std::move(restored_), std::move(before.object)));
+    const Object after =
+        shard_->reaping.WithoutPrunedVclockEntries(*key_, Join(std::move(restored_), std::move(before.object)));
     return VersionOf(*shard_, *key_, actor_, before, after);
   }
 
@@ -131,15 +132,15 @@ Result<NewVersion> ObjectMutation::Apply() {
     if (Status stamped = StampPutOfRedisKey(actor, before); !stamped) return Fail(std::move(stamped.error()));
   }
   Write write{actor, tombstone, std::move(content),
-              conflicts_.by_clock() ? shard_->TrueTime() : shard_->env.clock->WallNow(), 0};
+              conflicts_.by_clock() ? shard_->CorrectedWallTime() : shard_->env.clock->WallNow(), 0};
   if (conflicts_.by_clock()) {
     Result<uint64_t> timestamp = shard_->hybrid_clock.Next(write.now_us, LatestTimestamp(before, context));
     if (!timestamp) return Fail(std::move(timestamp.error()));
     write.timestamp = *timestamp;
   }
-  write.floor = shard_->actors.FloorOf(key.partition);
+  write.floor = shard_->actors.HighestReapedCounterOf(key.partition);
   write.tombstone_has_content = redis::IsRedisKey(key.key);
-  after = shard_->reaping.WithoutPruned(key, ApplyWrite(before, context, std::move(write), conflicts_));
+  after = shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, context, std::move(write), conflicts_));
   NewVersion version = VersionOf(*shard_, key, actor, state, after);
   if (Status within = CheckLimits(*shard_->config, key.key, before, after, version.state.message->size()); !within)
     return Fail(std::move(within.error()));
@@ -148,7 +149,7 @@ Result<NewVersion> ObjectMutation::Apply() {
 
 // A put that gets a new stamp replaces all of `before`, also what its context has not seen.
 Status ObjectMutation::StampPutOfRedisKey(ActorId actor, const Object& before) {
-  const Result<uint64_t> now = shard_->hybrid_clock.Next(shard_->TrueTime(), /*at_least=*/0);
+  const Result<uint64_t> now = shard_->hybrid_clock.Next(shard_->CorrectedWallTime(), /*at_least=*/0);
   if (!now) return Fail(now.error());
   redis::RestoreNameOfMetadata(&content);
   const redis::MetadataFormat format = redis_format_->Current();
@@ -176,7 +177,7 @@ Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key
   if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
   RestoredObject restored = redis::IsRedisKey(key->key) && conflicts == ConflictRule()
                                 ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms,
-                                                    redis_format.Current(), shard->TrueTime())
+                                                    redis_format.Current(), shard->CorrectedWallTime())
                                 : RestoreObject(*existing, *wanted, conflicts, terms);
   Bytes first_write = there.empty() ? EncodeObject(restored.object) : Bytes();
   return RestoreDecision{restored.outcome,

@@ -9,9 +9,10 @@ namespace dynamo {
 
 // This node's state of an object before a write.
 struct ObjectBefore {
-  Object object;             // At least its version vector and timestamp, if the write supersedes all siblings.
-  bool has_value = false;    // Of the stored object, without hints.
-  bool has_records = false;  // Likewise.
+  Object object;           // At least its version vector and timestamp, if the write supersedes all siblings.
+  bool has_value = false;  // Of the stored object, without hints.
+  // The stored object is the head of a large hash or set, whose elements are separate records (stored/records.h).
+  bool has_records = false;
 };
 ObjectBefore BeforeOfHeader(const CachedState& header);
 // `stored`: the result of LocalStore::GetCached. The caller holds the key's lock.

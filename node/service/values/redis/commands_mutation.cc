@@ -64,7 +64,7 @@ Async<Status> CommandsMutation::Read(TimePoint deadline) {
 
 Async<Result<CommandsMutation::Before>> CommandsMutation::ReadKey() {
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
-  read_at_ = shard_->TrueTime();
+  read_at_ = shard_->CorrectedWallTime();
   Result<Bytes> stored = co_await shard_->store.GetCached(key_);
   const bool large = stored && redis::IsHead(*stored);
   // No command needs the fields of a key that has expired.
@@ -105,7 +105,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   // The fields stay in memory until the write has ended.
   if (Status grown = GrowRoom(state.fields ? BytesOf(*state.fields) : 0); !grown) return Fail(std::move(grown.error()));
   // A key that had expired when it was read is here without its fields, also if the clock was set back since.
-  const WallMicros now = std::max(shard_->TrueTime(), read_at_);
+  const WallMicros now = std::max(shard_->CorrectedWallTime(), read_at_);
   redis::KeyState value =
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = shard_->hybrid_clock.Next(now, value.latest());
@@ -137,9 +137,10 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   // A script, a transaction or RESTORE can make many fields of few words.
   const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
   if (Status grown = GrowRoom(bytes); !grown) return Fail(std::move(grown.error()));
-  change.floor = shard_->actors.FloorOf(key.partition);
+  change.floor = shard_->actors.HighestReapedCounterOf(key.partition);
   change.tombstone_has_content = true;
-  const Object after = shard_->reaping.WithoutPruned(key, ApplyWrite(before, ContextOf(before), std::move(change)));
+  const Object after =
+      shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, ContextOf(before), std::move(change)));
   if (value.is_part())
     return PatchedVersionOf(actor, state, redis::ChangesBetween(state.fields->fields, value.fields()), after);
   // The value can be long. The write needs it only as it is encoded.

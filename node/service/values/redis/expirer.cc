@@ -38,7 +38,7 @@ Async<> Expirer::Run() {
     if (!moved) moved = co_await MoveEarlierNotes();
     // A full disk does not take them at their new place.
     if (!moved) co_await RemoveDue(NotesOfEarlierReleases());
-    co_await RemoveDue(NotesOfDirectory(shard_->key_index.prefix()));
+    co_await RemoveDue(NotesOfIndex(shard_->key_index.prefix()));
     co_await ReapExpired();
   }
 }
@@ -48,9 +48,9 @@ bool Expirer::IsHere(const Result<KeyPtr>& key) const {
   return (key ? shard_->ShardOf((*key)->partition) : 0) == shard_->env.link->self();
 }
 
-// Whether all that can be read are in the directory of names now.
+// Whether all that can be read are in the key index now.
 Async<bool> Expirer::MoveEarlierNotes() {
-  const NotesPlace to = NotesOfDirectory(shard_->key_index.prefix());
+  const NotesPlace to = NotesOfIndex(shard_->key_index.prefix());
   for (NotesScan scan(shard_->env.storage, NotesOfEarlierReleases(), std::nullopt);;) {
     const Result<std::vector<Bytes>> page = co_await scan.Next();
     if (!page || page->empty()) co_return page.has_value();
@@ -111,7 +111,7 @@ Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
 
 Async<size_t> Expirer::Examine(DueKey* due_key) {
   const KeyPtr key = due_key->key;
-  const WallMicros now = shard_->TrueTime();
+  const WallMicros now = shard_->CorrectedWallTime();
   const bool leads = coordinator_->RunsCommandsOf(*key);
   if (!leads && now < due_key->due + kLeaderTakes) co_return 0;
   // A clock that is ahead would delete keys that live.

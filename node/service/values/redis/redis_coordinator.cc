@@ -49,7 +49,7 @@ CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies
 // many that one of W is among them.
 uint32_t ReadQuorumOfCommands(ShardContext& shard, const PlacedKey& key, uint32_t w,
                               const BucketProperties& properties) {
-  const std::vector<NodeId>& owners = shard.ListOf(key).owners;
+  const std::vector<NodeId>& owners = shard.PreferenceListOf(key).owners;
   const auto n = static_cast<uint32_t>(owners.size());
   const auto up = std::ranges::count_if(owners, [&](NodeId node) { return shard.IsUp(node); });
   const uint32_t overlapping = n - std::min(w, n) + 1;
@@ -122,10 +122,11 @@ std::vector<NodeId> RedisCoordinator::IntermediariesOf(const PlacedKey& key) con
   const ClusterView& view = *shard_->view();
   if (view.reached_by_others.empty() || shard_->TypeOf(key.key) == nullptr || !MayPassOn()) return {};
   const auto may_run = [&](NodeId node) { return shard_->TakesWrites(node) || view.reached_by_others.contains(node); };
-  const NodeId runner = FirstUsableOwner(*shard_, PlanReplicas(shard_->ListOf(key), /*sloppy=*/false, may_run));
+  const NodeId runner =
+      FirstUsableOwner(*shard_, PlanReplicas(shard_->PreferenceListOf(key), /*sloppy=*/false, may_run));
   if (!view.reached_by_others.contains(runner)) return {};
   std::vector<NodeId> nodes;
-  std::ranges::copy_if(shard_->ListOf(key).owners, std::back_inserter(nodes),
+  std::ranges::copy_if(shard_->PreferenceListOf(key).owners, std::back_inserter(nodes),
                        [this](NodeId owner) { return owner != shard_->self && shard_->TakesWrites(owner); });
   std::ranges::copy(MembersBesideOwners(*shard_, key), std::back_inserter(nodes));
   return nodes;
@@ -136,7 +137,7 @@ Async<Result<CommandsReply>> RedisCoordinator::ReadForCommands(KeyPtr key, Comma
   Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status may = CheckRunsCommands(*shard_, key->key, *properties); !may) co_return Fail(std::move(may.error()));
-  const size_t owners = shard_->ListOf(*key).owners.size();
+  const size_t owners = shard_->PreferenceListOf(*key).owners.size();
   if (std::ranges::any_of(request.commands, redis::PrecedesWrite)) {
     const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(owners));
     properties->r = QuorumValue::Number(ReadQuorumOfCommands(*shard_, *key, w, *properties));
@@ -144,7 +145,7 @@ Async<Result<CommandsReply>> RedisCoordinator::ReadForCommands(KeyPtr key, Comma
   if (Status fits = CheckWordsOf(*shard_, request); !fits) co_return Fail(std::move(fits.error()));
   if (origin.forwarded && IsCutOffFromOwners(*shard_, *key) && (co_await OwnState(shard_, key)).is_large_key())
     co_return Fail(CutOffFromOwners());
-  const WallMicros now = shard_->TrueTime();
+  const WallMicros now = shard_->CorrectedWallTime();
   std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(request.commands);
   const bool scans = needed && needed->page, begins_scan = scans && needed->page->cursor == 0;
   // Also a read of all fields, since only an owner knows beforehand how many there are.
@@ -170,7 +171,7 @@ Async<Result<CommandsReply>> RedisCoordinator::ReadForCommands(KeyPtr key, Comma
     const NodeId first = begins_scan ? FirstOwnerOf(*key) : found->large_at;
     auto reply =
         co_await PassRead(first, request, key_bytes, deadline, begins_scan ? peer::ForwardCommands::RUN : purpose);
-    for (const NodeId owner : std::vector(shard_->ListOf(*key).owners)) {
+    for (const NodeId owner : std::vector(shard_->PreferenceListOf(*key).owners)) {
       if (!reply && owner != first && shard_->TakesWrites(owner))
         reply = co_await PassRead(owner, request, key_bytes, deadline);
     }
@@ -184,7 +185,7 @@ Async<Result<CommandsReply>> RedisCoordinator::ReadForCommands(KeyPtr key, Comma
     found = co_await ReadInRoom(key, *properties, /*unless_large=*/false, &*room, deadline);
   }
   // R was computed for another number of owners.
-  if (!found && shard_->ListOf(*key).owners.size() != owners) {
+  if (!found && shard_->PreferenceListOf(*key).owners.size() != owners) {
     *room = {};
     co_return co_await ReadForCommands(std::move(key), std::move(request), origin);
   }
@@ -393,7 +394,7 @@ bool RedisCoordinator::RunsCommandsOf(const PlacedKey& key) const {
 
 NodeId RedisCoordinator::FirstOwnerOf(const PlacedKey& key) const {
   const ChosenReplicas replicas =
-      ChooseReplicas(*shard_, shard_->ListOf(key), /*sloppy=*/false, shard_->view()->refuse_writes);
+      ChooseReplicas(*shard_, shard_->PreferenceListOf(key), /*sloppy=*/false, shard_->view()->refuse_writes);
   return FirstUsableOwner(*shard_, replicas.plan);
 }
 
@@ -437,7 +438,7 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::RunHere(WriteTask 
     };
     const Result<CaughtUp> merged = co_await CatchUp(shard_, task.key, properties, task.deadline, read);
     // R was computed for another number of owners.
-    if (!merged && shard_->ListOf(*task.key).owners.size() != task.quorum.n) co_return std::nullopt;
+    if (!merged && shard_->PreferenceListOf(*task.key).owners.size() != task.quorum.n) co_return std::nullopt;
     // Nothing was written, and another owner may reach more replicas.
     // Another owner may also have the head of a damaged key, which is enough to delete it.
     if (!merged && (merged.error().code == Errc::kQuorumUnmet || merged.error().code == Errc::kCorrupt))

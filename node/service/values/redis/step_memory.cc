@@ -36,7 +36,7 @@ Async<Result<size_t>> BytesOfStep(LocalShard* shard, KeyPtr key, const std::vect
   // The key has a hint, which is read as well.
   if (!redis::IsHead(*stored)) co_return of_words + 2 * stored->size();
   std::optional<redis::FieldsSummary> all = redis::SummaryOfStored(*stored);
-  if (!all || HasExpired(*key, *stored, shard->TrueTime())) co_return of_words;
+  if (!all || HasExpired(*key, *stored, shard->CorrectedWallTime())) co_return of_words;
   if (needed && needed->random <= FieldPlaces::kDrawsOfAnyKey &&
       (needed->random == 0 || FieldPlaces::DrawsFew(*needed, all->count)))
     co_return of_words;

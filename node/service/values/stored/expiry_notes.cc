@@ -53,11 +53,11 @@ std::optional<StoredKey> StoredKeyOf(const PlacedKey& key, std::string_view obje
 
 }  // namespace
 
-NotesPlace NotesOfDirectory(const Bytes& directory) { return {ColumnFamily::kNames, directory + '\0'}; }
+NotesPlace NotesOfIndex(const Bytes& index_prefix) { return {ColumnFamily::kNames, index_prefix + '\0'}; }
 
 NotesPlace NotesOfEarlierReleases() { return {ColumnFamily::kMeta, "expiry/"}; }
 
-std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, std::string_view object,
+std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now) {
   uint64_t expiry = now / kSecondUs;
   // To decode large siblings takes longer than to store them.
@@ -69,7 +69,7 @@ std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, 
   if (expiry == 0) return std::nullopt;
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::max(kStepMin, std::bit_floor(left / 8));
-  NotesPlace place = NotesOfDirectory(directory);
+  NotesPlace place = NotesOfIndex(index_prefix);
   ByteWriter(&place.prefix).U64((expiry / step + 1) * step);
   return WriteOp{WriteOp::Kind::kPut, place.family, place.prefix + key.storage_key, {}};
 }

@@ -16,14 +16,14 @@ struct NotesPlace {
   ColumnFamily family = ColumnFamily::kNames;
   Bytes prefix;
 };
-// With the names of this directory (names.h), and collected anew with them. No bucket type has the empty name.
-NotesPlace NotesOfDirectory(const Bytes& directory);
+// With the names of this key index (key_index.h), and collected anew with them. No bucket type has the empty name.
+NotesPlace NotesOfIndex(const Bytes& index_prefix);
 // Where releases before version 4 of the protocol keep them.
 NotesPlace NotesOfEarlierReleases();
 
 // The note to store with the encoded object; nullopt: it never expires, or is no Redis key. The note may be later than
 // the expiry by an eighth of the time until then, so that a key whose expiry is renewed all the time has few notes.
-std::optional<WriteOp> ExpiryNote(const Bytes& directory, const PlacedKey& key, std::string_view object,
+std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now);
 
 // When a note is due.

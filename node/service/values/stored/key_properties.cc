@@ -58,7 +58,7 @@ bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_vie
   Result<Object> object = redis::DecodeOutline(stored);
   if (!object) return HasValue(stored);
   if (!redis::IsRedisKey(key)) return !AsShown(shard, key, std::move(*object)).deleted();
-  const WallMicros now = shard.TrueTime();
+  const WallMicros now = shard.CorrectedWallTime();
   return (redis::IsHead(stored) ? redis::KeyState(*object, /*some=*/{}, now) : redis::KeyState(*object, now)).exists();
 }
 

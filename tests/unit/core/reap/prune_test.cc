@@ -14,6 +14,7 @@ namespace {
 
 using model::Delete;
 using model::kActors;
+using model::PruneObject;
 using model::Put;
 
 constexpr ReapLimits kAnyAge{50, std::numeric_limits<WallMicros>::max()};

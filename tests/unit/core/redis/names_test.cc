@@ -9,6 +9,7 @@
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/numbers.h"
+#include "node/core/values/key_text.h"
 
 namespace dynamo::redis {
 namespace {

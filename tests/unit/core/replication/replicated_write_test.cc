@@ -112,11 +112,11 @@ class Script {
     write_.emplace(self, quorum);
     ChosenReplicas replicas = WithOwnRole(PlanOf(list, NodesOf(plan["down"])), self);
     if (plan["fallbacks"] == "spared") {
-      SpareFallbacks(quorum, &replicas.plan);
-      write_->SpareFallbacks();
+      DeferUnneededFallbacks(quorum, &replicas.plan);
+      write_->DeferUnneededFallbacks();
     }
     if (plan["owners"] == "preferred") write_->PreferOwners();
-    sent_ = {{self, {.to = {self, replicas.self_for}}}};
+    sent_ = {{self, {.to = {self, replicas.self_is_fallback_for}}}};
     plan["epoch"] = "1";
     plan["owners"] = plan["write"];
     return write_->Start(replicas.plan, OwnersOf(plan));
@@ -351,13 +351,13 @@ TEST(ReplicatedWrite, AsksFewNodesAfterTheVerdict) {
 )");
 }
 
-TEST(OutOfReach, NamesTheRequirementThatThePlanCannotMeet) {
+TEST(ShortfallOfPlan, NamesTheRequirementThatThePlanCannotMeet) {
   const ReplicaPlan plan = PlanOf({{kA, kB, kC}, {kD}}, {kB, kC});
-  EXPECT_EQ(OutOfReach(plan, {3, 2, 1, 2, 2}), std::nullopt);
-  EXPECT_EQ(OutOfReach(plan, {3, 3, 2, 0, 0}), (QuorumShortfall{QuorumShortfall::Which::kW, 3, 2}));
-  EXPECT_EQ(OutOfReach(plan, {3, 1, 2, 3, 0}), (QuorumShortfall{QuorumShortfall::Which::kPW, 2, 1}));
-  EXPECT_EQ(OutOfReach(plan, {3, 1, 0, 3, 3}), (QuorumShortfall{QuorumShortfall::Which::kDW, 3, 2}));
-  EXPECT_EQ(OutOfReach(plan, {3, 1, 0, 0, 3}), (QuorumShortfall{QuorumShortfall::Which::kNodeConfirms, 3, 2}));
+  EXPECT_EQ(ShortfallOfPlan(plan, {3, 2, 1, 2, 2}), std::nullopt);
+  EXPECT_EQ(ShortfallOfPlan(plan, {3, 3, 2, 0, 0}), (QuorumShortfall{QuorumShortfall::Which::kW, 3, 2}));
+  EXPECT_EQ(ShortfallOfPlan(plan, {3, 1, 2, 3, 0}), (QuorumShortfall{QuorumShortfall::Which::kPW, 2, 1}));
+  EXPECT_EQ(ShortfallOfPlan(plan, {3, 1, 0, 3, 3}), (QuorumShortfall{QuorumShortfall::Which::kDW, 3, 2}));
+  EXPECT_EQ(ShortfallOfPlan(plan, {3, 1, 0, 0, 3}), (QuorumShortfall{QuorumShortfall::Which::kNodeConfirms, 3, 2}));
 }
 
 // A random write with random events, until no request is open. Checks what the header guarantees.
@@ -376,7 +376,7 @@ class RandomWrite {
 
   // Whether there was a node to write to.
   bool Run() {
-    if (plan_.targets.empty() || OutOfReach(plan_, quorum_)) return false;
+    if (plan_.targets.empty() || ShortfallOfPlan(plan_, quorum_)) return false;
     own_ = {.to = plan_.targets[rng_.Below(plan_.targets.size())]};
     write_.emplace(own_.to.node, quorum_);
     now_.epoch = 1;
@@ -412,10 +412,10 @@ class RandomWrite {
   }
 
   void ChangeTopology() {
-    now_ = {now_.epoch + 1, now_.owners, Some(others_), Some(others_), now_.all_suffice};
+    now_ = {now_.epoch + 1, now_.owners, Some(others_), Some(others_), now_.all_owners_satisfy_quorum};
     if (now_.owners.size() > 1 && rng_.Chance(0.3)) {
       now_.owners.pop_back();
-      now_.all_suffice = true;
+      now_.all_owners_satisfy_quorum = true;
     }
     Perform(write_->OnTopology(now_));
   }
@@ -499,7 +499,7 @@ class RandomWrite {
         return outcome.first == ReplicaTarget{owner, {}} && outcome.second.stored();
       });
     };
-    if (at_verdict_.all_suffice && std::ranges::all_of(at_verdict_.owners, has_stored)) {
+    if (at_verdict_.all_owners_satisfy_quorum && std::ranges::all_of(at_verdict_.owners, has_stored)) {
       EXPECT_EQ(write_->verdict(), Verdict::kMet);
       EXPECT_EQ(write_->shortfall(), std::nullopt);
       return;

@@ -70,7 +70,7 @@ TEST(ForceTopology, RecordsPartitionsWithoutCopies) {
 TEST(ForceTopology, IsRejectedWhileAMajorityOfVotersIsLeft) {
   const Error two = ErrorOf(ClusterOf(5), ForceTopology{Of({1, 2})});
   EXPECT_EQ(two.code, Errc::kConflict);
-  EXPECT_THAT(two.message, HasSubstr("3 of 5 voters"));
+  EXPECT_THAT(two.message, HasSubstr("voters remains (3 of 5"));
 }
 
 TEST(ForceTopology, RequiresTheClusterAndItsMembers) {

@@ -12,7 +12,7 @@
 namespace dynamo {
 namespace {
 
-constexpr ActorId kFirst{7}, kSecond{8};
+constexpr ActorId kActor{7}, kOtherActor{8};
 
 DotSet DotsOf(std::initializer_list<DotRange> ranges) {
   DotSet set;
@@ -28,28 +28,28 @@ Bytes Encode(const DotSet& set) {
 }
 
 TEST(DotSet, JoinsRangesThatOverlapOrTouch) {
-  EXPECT_EQ(DotsOf({{kFirst, 1, 2}, {kFirst, 3, 4}}), DotsOf({{kFirst, 1, 4}}));
-  EXPECT_EQ(DotsOf({{kFirst, 1, 2}, {kFirst, 6, 9}, {kFirst, 2, 5}}), DotsOf({{kFirst, 1, 9}}));
-  EXPECT_EQ(DotsOf({{kFirst, 5, 6}, {kFirst, 1, 9}}), DotsOf({{kFirst, 1, 9}}));
-  EXPECT_EQ(DotsOf({{kFirst, 4, 5}, {kFirst, 1, 2}}).ranges(), (std::vector<DotRange>{{kFirst, 1, 2}, {kFirst, 4, 5}}));
-  EXPECT_EQ(DotsOf({{kSecond, 1, 1}, {kFirst, 2, 2}}).ranges(),
-            (std::vector<DotRange>{{kFirst, 2, 2}, {kSecond, 1, 1}}));
+  EXPECT_EQ(DotsOf({{kActor, 1, 2}, {kActor, 3, 4}}), DotsOf({{kActor, 1, 4}}));
+  EXPECT_EQ(DotsOf({{kActor, 1, 2}, {kActor, 6, 9}, {kActor, 2, 5}}), DotsOf({{kActor, 1, 9}}));
+  EXPECT_EQ(DotsOf({{kActor, 5, 6}, {kActor, 1, 9}}), DotsOf({{kActor, 1, 9}}));
+  EXPECT_EQ(DotsOf({{kActor, 4, 5}, {kActor, 1, 2}}).ranges(), (std::vector<DotRange>{{kActor, 1, 2}, {kActor, 4, 5}}));
+  EXPECT_EQ(DotsOf({{kOtherActor, 1, 1}, {kActor, 2, 2}}).ranges(),
+            (std::vector<DotRange>{{kActor, 2, 2}, {kOtherActor, 1, 1}}));
 }
 
 TEST(DotSet, ClaimsOnlyWhatItContains) {
-  const DotSet set = DotsOf({{kFirst, 3, 5}});
-  EXPECT_TRUE(set.Contains(Dot{kFirst, 3}));
-  EXPECT_TRUE(set.Contains(DotRange{kFirst, 4, 5}));
-  EXPECT_FALSE(set.Contains(Dot{kFirst, 2}));
-  EXPECT_FALSE(set.Contains(DotRange{kFirst, 2, 3}));
-  EXPECT_FALSE(set.Contains(DotRange{kFirst, 5, 6}));
-  EXPECT_FALSE(set.Contains(Dot{kSecond, 4}));
+  const DotSet set = DotsOf({{kActor, 3, 5}});
+  EXPECT_TRUE(set.Contains(Dot{kActor, 3}));
+  EXPECT_TRUE(set.Contains(DotRange{kActor, 4, 5}));
+  EXPECT_FALSE(set.Contains(Dot{kActor, 2}));
+  EXPECT_FALSE(set.Contains(DotRange{kActor, 2, 3}));
+  EXPECT_FALSE(set.Contains(DotRange{kActor, 5, 6}));
+  EXPECT_FALSE(set.Contains(Dot{kOtherActor, 4}));
 }
 
 TEST(DotSet, AcceptsTheHighestCounter) {
-  const DotSet set = DotsOf({{kFirst, kCounterMax, kCounterMax}, {kFirst, 1, kCounterMax - 1}});
-  EXPECT_EQ(set, DotsOf({{kFirst, 1, kCounterMax}}));
-  EXPECT_EQ(set.Last(kFirst), kCounterMax);
+  const DotSet set = DotsOf({{kActor, kCounterMax, kCounterMax}, {kActor, 1, kCounterMax - 1}});
+  EXPECT_EQ(set, DotsOf({{kActor, 1, kCounterMax}}));
+  EXPECT_EQ(set.Last(kActor), kCounterMax);
 }
 
 // A model that lists all dots.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "node/core/values/key_text.h"
 #include "tests/unit/core/version/version_generators.h"
 
 namespace dynamo {

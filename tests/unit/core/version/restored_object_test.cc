@@ -152,7 +152,7 @@ class LivingKey {
   void Reap() {
     if (restoring_ && mistake_ != Mistake::kReaps) return;
     SyncAll();
-    for (Object& state : owners_) state = PruneObject(state);
+    for (Object& state : owners_) state = model::PruneObject(state);
     RenewActors();
   }
   // One disk is left, and may lack some writes.

@@ -33,7 +33,7 @@ bool AreEqual(TestCluster& cluster, size_t one, size_t other, const ObjectKey& k
 }
 
 PartitionId PartitionOfKey(TestCluster& cluster, const ObjectKey& key) {
-  return Place(key, *cluster.NewestTopology())->partition;
+  return PlaceOnRing(key, *cluster.NewestTopology())->partition;
 }
 
 RepairProgress RepairAndWait(TestCluster& cluster, size_t node, std::optional<PartitionId> partition = std::nullopt) {

@@ -19,7 +19,7 @@ Hash128 RootOfTheRare(const Roots& roots) {
 // Writes it if it is of the first partition.
 void PutInTheFirst(TestCluster& cluster, const std::string& type, int number, size_t bytes) {
   const ObjectKey key{type, "b", std::to_string(number)};
-  if (Place(key, *cluster.TopologyAt(0))->partition == 0) Must(cluster.Put(0, key, std::string(bytes, 'x')));
+  if (PlaceOnRing(key, *cluster.TopologyAt(0))->partition == 0) Must(cluster.Put(0, key, std::string(bytes, 'x')));
 }
 
 TEST(MerkleTrees, IncludeWritesBetweenPagesOfAScan) {

@@ -6,6 +6,7 @@
 
 #include "node/api/admin/admin_backups.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/key_text.h"
 #include "tests/sim/written_backup.h"
 #include "tests/unit/service/service_testing.h"
 
@@ -448,7 +449,7 @@ TEST_F(RestoreTest, RepeatedAMajorityHasWhatOneOwnerHad) {
   for (const ObjectKey& key : {kKey, kCounter}) {
     const peer::RestoreObjects objects = OneObject(key, ObjectsOf({key}).begin()->second);
     const std::vector<size_t> walk = cluster_.WalkOf(key);
-    const KeyPtr placed = Place(key, *cluster_.NewestTopology());
+    const KeyPtr placed = PlaceOnRing(key, *cluster_.NewestTopology());
     const auto remove_at = [&](size_t place) {
       LocalStore& store = ShardOf(cluster_, walk[place], placed->partition % 2).context().store;
       const Bytes stored = *cluster_.StoredAt(walk[place], key);

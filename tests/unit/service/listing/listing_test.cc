@@ -171,7 +171,7 @@ void StartWithoutNames(TestCluster& cluster, size_t node) {
   RunReleaseWithoutNames(&cluster.node(node).disk(), &rng);
   cluster.node(node).Start();
   ASSERT_TRUE(cluster.AwaitWhole());
-  EXPECT_GT(ShardOf(cluster, node).names().incomplete(), 0u);
+  EXPECT_GT(ShardOf(cluster, node).key_index().incomplete(), 0u);
 }
 SimClusterConfig CollectsSlowly(size_t nodes) {
   SimClusterConfig config = SmallPages(nodes);
@@ -218,7 +218,7 @@ TEST(Listing, NodesWithAnOlderTopologyCatchUp) {
 // As if the objects that the node does not own were removed at once.
 void DropUnownedNames(TestCluster& cluster, size_t node) {
   ShardContext& shard = ShardOf(cluster, node).context();
-  const Bytes& prefix = ShardOf(cluster, node).names().prefix();
+  const Bytes& prefix = ShardOf(cluster, node).key_index().prefix();
   WriteOps drops;
   for (const auto& [storage_key, object] : cluster.node(node).disk().applied(ColumnFamily::kObjects)) {
     if (shard.IsOwner(shard.self, **PlaceStorageKey(storage_key, shard.topology()))) continue;

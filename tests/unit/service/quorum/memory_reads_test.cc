@@ -36,7 +36,7 @@ class MemoryReads : public testing::Test {
     return cluster_.network().counts().messages - before;
   }
   LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
-  KeyPtr Placed() { return Place(kKey, *cluster_.NewestTopology()); }
+  KeyPtr Placed() { return PlaceOnRing(kKey, *cluster_.NewestTopology()); }
 
   TestCluster cluster_;
 };

@@ -32,9 +32,10 @@ class PendingOwners : public testing::Test {
     owners_.resize(3);
   }
 
-  PartitionId partition() const { return Place(key_, before_)->partition; }
+  PartitionId partition() const { return PlaceOnRing(key_, before_)->partition; }
   bool IsPending(const ObjectKey& key) {
-    return std::ranges::count(dynamo::PendingOwners(joined_, Place(key, before_)->partition, 3), id(newcomer_)) > 0;
+    return std::ranges::count(dynamo::PendingOwners(joined_, PlaceOnRing(key, before_)->partition, 3), id(newcomer_)) >
+           0;
   }
   NodeId id(size_t node) { return cluster_.IdOf(node); }
   std::vector<size_t> AllBut(std::optional<size_t> without = {}) {

@@ -71,7 +71,7 @@ TEST(ReadsDuringAChange, GoOnWithTheRingOfBefore) {
   TestCluster cluster(WithoutTransfers(/*members=*/5, /*spares=*/1));
   const Topology after = AllTakenOver(After(*cluster.NewestTopology(), cluster.Joining({5})));
   int i = 0;
-  while (!WalkRing(after, Place(NumberedKey(i), after)->partition, 3).Owns(cluster.IdOf(5))) ++i;
+  while (!WalkRing(after, PlaceOnRing(NumberedKey(i), after)->partition, 3).Owns(cluster.IdOf(5))) ++i;
   const ObjectKey key = NumberedKey(i);
   const std::vector<size_t> walk = cluster.WalkOf(key);
   Must(cluster.Put(walk[0], key, "milk", {}, kByAll));

@@ -19,7 +19,7 @@ class GenerationsTest : public testing::Test {
  protected:
   explicit GenerationsTest(Duration interval = Duration(0)) : cluster_(ReapingEvery(interval)) {}
 
-  PartitionId Partition() { return Place(kKey, *cluster_.NewestTopology())->partition; }
+  PartitionId Partition() { return PlaceOnRing(kKey, *cluster_.NewestTopology())->partition; }
   ReapGenerations& Of(size_t node) { return ShardOf(cluster_, node).generations(); }
   ReapGeneration At(size_t node) { return Of(node).Of(Partition()); }
   Status Raise(size_t node, ReapGeneration to) { return cluster_.Await(Of(node).Raise(Partition(), to)); }

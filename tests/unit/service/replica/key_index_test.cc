@@ -1,4 +1,5 @@
 // The directory of names: each way in which an object comes and goes, and a new directory.
+#include "node/core/values/key_text.h"
 #include "tests/sim/names.h"
 #include "tests/unit/service/transfer/transfer_testing.h"
 
@@ -14,7 +15,7 @@ using ::testing::SizeIs;
 // In the order of the directory.
 std::vector<std::string> NamesAt(TestCluster& cluster, size_t node) {
   std::vector<std::string> names;
-  const Bytes& prefix = ShardOf(cluster, node).names().prefix();
+  const Bytes& prefix = ShardOf(cluster, node).key_index().prefix();
   for (const auto& [entry, terms] : cluster.node(node).disk().applied(ColumnFamily::kNames)) {
     const Bytes position(kHash128Bytes, '\0');
     if (entry.starts_with(prefix)) names.push_back(ToString(*ParseStorageKey(position + entry.substr(prefix.size()))));
@@ -214,7 +215,7 @@ TEST_F(NewDirectory, WaitsUntilDamagedObjectsAreRepaired) {
   Begin({{WriteOp::Kind::kPut, ColumnFamily::kObjects, key, "rotten"}});
   cluster_.RunFor(60s);
   EXPECT_EQ(names().incomplete(), 1u);
-  EXPECT_FALSE(names().complete(Place(NumberedKey(1), *cluster_.TopologyAt(0))->partition));
+  EXPECT_FALSE(names().complete(PlaceOnRing(NumberedKey(1), *cluster_.TopologyAt(0))->partition));
   cluster_.node(0).disk().Apply({{WriteOp::Kind::kPut, ColumnFamily::kObjects, key, good}});
   ExpectAllNamesInTheEnd();
 }

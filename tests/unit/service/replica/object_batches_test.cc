@@ -58,7 +58,7 @@ class ObjectBatchesTest : public testing::Test {
     LocalShard* shard = &ShardOf(cluster_, 0).context();
     std::vector<SentObject> objects;
     for (const ObjectKey& key : keys) {
-      const KeyPtr placed = Place(key, *cluster_.TopologyAt(0));
+      const KeyPtr placed = PlaceOnRing(key, *cluster_.TopologyAt(0));
       const ReapGeneration generation = shard->generations.Of(placed->partition);
       objects.push_back({placed, Must(cluster_.Await(shard->replica.Read(placed))), generation});
     }
@@ -126,7 +126,7 @@ TEST_F(ObjectBatchesTest, MergeSeveralVersionsOfOneKey) {
     Write write;
     write.actor = ActorId{versions.size() + 90};
     write.content.value = value;
-    const KeyPtr key = Place(kKey, *cluster_.TopologyAt(0));
+    const KeyPtr key = PlaceOnRing(kKey, *cluster_.TopologyAt(0));
     versions.push_back({key, EncodeObject(ApplyWrite(Object{}, CausalContext{}, std::move(write))), 0});
   }
   EXPECT_EQ(Stored(Send(versions)), versions.size());
@@ -176,7 +176,7 @@ TEST_F(ObjectBatchesTest, TellWhichKeysAreAbsent) {
   Must(cluster_.Put(0, NumberedKey(2), "milk", {}, kByAll));
   Must(cluster_.Delete(0, NumberedKey(2)));
   std::vector<KeyPtr> keys;
-  for (int i = 0; i < 4; ++i) keys.push_back(Place(NumberedKey(i), *cluster_.TopologyAt(0)));
+  for (int i = 0; i < 4; ++i) keys.push_back(PlaceOnRing(NumberedKey(i), *cluster_.TopologyAt(0)));
   LocalShard* shard = &ShardOf(cluster_, 0).context();
   // A tombstone is something.
   for (const size_t node : {0, 2}) {

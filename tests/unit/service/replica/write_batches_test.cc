@@ -42,7 +42,7 @@ class WritesTogether : public testing::Test {
     for (int i = 0; i < kWrites; ++i) EXPECT_THAT(Stored(cluster_, node, KeyOf(i)), ElementsAre(std::to_string(i)));
   }
   LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
-  KeyPtr Placed(int number) { return Place(KeyOf(number), *cluster_.NewestTopology()); }
+  KeyPtr Placed(int number) { return PlaceOnRing(KeyOf(number), *cluster_.NewestTopology()); }
 
   TestCluster cluster_{Config()};
 };

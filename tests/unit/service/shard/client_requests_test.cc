@@ -17,7 +17,7 @@ class ClientRequestsTest : public testing::Test {
 };
 
 TEST_F(ClientRequestsTest, ThePreferenceListHasFallbacksForOwnersThatAreDown) {
-  const PartitionId partition = Place(kKey, *cluster_.TopologyAt(0))->partition;
+  const PartitionId partition = PlaceOnRing(kKey, *cluster_.TopologyAt(0))->partition;
   const auto entry = [&](size_t place, bool owner) {
     return AllOf(Field(&PreferredNode::partition, partition), Field(&PreferredNode::name, NameOf(walk_[place])),
                  Field(&PreferredNode::owner, owner));

@@ -158,7 +158,7 @@ TEST_F(UnownedTest, OwnedObjectsAreNotUnowned) {
 TEST_F(UnownedTest, RejectsProofForAnotherOwner) {
   Must(cluster_.Put(walk_[0], kKey, "milk"));
   peer::Request request;
-  ToProto(ShardOf(cluster_, 0).context(), {Place(kKey, *cluster_.TopologyAt(0))->partition, 3},
+  ToProto(ShardOf(cluster_, 0).context(), {PlaceOnRing(kKey, *cluster_.TopologyAt(0))->partition, 3},
           request.mutable_unowned_proof()->mutable_tree());
   peer::LeafKey* asked = request.mutable_unowned_proof()->add_keys();
   asked->set_storage_key(cluster_.StorageKey(kKey));

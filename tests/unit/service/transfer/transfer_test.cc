@@ -334,7 +334,7 @@ TEST_F(OnlyOwner, IsAwaitedWhileItCannotReadItsObjects) {
 class TransferRequests : public testing::Test {
  protected:
   TransferRequests() {
-    ToProto(ShardOf(cluster_, 0).context(), {Place(kKey, *cluster_.TopologyAt(0))->partition, 3}, &tree_);
+    ToProto(ShardOf(cluster_, 0).context(), {PlaceOnRing(kKey, *cluster_.TopologyAt(0))->partition, 3}, &tree_);
   }
 
   // From a node that owns nothing of the partition to an owner.

@@ -28,7 +28,7 @@ class DataUpdates : public testing::Test {
     return Must(**answer).value;
   }
   LocalShard& ShardAt(size_t node) { return ShardOf(cluster_, node).context(); }
-  KeyPtr Placed(const ObjectKey& key) { return Place(key, *cluster_.NewestTopology()); }
+  KeyPtr Placed(const ObjectKey& key) { return PlaceOnRing(key, *cluster_.NewestTopology()); }
 
   TestCluster cluster_;
 };

@@ -28,7 +28,7 @@ class HeadlessRecords : public testing::Test {
     for (int i = 0; i < kSets; ++i) {
       const ObjectKey key{"sets", "b", std::to_string(i)};
       Must(cluster_.Update(0, key, change));
-      keys_.push_back(Place(key, *cluster_.TopologyAt(0)));
+      keys_.push_back(PlaceOnRing(key, *cluster_.TopologyAt(0)));
       all_.insert(keys_.back()->position);
     }
     cluster_.RunFor(5s);
