@@ -1,5 +1,8 @@
 // Rules for the console and its test: those of ESLint that find mistakes.
 const browser = [
+  'Blob',
+  'DecompressionStream',
+  'ReadableStream',
   'document',
   'location',
   'sessionStorage',
