@@ -172,8 +172,8 @@ TEST(ReplicatedWrite, IsMetByAllOwnersOnceNIsBelowW) {
     write ABC w 2 dw 2              | send B, send C
     epoch 2 owners B all suffice    |
     C failed                        | hint for C
-    B stored                        |
-    A failed                        | decided: unreachable
+    B stored                        | decided: unreachable
+    A failed                        |
 )");
 }
 
