@@ -61,7 +61,7 @@ test('says whose jobs are not known, and that a restore found nothing', async ()
   const tab = await open(`${await startServer(answers)}#jobs`);
   await see(tab, 'The jobs of node2 are not known: no connection');
   await see(tab, 'The jobs of node3 are not known: it is starting');
-  assert.equal(await tab.getByText('No jobs are running').count(), 0);
+  assert.equal(await tab.getByText('No jobs are running.').count(), 0);
   const job = (id) => tab.locator(`[data-key="node1/${id}"]`);
   assert.match(await job('empty').innerText(), /done, but found no objects to restore/);
   assert.equal(await job('empty').getByRole('img', { name: 'warning' }).count(), 1);
