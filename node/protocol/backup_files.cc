@@ -252,12 +252,19 @@ Result<std::vector<peer::BackupRecord>> RecordsOf(std::string_view stored, const
   return records;
 }
 
-bool IsFileOfThisFolder(std::string_view name) {
-  const std::string id = BackupOf(std::string(name));
-  const bool of_parts = name.starts_with("packs/") || name.starts_with("indexes/");
-  if (std::ranges::count(name, '/') != (of_parts ? 2 : 1)) return false;
-  return !name.ends_with(of_parts ? "/folder" : "running/folder") &&
-         !(of_parts && (id == "manifests" || id == "running"));
+std::vector<std::string> FilesOfThisFolder(std::vector<std::string> listed) {
+  const auto holds_folder = [&listed](const std::string& name) {
+    return std::ranges::find(listed, name + "/folder") != listed.end();
+  };
+  const bool in_packs = holds_folder("packs"), in_indexes = holds_folder("indexes");
+  std::erase_if(listed, [&](const std::string& name) {
+    const bool is_pack = name.starts_with("packs/"), is_index = name.starts_with("indexes/");
+    if (!is_pack && !is_index) return std::ranges::count(name, '/') != 1;
+    if (std::ranges::count(name, '/') != 2 || name.ends_with("/folder")) return true;
+    const std::string id = BackupOf(name);
+    return (is_pack ? in_packs : in_indexes) && (id == "manifests" || id == "running");
+  });
+  return listed;
 }
 
 std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,

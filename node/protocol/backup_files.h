@@ -112,8 +112,9 @@ std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,
                                        const std::map<std::string, peer::BackupRunning>& running,
                                        const std::vector<peer::BackupManifest>& manifests);
 
-// Whether a listed name has the form above. Another backup folder may be inside this one, also as "packs" or "indexes".
-// Only its content tells whether "manifests/folder" is a manifest.
-bool IsFileOfThisFolder(std::string_view name);
+// The listed names that have the form above. Another backup folder may be inside this one, also as "packs" or
+// "indexes". Only their content tells whether "manifests/folder" and "running/folder" belong to a backup with the id
+// "folder".
+std::vector<std::string> FilesOfThisFolder(std::vector<std::string> listed);
 
 }  // namespace dynamo

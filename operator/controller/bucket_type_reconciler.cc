@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 #include <sstream>
 #include <utility>
 
@@ -80,6 +81,30 @@ NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, 
   return change->state == "failed" ? NotReady(subject, "NodeRefused", change->message) : NotReady(subject, reason, "");
 }
 
+struct InformedNode {
+  const NodeView* node = nullptr;
+  admin::Topology ring;
+  size_t dead_members = 0;
+};
+
+// A node that is cut off from the others is ready, but has an old topology and cannot change it. So this is the first
+// node that sees no member down, or else the one that sees the fewest.
+Result<InformedNode> BestInformedOf(const std::vector<NodeView>& ready, const NodeAdminOptions& options) {
+  Result<InformedNode> best = Fail(Errc::kUnavailable, "no node is ready");
+  for (const NodeView& node : std::span(ready).first(std::min(ready.size(), kNodesAskedMax))) {
+    auto ring = options.connect(node, options.operation_timeout).GetTopology();
+    if (!ring) {
+      if (!best) best = Fail(std::move(ring.error()));
+      continue;
+    }
+    const auto members = AskForMembers(options, node);
+    const size_t dead = members ? DeadAmong(*members).size() : ring->members.size();
+    if (!best || dead < best->dead_members) best = InformedNode{&node, std::move(*ring), dead};
+    if (dead == 0) break;
+  }
+  return best;
+}
+
 // In the words of the cluster's condition; empty: none is.
 std::string WhichVolumeIsFull(const Object& cluster) {
   const auto conditions = kube::Conditions::FromStatus(cluster);
@@ -114,18 +139,15 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(object), StringAt(object, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty()) return NotReady(subject, "ClusterUnavailable", nodes->unavailable);
-  admin::Client node = nodes_.connect(nodes->ready.front(), nodes_.operation_timeout);
-  auto ring = node.GetTopology();
-  for (size_t i = 1; !ring && i < std::min(nodes->ready.size(), kNodesAskedMax); ++i) {
-    node = nodes_.connect(nodes->ready[i], nodes_.operation_timeout);
-    ring = node.GetTopology();
-  }
-  if (!ring) return NotReady(subject, "NodeDown", ring.error().message);
+  const auto best = BestInformedOf(nodes->ready, nodes_);
+  if (!best) return NotReady(subject, "NodeDown", best.error().message);
+  admin::Client node = nodes_.connect(*best->node, nodes_.operation_timeout);
+  const admin::Topology& ring = best->ring;
 
   const admin::CreateTypeOperation wanted = TypeIn(object);
-  const auto there = std::ranges::find(ring->types, wanted.name, &admin::Topology::Type::name);
+  const auto there = std::ranges::find(ring.types, wanted.name, &admin::Topology::Type::name);
   const std::string paused = WhyPaused(nodes->cluster);
-  if (there == ring->types.end()) {
+  if (there == ring.types.end()) {
     // A type that differs from that of the backup could never be deleted, and would make the restore impossible.
     if (StringAt(nodes->cluster, "status.restore.state") == "Pending")
       return NotReady(subject, kClusterRestoring,
@@ -154,7 +176,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     return NotReady(subject, "ReplicasChanging", fmt::format("to {}{}", there->n_next, waits));
   }
   if (there->n_val == wanted.n_val)
-    return After(subject->Report(true, "Ready", RemarkOnReplicas(*ring, wanted.n_val)), kPollReadyType);
+    return After(subject->Report(true, "Ready", RemarkOnReplicas(ring, wanted.n_val)), kPollReadyType);
   if (!MayChangeReplicas(nodes->cluster, *there, wanted.n_val)) {
     return NotReady(subject, "ChangeNotAllowed",
                     fmt::format("the bucket type {0} has {1} replicas. A built-in type, or fewer replicas than the "
@@ -178,7 +200,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   admin::ChangeTypeOperation change;
   change.name = wanted.name;
   change.n_val = wanted.n_val;
-  const std::string operation = fmt::format("{}-replicas-{}", kube::UidOf(object), ring->epoch);
+  const std::string operation = fmt::format("{}-replicas-{}", kube::UidOf(object), ring.epoch);
   return ReportChange(subject, node.Start(operation, "change-bucket-type", change), "ReplicasChanging");
 }
 

@@ -194,7 +194,10 @@ Async<HttpResponse> AdminApi::CallMembers(HttpRequest request) {
   std::vector<NodeId> one = {*member};
   auto replies = co_await handler_->CallMembers(std::move(one), std::move(call));
   if (!replies.front()) co_return JsonError(replies.front().error());
-  co_return JsonResponse(static_cast<HttpStatus>(replies.front()->status), std::move(replies.front()->body));
+  const auto status = static_cast<HttpStatus>(replies.front()->status);
+  std::string& body = replies.front()->body;
+  // A reply has no headers. Each JSON response of this API is an object.
+  co_return body.starts_with('{') ? JsonResponse(status, std::move(body)) : TextResponse(status, body);
 }
 
 Async<HttpResponse> AdminApi::CallAllMembers(AdminCall call) {
@@ -400,8 +403,8 @@ HttpResponse AdminApi::Plan(const std::string& body) const {
 Async<HttpResponse> AdminApi::GetOperation(std::string id) {
   if (const auto repair = handler_->Repair(id)) co_return Json(HttpStatus::ok, ToJson(ToAdmin(*repair)));
   if (const auto job = backups_->Job(id)) co_return Json(HttpStatus::ok, ToJson(ToAdmin(*job)));
-  const auto found = operations_.find(id);
-  admin::Operation operation = found == operations_.end() ? admin::Operation{} : found->second;
+  const auto found = std::ranges::find(operations_, id, &admin::Operation::id);
+  admin::Operation operation = found == operations_.end() ? admin::Operation{} : *found;
   const bool known = found != operations_.end();
   operation.id = id;
   const auto topology = handler_->CurrentTopology();
@@ -433,24 +436,29 @@ Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
          "\"delete-backup\", \"delete-backups-except\" or \"cancel-backup\""});
   }
   // Changes of the topology are recorded there, on all nodes and for longer.
-  const auto known = operations_.find(id);
-  if (type == kCreate && known != operations_.end() && known->second.state != "failed") {
-    co_return Json(HttpStatus::ok, ToJson(known->second));
-  }
-  if (known == operations_.end() && operations_.size() >= kOperationsMax) operations_.erase(operations_.begin());
+  const auto known = std::ranges::find(operations_, id, &admin::Operation::id);
+  if (type == kCreate && known != operations_.end() && known->state != "failed")
+    co_return Json(HttpStatus::ok, ToJson(*known));
+
   admin::Operation operation;
   operation.id = id;
   operation.type = type;
   operation.state = "running";
-  operations_[id] = operation;
+  Remember(operation);
   const Status done = co_await Run(&operation, std::move(body));
   if (!done) {
     operation.state = "failed";
     operation.message = done.error().message;
   }
-  operations_[id] = operation;
+  Remember(operation);
   if (!done) co_return JsonError(done.error());
   co_return Json(HttpStatus::ok, ToJson(operation));
+}
+
+void AdminApi::Remember(const admin::Operation& operation) {
+  std::erase_if(operations_, [&operation](const admin::Operation& known) { return known.id == operation.id; });
+  if (operations_.size() >= kOperationsMax) operations_.pop_front();
+  operations_.push_back(operation);
 }
 
 Async<Status> AdminApi::Run(admin::Operation* operation, std::string body) {

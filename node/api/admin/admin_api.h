@@ -2,8 +2,8 @@
 // console, a page that shows all of it (console_files.h).
 #pragma once
 
+#include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -73,6 +73,7 @@ class AdminApi {
   Async<HttpResponse> GetOperation(std::string id);
   Async<HttpResponse> Safety(std::string without);
   HttpResponse Plan(const std::string& body) const;
+  void Remember(const admin::Operation& operation);
   Async<Status> Run(admin::Operation* operation, std::string body);
   Async<Status> Change(admin::Operation* operation, std::string body);
   Async<Status> Create(admin::Operation* operation, std::string body);
@@ -82,7 +83,7 @@ class AdminApi {
   BackupHandler* const backups_;
   const Sources sources_;
   bool stopping_ = false;
-  std::map<std::string, admin::Operation> operations_;  // The last kOperationsMax operations.
+  std::deque<admin::Operation> operations_;  // The last kOperationsMax operations, oldest first.
   static constexpr size_t kOperationsMax = 100;
 };
 

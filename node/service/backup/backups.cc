@@ -82,11 +82,7 @@ Status Backups::Check(const BackupJob& job) const {
     return Fail(Errc::kInvalidArgument,
                 "the id of a backup has 1 to 100 letters, digits, '.', '_' and '-', and begins with a letter or digit");
   }
-  // Its files would look like those of another folder inside this one.
-  if (job.kind == BackupJob::Kind::kCreate &&
-      (job.backup == "folder" || job.backup == "manifests" || job.backup == "running")) {
-    return Fail(Errc::kInvalidArgument, "'folder', 'manifests' and 'running' cannot be the id of a backup");
-  }
+
   if (job.kind == BackupJob::Kind::kDelete && job.backup.empty() == (job.keep == 0)) {
     return Fail(Errc::kInvalidArgument, "either the backup to delete or the number to keep is needed");
   }

@@ -48,8 +48,8 @@ bool IsIdFromBefore(std::string_view id, WallMicros time) {
 
 Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder) {
   auto names = co_await storage->List(std::move(folder));
-  if (names) std::erase_if(*names, [](const std::string& name) { return !IsFileOfThisFolder(name); });
-  co_return names;
+  if (!names) co_return Fail(std::move(names.error()));
+  co_return FilesOfThisFolder(std::move(*names));
 }
 
 Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
@@ -74,6 +74,7 @@ Async<Result<RunningBackups>> ReadRunning(BackupStoragePtr storage, WallMicros n
   for (const std::string& name : *names) {
     auto backup = co_await ReadBackupFile<peer::BackupRunning>(storage, name);
     if (!backup && backup.error().code == Errc::kNotFound) continue;  // It has just ended.
+    if (name == RunningOf("folder") && (backup ? backup->time_us() == 0 : IsUnreadable(backup.error()))) continue;
     if (!backup) co_return Fail(std::move(backup.error()));
     if (now > backup->time_us() + static_cast<WallMicros>(kBackupDeadAfter.count())) {
       running.dead.push_back(BaseName(name));

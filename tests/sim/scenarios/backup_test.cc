@@ -419,6 +419,32 @@ TEST(Backup, DeletionKeepsTheLatestAndWhatTheyUse) {
   EXPECT_THAT(FilesOf(cluster), ElementsAre(Key("folder")));
 }
 
+TEST(Backup, MayHaveTheNameOfAFileOfItsFolderAsItsId) {
+  TestCluster cluster(SlowlyMoving(4));
+  PutBase(cluster, kKeys);
+  for (const char* id : {"folder", "manifests", "running", "packs"}) {
+    EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate, id)).error, "") << id;
+    EXPECT_THAT(ListBackups(cluster), SizeIs(1)) << id;
+    EXPECT_THAT(VerifyBackup(cluster, id).gaps, IsEmpty()) << id;
+    EXPECT_EQ(RunJob(cluster, 1, JobOf(BackupJob::Kind::kDelete, id)).error, "") << id;
+    EXPECT_THAT(FilesOf(cluster), ElementsAre(Key("folder"))) << id;
+  }
+}
+
+TEST(Backup, IgnoresAnotherFolderInsideItsOwn) {
+  TestCluster cluster(SlowlyMoving(4));
+  PutBase(cluster, kKeys);
+  const std::string id = CreateBackup(cluster).job.backup;
+  SimBackupFolders::Files others{{"folder", FilesOf(cluster).at("folder")}};
+  for (const std::string inner : {"running/", "manifests/", "packs/", "indexes/"}) {
+    for (const auto& [name, content] : FilesOf(cluster)) others[inner + name] = content;
+  }
+  FilesOf(cluster).insert(others.begin(), others.end());
+  EXPECT_THAT(ListBackups(cluster), SizeIs(1));
+  EXPECT_EQ(RunJob(cluster, 1, JobOf(BackupJob::Kind::kDelete, id)).error, "");
+  EXPECT_EQ(FilesOf(cluster), others);
+}
+
 TEST(Backup, HasEachObjectOnceAlthoughTheNOfItsTypeChanges) {
   SimClusterConfig config = SlowlyMoving(5);
   config.service.backup_bytes_per_second = 1000;

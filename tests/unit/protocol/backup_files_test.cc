@@ -522,11 +522,14 @@ TEST(BackupFormat, Version1CanBeRead) {
 }
 
 TEST(BackupFiles, OfAFolderInsideAnotherOneAreNotThoseOfTheOuterFolder) {
-  const std::string files[] = {"running/a", "manifests/a", "packs/a/3-3-f-1", "indexes/a/3-3-f"};
-  for (const std::string& file : files) EXPECT_TRUE(IsFileOfThisFolder(file)) << file;
-  for (const std::string inner : {"running/", "manifests/", "packs/", "indexes/", "packs/deeper/"}) {
-    for (const std::string& file : files) EXPECT_FALSE(IsFileOfThisFolder(inner + file)) << inner + file;
-    EXPECT_EQ(IsFileOfThisFolder(inner + "folder"), inner == "manifests/") << inner;
+  using Names = std::vector<std::string>;
+  const Names files = {"running/a", "manifests/a", "packs/a/3-3-f-1", "indexes/a/3-3-f"};
+  for (const std::string inner : {"packs/", "indexes/", "packs/deeper/", "running/", "manifests/"}) {
+    Names listed = files, expected = files;
+    for (const std::string& file : files) listed.push_back(inner + file);
+    listed.push_back(inner + "folder");
+    if (inner == "running/" || inner == "manifests/") expected.push_back(inner + "folder");
+    EXPECT_EQ(FilesOfThisFolder(listed), expected) << inner;
   }
 }
 

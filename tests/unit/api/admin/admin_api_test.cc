@@ -241,6 +241,12 @@ TEST_F(AdminApiTest, RepeatedCreateRunsOnce) {
   EXPECT_EQ(Ask(verb::get, "/operations/none").result_int(), 404u);
 }
 
+TEST_F(AdminApiTest, ForgetsTheOldestOperationFirst) {
+  for (int id = 999; id >= 899; --id) Ask(verb::put, "/operations/" + std::to_string(id), R"({"type":"rebalance"})");
+  EXPECT_EQ(Ask(verb::get, "/operations/999").result_int(), 404u);
+  EXPECT_EQ(Ask(verb::get, "/operations/900").result_int(), 200u);
+}
+
 TEST_F(AdminApiTest, RejectedCreateReturnsTheReasonAndCanBeRetried) {
   ClusterExists();
   admin_.refuse = true;
@@ -459,6 +465,8 @@ TEST_F(AdminApiTest, PassesRequestsOnToAMember) {
   EXPECT_EQ(Ask(verb::get, "/nodes/0000000000000001/disk").result_int(), 200u);
   EXPECT_EQ(Ask(verb::put, "/nodes/a/operations/r1", R"({"type":"repair"})").result_int(), 200u);
   EXPECT_EQ(admin_.repaired.size(), 1u);
+  EXPECT_EQ(Ask(verb::get, "/nodes/a/healthz")["Content-Type"], "text/plain");
+  EXPECT_EQ(Ask(verb::get, "/nodes/a/disk")["Content-Type"], "application/json");
   EXPECT_EQ(Ask(verb::get, "/nodes/a/nowhere").result_int(), 404u);
   EXPECT_EQ(Ask(verb::get, "/nodes/b/disk").result_int(), 503u);
   for (const char* wrong : {"/nodes/c/disk", "/nodes/a", "/nodes/a/nodes/a/disk"}) {

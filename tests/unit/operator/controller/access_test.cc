@@ -389,6 +389,13 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
 }
 
+TEST_F(AccessTest, BucketTypeIsNotCreatedThroughANodeThatIsCutOff) {
+  cut_off = {"demo-a-0"};
+  Add("buckettypes", "carts", {{"typeName", "carts"}});
+  EXPECT_EQ(SettledType("carts"), "True Ready: ");
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type"));
+}
+
 TEST_F(AccessTest, BucketTypeWaitsForTheFirstRestore) {
   api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"restore", {{"state", "Pending"}}}}}});
   Add("buckettypes", "carts", {{"typeName", "carts"}});
