@@ -7,7 +7,6 @@
 #include <span>
 #include <vector>
 
-#include "common/base/metrics.h"
 #include "node/api/admin/admin_api.h"
 #include "node/api/api_env.h"
 #include "node/api/net/connection.h"

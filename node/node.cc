@@ -15,7 +15,6 @@
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/sizing.h"
 #include "node/version.h"
 
@@ -140,9 +139,9 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
 Node::Node(NodeConfig config, Logger log)
     : config_(std::move(config)),
       log_(std::move(log)),
-      bodies_(MemoryForBodies(config_), &metrics_),
-      answers_(MemoryForBodies(config_), &metrics_),
-      redis_keys_(MemoryForRedisSteps(config_), &metrics_) {
+      request_memory_(MemoryForBodies(config_), &metrics_),
+      response_memory_(MemoryForBodies(config_), &metrics_),
+      redis_key_memory_(MemoryForRedisSteps(config_), &metrics_) {
   const uint32_t count = ShardCount(config_);
   for (uint32_t i = 0; i < count; ++i) shards_.push_back(std::make_unique<ShardThread>());
 }
@@ -235,9 +234,9 @@ void Node::MakeService() {
     env.data = &service_->data_requests(i);
     env.listings = &service_->listings(i);
     env.redis = &service_->redis_requests(i);
-    env.limits.bodies = &bodies_;
-    env.limits.answers = &answers_;
-    env.limits.redis_keys = &redis_keys_;
+    env.limits.request_memory = &request_memory_;
+    env.limits.response_memory = &response_memory_;
+    env.limits.redis_key_memory = &redis_key_memory_;
     env.tls = security_->client();
     env.auth = security_->users();
     env.scope = &shards_[i]->scope();

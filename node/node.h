@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "common/base/log.h"
@@ -76,7 +75,7 @@ class Node {
   Metrics metrics_;
   RequestStats request_stats_{&metrics_};
   StatisticsHistory statistics_history_{&metrics_};
-  BodyBudget bodies_, answers_, redis_keys_;
+  BodyBudget request_memory_, response_memory_, redis_key_memory_;
   std::unique_ptr<ConnectionLimiters> limiters_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;

@@ -1,7 +1,6 @@
 // A connection to a server, with TLS if it needs that. Calls block.
 #pragma once
 
-#include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ssl/context.hpp>

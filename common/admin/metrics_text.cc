@@ -4,7 +4,6 @@
 #include <prometheus/text_serializer.h>
 
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace dynamo::admin {

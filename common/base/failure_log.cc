@@ -1,7 +1,5 @@
 #include "common/base/failure_log.h"
 
-#include <utility>
-
 namespace dynamo {
 
 void FailureLog::Failed(const Logger& log, TimePoint now, std::string_view details) {

@@ -5,7 +5,6 @@
 #include <openssl/params.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "common/base/check.h"
 

@@ -1,7 +1,6 @@
 // A Controller calls its Reconciler for the keys of a work queue. A Manager runs all controllers.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <thread>

@@ -1,7 +1,6 @@
 // Leader election between several replicas of a program, by a Lease, like client-go's.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "common/base/log.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <cstdint>
 #include <string>
 #include <utility>
 

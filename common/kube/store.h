@@ -6,11 +6,9 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "common/kube/rest_client.h"
 #include "common/kube/watch_stream.h"
 
 namespace dynamo::kube {

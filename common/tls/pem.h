@@ -2,7 +2,6 @@
 // by hand.
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 

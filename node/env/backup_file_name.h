@@ -1,7 +1,6 @@
 // The names that files of a backup may have.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "common/base/result.h"

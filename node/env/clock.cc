@@ -1,7 +1,5 @@
 #include "node/env/clock.h"
 
-#include <memory>
-
 namespace dynamo {
 namespace {
 

@@ -1,7 +1,6 @@
 #include "node/env/space_need.h"
 
 #include "node/core/values/encoded_value.h"
-#include "node/core/version/object.h"
 
 namespace dynamo {
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <limits>
-#include <utility>
 
 #include "node/protocol/error_text.h"
 #include "node/protocol/frame.h"

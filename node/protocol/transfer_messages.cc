@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
-#include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
 
 namespace dynamo {
@@ -32,10 +31,10 @@ Hash128 ChecksumOf(const peer::TransferChunk& chunk) {
 
 Result<KeyRange> RangeAskedFor(const peer::TransferGet& get, uint32_t partitions) {
   const bool leaves = get.first_leaf() <= get.last_leaf() && get.last_leaf() < kTreeLeaves;
-  if (get.tree().partition() >= partitions || !leaves) {
+  if (get.range().partition() >= partitions || !leaves) {
     return Fail(Errc::kInvalidArgument, "transfer: no such partition or leaves");
   }
-  KeyRange range = LeafKeyRange(get.tree().partition(), partitions, get.first_leaf(), get.last_leaf());
+  KeyRange range = LeafKeyRange(get.range().partition(), partitions, get.first_leaf(), get.last_leaf());
   if (get.after().empty()) return range;
   if (!range.Contains(get.after())) return Fail(Errc::kInvalidArgument, "transfer: `after` is outside of the leaves");
   range.begin = get.after() + '\0';
@@ -75,11 +74,11 @@ Result<Chunk> ChunkOf(peer::TransferChunk chunk, const KeyRange& range) {
 }
 
 Result<std::vector<LeafEntry>> EntriesToProve(const peer::UnownedProof& proof, uint32_t partitions) {
-  if (proof.tree().partition() >= partitions) return BadProof("no such partition");
+  if (proof.range().partition() >= partitions) return BadProof("no such partition");
   if (proof.keys().empty() || static_cast<size_t>(proof.keys_size()) > kProofKeysMax) {
     return BadProof("no keys, or too many");
   }
-  const KeyRange range = LeafKeyRange(proof.tree().partition(), partitions, 0, kTreeLeaves - 1);
+  const KeyRange range = LeafKeyRange(proof.range().partition(), partitions, 0, kTreeLeaves - 1);
   std::vector<LeafEntry> entries;
   for (const peer::LeafKey& key : proof.keys()) {
     const bool ordered = entries.empty() || entries.back().storage_key < key.storage_key();

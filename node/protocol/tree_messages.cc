@@ -1,7 +1,5 @@
 #include "node/protocol/tree_messages.h"
 
-#include <utility>
-
 #include "node/core/version/object_key.h"
 
 namespace dynamo {
@@ -36,10 +34,10 @@ Result<std::vector<Hash128>> HashesOf(const peer::TreeNodes& nodes, size_t count
 }
 
 Result<KeyRange> RangeAskedFor(const peer::LeafGet& get, uint32_t partitions) {
-  if (get.tree().partition() >= partitions || get.leaf() >= kTreeLeaves) {
+  if (get.range().partition() >= partitions || get.leaf() >= kTreeLeaves) {
     return Fail(Errc::kInvalidArgument, "tree: no such partition or leaf");
   }
-  KeyRange range = LeafKeyRange(get.tree().partition(), partitions, get.leaf(), get.leaf());
+  KeyRange range = LeafKeyRange(get.range().partition(), partitions, get.leaf(), get.leaf());
   if (get.after().empty()) return range;
   if (!range.Contains(get.after())) return Fail(Errc::kInvalidArgument, "tree: `after` is outside of the leaf");
   range.begin = get.after() + '\0';

@@ -2,7 +2,6 @@
 // it has passed here.
 #pragma once
 
-#include <string_view>
 #include <vector>
 
 #include "common/base/result.h"

@@ -12,7 +12,6 @@
 #include <string_view>
 
 #include "common/tls/openssl.h"
-#include "common/tls/pem.h"
 
 namespace dynamo::op {
 namespace {

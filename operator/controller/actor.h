@@ -6,7 +6,6 @@
 #include <string>
 
 #include "common/kube/event_recorder.h"
-#include "common/kube/live_reader.h"
 #include "operator/cluster/plan/planner.h"
 #include "operator/controller/observer.h"
 

@@ -2,13 +2,11 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/admin/client.h"
-#include "common/base/time.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/observed.h"
 

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "common/base/small_file.h"
-#include "common/base/text.h"
 #include "operator/cluster/objects/drift.h"
 #include "operator/cluster/objects/template_hash.h"
 #include "operator/cluster/plan/plan_shared.h"

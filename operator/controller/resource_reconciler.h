@@ -9,7 +9,6 @@
 #include <string>
 
 #include "common/base/log.h"
-#include "common/kube/conditions.h"
 #include "common/kube/controller.h"
 #include "common/kube/rest_client.h"
 

@@ -92,7 +92,7 @@ bool Model::ApplyWrite(const Plan& plan, ObjectNo before, ObjectNo context, bool
   *free = op;
   ReplicatedWrite write_to_all(NodeId{plan.coordinator}, {});
   Perform(write_to_all.Start(plan.replicas.plan, OwnersNow()), &*free, next);
-  if (plan.local.replica) node.memory = new_version;
+  if (plan.local.as_owner) node.memory = new_version;
   for (const NodeId owner : plan.local.hints_for) {
     KeepHint(plan.coordinator, static_cast<NodeNo>(owner.value), new_version, next);
   }

@@ -147,7 +147,7 @@ void Model::Perform(const ReplicatedWrite::Actions& actions, Op* op, State* next
     const auto* send = std::get_if<ReplicatedWrite::Send>(&action);
     if (send == nullptr) continue;
     const auto to = static_cast<NodeNo>(send->to.node.value);
-    if (send->until_deadline) op->slow |= Bit(to);
+    if (send->uses_client_deadline) op->slow |= Bit(to);
     if (op->fallbacks[0] == to) op->fallbacks = {op->fallbacks[1], 0};
     AddMessage({MessageKind::kPut, op->coordinator, to, static_cast<NodeNo>(send->to.fallback_for.value), op->write, 0,
                 op->object},

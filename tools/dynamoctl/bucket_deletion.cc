@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <ostream>
-#include <utility>
 
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"

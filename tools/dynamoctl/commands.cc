@@ -7,10 +7,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
-#include <functional>
 #include <iostream>
 #include <istream>
-#include <iterator>
 #include <ostream>
 #include <string>
 #include <system_error>

@@ -1,6 +1,5 @@
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <string>

@@ -4,7 +4,6 @@
 #include <rocksdb/db.h>
 
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 #include "common/base/log.h"

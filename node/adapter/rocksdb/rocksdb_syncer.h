@@ -13,7 +13,6 @@
 #include <thread>
 #include <vector>
 
-#include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/time.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"

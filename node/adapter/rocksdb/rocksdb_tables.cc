@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
-#include <utility>
 #include <vector>
 
 #include "node/adapter/rocksdb/rocksdb_status.h"

@@ -1,9 +1,7 @@
 // Converts jobs of backups from and to the admin API.
 #pragma once
 
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "common/admin/types.h"
 #include "node/env/handler/backup_handler.h"

@@ -95,8 +95,11 @@ std::string ChunkOf(std::string_view bytes) { return fmt::format("{:x}\r\n{}\r\n
 
 class HttpSession {
  public:
-  HttpSession(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, HttpScreen screen)
-      : connection_(std::move(connection)), limits_(limits), handler_(std::move(handler)), screen_(std::move(screen)) {
+  HttpSession(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, HttpAuthorizer authorize)
+      : connection_(std::move(connection)),
+        limits_(limits),
+        handler_(std::move(handler)),
+        authorize_(std::move(authorize)) {
     // Also limits trailers, which Beast does not: it throws if a field is too long.
     buffer_.max_size(limits_.header_bytes_max);
   }
@@ -137,7 +140,7 @@ class HttpSession {
       ToOriginForm(&parser.get());
       refusal = co_await Refuse(parser.get());
     }
-    BodyReservation room(limits_.bodies);
+    BodyReservation room(limits_.request_memory);
     if (!error && !malformed && (!refusal || IsShort(parser))) error = co_await ReadBody(&parser, &room);
     if (error) refusal = ResponseToReadError(error);
     if (room.refused()) refusal = Overload(kTooManyBodies);
@@ -154,7 +157,7 @@ class HttpSession {
     HttpAnswer answer = refusal ? HttpAnswer(std::move(*refusal)) : co_await Answer(std::move(request));
     HttpResponse& response = answer.response;
     // Responses to writes are always sent, since the client must learn the result.
-    BodyReservation response_memory(limits_.answers);
+    BodyReservation response_memory(limits_.response_memory);
     if (!response_memory.TakeForResponse(head ? 0 : response.body().size()) && reads) answer = Overload(kTooManyBodies);
     // HTTP/1.0 has no chunks: there, the end of the connection is the end of a body of unknown length.
     const bool keep_alive = wants_more && !connection_->ending() && !(answer.next && old);
@@ -172,9 +175,9 @@ class HttpSession {
 
   Async<std::optional<HttpResponse>> Refuse(const HttpRequest& head) {
     if (connection_->refused()) co_return Overload(kTooManyConnections);
-    if (!screen_) co_return std::nullopt;
+    if (!authorize_) co_return std::nullopt;
     connection_->ClearDeadline();
-    auto refusal = co_await screen_(head);
+    auto refusal = co_await authorize_(head);
     connection_->SetDeadline(limits_.transfer_timeout);
     co_return refusal;
   }
@@ -297,15 +300,15 @@ class HttpSession {
   std::shared_ptr<Connection> connection_;
   ApiLimits limits_;
   HttpHandler handler_;
-  HttpScreen screen_;
+  HttpAuthorizer authorize_;
   boost::beast::flat_buffer buffer_;
 };
 
 }  // namespace
 
 Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, TlsReloader* tls,
-                  HttpScreen screen) {
-  HttpSession session(std::move(connection), limits, std::move(handler), std::move(screen));
+                  HttpAuthorizer authorize) {
+  HttpSession session(std::move(connection), limits, std::move(handler), std::move(authorize));
   co_await session.Run(tls);
 }
 

@@ -50,12 +50,12 @@ struct HttpAnswer {
 using HttpHandler = std::function<Async<HttpAnswer>(HttpRequest)>;
 // Checks a request before its body is read. nullopt: accept it; otherwise the error response, after which a
 // large body is not read.
-using HttpScreen = std::function<Async<std::optional<HttpResponse>>(const HttpRequest& head)>;
+using HttpAuthorizer = std::function<Async<std::optional<HttpResponse>>(const HttpRequest& head)>;
 
 // Serves one connection until it ends; uses TLS if the client does. `tls`: nullptr for plaintext only. A
 // malformed request is answered with 400, 413, 431 or 501, and closes the connection.
 Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler,
-                  TlsReloader* tls = nullptr, HttpScreen screen = nullptr);
+                  TlsReloader* tls = nullptr, HttpAuthorizer authorize = nullptr);
 
 // A plain-text response; a newline is added to `text`.
 HttpResponse TextResponse(HttpStatus status, std::string_view text);

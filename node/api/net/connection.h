@@ -1,5 +1,5 @@
-// Client connections of one API on one shard. Their number is limited by ConnectionLimiter, and each is
-// closed when its deadline passes, so that slow and silent clients do not hold resources.
+// The client connections of one API on one shard (one thread of the node). ConnectionLimiter limits their number. Each
+// connection is closed when its deadline passes, so that slow and silent clients do not hold resources.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,6 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <set>
 
 #include "common/base/bytes.h"
 #include "common/base/metrics.h"

@@ -15,9 +15,9 @@ struct ApiLimits {
   size_t header_bytes_max = 64u << 10;  // Maximum size of an HTTP request header.
   // All four outlive the servers; nullptr: no limit.
   ConnectionLimiter* connections = nullptr;  // Connections of one API on all shards.
-  BodyBudget* bodies = nullptr;              // Memory for request bodies of all APIs.
-  BodyBudget* answers = nullptr;             // Memory for responses of all APIs.
-  BodyBudget* redis_keys = nullptr;          // Memory for the keys of Redis commands that have many.
+  BodyBudget* request_memory = nullptr;      // For the request bodies of all APIs.
+  BodyBudget* response_memory = nullptr;     // For the responses of all APIs.
+  BodyBudget* redis_key_memory = nullptr;    // For the keys of Redis commands that have many.
   // Maximum time between two requests.
   std::chrono::milliseconds idle_timeout{std::chrono::minutes(10)};
   // Maximum time to receive a whole request, and to send a whole response, or each part of one that is sent in parts.

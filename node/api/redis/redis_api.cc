@@ -93,7 +93,7 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
   ClientStream& stream = link->connection->stream();
   const size_t sent = stream.SendNow(replies);
   if (sent == replies.size()) co_return true;
-  const BodyBudget* budget = link->env.limits.bodies;
+  const BodyBudget* budget = link->env.limits.request_memory;
   ReadAheadLater(link, kBlockedAfter, budget == nullptr ? SIZE_MAX : budget->bytes_max() / 4);
   const bool written =
       co_await link->connection->WriteRest(std::string_view(replies).substr(sent), link->env.limits.transfer_timeout);

@@ -19,7 +19,7 @@ RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_
       close(api->clock, &peer.has_gone),
       keys(api),
       holds(api),
-      replies(api->limits.answers),
+      replies(api->limits.response_memory),
       id(api->random->rng().Next() >> 16) {}
 
 bool RedisClient::authenticated() const { return env->auth == nullptr || (user && env->auth->IsValid(*user)); }

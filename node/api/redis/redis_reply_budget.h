@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <optional>
-#include <string>
 
 #include "common/base/result.h"
 #include "node/api/net/body_budget.h"

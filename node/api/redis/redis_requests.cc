@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <span>
 
@@ -332,7 +331,7 @@ bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
                                                     std::optional<WatchedKey> watched) {
   if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
-  BodyBudget* const budget = client->env->limits.redis_keys;
+  BodyBudget* const budget = client->env->limits.redis_key_memory;
   BodyReservation room(budget);
   if (const size_t bytes = MemoryOfKeys(*requests); budget != nullptr && bytes > BodyReservation::kFree) {
     const bool fits = co_await room.Await(client->env->scope->executor(), bytes);

@@ -103,7 +103,7 @@ Async<> WriteInTurns(Scope* scope, redis::ReplyView reply, int version, Bytes* o
 }  // namespace
 
 RedisSession::RedisSession(const ApiEnv* env, RedisShard* shard, RedisPeer peer)
-    : client_(env, shard, std::move(peer)), room_(env->limits.bodies) {
+    : client_(env, shard, std::move(peer)), room_(env->limits.request_memory) {
   shard->metrics.OnConnection();
 }
 
@@ -115,7 +115,7 @@ bool RedisSession::Reserve() {
 }
 
 bool RedisSession::NeedsRoomFor(size_t next_bytes) const {
-  const BodyBudget* budget = client_.env->limits.bodies;
+  const BodyBudget* budget = client_.env->limits.request_memory;
   if (budget == nullptr || overflow_ || holds_memory() || room_.bytes() + next_bytes <= BodyReservation::kFree)
     return false;
   const size_t bytes = room_.bytes() + reader_.missing_bytes();
@@ -134,7 +134,7 @@ Async<> RedisSession::AwaitRoom(size_t next_bytes) {
 }
 
 redis::Reply RedisSession::NoRoom(std::string_view what) const {
-  const size_t limit = client_.env->limits.bodies->bytes_max();
+  const size_t limit = client_.env->limits.request_memory->bytes_max();
   // Sent again, it can succeed only if other clients had the memory.
   if (room_.bytes() <= limit) return redis::Reply::Error(std::string("TRYAGAIN ") + kTooManyBodies);
   return redis::Reply::Error(

@@ -51,7 +51,7 @@ class Admission {
   explicit Admission(AdmissionConfig config) : config_(config), rate_(config.rate_start) {}
 
   // Reports an answered client request.
-  void OnForeground(Duration latency) { window_.Add(latency); }
+  void RecordClientLatency(Duration latency) { window_.Add(latency); }
 
   // Ends a window. `wanted`: background work was waiting to run; `used`: its bytes per second. Returns the limit for
   // the next window in bytes per second; 0: a pause.

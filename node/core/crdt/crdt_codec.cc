@@ -1,7 +1,6 @@
 #include "node/core/crdt/crdt_codec.h"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 namespace dynamo {

@@ -23,7 +23,7 @@ inline bool MayCoordinate(const ChosenReplicas& replicas, bool needs_owner) {
 
 // What the coordinator writes to its own disk.
 struct LocalWrite {
-  bool replica = false;           // As an owner.
+  bool as_owner = false;          // Stores the key's object.
   std::vector<NodeId> hints_for;  // Hints as a fallback for these owners, or because no other node covers them.
 };
 LocalWrite LocalWriteOf(const ChosenReplicas& replicas);

@@ -70,7 +70,7 @@ ReplicatedWrite::Actions ReplicatedWrite::OnReply(const Send& request, const Rep
     case ReplicaReply::Kind::kTimedOut: {
       if (!MayTakeLonger(to.node)) break;
       Send again = SendTo(to);
-      again.until_deadline = true;
+      again.uses_client_deadline = true;
       return {KeepHint{OwnerOf(to)}, again};
     }
     case ReplicaReply::Kind::kFailed: break;
@@ -118,7 +118,7 @@ ReplicatedWrite::Actions ReplicatedWrite::Failed(const Send& request) {
   const bool known = decided();
   const NodeId owner = OwnerOf(request.to);
   Actions actions;
-  if (!fallbacks_.empty() && !IsFallbackSpared(request.to) && MayAskAnotherFor(owner)) {
+  if (!fallbacks_.empty() && !IsFallbackUnneeded(request.to) && MayAskAnotherFor(owner)) {
     const ReplicaTarget next{fallbacks_.front(), owner};
     fallbacks_.erase(fallbacks_.begin());
     tally_.OnAsked(CountsAsOwner(next));
@@ -153,7 +153,7 @@ std::optional<Verdict> ReplicatedWrite::VerdictOfAllOwners() const {
 }
 
 // If this node has failed, it keeps no hint in place of the fallback.
-bool ReplicatedWrite::IsFallbackSpared(const ReplicaTarget& failed) const {
+bool ReplicatedWrite::IsFallbackUnneeded(const ReplicaTarget& failed) const {
   if (!defers_fallbacks_ || failed.node == self_) return false;
   WriteTally without = tally_;
   without.OnFailed(CountsAsOwner(failed));

@@ -80,8 +80,8 @@ class ReplicatedWrite {
   struct Send {
     ReplicaTarget to;
     uint64_t epoch = 0;
-    bool counted = true;          // Toward the quorum.
-    bool until_deadline = false;  // The node may take until the client's deadline.
+    bool counted = true;                // Toward the quorum.
+    bool uses_client_deadline = false;  // Instead of the shorter replica timeout.
   };
   // Report to OnReady whether this node has adopted `epoch` in time.
   struct SendAtEpoch {
@@ -141,7 +141,7 @@ class ReplicatedWrite {
   // After the tally has counted the request. Returns whether that has decided the write.
   bool Decides(const ReplicaTarget& to, Verdict of_node, bool was_decided);
   std::optional<Verdict> VerdictOfAllOwners() const;
-  bool IsFallbackSpared(const ReplicaTarget& failed) const;
+  bool IsFallbackUnneeded(const ReplicaTarget& failed) const;
   bool MayAskAnotherFor(NodeId owner);
   bool MayTakeLonger(NodeId node);
   void SendToNewOwner(NodeId owner, Actions* actions);

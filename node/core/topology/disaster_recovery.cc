@@ -94,7 +94,7 @@ std::vector<PartitionId> PartitionsLostWith(const Topology& topology, const std:
   return lost;
 }
 
-Result<bool> Apply(Topology& next, const ForceTopology& change) {
+Result<Applied> Apply(Topology& next, const ForceTopology& change) {
   if (Status sound = CheckLoss(next, change.loss); !sound) return Fail(std::move(sound.error()));
   const std::set<NodeId> lost = NodesOf(change.loss);
   for (const NodeId node : lost) {
@@ -112,10 +112,10 @@ Result<bool> Apply(Topology& next, const ForceTopology& change) {
   EndChangeIfDone(next);
   ++next.version.generation;
   Record(next, LossRecord::Kind::kForcedTopology, change.loss, std::move(partitions));
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const AcceptLoss& change) {
+Result<Applied> Apply(Topology& next, const AcceptLoss& change) {
   if (Status sound = CheckLoss(next, change.loss); !sound) return Fail(std::move(sound.error()));
   const std::set<PartitionId> named(change.partitions.begin(), change.partitions.end());
   if (named.empty()) return Fail(Errc::kInvalidArgument, "no partition given");
@@ -129,9 +129,9 @@ Result<bool> Apply(Topology& next, const AcceptLoss& change) {
     const bool known = std::ranges::all_of(change.loss.nodes, [&](NodeId node) { return given_up.contains(node); });
     if (!next.HasMoved(partition) && !known) waiting.push_back(partition);
   }
-  if (waiting.empty()) return false;
+  if (waiting.empty()) return Applied::kUnchanged;
   Record(next, LossRecord::Kind::kAcceptedLoss, change.loss, std::move(waiting));
-  return true;
+  return Applied::kChanged;
 }
 
 uint64_t FingerprintOf(const ForceTopology& change) { return Fingerprint("force-topology", change.loss, {}); }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "node/core/topology/member_change.h"
 #include "node/core/topology/topology.h"
 
 namespace dynamo {
@@ -39,8 +40,8 @@ struct AcceptLoss {
 // Both modify `next` and return true, or return false if nothing has to change.
 //  kInvalidArgument  another cluster, no such member or partition, or none given;
 //  kConflict         a majority of the voters is not lost; no member would be left; no change is in progress.
-Result<bool> Apply(Topology& next, const ForceTopology& change);
-Result<bool> Apply(Topology& next, const AcceptLoss& change);
+Result<Applied> Apply(Topology& next, const ForceTopology& change);
+Result<Applied> Apply(Topology& next, const AcceptLoss& change);
 
 uint64_t FingerprintOf(const ForceTopology& change);
 uint64_t FingerprintOf(const AcceptLoss& change);

@@ -197,7 +197,7 @@ void EndChangeIfDone(Topology& next) {
   next.cancelling = false;
 }
 
-Result<bool> Apply(Topology& next, const ChangeMembers& change) {
+Result<Applied> Apply(Topology& next, const ChangeMembers& change) {
   if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
   if (Status staged = Stage(next, change); !staged) return Fail(std::move(staged.error()));
   const auto takers = static_cast<size_t>(std::ranges::count_if(next.members, TakesTokens));
@@ -209,12 +209,12 @@ Result<bool> Apply(Topology& next, const ChangeMembers& change) {
   auto placement = PlaceTokens(next.members, next.partitions, next.LargestN(), next.current);
   if (!placement) return Fail(std::move(placement.error()));
   const bool rebalance = change.join.empty() && change.leave.empty() && change.capacity.empty();
-  if (rebalance && placement->map == next.current) return false;
+  if (rebalance && placement->map == next.current) return Applied::kUnchanged;
   BeginChange(next, std::move(placement->map));
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const ReplaceMember& change) {
+Result<Applied> Apply(Topology& next, const ReplaceMember& change) {
   // The disk of a replacement may be lost, too. The other owners have all data that it received, so it can be replaced
   // in the same place.
   const bool again = IsRebuilding(next, change.lost);
@@ -237,10 +237,10 @@ Result<bool> Apply(Topology& next, const ReplaceMember& change) {
   const NodeId id = with.id;
   AddMember(next, std::move(with));
   BeginChange(next, Substituted(next.current, change.lost, id));
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const CancelChange&) {
+Result<Applied> Apply(Topology& next, const CancelChange&) {
   if (next.pending.empty()) return Fail(Errc::kConflict, "no partition is moving: there is no change to cancel");
   if (next.cancelling) return Fail(Errc::kConflict, NameOfChange(next) + " is already being cancelled");
   const bool lost = std::ranges::any_of(
@@ -269,38 +269,39 @@ Result<bool> Apply(Topology& next, const CancelChange&) {
     }
   }
   Begin(next, next.moved);
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const FinishTransfer& change) {
+Result<Applied> Apply(Topology& next, const FinishTransfer& change) {
   if (change.partitions.empty()) return Fail(Errc::kInvalidArgument, "no partition given");
   // The change has ended or was cancelled. A node that repeats its last request gets the same answer.
-  if (next.pending.empty() || change.since != next.change_since) return false;
+  if (next.pending.empty() || change.since != next.change_since) return Applied::kUnchanged;
   bool changed = false;
   for (PartitionId partition : change.partitions) {
     if (partition >= next.partitions) return Fail(Errc::kInvalidArgument, "no such partition");
     changed = changed || !next.moved[partition];
     next.moved[partition] = true;
   }
-  if (changed) EndChangeIfDone(next);
-  return changed;
+  if (!changed) return Applied::kUnchanged;
+  EndChangeIfDone(next);
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const FinishLeaving& change) {
+Result<Applied> Apply(Topology& next, const FinishLeaving& change) {
   Member* member = FindIn(next, change.node);
   if (member == nullptr) return Fail(Errc::kInvalidArgument, "node " + ToString(change.node) + " is not a member");
-  if (IsGone(next, *member)) return false;
+  if (IsGone(next, *member)) return Applied::kUnchanged;
   if (member->state != MemberState::kLeaving || !next.pending.empty()) {
     return Fail(Errc::kConflict, "node " + ToString(change.node) + " is not leaving, or still owns partitions");
   }
   member->state = MemberState::kLeft;
   EndChangeIfDone(next);
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const ForgetMember& change) {
+Result<Applied> Apply(Topology& next, const ForgetMember& change) {
   const Member* member = next.Find(change.node);
-  if (member == nullptr) return false;
+  if (member == nullptr) return Applied::kUnchanged;
   const bool owns = next.current.TokensOf(change.node) > 0 || next.pending.TokensOf(change.node) > 0;
   if (owns && !next.pending.empty()) {
     return Fail(Errc::kConflict, "the partitions of node " + ToString(change.node) + " are still being moved");
@@ -318,7 +319,7 @@ Result<bool> Apply(Topology& next, const ForgetMember& change) {
     return Fail(Errc::kConflict, "node " + ToString(change.node) + " is still a voter");
   }
   next.members.erase(next.members.begin() + (member - next.members.data()));
-  return true;
+  return Applied::kChanged;
 }
 
 uint64_t FingerprintOf(const ChangeMembers& change) {

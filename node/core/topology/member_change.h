@@ -12,7 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "node/core/topology/topology.h"
 
@@ -55,16 +54,18 @@ struct ForgetMember {
   NodeId node;
 };
 
-// All of them modify `next` and return true, or return false if nothing has to change.
+enum class Applied : uint8_t { kChanged, kUnchanged };
+
+// Each of these functions makes its change in `next`. Errors:
 //  kInvalidArgument  the request can never succeed;
 //  kConflict         another change is in progress (the message names it), or not the expected one;
 //  kAlreadyExists    the joining node is already a member.
-Result<bool> Apply(Topology& next, const ChangeMembers& change);
-Result<bool> Apply(Topology& next, const ReplaceMember& change);
-Result<bool> Apply(Topology& next, const CancelChange& change);
-Result<bool> Apply(Topology& next, const FinishTransfer& change);
-Result<bool> Apply(Topology& next, const FinishLeaving& change);
-Result<bool> Apply(Topology& next, const ForgetMember& change);
+Result<Applied> Apply(Topology& next, const ChangeMembers& change);
+Result<Applied> Apply(Topology& next, const ReplaceMember& change);
+Result<Applied> Apply(Topology& next, const CancelChange& change);
+Result<Applied> Apply(Topology& next, const FinishTransfer& change);
+Result<Applied> Apply(Topology& next, const FinishLeaving& change);
+Result<Applied> Apply(Topology& next, const ForgetMember& change);
 
 // kConflict: another change is in progress (the message names it).
 Status CheckIdle(const Topology& topology);

@@ -67,9 +67,9 @@ Result<ChangedTopology> ApplyChange(const Topology& current, const TopologyChang
   ChangedTopology changed;
   changed.epoch = current.version.epoch;
   Topology next = current;
-  auto differs = std::visit([&next](const auto& what) { return Apply(next, what); }, change.what);
-  if (!differs) return Fail(std::move(differs.error()));
-  if (!*differs) return changed;
+  auto applied = std::visit([&next](const auto& what) { return Apply(next, what); }, change.what);
+  if (!applied) return Fail(std::move(applied.error()));
+  if (*applied == Applied::kUnchanged) return changed;
   changed.epoch = ++next.version.epoch;
   if (!IsOfNodes(change)) Remember(next, {change.operation_id, fingerprint, changed.epoch});
   Sign(next, change.operation_id);

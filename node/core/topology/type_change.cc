@@ -64,12 +64,12 @@ Status CheckSame(const std::string& name, const BucketType& there, const BucketT
 
 }  // namespace
 
-Result<bool> Apply(Topology& next, const CreateBucketType& wanted) {
+Result<Applied> Apply(Topology& next, const CreateBucketType& wanted) {
   if (Status sound = Check(next, wanted); !sound) return Fail(std::move(sound.error()));
   const auto there = next.types.find(wanted.name);
   if (there != next.types.end()) {
     if (Status same = CheckSame(wanted.name, there->second, wanted.type); !same) return Fail(std::move(same.error()));
-    return false;
+    return Applied::kUnchanged;
   }
   if (next.types.size() >= kTypesMax) {
     return Fail(Errc::kInvalidArgument, fmt::format("there are already {} bucket types, the maximum", kTypesMax));
@@ -78,21 +78,21 @@ Result<bool> Apply(Topology& next, const CreateBucketType& wanted) {
     return Fail(Errc::kConflict, NameOfChange(next) + " is moving partitions for a smaller N: wait for it");
   }
   next.types.emplace(wanted.name, wanted.type);
-  return true;
+  return Applied::kChanged;
 }
 
-Result<bool> Apply(Topology& next, const ChangeBucketType& wanted) {
+Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
   const auto there = next.types.find(wanted.name);
   if (there == next.types.end()) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}'", wanted.name));
   if (Status sound = CheckN(next, wanted.n_val); !sound) return Fail(std::move(sound.error()));
   if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
   BucketType& type = there->second;
-  if (type.n_val == wanted.n_val) return false;
+  if (type.n_val == wanted.n_val) return Applied::kUnchanged;
   type.n_next = wanted.n_val;
   type.n_since = next.version.epoch + 1;
   // The owners for both values of N are the first nodes of the same walk, so the map can stay.
   BeginChange(next, next.current);
-  return true;
+  return Applied::kChanged;
 }
 
 uint64_t FingerprintOf(const CreateBucketType& wanted) {

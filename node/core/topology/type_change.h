@@ -30,8 +30,8 @@ struct ChangeBucketType {
 //  kNotFound         there is no type of that name to change;
 //  kConflict         another change is in progress (the message names it);
 //  kAlreadyExists, kUnsupported  a type of that name exists with other properties.
-Result<bool> Apply(Topology& next, const CreateBucketType& wanted);
-Result<bool> Apply(Topology& next, const ChangeBucketType& wanted);
+Result<Applied> Apply(Topology& next, const CreateBucketType& wanted);
+Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted);
 
 // Equal requests have equal fingerprints.
 uint64_t FingerprintOf(const CreateBucketType& wanted);

@@ -17,7 +17,7 @@ Result<ObjectHeader> DecodeValueHeader(std::string_view encoded) {
   if (!IsCrdt(encoded)) return DecodeObjectHeader(encoded);
   return CheckCrdt(encoded).map([](bool has_value) {
     ObjectHeader header;
-    header.unordered = true;
+    header.merges_by_content = true;
     header.has_value = has_value;
     return header;
   });

@@ -29,15 +29,16 @@ enum class MergeMethod : uint8_t {
 MergeMethod MergeMethodOf(std::string_view encoded);
 
 // Whether a key has a value, before and after a write.
-struct ValueChange {
+struct ValuePresence {
   std::optional<bool> before;  // nullopt: not known, because the key cannot be read.
   bool after = false;
 };
 
 // ---- Large values are stored as a head in `objects`, and as one record for each element or field in `elements`.
 
+// Whether the stored value is the head of a large value of any kind.
 bool IsHeadOfRecords(std::string_view stored);
-// Whether the stored value is a head with a version vector, to which patches apply.
+// Whether it is the head of a large Redis hash or set. Such a head has a version vector, and patches apply to it.
 bool IsPatchableHead(std::string_view stored);
 // Whether a replica stores this whole state as such a head.
 bool BecomesPatchableHead(std::string_view whole);

@@ -92,7 +92,7 @@ Object ApplyWrite(const Object& state, const CausalContext& context, Write write
   Object next;
   next.vclock = state.vclock;
   next.vclock.Join(context.vclock);
-  const Dot dot{write.actor, std::max(next.vclock.Get(write.actor), write.floor) + 1};
+  const Dot dot{write.actor, std::max(next.vclock.Get(write.actor), write.highest_reaped_counter) + 1};
   if (write.timestamp != 0) {
     DYNAMO_CHECK(write.timestamp > std::max(state.timestamp, context.timestamp) && write.timestamp <= kCounterMax);
     next.timestamp = write.timestamp;
@@ -127,7 +127,7 @@ ObjectHeader HeaderOf(const Object& object) {
 
 bool Dominates(const ObjectHeader& a, const ObjectHeader& b) {
   if (b.never_written()) return true;
-  if (a.unordered || b.unordered) return false;
+  if (a.merges_by_content || b.merges_by_content) return false;
   return RegisterOf(a) >= RegisterOf(b) && a.vclock.Dominates(b.vclock);
 }
 

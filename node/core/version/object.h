@@ -90,7 +90,7 @@ Object Join(Object a, Object b);
 bool Dominates(const Object& a, const Object& b);
 
 // A client's write, or delete (`tombstone`), applied to `state`. `state` must contain every dot that `actor` ever
-// created for this key, except removed ones, which are not later than `floor`.
+// created for this key, except removed ones, which are not later than `highest_reaped_counter`.
 //
 // Without a timestamp the write adds a sibling. It supersedes what `context` covers; the rest is kept. With a timestamp
 // it goes to the register, and supersedes all siblings. The timestamp must exceed those of `state` and `context` (see
@@ -101,7 +101,7 @@ struct Write {
   Content content;
   WallMicros now_us = 0;
   uint64_t timestamp = 0;
-  uint64_t floor = 0;  // The counter of a new dot in the version vector exceeds it.
+  uint64_t highest_reaped_counter = 0;  // The new dot's counter exceeds it, so that no removed dot is used again.
   bool tombstone_has_content = false;
 };
 Object ApplyWrite(const Object& state, const CausalContext& context, Write write);
@@ -123,10 +123,10 @@ struct ObjectHeader {
   uint64_t timestamp = 0;
   Dot lww_dot;  // Of the register's value: breaks ties between timestamps. Zero: none.
   // A counter or set (core/crdt). Headers do not order their states, so only their digests are compared.
-  bool unordered = false;
+  bool merges_by_content = false;
   bool has_value = false;  // A read finds one: not all siblings are tombstones, and the set is not empty.
 
-  bool never_written() const { return vclock.empty() && timestamp == 0 && !unordered; }
+  bool never_written() const { return vclock.empty() && timestamp == 0 && !merges_by_content; }
   friend bool operator==(const ObjectHeader&, const ObjectHeader&) = default;
 };
 ObjectHeader HeaderOf(const Object& object);

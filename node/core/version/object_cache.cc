@@ -68,7 +68,7 @@ void ObjectCache::Store(const Hash128& position, const CachedState& state, Encod
   std::optional<Entry> packed = Pack(position, state);
   if (!packed) {
     Forget(position);
-    const bool large_value = !state.header.unordered && !state.has_records && state.bytes >= kWideBytesMin;
+    const bool large_value = !state.header.merges_by_content && !state.has_records && state.bytes >= kWideBytesMin;
     if (!state.large_siblings && !large_value) return;
     if (wide_.size() == kWideMax) wide_.erase(wide_.begin());
     wide_.emplace_back(position, state);
@@ -121,7 +121,7 @@ std::optional<ObjectCache::Entry> ObjectCache::Pack(const Hash128& position, con
   entry.has_records = state.has_records;
   entry.large_siblings = state.large_siblings;
   const ObjectHeader& header = state.header;
-  if (header.unordered) return std::nullopt;
+  if (header.merges_by_content) return std::nullopt;
   entry.has_value = header.has_value;
   if (header.timestamp != 0) {
     if (!header.vclock.empty()) return std::nullopt;

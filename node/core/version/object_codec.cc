@@ -1,7 +1,6 @@
 // The encoding of objects. See object.h for its layout.
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <utility>
 
 #include "common/base/hash.h"

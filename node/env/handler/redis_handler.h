@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "node/core/redis/commands.h"
 #include "node/core/version/object_key.h"

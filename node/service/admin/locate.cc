@@ -1,7 +1,6 @@
 #include "node/service/admin/locate.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "node/core/values/encoded_value.h"

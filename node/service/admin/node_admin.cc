@@ -84,8 +84,8 @@ NodeIdentity NodeAdmin::Identity() const {
     constexpr Duration kUnreachedMin = std::chrono::seconds(15);
     if (here.view() == nullptr) return identity;
     for (const Member& member : topology->members) {
-      const auto since = here.view()->unreached_since.find(member.id);
-      if (since != here.view()->unreached_since.end() && here.Now() - since->second >= kUnreachedMin)
+      const auto since = here.view()->reached_by_others.find(member.id);
+      if (since != here.view()->reached_by_others.end() && here.Now() - since->second >= kUnreachedMin)
         identity.unreached.push_back(member.name);
     }
   }

@@ -5,7 +5,6 @@
 
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
-#include "node/core/version/object.h"
 
 namespace dynamo {
 namespace {

@@ -16,7 +16,6 @@
 #include "node/service/antientropy/tree_exchange.h"
 #include "node/service/antientropy/tree_server.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

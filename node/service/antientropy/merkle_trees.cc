@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
-#include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo {

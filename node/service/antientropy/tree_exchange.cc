@@ -23,7 +23,7 @@ TimePoint TreeExchange::ObjectDeadline(size_t bytes) const {
   return shard_->DeadlineAfter(shard_->config->transfer_timeout, bytes);
 }
 
-void TreeExchange::Name(peer::TreeId* out) const { ToProto(*shard_, tree_, out); }
+void TreeExchange::Name(peer::RangeId* out) const { ToProto(*shard_, tree_, out); }
 
 Async<Result<ExchangeResult>> TreeExchange::Run(LeafIndex first) {
   const auto leaves = co_await DifferingLeaves();
@@ -68,7 +68,7 @@ Async<Result<std::vector<Hash128>>> TreeExchange::AskNodes(uint32_t level, std::
   get.mutable_nodes()->Add(nodes.begin(), nodes.end());
   get.set_awaited(urgency_ == Urgency::kAwaited);
   for (int asked = 0; asked < kAskedMax; ++asked) {
-    Name(get.mutable_tree());
+    Name(get.mutable_range());
     const auto theirs = co_await shard_->peers.Call<peer::TreeNodes>(peer_, get, TreeDeadline());
     if (!theirs) co_return Fail(theirs.error());
     if (theirs->since() == 0) co_return HashesOf(*theirs, nodes.size());
@@ -81,7 +81,7 @@ Async<Result<std::vector<LeafEntry>>> TreeExchange::AskLeaf(LeafIndex leaf) {
   std::vector<LeafEntry> entries;
   for (bool more = true; more;) {
     peer::LeafGet get;
-    Name(get.mutable_tree());
+    Name(get.mutable_range());
     get.set_leaf(leaf);
     get.set_awaited(urgency_ == Urgency::kAwaited);
     if (!entries.empty()) get.set_after(entries.back().storage_key);

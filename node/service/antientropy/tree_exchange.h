@@ -42,7 +42,7 @@ class TreeExchange {
   TimePoint TreeDeadline() const;
   // For one object. It is generous, because no client waits.
   TimePoint ObjectDeadline(size_t bytes) const;
-  void Name(peer::TreeId* out) const;
+  void Name(peer::RangeId* out) const;
   Async<Result<std::vector<Hash128>>> AskNodes(uint32_t level, std::vector<uint32_t> nodes);
   Async<Status> RepairLeaf(LeafIndex leaf);
   Async<Result<std::vector<LeafEntry>>> AskLeaf(LeafIndex leaf);

@@ -25,7 +25,7 @@ TreeServer::TreeServer(ShardContext* shard, MerkleTrees* trees, PeerHandlers* ha
   handlers->Add(this, &TreeServer::OnLeafGet);
 }
 
-Status TreeServer::MayAsk(NodeId from, const peer::TreeId& tree) const {
+Status TreeServer::MayAsk(NodeId from, const peer::RangeId& tree) const {
   const ReplicaRange name = NameOf(tree);
   if (Status known = CheckTree(*shard_, tree); !known) return known;
   // A node that is about to own the partition compares what it has received.
@@ -43,20 +43,20 @@ Error TreeServer::Refused(Error error) const {
 }
 
 void TreeServer::OnTreeGet(NodeId from, peer::TreeGet get, PeerReply<peer::TreeNodes> reply) {
-  if (Status may = MayAsk(from, get.tree()); !may) return reply(Fail(Refused(std::move(may.error()))));
+  if (Status may = MayAsk(from, get.range()); !may) return reply(Fail(Refused(std::move(may.error()))));
   auto nodes = NodesAskedFor(get);
   if (!nodes) return reply(Fail(Refused(std::move(nodes.error()))));
-  const ReplicaRange tree = NameOf(get.tree());
+  const ReplicaRange tree = NameOf(get.range());
   if (get.level() > 0) return reply(NodesOf(tree, get.level(), *nodes));
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), FreshRoot(tree, get.since(), UrgencyOf(get.awaited()))));
 }
 
 void TreeServer::OnLeafGet(NodeId from, peer::LeafGet get, PeerReply<peer::LeafKeys> reply) {
-  if (Status may = MayAsk(from, get.tree()); !may) return reply(Fail(Refused(std::move(may.error()))));
+  if (Status may = MayAsk(from, get.range()); !may) return reply(Fail(Refused(std::move(may.error()))));
   auto range = RangeAskedFor(get, shard_->topology().partitions);
   if (!range) return reply(Fail(Refused(std::move(range.error()))));
   shard_->env.scope->Spawn(
-      ReplyWith(std::move(reply), ListLeaf(NameOf(get.tree()), std::move(*range), UrgencyOf(get.awaited()))));
+      ReplyWith(std::move(reply), ListLeaf(NameOf(get.range()), std::move(*range), UrgencyOf(get.awaited()))));
 }
 
 peer::TreeNodes TreeServer::NodesOf(ReplicaRange tree, uint32_t level, const std::vector<uint32_t>& nodes) const {

@@ -33,11 +33,11 @@ AdmissionController::AdmissionController(const ShardEnv& env, bool gives_way, ui
 
 bool AdmissionController::IsIdle(TimePoint now) const { return !gives_way_ || now - last_request_ >= kIdleAfter; }
 
-void AdmissionController::OnForeground(Duration latency) {
+void AdmissionController::RecordClientLatency(Duration latency) {
   const TimePoint now = clock_->Now();
   Advance(now);
   last_request_ = now;
-  admission_.OnForeground(latency);
+  admission_.RecordClientLatency(latency);
 }
 
 void AdmissionController::Advance(TimePoint now) {

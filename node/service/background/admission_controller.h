@@ -29,7 +29,7 @@ class AdmissionController {
   AdmissionController(const ShardEnv& env, bool gives_way, uint64_t awaited_rate_min);
 
   // Reports the latency of a coordinated client request.
-  void OnForeground(Duration latency);
+  void RecordClientLatency(Duration latency);
   // Below the deadline of peers that wait for an answer.
   static constexpr Duration kLongestWait{2'000'000};
   // Call after reading or sending `bytes`: waits until the rate allows more, but not beyond `longest`.

@@ -311,7 +311,7 @@ NodeId BackupCreation::NextOwner(const Tree& tree, const std::set<NodeId>& asked
 
 peer::BackupTree BackupCreation::RequestFor(const Tree& tree) const {
   peer::BackupTree request;
-  ToProto(*node_->shard, {tree.partition, tree.n_val}, request.mutable_tree());
+  ToProto(*node_->shard, {tree.partition, tree.n_val}, request.mutable_range());
   request.set_url(progress_->job.url);
   request.set_backup(manifest_.id());
   request.set_parent(IndexInParent(tree));
@@ -340,7 +340,7 @@ Async<Result<peer::BackedUpTree>> BackupCreation::Ask(NodeId owner, peer::Backup
 Async<Result<peer::BackedUpTree>> BackupCreation::WriteHere(const BackupNode* node, peer::BackupTree request,
                                                             TimePoint deadline) {
   ShardContext& shard = *node->shard;
-  const ShardIndex index = shard.ShardOf(request.tree().partition());
+  const ShardIndex index = shard.ShardOf(request.range().partition());
   BackupSource* source = node->sources[index];
   ShardWork<Result<peer::BackedUpTree>> work = [source, request = std::move(request)] {
     return source->Write(request);

@@ -25,7 +25,7 @@ void BackupSource::OnBackupTree(NodeId /*from*/, peer::BackupTree request, PeerR
 
 Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) {
   // Every other partition of this shard waits for the same turn.
-  const uint64_t turn = request.tree().partition() / env().link->count() % kTreesAtOnce;
+  const uint64_t turn = request.range().partition() / env().link->count() % kTreesAtOnce;
   const Result<KeyLocks::Guard> guard = co_await turns_.Acquire(Hash128{0, turn});
   if (!guard) co_return Fail(Errc::kOverloaded, "overload: too many parts of backups wait for this node");
   RangeBackup backup(shard_, anti_entropy_, &throttle_, std::move(request));

@@ -5,7 +5,6 @@
 #include "node/service/background/throttle.h"
 #include "node/service/base/key_locks.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

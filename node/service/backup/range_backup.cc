@@ -20,11 +20,11 @@ RangeBackup::RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, Throttle*
       anti_entropy_(anti_entropy),
       throttle_(throttle),
       request_(std::move(request)),
-      range_(NameOf(request_.tree())),
+      range_(NameOf(request_.range())),
       types_(request_.types().begin(), request_.types().end()) {}
 
 Status RangeBackup::MayWrite() const {
-  if (Status owns = CheckOwnsTree(*shard_, request_.tree()); !owns) return owns;
+  if (Status owns = CheckOwnsTree(*shard_, request_.range()); !owns) return owns;
   const Topology& topology = shard_->topology();
   for (const std::string& name : types_) {
     const auto type = topology.types.find(name);

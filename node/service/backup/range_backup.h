@@ -11,7 +11,6 @@
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/background/throttle.h"
 #include "node/service/backup/stored_backups.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

@@ -5,13 +5,11 @@
 
 #include <algorithm>
 #include <limits>
-#include <optional>
 #include <utility>
 
 #include "common/base/text.h"
 #include "node/env/async/task_group.h"
 #include "node/service/backup/earlier_hints.h"
-#include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_backups.h"
 #include "node/service/quorum/bucket_table.h"
 

@@ -13,7 +13,6 @@
 #include "node/protocol/backup.pb.h"
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/restore_server.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

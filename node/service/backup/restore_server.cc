@@ -136,7 +136,7 @@ Async<Result<uint64_t>> RestoreServer::HoldHere(peer::RestoreHold hold, bool beg
   const Status observed = co_await shard_->hybrid_clock.ObserveDurably(hold.stamp() + 1);
   // With a clock that is so far behind, this node assigns no timestamps.
   if (!observed && observed.error().code != Errc::kInvalidArgument) co_return Fail(observed.error());
-  if (begins) shard_->actors.InvalidateAll();
+  if (begins) shard_->actors.RetireAll();
   co_return shard_->hybrid_clock.Latest();
 }
 

@@ -11,7 +11,6 @@
 #include "node/service/background/throttle.h"
 #include "node/service/backup/restored_keys.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

@@ -1,7 +1,5 @@
 #include "node/service/backup/restored_index.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 #include <memory>

@@ -12,10 +12,12 @@
 
 namespace dynamo {
 
+// A key with its place on the ring.
 struct PlacedKey {
   ObjectKey key;
-  Bytes storage_key;
-  Hash128 position;
+  Bytes storage_key;  // The key in RocksDB.
+  Hash128 position;   // The hash of the key: its position on the ring.
+
   PartitionId partition = 0;
 };
 // Coroutines and callbacks share a key with its ring position and partition.

@@ -12,24 +12,24 @@ bool MayHold(ShardContext& shard, NodeId node, ReplicaRange tree) {
   return std::find(pending.begin(), pending.end(), node) != pending.end();
 }
 
-void ToProto(const ShardContext& shard, ReplicaRange tree, peer::TreeId* out) {
+void ToProto(const ShardContext& shard, ReplicaRange tree, peer::RangeId* out) {
   out->set_partition(tree.partition);
   out->set_n_val(tree.n_val);
   out->set_generation(shard.topology().version.generation);
   out->set_epoch(shard.topology().version.epoch);
 }
 
-ReplicaRange NameOf(const peer::TreeId& tree) { return {tree.partition(), tree.n_val()}; }
+ReplicaRange NameOf(const peer::RangeId& tree) { return {tree.partition(), tree.n_val()}; }
 
-TopologyVersion VersionOf(const peer::TreeId& tree) { return {tree.generation(), tree.epoch()}; }
+TopologyVersion VersionOf(const peer::RangeId& tree) { return {tree.generation(), tree.epoch()}; }
 
-Status CheckTree(const ShardContext& shard, const peer::TreeId& tree) {
+Status CheckTree(const ShardContext& shard, const peer::RangeId& tree) {
   const Topology& topology = shard.topology();
   if (tree.partition() < topology.partitions && NsInUse(topology).contains(tree.n_val())) return {};
   return Fail(Errc::kInvalidArgument, "tree: the partition does not exist, or no bucket type has this N");
 }
 
-Status CheckOwnsTree(ShardContext& shard, const peer::TreeId& tree) {
+Status CheckOwnsTree(ShardContext& shard, const peer::RangeId& tree) {
   if (Status known = CheckTree(shard, tree); !known) return known;
   const TopologyVersion here = shard.topology().version;
   if (VersionOf(tree) > here) {

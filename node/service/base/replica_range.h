@@ -5,7 +5,6 @@
 #include <compare>
 #include <cstdint>
 
-#include "node/core/topology/ns_in_use.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/base/shard_context.h"
 
@@ -22,13 +21,13 @@ struct ReplicaRange {
 bool MayHold(ShardContext& shard, NodeId node, ReplicaRange tree);
 
 // Includes the version of this node's topology.
-void ToProto(const ShardContext& shard, ReplicaRange tree, peer::TreeId* out);
-ReplicaRange NameOf(const peer::TreeId& tree);
-TopologyVersion VersionOf(const peer::TreeId& tree);
+void ToProto(const ShardContext& shard, ReplicaRange tree, peer::RangeId* out);
+ReplicaRange NameOf(const peer::RangeId& tree);
+TopologyVersion VersionOf(const peer::RangeId& tree);
 // kInvalidArgument: the tree does not exist.
-Status CheckTree(const ShardContext& shard, const peer::TreeId& tree);
+Status CheckTree(const ShardContext& shard, const peer::RangeId& tree);
 // Whether this node can answer for the tree as one of its owners. Errors as CheckTree. kUnavailable: this node's
 // topology is older than the asking node's. kNotOwner.
-Status CheckOwnsTree(ShardContext& shard, const peer::TreeId& tree);
+Status CheckOwnsTree(ShardContext& shard, const peer::RangeId& tree);
 
 }  // namespace dynamo

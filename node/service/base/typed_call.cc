@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "common/base/check.h"
-
 namespace dynamo {
 namespace {
 
@@ -46,14 +44,14 @@ int PeerHandlers::KindOf(const Descriptor& request) {
   return field->number();
 }
 
-const peer::TreeId* PeerHandlers::TreeOf(const peer::Request& request) {
+const peer::RangeId* PeerHandlers::TreeOf(const peer::Request& request) {
   const google::protobuf::Reflection* reflection = request.GetReflection();
   const FieldDescriptor* kind =
       reflection->GetOneofFieldDescriptor(request, request.GetDescriptor()->FindOneofByName("kind"));
   const FieldDescriptor* tree = kind == nullptr ? nullptr : kind->message_type()->FindFieldByName("tree");
   if (tree == nullptr) return nullptr;
   const Message& message = reflection->GetMessage(request, kind);
-  return &dynamic_cast<const peer::TreeId&>(message.GetReflection()->GetMessage(message, tree));
+  return &dynamic_cast<const peer::RangeId&>(message.GetReflection()->GetMessage(message, tree));
 }
 
 void PeerHandlers::Handle(NodeId from, peer::Request request, Responder respond) const {

@@ -78,7 +78,7 @@ class PeerHandlers {
   }
 
   // The partition's tree that the request is about; nullptr: it is not about a partition.
-  static const peer::TreeId* TreeOf(const peer::Request& request);
+  static const peer::RangeId* TreeOf(const peer::Request& request);
 
   bool Has(const peer::Request& request) const { return methods_.contains(request.kind_case()); }
   // kUnsupported, to the peer: no method is registered for the request.

@@ -130,7 +130,7 @@ Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
     const ReapGeneration reap_generation = shard_->generations.Of(partition);
     auto page = co_await shard_->hints.ReadPage(partition, after, config.hint_batch, config.hint_batch_bytes);
     if (!page) {
-      shard_->actors.Invalidate(partition);
+      shard_->actors.RetireActorOf(partition);
       failures_.Failed(shard_->env.log, shard_->Now(),
                        fmt::format("partition={} error={}", partition, page.error().message));
       co_return false;

@@ -8,7 +8,6 @@
 #include "node/env/handler/listing_handler.h"
 #include "node/service/base/value_room.h"
 #include "node/service/listing/names_server.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

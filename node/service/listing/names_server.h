@@ -4,11 +4,9 @@
 #include <functional>
 #include <memory>
 #include <span>
-#include <string>
 #include <vector>
 
 #include "node/core/listing/names_page.h"
-#include "node/core/topology/topology.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/replica_calls.h"

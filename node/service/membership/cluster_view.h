@@ -16,18 +16,18 @@ namespace dynamo {
 
 // An immutable snapshot of the cluster as this node knows it. Shard 0 creates it and passes it to all shards.
 struct ClusterView {
-  std::shared_ptr<const Topology> topology;     // nullptr: this node has not joined a cluster.
-  bool removed = false;                         // This node left the cluster or was replaced, and must not serve.
-  std::map<NodeId, NodeInfo> nodes;             // Includes this node.
-  Hash128 nodes_hash;                           // Hash of `nodes`.
-  std::set<NodeId> up;                          // The nodes that requests are sent to. Includes this node.
-  std::set<NodeId> reached_by_others;           // Nodes that are not up here, but answer indirect probes.
-  std::map<NodeId, TimePoint> unreached_since;  // Of each of those.
-  std::set<NodeId> refuse_writes;               // Other nodes whose storage accepts no writes. They still serve reads.
-  std::set<NodeId> full_disks;                  // Other nodes that have no space for new values.
-  std::set<NodeId> had_full_disks;              // Nodes, also this one, whose disks are full or have been so lately.
-  std::set<NodeId> wrong_clocks;                // Other nodes that have found their clock wrong.
-  ClockRange clocks;                            // Of the other members.
+  std::shared_ptr<const Topology> topology;  // nullptr: this node has not joined a cluster.
+  bool removed = false;                      // This node left the cluster or was replaced, and must not serve.
+  std::map<NodeId, NodeInfo> nodes;          // Includes this node.
+  Hash128 nodes_hash;                        // Hash of `nodes`.
+  std::set<NodeId> up;                       // The nodes that requests are sent to. Includes this node.
+  // The nodes that are not up here but answer indirect probes, each with the time when this began.
+  std::map<NodeId, TimePoint> reached_by_others;
+  std::set<NodeId> refuse_writes;   // Other nodes whose storage accepts no writes. They still serve reads.
+  std::set<NodeId> full_disks;      // Other nodes that have no space for new values.
+  std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
+  std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.
+  ClockRange clocks;                // Of the other members.
 
   bool IsUp(NodeId node) const { return up.contains(node); }
   bool TakesWrites(NodeId node) const { return IsUp(node) && !refuse_writes.contains(node); }

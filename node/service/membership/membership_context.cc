@@ -33,7 +33,11 @@ void MembershipContext::Refresh() {
   }
   up.insert(self_id());
   const bool same_up = view_ && view_->up == up;
-  std::set<NodeId> reached_by_others = detector.ReachedByOthers();
+  std::map<NodeId, TimePoint> reached_by_others;
+  for (const NodeId node : detector.ReachedByOthers()) {
+    const bool known = view_ && view_->reached_by_others.contains(node);
+    reached_by_others[node] = known ? view_->reached_by_others.at(node) : env.clock->Now();
+  }
   if (same && same_up && view_->reached_by_others == reached_by_others) return;
   if (view_ && !same_up) LogUpChanges(view_->up, up);
   const bool same_peers = same_up && view_->topology == topology;
@@ -44,10 +48,7 @@ void MembershipContext::Refresh() {
   fresh->nodes.emplace(self_id(), table.self());
   fresh->nodes_hash = table.hash();
   fresh->up = std::move(up);
-  for (const NodeId node : reached_by_others) {
-    const bool known = view_ && view_->unreached_since.contains(node);
-    fresh->unreached_since[node] = known ? view_->unreached_since.at(node) : env.clock->Now();
-  }
+
   fresh->reached_by_others = std::move(reached_by_others);
   fresh->refuse_writes = refuse_writes;
   fresh->full_disks = full_disks;

@@ -16,7 +16,8 @@ namespace dynamo {
 // Where a request comes from and when it ends.
 struct Origin {
   TimePoint deadline;
-  bool forwarded = false;  // By another node; it is not forwarded again, unless that is its purpose.
+  bool forwarded = false;  // Another node has sent the request here. It is forwarded again only with the purpose RELAY.
+  // Only Redis commands have another purpose than to be run by this node.
   peer::ForwardCommands::Purpose purpose = peer::ForwardCommands::RUN;
 };
 

@@ -39,7 +39,7 @@ std::vector<NodeId> MembersBesideOwners(ShardContext& shard, const PlacedKey& ke
 }
 
 bool IsCutOffFromOwners(ShardContext& shard, const PlacedKey& key) {
-  const std::set<NodeId>& beyond = shard.view()->reached_by_others;
+  const auto& beyond = shard.view()->reached_by_others;
   if (beyond.empty() || shard.TypeOf(key.key) == nullptr || !shard.IsOwner(shard.self, key)) return false;
   const std::vector<NodeId>& owners = shard.PreferenceListOf(key).owners;
   const auto cut = std::ranges::count_if(owners, [&](NodeId node) { return beyond.contains(node); });

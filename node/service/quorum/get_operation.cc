@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
-#include "node/core/version/object.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/read_repair.h"
 #include "node/service/values/stored/key_properties.h"
@@ -91,9 +90,9 @@ void GetOperation::AskReplica(NodeId node, Ask ask) {
   ++outstanding_;
   if (ask == Ask::kFetch) ++fetching_;
   // If no other node is left to ask, a slow replica may take until the client's deadline.
-  const bool until_deadline = ask == Ask::kFirst || plan_.replicas.plan.fallbacks.empty();
+  const bool uses_client_deadline = ask == Ask::kFirst || plan_.replicas.plan.fallbacks.empty();
   const size_t bytes = ask == Ask::kDigest ? 0 : asked_[node].bytes;
-  const TimePoint replica_deadline = until_deadline ? plan_.deadline : shard_->ReplicaDeadline(bytes);
+  const TimePoint replica_deadline = uses_client_deadline ? plan_.deadline : shard_->ReplicaDeadline(bytes);
   shard_->peers.Call(node, body, std::min(plan_.deadline, replica_deadline),
                      [op = shared_from_this(), node, ask](Result<peer::Response> response) {
                        op->OnReply(node, ask, std::move(response));

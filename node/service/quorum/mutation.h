@@ -11,9 +11,9 @@ namespace dynamo {
 
 struct NewVersion {
   NewState state;
-  Dot dot;                    // Of this write. Each stored state that contains the write Includes it.
-  bool by_timestamp = false;  // Last write wins: `dot` holds a timestamp, and is not in the version vector.
-  bool incomplete = false;    // Mutation::Complete has to follow.
+  Dot dot;                         // Of this write. Each stored state that contains the write Includes it.
+  bool by_timestamp = false;       // Last write wins: `dot` holds a timestamp, and is not in the version vector.
+  bool needs_whole_value = false;  // `state` is a patch, but the value has become too small to be stored as records.
 };
 
 // What replication needs to know about a mutation.
@@ -42,7 +42,8 @@ class Mutation {
   virtual Status CheckStillCurrent() const { return {}; }
   // Does not suspend, so that the version is created for the replicas that were just chosen. An error changes nothing.
   virtual Result<NewVersion> Apply() = 0;
-  virtual Async<Status> Complete(NewVersion* /*version*/) { co_return Status{}; }
+  // Follows Apply if the version `needs_whole_value`, and replaces the patch by the whole value.
+  virtual Async<Status> ReadWholeValue(NewVersion* /*version*/) { co_return Status{}; }
 
  protected:
   LocalShard* const shard_;

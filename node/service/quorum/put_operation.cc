@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "common/base/check.h"
 #include "node/env/space_need.h"
 #include "node/service/quorum/quorum_errors.h"
 
@@ -52,7 +51,7 @@ Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask 
   const auto op = std::make_shared<PutOperation>(shard, std::move(task));
   shard->env.scope->Spawn(Run(op));
   co_await WaitUntil(op->decided_, *shard->env.clock, deadline);
-  if (op->task_.traits().by_client) shard->admission.OnForeground(shard->Now() - began);
+  if (op->task_.traits().by_client) shard->admission.RecordClientLatency(shard->Now() - began);
   co_return Outcome{op->Written(), {shard->self, op->stored_by_}, op->replan_};
 }
 
@@ -64,7 +63,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   op->reap_generation_ = shard->generations.Of(key->partition);
   Status begun = co_await op->task_.mutation->Read(op->task_.deadline);
   if (begun) begun = op->Begin();
-  if (begun && op->new_version_->incomplete) begun = co_await op->task_.mutation->Complete(&*op->new_version_);
+  if (begun && op->new_version_->needs_whole_value)
+    begun = co_await op->task_.mutation->ReadWholeValue(&*op->new_version_);
   if (!begun) co_return op->Refuse(std::move(begun.error()));
   op->message_ = op->new_version_->state.message;
   if (op->task_.traits().at_first_owner) op->write_.PreferOwners();
@@ -135,8 +135,7 @@ WriteOwners PutOperation::OwnersNow() const {
     std::ranges::copy_if(*owners, std::back_inserter(now.down),
                          [&](NodeId node) { return !shard_->IsUp(node) || task_.unavailable.contains(node); });
   }
-  now.all_owners_satisfy_quorum =
-      now.owners.size() < task_.quorum.n && now.owners.size() >= task_.largest_numeric_quorum;
+  now.all_owners_satisfy_quorum = now.owners.size() < task_.quorum.n && now.owners.size() >= task_.owners_min;
   return now;
 }
 
@@ -175,7 +174,7 @@ void PutOperation::PerformAll(const ReplicatedWrite::Actions& actions) {
 
 bool PutOperation::SendInBatch(const Send& request) {
   // Pending owners, which are not counted, must be sent the write first.
-  if (alone_ || !request.counted || request.until_deadline || request.to.fallback_for) return false;
+  if (alone_ || !request.counted || request.uses_client_deadline || request.to.fallback_for) return false;
   if (!shard_->write_batches.Takes(request.to.node, *message_, task_.deadline)) return false;
   auto done = [op = shared_from_this(), request](const Result<WriteBatches::Outcome>& stored) {
     if (!stored) return op->OnResponse(request, Fail(stored.error()));
@@ -195,7 +194,7 @@ void PutOperation::SendPatch(const Send& request) {
        .dot = new_version_->dot,
        .reap_generation = reap_generation_,
        .sync = task_.sync,
-       .deadline_min = request.until_deadline ? task_.deadline : TimePoint(),
+       .deadline_min = request.uses_client_deadline ? task_.deadline : TimePoint(),
        // The topology may have changed while the write has waited, and name new pending owners.
        .sending = [op] { op->Update(); },
        .done = [op, request](const Result<peer::Response>& response) { op->OnResponse(request, response); }});
@@ -214,7 +213,7 @@ void PutOperation::Perform(const Send& request) {
     if (!hint_for) owners_body_ = body;
   }
   const TimePoint usual = std::min(task_.deadline, shard_->ReplicaDeadline(message_->size()));
-  shard_->peers.Call(request.to.node, std::move(body), request.until_deadline ? task_.deadline : usual,
+  shard_->peers.Call(request.to.node, std::move(body), request.uses_client_deadline ? task_.deadline : usual,
                      [op = shared_from_this(), request](const Result<peer::Response>& response) {
                        op->OnResponse(request, response);
                      });

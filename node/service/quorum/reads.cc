@@ -132,8 +132,8 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(LocalShard* shard, cons
   };
   const SharedBytes body = ReplicaGetBody(*shard, *plan->key, /*digest_only=*/true);
   // As in any read, a slow owner may take until the client's deadline if no other node is left to ask.
-  const bool until_deadline = plan->replicas.plan.fallbacks.empty();
-  const TimePoint deadline = until_deadline ? plan->deadline : std::min(plan->deadline, shard->ReplicaDeadline());
+  const bool uses_client_deadline = plan->replicas.plan.fallbacks.empty();
+  const TimePoint deadline = uses_client_deadline ? plan->deadline : std::min(plan->deadline, shard->ReplicaDeadline());
   for (const NodeId node : others) shard->peers.Call(node, body, deadline, on_answer);
   const TimePoint until = std::min(shard->ReplicaDeadline(), shard->Now() + (plan->deadline - shard->Now()) / 2);
   if (awaits_all) co_await WaitUntil(asked->all, *shard->env.clock, until);
@@ -205,7 +205,7 @@ Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties
   const TimePoint began = shard->Now();
   bool current = (co_await NodesWith(shard, &*plan, own->digest)).has_value();
   if (!current && own->is_large_key()) current = co_await HasAllOf(shard, &*plan);
-  if (current) shard->admission.OnForeground(shard->Now() - began);
+  if (current) shard->admission.RecordClientLatency(shard->Now() - began);
   co_return current;
 }
 
@@ -276,7 +276,7 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   } else {
     state = co_await GetOperation::Execute(shard, std::move(*plan));
   }
-  shard->admission.OnForeground(shard->Now() - began);
+  shard->admission.RecordClientLatency(shard->Now() - began);
   co_return state;
 }
 

@@ -32,9 +32,12 @@ Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const Bu
   task.sloppy = options.sloppy_quorum.value_or(properties.sloppy_quorum);
   task.sync = shard.TypeOf(key->key)->durability == BucketType::Durability::kSync || quorum->dw > 0;
   task.deadline = deadline;
-  task.largest_numeric_quorum =
-      std::max({Resolve(options.w, properties.w, 1), Resolve(options.pw, properties.pw, 1),
-                Resolve(options.dw, properties.dw, 1), Resolve(options.node_confirms, properties.node_confirms, 1)});
+  // The words "quorum" and "all" follow N, so they need only one owner.
+  constexpr uint32_t kSmallestN = 1;
+  task.owners_min =
+      std::max({Resolve(options.w, properties.w, kSmallestN), Resolve(options.pw, properties.pw, kSmallestN),
+                Resolve(options.dw, properties.dw, kSmallestN),
+                Resolve(options.node_confirms, properties.node_confirms, kSmallestN)});
   return task;
 }
 

@@ -16,9 +16,9 @@ struct WriteTask {
   bool sloppy = true;
   bool sync = true;  // Every ack is of stable storage.
   TimePoint deadline;
-  uint32_t largest_numeric_quorum = 0;  // If N falls below this during the write, the write cannot succeed.
-  std::set<NodeId> unavailable = {};    // Found unreachable by this request.
-  std::set<NodeId> full_disks = {};     // Found by this request, perhaps before a probe has told.
+  uint32_t owners_min = 0;  // The largest quorum that was given as a number. With a lower N the write cannot succeed.
+  std::set<NodeId> unavailable = {};  // Found unreachable by this request.
+  std::set<NodeId> full_disks = {};   // Found by this request, perhaps before a probe has told.
   std::shared_ptr<Mutation> mutation = {};
 
   const WriteTraits& traits() const { return mutation->traits(); }

@@ -4,7 +4,6 @@
 
 #include "node/core/reap/prune.h"
 #include "node/core/values/encoded_value.h"
-#include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 
 namespace dynamo {
@@ -18,8 +17,8 @@ ReapParticipant::ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHand
 
 template <class Message>
 Result<ReapItems> ReapParticipant::ItemsOf(NodeId from, const Message& message) const {
-  if (Status known = CheckTree(*shard_, message.tree()); !known) return Fail(std::move(known.error()));
-  const ReplicaRange tree = NameOf(message.tree());
+  if (Status known = CheckTree(*shard_, message.range()); !known) return Fail(std::move(known.error()));
+  const ReplicaRange tree = NameOf(message.range());
   auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard_->topology().partitions);
   if (!items) return items;
   const PreferenceList& list = shard_->PreferenceListOf(tree.partition, tree.n_val);
@@ -34,20 +33,20 @@ void ReapParticipant::OnCheck(NodeId from, peer::ReapCheck check, Reply reply) {
   if (!items) return reply(Fail(std::move(items.error())));
   // The clock of this node never goes below it again, and all later timestamps exceed it.
   if (check.clock() > kCounterMax / 2) return reply(Fail(Errc::kInvalidArgument, "reap: invalid time"));
-  ReapRequest request{ReapRound::Phase::kCheck, NameOf(check.tree()), 0, std::move(*items), check.clock()};
+  ReapRequest request{ReapRound::Phase::kCheck, NameOf(check.range()), 0, std::move(*items), check.clock()};
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }
 
 void ReapParticipant::OnRaise(NodeId, peer::ReapRaise raise, Reply reply) {
-  if (Status known = CheckTree(*shard_, raise.tree()); !known) return reply(Fail(std::move(known.error())));
-  ReapRequest request{ReapRound::Phase::kRaise, NameOf(raise.tree()), raise.reap_generation(), {}, 0};
+  if (Status known = CheckTree(*shard_, raise.range()); !known) return reply(Fail(std::move(known.error())));
+  ReapRequest request{ReapRound::Phase::kRaise, NameOf(raise.range()), raise.reap_generation(), {}, 0};
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }
 
 void ReapParticipant::OnRemove(NodeId from, peer::ReapRemove remove, Reply reply) {
   Result<ReapItems> items = ItemsOf(from, remove);
   if (!items) return reply(Fail(std::move(items.error())));
-  const ReplicaRange tree = NameOf(remove.tree());
+  const ReplicaRange tree = NameOf(remove.range());
   if (shard_->generations.Of(tree.partition) < remove.reap_generation()) {
     return reply(Fail(Errc::kUnavailable, "reap: this node has not adopted the reap generation"));
   }

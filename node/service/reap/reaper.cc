@@ -248,14 +248,14 @@ SharedBytes Reaper::Encode(const ReapRequest& request) const {
     case ReapRound::Phase::kSeal: return ReapRaiseBody(*shard_, request.tree, request.generation);
     case ReapRound::Phase::kRemove: {
       peer::ReapRemove remove;
-      ToProto(*shard_, request.tree, remove.mutable_tree());
+      ToProto(*shard_, request.tree, remove.mutable_range());
       remove.set_reap_generation(request.generation);
       ToProto(request.items, remove.mutable_keys(), remove.mutable_vectors());
       return RequestBody(std::move(remove));
     }
     default: {
       peer::ReapCheck check;
-      ToProto(*shard_, request.tree, check.mutable_tree());
+      ToProto(*shard_, request.tree, check.mutable_range());
       ToProto(request.items, check.mutable_keys(), check.mutable_vectors());
       check.set_clock(request.clock);
       return RequestBody(std::move(check));

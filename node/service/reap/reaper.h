@@ -7,14 +7,12 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "node/core/reap/items.h"
 #include "node/core/reap/round.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/reap/reap_participant.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

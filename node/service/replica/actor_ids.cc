@@ -4,7 +4,7 @@
 
 namespace dynamo {
 
-ActorId ActorIds::For(PartitionId partition) {
+ActorId ActorIds::ActorOf(PartitionId partition) {
   ActorId& actor = actors_[partition].actor;
   while (actor.value == 0) actor.value = random_->Secret();
   return actor;
@@ -24,6 +24,6 @@ void ActorIds::OnOperationsReaped(PartitionId partition, const DotSet& applied) 
   if (state.actor.value != 0) state.operation_floor = std::max(state.operation_floor, applied.Last(state.actor));
 }
 
-void ActorIds::Invalidate(PartitionId partition) { actors_[partition] = {}; }
+void ActorIds::RetireActorOf(PartitionId partition) { actors_[partition] = {}; }
 
 }  // namespace dynamo

@@ -1,11 +1,10 @@
 // The actor ids under which this node creates versions: one for each process start and partition, until it is
-// invalidated. Dynamo section 4.4.
+// retired. Dynamo section 4.4.
 //
 // Invariant: a node that assigns the dot (a, k) on a key stores every earlier dot of actor a on that key, unless it was
 // reaped.
 #pragma once
 
-#include "common/base/ids.h"
 #include "node/core/ring/by_partition.h"
 #include "node/core/version/dot_set.h"
 #include "node/core/version/version_vector.h"
@@ -18,10 +17,10 @@ class ActorIds {
  public:
   explicit ActorIds(Random* random) : random_(random) {}
 
-  ActorId For(PartitionId partition);
+  ActorId ActorOf(PartitionId partition);
 
-  // For Write::floor: the highest counter of the actor that was reaped from any key of the partition. The actor id
-  // stays valid after a reap, but must not use a reaped dot again.
+  // For Write::highest_reaped_counter: the highest counter of the actor that was reaped from any key of the partition.
+  // The actor id stays valid after a reap, but must not use a reaped dot again.
   uint64_t HighestReapedCounterOf(PartitionId partition) const;
   // A reap round removes this version vector, or entries of it.
   void OnReaped(PartitionId partition, const VersionVector& vector);
@@ -29,11 +28,11 @@ class ActorIds {
   uint64_t OperationFloorOf(PartitionId partition) const;
   void OnOperationsReaped(PartitionId partition, const DotSet& applied);
 
-  // Invalidates the partition's actor id: this node may no longer store, or cannot read, a version that it created
+  // The partition gets a new actor id, because this node may no longer store, or cannot read, a version that it created
   // there. The reasons: hints were delivered, a read or a write failed, ownership changed.
-  void Invalidate(PartitionId partition);
+  void RetireActorOf(PartitionId partition);
   // Later increments get entries of their own in counters, so that a restore can remove those before.
-  void InvalidateAll() { actors_ = {}; }
+  void RetireAll() { actors_ = {}; }
 
  private:
   struct ActorState {

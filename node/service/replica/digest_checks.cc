@@ -56,7 +56,7 @@ Async<> DigestChecks::SendSoon(DigestChecks* self) {
 
 void DigestChecks::Send(NodeId to, Batch batch) {
   peer::DigestCheck request;
-  ToProto(*shard_, {batch.partition, 0}, request.mutable_tree());
+  ToProto(*shard_, {batch.partition, 0}, request.mutable_range());
   request.set_objects(std::move(batch.objects));
   const TimePoint now = shard_->Now();
   const Duration usual = std::max(shard_->config->hedge_after_min, 2 * shard_->peers.latency().P95(to, now));
@@ -79,7 +79,7 @@ void DigestChecks::OnRequest(NodeId /*from*/, peer::DigestCheck request, PeerRep
   peer::DigestsChecked answer;
   // By the same topology this node owns what it is asked for. With a full disk it may have missed the same write as the
   // node that asks.
-  const bool agrees = VersionOf(request.tree()) == shard_->topology().version && !shard_->store.read_only();
+  const bool agrees = VersionOf(request.range()) == shard_->topology().version && !shard_->store.read_only();
   for (ByteReader objects(request.objects()); !objects.at_end();) {
     const Hash128 position = objects.Hash(), digest = objects.Hash();
     const ReapGeneration generation = objects.U64();

@@ -5,7 +5,6 @@
 // memory: reads of hot keys cost little more than their part of the messages.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>

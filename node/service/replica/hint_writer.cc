@@ -48,7 +48,7 @@ Async<Status> HintWriter::DropHint(KeyPtr key, NodeId owner, Hash128 digest) {
   if (!existing) co_return Fail(existing.error());
   HintChange change = shard_->hints.Remove(owner, digest, *existing);
   if (change.ops.empty()) co_return Status{};
-  if (!KeepsActorAfterDelivery(shard_->IsOwner(shard_->self, *key))) shard_->actors.Invalidate(key->partition);
+  if (!KeepsActorAfterDelivery(shard_->IsOwner(shard_->self, *key))) shard_->actors.RetireActorOf(key->partition);
   co_return co_await Write(key, std::move(change));
 }
 
@@ -85,7 +85,7 @@ Async<std::vector<Removal>> HintWriter::DropHints(std::vector<DeliveredHint> hin
   LocalStore::Batch batch;
   for (auto& [i, change] : changes) {
     const PlacedKey& key = *hints[i].key;
-    if (!KeepsActorAfterDelivery(shard_->IsOwner(shard_->self, key))) shard_->actors.Invalidate(key.partition);
+    if (!KeepsActorAfterDelivery(shard_->IsOwner(shard_->self, key))) shard_->actors.RetireActorOf(key.partition);
     std::move(change.ops.begin(), change.ops.end(), std::back_inserter(batch.ops));
   }
   const Status written = read ? co_await shard_->store.WriteBatch(std::move(batch)) : read;

@@ -50,7 +50,7 @@ WriteOp KeyIndex::NameOp(std::string_view storage_key, bool has_value) const {
   return {kind, ColumnFamily::kNames, Bytes(prefix_).append(storage_key.substr(kHash128Bytes)), {}};
 }
 
-void KeyIndex::OnWrite(const PlacedKey& key, ValueChange change, WriteOps* ops) {
+void KeyIndex::OnWrite(const PlacedKey& key, ValuePresence change, WriteOps* ops) {
   if (collecting_ == key.partition) written_.insert(key.position);
   if (change.before == change.after && complete(key.partition)) return;
   ops->push_back(NameOp(key.storage_key, change.after));

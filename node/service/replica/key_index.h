@@ -42,7 +42,7 @@ class KeyIndex {
 
   // Adds what keeps the index right to the operations that write the object. The caller holds the key's lock, and
   // passes the operations to the storage in the same step.
-  void OnWrite(const PlacedKey& key, ValueChange change, WriteOps* ops);
+  void OnWrite(const PlacedKey& key, ValuePresence change, WriteOps* ops);
   void OnWriteFailed(PartitionId partition);
 
  private:

@@ -6,7 +6,6 @@
 #include <iterator>
 #include <utility>
 
-#include "common/base/check.h"
 #include "node/env/space_need.h"
 #include "node/service/replica/local_shard.h"
 #include "node/service/values/stored/expiry_notes.h"
@@ -104,7 +103,7 @@ Async<Result<LocalStore::StoredWhole>> LocalStore::WithRecords(KeyPtr key, Resul
 }
 
 void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
-  shard_->actors.Invalidate(key.partition);
+  shard_->actors.RetireActorOf(key.partition);
   cache_.Forget(key.position);
   if (error.code == Errc::kCorrupt) {
     shard_->metrics->corrupt.Add();
@@ -117,7 +116,7 @@ void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
 
 // ---- Writes of one key
 
-Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValueChange> change) {
+Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValuePresence> change) {
   CheckLocked(*key);
   // Listings read the key index. The key's name is added or removed in the batch of the object.
   if (change) shard_->key_index.OnWrite(*key, *change, &ops);
@@ -141,7 +140,7 @@ Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes obj
     if (!records) co_return Fail(std::move(records.error()));
     std::move(records->begin(), records->end(), std::back_inserter(ops));
   }
-  const auto written = co_await Write(key, std::move(ops), ValueChange{had_value, header.has_value});
+  const auto written = co_await Write(key, std::move(ops), ValuePresence{had_value, header.has_value});
   if (!written) co_return Fail(written.error());
   cache_.Store(key->position, CachedStateOf(std::move(header), *parts.stored), parts.stored);
   co_return Status{};
@@ -157,7 +156,7 @@ Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
   }
   if (!ops) co_return Fail(ops.error());
   std::ranges::move(RemovalOps(*key, stored), std::back_inserter(*ops));
-  const ValueChange change{HasValue(stored), false};
+  const ValuePresence change{HasValue(stored), false};
   // Many large values that have expired may wait for one write.
   Bytes().swap(stored);
   const auto written = co_await Write(key, std::move(*ops), change);
@@ -184,7 +183,7 @@ WriteOps LocalStore::RemovalOps(const PlacedKey& key, std::string_view stored) c
 
 // ---- Writes of many keys
 
-void LocalStore::Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValueChange change, Batch* batch) {
+void LocalStore::Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValuePresence change, Batch* batch) {
   CheckLocked(*key);
   batch->guards.push_back(std::move(guard));
   std::ranges::move(ops, std::back_inserter(batch->ops));
@@ -229,7 +228,7 @@ Async<std::vector<Removal>> LocalStore::RemoveAll(std::vector<ReadObject> object
       alone.push_back(i);
     } else if (may(*key)) {
       // From now on only other nodes store versions that were created here.
-      shard_->actors.Invalidate(key->partition);
+      shard_->actors.RetireActorOf(key->partition);
       AddRemoval(key, *std::move(guard), object, &batch);
       together.push_back(i);
     }
@@ -245,7 +244,7 @@ Async<Removal> LocalStore::RemoveExactly(KeyPtr key, Hash128 digest, std::functi
   if (!guard) co_return Removal::kKept;
   Result<Bytes> stored = co_await Get(key);
   if (!stored || DigestOf(*stored) != digest || !may(*key)) co_return Removal::kKept;
-  shard_->actors.Invalidate(key->partition);
+  shard_->actors.RetireActorOf(key->partition);
   const Status removed = co_await RemoveLocked(key, *std::move(stored));
   co_return removed ? Removal::kRemoved : Removal::kKept;
 }

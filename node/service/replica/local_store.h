@@ -63,8 +63,8 @@ class LocalStore {
 
   // ---- Writes of one key
   // `change`: nullopt if the operations concern only hints.
-  Async<Result<WriteSequence>> Write(KeyPtr key, WriteOps ops, std::optional<ValueChange> change);
-  // Stores a whole state. `had_value`: as ValueChange::before. `had_records`: may be true if that is not known.
+  Async<Result<WriteSequence>> Write(KeyPtr key, WriteOps ops, std::optional<ValuePresence> change);
+  // Stores a whole state. `had_value`: as ValuePresence::before. `had_records`: may be true if that is not known.
   Async<Status> WriteObject(KeyPtr key, ObjectHeader header, Bytes object, std::optional<bool> had_value,
                             bool had_records);
   Async<Status> RemoveLocked(KeyPtr key, Bytes stored);
@@ -85,7 +85,7 @@ class LocalStore {
     };
     std::vector<Kept> kept;  // For the cache.
   };
-  void Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValueChange change, Batch* batch);
+  void Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValuePresence change, Batch* batch);
   // `stored` has no records.
   void AddRemoval(KeyPtr key, KeyLocks::Guard guard, std::string_view stored, Batch* batch);
   Async<Status> WriteBatch(Batch batch);

@@ -53,7 +53,7 @@ Async<Status> SendOne(LocalShard* shard, NodeId owner, const SentObject* sent) {
 Async<> SendGroup(LocalShard* shard, NodeId owner, const std::vector<SentObject>* objects, Group group,
                   std::vector<Status>* results, Group* alone) {
   peer::ReplicaPutMany put;
-  ToProto(*shard, {(*objects)[group.front()].key->partition, 0}, put.mutable_tree());
+  ToProto(*shard, {(*objects)[group.front()].key->partition, 0}, put.mutable_range());
   size_t bytes = 0;
   for (const size_t i : group) {
     const SentObject& sent = (*objects)[i];
@@ -147,7 +147,7 @@ Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std:
   std::vector<bool> absent(keys.size());
   for (const Group& group : GroupsFor(*shard, owner, keys, size_of)) {
     peer::AbsenceCheck check;
-    ToProto(*shard, {keys[group.front()]->partition, 0}, check.mutable_tree());
+    ToProto(*shard, {keys[group.front()]->partition, 0}, check.mutable_range());
     for (const size_t i : group) check.add_storage_keys(keys[i]->storage_key);
     const TimePoint deadline = shard->Now() + shard->config->transfer_timeout;
     const auto answer = co_await shard->peers.Call<peer::AbsenceChecked>(owner, std::move(check), deadline);
@@ -184,7 +184,7 @@ KeyPtr ObjectBatches::KeyHere(Bytes storage_key) const {
 }
 
 Async<Result<peer::ReplicaStoredMany>> ObjectBatches::Store(peer::ReplicaPutMany put) {
-  const uint64_t epoch = put.tree().epoch();
+  const uint64_t epoch = put.range().epoch();
   std::vector<KeyPtr> keys;
   std::vector<int> places;
   std::vector<SentObject> objects;

@@ -100,7 +100,7 @@ Async<std::optional<CachedState>> Replica::ReadHeader(KeyPtr key) {
   Result<Bytes> stored = co_await store_->Get(key);
   if (!stored || shard_->hints.Has(key->position)) co_return std::nullopt;
   Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
-  if (!header || header->unordered) co_return std::nullopt;
+  if (!header || header->merges_by_content) co_return std::nullopt;
   const CachedState state = CachedStateOf(std::move(*header), *stored);
   if (guard)
     store_->cache().Store(key->position, state,
@@ -158,7 +158,7 @@ Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   }
   Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
-  if (header->unordered) co_return co_await MergeUnordered(std::move(key), std::move(object));
+  if (header->merges_by_content) co_return co_await MergeByContent(std::move(key), std::move(object));
   shard_->hybrid_clock.Observe(header->timestamp);
   std::optional<CachedState> known = store_->Cached(key->position);
   Result<Bytes> on_disk;
@@ -194,7 +194,7 @@ Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   co_return co_await store_->WriteObject(key, std::move(*header), std::move(object), had_value, had_records);
 }
 
-Async<Status> Replica::MergeUnordered(KeyPtr key, Bytes incoming) {
+Async<Status> Replica::MergeByContent(KeyPtr key, Bytes incoming) {
   Result<Bytes> stored = co_await store_->Get(key);
   if (!stored) co_return Fail(std::move(stored.error()));
   auto prepared = co_await PrepareMergeByContent(shard_->env.storage, key, *std::move(stored), std::move(incoming));
@@ -236,7 +236,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
     StoredParts& parts = decoded->parts;
     WriteOps ops = store_->ObjectOps(*key, *parts.stored);
     std::ranges::move(parts.records, std::back_inserter(ops));
-    const auto written = co_await store_->Write(key, std::move(ops), ValueChange{true, true});
+    const auto written = co_await store_->Write(key, std::move(ops), ValuePresence{true, true});
     if (!written) co_return Fail(written.error());
     store_->cache().Store(key->position, CachedStateOf(std::move(header), *parts.stored), parts.stored);
   }
@@ -259,11 +259,11 @@ Async<Status> Replica::Replace(KeyPtr key, Bytes object, ReapGeneration reap_gen
     damaged = !records && records.error().code == Errc::kCorrupt;
   }
   // Versions that were created here may be lost with the object.
-  if (damaged) shard_->actors.Invalidate(key->partition);
+  if (damaged) shard_->actors.RetireActorOf(key->partition);
   Status written;
   if (!damaged) {
     written = co_await MergeLocked(key, std::move(object));
-  } else if (header->unordered) {
+  } else if (header->merges_by_content) {
     auto prepared = co_await PrepareOverwrite(shard_->env.storage, key, std::move(object));
     written = co_await Write(key, std::move(prepared));
   } else {
@@ -284,7 +284,7 @@ Async<Status> Replica::RepairRecords(KeyPtr key, bool last_copy) {
   if (!IsHeadOfRecords(*stored)) co_return Fail(Errc::kNotFound, "the value has no records");
   Result<WriteOps> ops = co_await dynamo::RepairRecords(shard_->env.storage, key, *stored, last_copy);
   if (!ops) co_return Fail(ops.error());
-  const ValueChange change{HasValue(*stored), HasValue(ops->front().value)};
+  const ValuePresence change{HasValue(*stored), HasValue(ops->front().value)};
   co_return co_await Write(key, PreparedWrite{*std::move(ops), change});
 }
 
@@ -307,22 +307,22 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
   if (!write.hints_for.empty()) writing.emplace(shard_->generations.WritingHint(key->partition));
   WriteOps ops;
   std::vector<HintChange> changes;
-  if (write.replica) ops = std::move(state.ops);
-  if (write.replica && state.records) {
+  if (write.as_owner) ops = std::move(state.ops);
+  if (write.as_owner && state.records) {
     Result<WriteOps> records =
         co_await store_->records().Replace(key, *std::move(state.records), state.cached.large_siblings);
     if (!records) {
-      shard_->actors.Invalidate(key->partition);
+      shard_->actors.RetireActorOf(key->partition);
       co_return Fail(std::move(records.error()));
     }
     std::move(records->begin(), records->end(), std::back_inserter(ops));
   }
   for (const NodeId owner : write.hints_for) {
-    Result<HintChange> change = co_await shard_->hint_writer.Prepare(key, owner, &state, write.replica);
+    Result<HintChange> change = co_await shard_->hint_writer.Prepare(key, owner, &state, write.as_owner);
     // An owner's hints for others are optional; a fallback's hint is its only copy.
-    if (!change && write.replica) continue;
+    if (!change && write.as_owner) continue;
     if (!change) {
-      shard_->actors.Invalidate(key->partition);
+      shard_->actors.RetireActorOf(key->partition);
       co_return Fail(std::move(change.error()));
     }
     std::move(change->ops.begin(), change->ops.end(), std::back_inserter(ops));
@@ -330,15 +330,15 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
   }
   const auto high_water =
       state.cached.header.timestamp == 0 ? std::nullopt : shard_->hybrid_clock.AddHighWaterMarkIfDue(&ops);
-  std::optional<ValueChange> value;
-  if (write.replica) value = {state.replaces_value, state.cached.header.has_value};
+  std::optional<ValuePresence> value;
+  if (write.as_owner) value = {state.replaces_value, state.cached.header.has_value};
   const auto written = co_await store_->Write(key, std::move(ops), value);
   if (!written) {
-    shard_->actors.Invalidate(key->partition);
+    shard_->actors.RetireActorOf(key->partition);
     co_return Fail(written.error());
   }
   if (high_water) shard_->hybrid_clock.OnMarkWritten(*high_water);
-  if (write.replica) store_->cache().Store(key->position, state.cached, state.stored);
+  if (write.as_owner) store_->cache().Store(key->position, state.cached, state.stored);
   for (const HintChange& change : changes) shard_->hint_writer.OnWritten(*key, change);
   co_return *written;
 }

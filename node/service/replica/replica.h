@@ -66,7 +66,7 @@ class Replica {
   // ---- The coordinator's critical section: LocalStore::Lock, ReadLocked, create the new version, WriteLocked.
   // `stored`: the result of LocalStore::GetCached. Adds the records and the hints.
   Async<Result<Bytes>> ReadLocked(KeyPtr key, Bytes stored);
-  // On an error the partition's actor id is invalidated: other replicas may have a dot that this node lacks.
+  // On an error the partition's actor id is retired: other replicas may have a dot that this node lacks.
   Async<Result<WriteSequence>> WriteLocked(KeyPtr key, LocalWrite write, NewState state);
 
  private:
@@ -74,7 +74,7 @@ class Replica {
   Result<Bytes> JoinHints(const PlacedKey& key, Bytes stored, const std::vector<Hint>& hints);
   Async<> RepairOwn(KeyPtr key, Bytes joined, ReapGeneration reap_generation);
   Async<Status> MergeLocked(KeyPtr key, Bytes object);
-  Async<Status> MergeUnordered(KeyPtr key, Bytes incoming);
+  Async<Status> MergeByContent(KeyPtr key, Bytes incoming);
   Async<Status> Write(KeyPtr key, Result<PreparedWrite> prepared);
 
   LocalShard* shard_;

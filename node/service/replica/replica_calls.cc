@@ -39,7 +39,7 @@ SharedBytes ReplicaPutBody(const ShardContext& shard, const PlacedKey& key, cons
 
 SharedBytes ReapRaiseBody(const ShardContext& shard, ReplicaRange range, ReapGeneration generation) {
   peer::ReapRaise raise;
-  ToProto(shard, range, raise.mutable_tree());
+  ToProto(shard, range, raise.mutable_range());
   raise.set_reap_generation(generation);
   return RequestBody(std::move(raise));
 }

@@ -46,8 +46,8 @@ void WriteBatches::Send(const Address& to, Batch batch) {
   peer::Request request;
   peer::ReplicaPutMany* put = request.mutable_replica_put_many();
   // The partition selects the receiving shard.
-  put->mutable_tree()->set_partition(batch.writes.front().key->partition);
-  put->mutable_tree()->set_epoch(to.epoch);
+  put->mutable_range()->set_partition(batch.writes.front().key->partition);
+  put->mutable_range()->set_epoch(to.epoch);
   put->set_of_clients(true);  // The receiver keeps these objects in its cache.
   put->set_without_sync(!to.sync);
   for (const Write& write : batch.writes) AddObject(*write.key, {*write.object, write.reap_generation}, put);

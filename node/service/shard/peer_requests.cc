@@ -27,9 +27,9 @@ const peer::Key* KeyOf(const peer::Request& request) {
 uint64_t EpochOf(const peer::Request& request) {
   if (request.has_replica_get()) return request.replica_get().epoch();
   if (request.has_names_get()) return request.names_get().epoch();
-  if (request.has_transfer_get()) return request.transfer_get().tree().epoch();
-  if (request.has_transfer_confirm()) return request.transfer_confirm().tree().epoch();
-  if (request.has_replica_put_many()) return request.replica_put_many().tree().epoch();
+  if (request.has_transfer_get()) return request.transfer_get().range().epoch();
+  if (request.has_transfer_confirm()) return request.transfer_confirm().range().epoch();
+  if (request.has_replica_put_many()) return request.replica_put_many().range().epoch();
   return request.has_replica_put() ? request.replica_put().epoch() : 0;
 }
 
@@ -59,7 +59,7 @@ void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
   Result<peer::Request> parsed = ParseRequest(request.body);
   if (!parsed) return respond(EncodeFailure(parsed.error()));
   const peer::Key* key = KeyOf(*parsed);
-  const peer::TreeId* tree = key == nullptr ? PeerHandlers::TreeOf(*parsed) : nullptr;
+  const peer::RangeId* tree = key == nullptr ? PeerHandlers::TreeOf(*parsed) : nullptr;
   if (key == nullptr && tree == nullptr) {
     return ServeNode(request.from, request.deadline, std::move(*parsed), std::move(respond));
   }

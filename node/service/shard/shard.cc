@@ -119,7 +119,7 @@ void Shard::OnTopology(const Topology& topology, const Topology* before) {
   transfer_.OnTopology();
   unowned_.OnTopology();
   if (before != nullptr) {
-    for (PartitionId partition : PartitionsWithOtherOwners(*before, topology)) context_.actors.Invalidate(partition);
+    for (PartitionId partition : PartitionsWithOtherOwners(*before, topology)) context_.actors.RetireActorOf(partition);
   }
   if (!std::exchange(loading_, true)) context_.env.scope->Spawn(LoadAndServe(this));
 }

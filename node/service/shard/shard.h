@@ -1,7 +1,6 @@
 // One shard of a node: makes and connects the parts that work on the shard's partitions.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <vector>

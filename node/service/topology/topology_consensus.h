@@ -7,7 +7,6 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
 #include "node/core/paxos/proposer.h"
 #include "node/core/topology/topology_change.h"

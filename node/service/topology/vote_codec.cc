@@ -1,7 +1,5 @@
 #include "node/service/topology/vote_codec.h"
 
-#include <utility>
-
 namespace dynamo {
 namespace {
 

@@ -1,7 +1,5 @@
 #include "node/service/transfer/ownership_cleanup.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -295,7 +293,7 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhatLacks(ReplicaRange
   const auto asked = co_await AskWhichLeavesDiffer(range, unowned, owner);
   if (!asked || asked->empty()) co_return asked;
   peer::UnownedProof proof;
-  ToProto(*shard_, range, proof.mutable_tree());
+  ToProto(*shard_, range, proof.mutable_range());
   for (const uint32_t index : *asked) {
     peer::LeafKey* key = proof.add_keys();
     key->set_storage_key(unowned[index].key->storage_key);
@@ -318,7 +316,7 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(Repl
   std::set<LeafIndex> differ;
   if (shard_->Supports(owner, kManyObjectsVersion)) {
     peer::UnownedProof proof;
-    ToProto(*shard_, range, proof.mutable_tree());
+    ToProto(*shard_, range, proof.mutable_range());
     std::vector<LeafIndex> asked;
     for (const auto& [leaf, hash] : leaves) {
       asked.push_back(leaf);

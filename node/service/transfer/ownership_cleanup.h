@@ -13,12 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "node/core/antientropy/tree_diff.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/typed_call.h"
 #include "node/service/replica/bulk_load.h"
-#include "node/service/replica/replica_calls.h"
 #include "node/service/transfer/transfer_source.h"
 
 namespace dynamo {

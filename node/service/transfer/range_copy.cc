@@ -23,7 +23,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
   Waiting waiting{leaves.first, leaves.first};
   copied_ = Copied::kAll;
   for (bool more = true; more;) {
-    ToProto(*shard_, range_, get.mutable_tree());
+    ToProto(*shard_, range_, get.mutable_range());
     const auto key_range = RangeAskedFor(get, partitions);
     if (!key_range) co_return Fail(key_range.error());
     const TimePoint deadline =

@@ -162,7 +162,7 @@ void Transfer::ProposeReady(bool ask) {
 
 void Transfer::AskWhetherReady(PartitionId partition, NodeId receiver) {
   peer::TransferStatus status;
-  ToProto(*shard_, {partition, 0}, status.mutable_tree());
+  ToProto(*shard_, {partition, 0}, status.mutable_range());
   shard_->peers.Call<peer::TransferReady>(
       receiver, std::move(status), shard_->ReplicaDeadline(),
       [this, partition, receiver, round = round_](const Result<peer::TransferReady>& response) {
@@ -181,12 +181,12 @@ void Transfer::AskWhetherReady(PartitionId partition, NodeId receiver) {
 void Transfer::OnStatus(NodeId, peer::TransferStatus status, PeerReply<peer::TransferReady> reply) {
   peer::TransferReady ready;
   // A node with an older topology would answer for the change before this one.
-  if (VersionOf(status.tree()) > shard_->topology().version) return reply(std::move(ready));
+  if (VersionOf(status.range()) > shard_->topology().version) return reply(std::move(ready));
   std::vector<PartitionId> partitions;
   for (const auto& [partition, receiving] : receiving_) {
     if (IsReady(partition)) partitions.push_back(partition);
   }
-  ready.set_ready(IsReady(status.tree().partition()));
+  ready.set_ready(IsReady(status.range().partition()));
   ready.set_partitions(EncodePartitions(partitions));
   reply(std::move(ready));
 }
@@ -320,7 +320,7 @@ Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(ReplicaRange range, Nod
 
 Async<Status> Transfer::Confirm(ReplicaRange range, NodeId owner) {
   peer::TransferConfirm confirm;
-  ToProto(*shard_, range, confirm.mutable_tree());
+  ToProto(*shard_, range, confirm.mutable_range());
   const TimePoint deadline = shard_->Now() + shard_->config->transfer_timeout;
   const auto confirmed = co_await shard_->peers.Call<peer::Done>(owner, std::move(confirm), deadline);
   co_return confirmed ? Status{} : Fail(confirmed.error());

@@ -17,10 +17,8 @@
 #include "common/base/failure_log.h"
 #include "node/core/transfer/copy_progress.h"
 #include "node/core/transfer/coverage.h"
-#include "node/protocol/transfer_messages.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/replica_calls.h"
 #include "node/service/transfer/range_copy.h"
 #include "node/service/transfer/transfer_source.h"
 

@@ -26,7 +26,7 @@ TransferSource::TransferSource(LocalShard* shard, Throttle* throttle, PeerHandle
   handlers->Add(this, &TransferSource::OnConfirm);
 }
 
-Async<Status> TransferSource::MayAsk(NodeId from, const peer::TreeId& range) const {
+Async<Status> TransferSource::MayAsk(NodeId from, const peer::RangeId& range) const {
   // Nodes learn of a new topology one after the other.
   if (VersionOf(range) > shard_->topology().version) {
     static_cast<void>(co_await shard_->WaitForEpoch(range.epoch(), shard_->Now() + kWaitsForTopology));
@@ -48,7 +48,7 @@ void TransferSource::OnConfirm(NodeId from, peer::TransferConfirm confirm, PeerR
 }
 
 Async<Result<peer::Done>> TransferSource::Confirm(NodeId from, peer::TransferConfirm confirm) {
-  const Status may = co_await MayAsk(from, confirm.tree());
+  const Status may = co_await MayAsk(from, confirm.range());
   if (!may) co_return Fail(Refused(may.error()));
   if (shard_->env.storage->refuses_writes()) {
     co_return Fail(Refused({Errc::kReadOnly, "this node's storage has failed: it cannot store the topology"}));
@@ -63,7 +63,7 @@ void TransferSource::OnGet(NodeId from, peer::TransferGet get, PeerReply<peer::T
 }
 
 Async<Result<peer::TransferChunk>> TransferSource::Get(NodeId from, peer::TransferGet get) {
-  const Status may = co_await MayAsk(from, get.tree());
+  const Status may = co_await MayAsk(from, get.range());
   if (!may) co_return Fail(Refused(may.error()));
   auto key_range = RangeAskedFor(get, shard_->topology().partitions);
   if (!key_range) co_return Fail(Refused(std::move(key_range.error())));
@@ -72,7 +72,7 @@ Async<Result<peer::TransferChunk>> TransferSource::Get(NodeId from, peer::Transf
 
 Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet get, KeyRange key_range) {
   const size_t max_bytes = std::min(BytesAskedFor(get), clients_wait_ ? kBytesAmongClients : SIZE_MAX);
-  const ReapGeneration reap_generation = shard_->generations.Of(get.tree().partition());
+  const ReapGeneration reap_generation = shard_->generations.Of(get.range().partition());
   RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions, std::move(key_range));
   auto stored = co_await scan.Next(kChunkObjectsMax, max_bytes);
   if (!stored) co_return Fail(std::move(stored.error()));
@@ -90,7 +90,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
     chunk.last = item.key;
     bytes += item.key.size() + item.value.size();
     const Result<ObjectKey> key = ParseStorageKey(item.key);
-    if (key && shard_->NOf(*key) != get.tree().n_val()) continue;
+    if (key && shard_->NOf(*key) != get.range().n_val()) continue;
     if (!key || !DecodeValueHeader(item.value)) {
       leave_out(item.key);
       continue;

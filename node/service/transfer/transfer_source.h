@@ -25,7 +25,7 @@ class TransferSource {
   Async<Result<peer::Done>> Confirm(NodeId from, peer::TransferConfirm confirm);
   // kUnavailable: this node's topology is older than the asking node's, and stays so for a second. kNotOwner: this node
   // does not own the partition, or the asking node neither owns it nor is about to.
-  Async<Status> MayAsk(NodeId from, const peer::TreeId& range) const;
+  Async<Status> MayAsk(NodeId from, const peer::RangeId& range) const;
   Error Refused(Error error) const;
   Async<Result<peer::TransferChunk>> ReadChunk(peer::TransferGet get, KeyRange key_range);
 

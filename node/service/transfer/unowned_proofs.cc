@@ -14,7 +14,7 @@ UnownedProofs::UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers
   handlers->Add(this, &UnownedProofs::OnProof);
 }
 
-Status UnownedProofs::MayAsk(NodeId from, const peer::TreeId& range) {
+Status UnownedProofs::MayAsk(NodeId from, const peer::RangeId& range) {
   if (Status owns = CheckOwnsTree(*shard_, range); !owns) return owns;
   if (!MayHold(*shard_, from, NameOf(range))) return {};
   return Fail(Errc::kNotOwner, fmt::format("the asking node owns partition {}", range.partition()));
@@ -26,14 +26,14 @@ void UnownedProofs::OnProof(NodeId from, peer::UnownedProof proof, PeerReply<pee
 
 Async<Result<peer::UnownedProved>> UnownedProofs::Answer(NodeId from, peer::UnownedProof proof) {
   peer::UnownedProved proved;
-  Status compared = MayAsk(from, proof.tree());
+  Status compared = MayAsk(from, proof.range());
   if (compared && proof.leaves().empty()) {
     auto entries = EntriesToProve(proof, shard_->topology().partitions);
     compared = entries ? co_await CompareObjects(std::move(*entries), &proved) : Fail(entries.error());
   } else if (compared) {
     auto leaves = LeavesToProve(proof);
     compared =
-        leaves ? co_await CompareLeaves(NameOf(proof.tree()), std::move(*leaves), &proved) : Fail(leaves.error());
+        leaves ? co_await CompareLeaves(NameOf(proof.range()), std::move(*leaves), &proved) : Fail(leaves.error());
   }
   if (!compared) {
     shard_->metrics->transfer_requests_refused.Add();

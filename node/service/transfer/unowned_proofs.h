@@ -17,7 +17,7 @@ class UnownedProofs {
 
  private:
   void OnProof(NodeId from, peer::UnownedProof proof, PeerReply<peer::UnownedProved> reply);
-  Status MayAsk(NodeId from, const peer::TreeId& range);
+  Status MayAsk(NodeId from, const peer::RangeId& range);
   Async<Result<peer::UnownedProved>> Answer(NodeId from, peer::UnownedProof proof);
   Async<Status> CompareObjects(std::vector<LeafEntry> entries, peer::UnownedProved* proved);
   Async<Status> CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved);

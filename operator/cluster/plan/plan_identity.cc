@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "operator/cluster/objects/objects.h"
-
 namespace dynamo::op {
 namespace {
 

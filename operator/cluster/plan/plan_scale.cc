@@ -2,9 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <string_view>
 
-#include "common/base/text.h"
 #include "operator/cluster/plan/detect_lost_volume.h"
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/plan/planner.h"

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <utility>
 #include <vector>
 
 #include "common/admin/restore_outcome.h"

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
-#include <string_view>
 
 namespace dynamo::op {
 namespace {

@@ -135,7 +135,7 @@ TEST(TransferChunk, RejectsContinuationWithoutProgress) {
 
 TEST(TransferGet, GivesTheRangeAfterTheLastKey) {
   peer::TransferGet get;
-  get.mutable_tree()->set_partition(kPartition);
+  get.mutable_range()->set_partition(kPartition);
   get.set_last_leaf(kTreeLeaves - 1);
   EXPECT_EQ(*RangeAskedFor(get, kPartitions), WholePartition());
   const Bytes key = KeysIn(kPartition, 1)[0];
@@ -147,9 +147,9 @@ TEST(TransferGet, GivesTheRangeAfterTheLastKey) {
 
 TEST(TransferGet, RejectsUnknownPartitionOrLeaves) {
   peer::TransferGet get;
-  get.mutable_tree()->set_partition(kPartitions);
+  get.mutable_range()->set_partition(kPartitions);
   EXPECT_FALSE(RangeAskedFor(get, kPartitions).has_value());
-  get.mutable_tree()->set_partition(0);
+  get.mutable_range()->set_partition(0);
   get.set_last_leaf(kTreeLeaves);
   EXPECT_FALSE(RangeAskedFor(get, kPartitions).has_value());
   get.set_first_leaf(2);
@@ -166,7 +166,7 @@ TEST(TransferGet, BoundsRequestedBytes) {
 
 peer::UnownedProof ProofOf(const std::vector<Bytes>& keys) {
   peer::UnownedProof proof;
-  proof.mutable_tree()->set_partition(kPartition);
+  proof.mutable_range()->set_partition(kPartition);
   for (const Bytes& key : keys) {
     peer::LeafKey* added = proof.add_keys();
     added->set_storage_key(key);

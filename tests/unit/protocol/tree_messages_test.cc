@@ -25,7 +25,7 @@ Bytes KeyUnder(PartitionId partition, LeafIndex leaf, const std::string& name) {
 
 peer::LeafGet LeafGetOf(PartitionId partition, LeafIndex leaf) {
   peer::LeafGet get;
-  get.mutable_tree()->set_partition(partition);
+  get.mutable_range()->set_partition(partition);
   get.set_leaf(leaf);
   return get;
 }

@@ -1,7 +1,5 @@
 #include "tools/dynamoctl/transfer/object_writer.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

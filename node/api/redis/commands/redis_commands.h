@@ -2,7 +2,6 @@
 // the table (core/redis/commands.h) asks for, and the user has the rights.
 #pragma once
 
-#include <optional>
 #include <string_view>
 #include <variant>
 

@@ -46,7 +46,7 @@ Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Ke
   if (room->TakeForResponse(bytes) || !read) co_return read;
   read->dump.reset();
   // The replies of its own transaction do not leave while this waits.
-  const size_t own = client->replies.bytes(), limit = client->env->limits.answers->bytes_max();
+  const size_t own = client->replies.bytes(), limit = client->env->limits.response_memory->bytes_max();
   if (own > BodyReservation::kFree && own + bytes > limit) {
     co_return Fail(Errc::kTooLarge, fmt::format("the value and the earlier replies would exceed the limit of {} bytes, "
                                                 "which follows from memory-budget-bytes: ask for less",
@@ -95,7 +95,7 @@ Async<Reply> MoveFromFirstRelease(RedisClient* client, RedisKeyspace::Key from, 
 
 // Of two different keys; the client holds the source. Replies as WriteCopy.
 Async<Reply> MoveKey(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, bool replace) {
-  BodyReservation room(client->env->limits.answers);
+  BodyReservation room(client->env->limits.response_memory);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
   if (!source->dump) co_return NoSuchKey();
@@ -133,7 +133,7 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   const auto [to_database, replace] = std::get<CopyOptions>(options);
   const RedisKeyspace::Key from{client->database, command[1]}, to{to_database, command[2]};
   if (from == to) co_return SameKeys();
-  BodyReservation room(client->env->limits.answers);
+  BodyReservation room(client->env->limits.response_memory);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
   if (!source->dump) co_return Reply::Flag(false);

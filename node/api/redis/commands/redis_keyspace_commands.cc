@@ -92,7 +92,7 @@ Async<Reply> Scan(RedisClient* client, redis::Command command) {
 
 Async<Reply> Keys(RedisClient* client, redis::Command command) {
   Reply names = Reply::Array();
-  RedisReplyBudget so_far(client->env->limits.answers);
+  RedisReplyBudget so_far(client->env->limits.response_memory);
   const TimePoint began = client->env->clock->Now();
   uint64_t cursor = 0;
   do {

@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "common/base/md5.h"
 #include "common/base/text.h"
@@ -244,7 +242,7 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   // A short header can make megabytes of index entries.
   size_t index_bytes = 0;
   for (const auto& entry : put.content.indexes) index_bytes += sizeof entry + entry.first.size() + entry.second.size();
-  BodyReservation indexes(env_.limits.bodies);
+  BodyReservation indexes(env_.limits.request_memory);
   if (!indexes.Add(index_bytes)) co_return ErrorResponse({Errc::kOverloaded, kTooManyBodies});
 
   // Failed conditions are 412 for those of HTTP, and 409 for Riak's own.

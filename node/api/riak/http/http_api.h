@@ -1,10 +1,8 @@
 // The HTTP API: the key-value part of Riak's HTTP API on top of the request handler.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
 
 #include "node/api/api_env.h"

@@ -1,7 +1,6 @@
 // Converts the content of objects from and to HTTP headers and bodies.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>

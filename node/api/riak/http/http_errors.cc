@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "node/api/riak/http/http_api.h"
-#include "node/api/riak/riak_values.h"
 #include "node/protocol/error_text.h"
 
 namespace dynamo {

@@ -7,7 +7,6 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <charconv>
-#include <chrono>
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
@@ -190,7 +189,8 @@ bool HasRoomForJson(const ApiEnv& env, const ShownRedisKey& key) {
   constexpr size_t kBytesAroundAnItem = 10;
   const size_t items = key.is_string() ? 1 : static_cast<size_t>(key.content.number());
   // An escape doubles a byte.
-  return BodyReservation(env.limits.answers).TakeForResponse(2 * key.content.bytes() + kBytesAroundAnItem * items);
+  return BodyReservation(env.limits.response_memory)
+      .TakeForResponse(2 * key.content.bytes() + kBytesAroundAnItem * items);
 }
 
 HttpResponse ResponseWithRedisKey(const ApiEnv& env, const ShownRedisKey& key, size_t limit) {

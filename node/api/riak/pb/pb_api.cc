@@ -171,7 +171,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
   for (;;) {
     const bool unauthenticated = env.auth != nullptr && !session.HasUser();
     if (reader.empty()) connection->SetIdle(unauthenticated ? env.limits.idle_timeout : kNever);
-    BodyReservation room(env.limits.bodies);
+    BodyReservation room(env.limits.request_memory);
     if (!reader.Has(1) && !co_await reader.Need(1, &room)) co_return;
     connection->SetDeadline(env.limits.transfer_timeout);
     if (!reader.Has(kPbLengthBytes) && !co_await reader.Need(kPbLengthBytes, &room)) co_return;
@@ -209,7 +209,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
     }
     connection->ClearDeadline();
     Bytes answer = co_await session.Answer(code, std::move(body));
-    BodyReservation response_memory(env.limits.answers);
+    BodyReservation response_memory(env.limits.response_memory);
     const bool reads =
         request == PbCode::kGetReq || request == PbCode::kDtFetchReq || request == PbCode::kListBucketsReq;
     if (!response_memory.TakeForResponse(answer.size()) && reads) answer = EncodePbError(kTooManyBodies);

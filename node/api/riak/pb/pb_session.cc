@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -235,7 +234,7 @@ Async<Bytes> PbSession::SendNames(PbCode code, Listing listing) {
 }
 
 Async<Bytes> PbSession::CollectBuckets(Listing listing) {
-  BodyReservation memory(env_.limits.answers);
+  BodyReservation memory(env_.limits.response_memory);
   Bytes body;
   while (!listing.ended()) {
     auto names = co_await listing.Next();

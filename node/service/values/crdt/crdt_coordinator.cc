@@ -10,7 +10,6 @@
 #include "node/core/crdt/restored_crdt.h"
 #include "node/service/quorum/put_operation.h"
 #include "node/service/quorum/reads.h"
-#include "node/service/values/forward/forward_codec.h"
 #include "node/service/values/stored/crdt_records.h"
 
 namespace dynamo {
@@ -65,7 +64,7 @@ class CrdtMutation final : public Mutation {
     version.state.message = std::make_shared<const Bytes>(EncodeOperation(*operation));
     version.state.ops = ReplaceCrdt(*key_, before, after_);
     version.state.replaces_value = !before.state.head.absent();
-    version.state.cached.header.unordered = true;
+    version.state.cached.header.merges_by_content = true;
     version.state.cached.header.has_value = !after_.head.absent();
     return version;
   }
@@ -92,7 +91,7 @@ class CrdtMutation final : public Mutation {
     const uint64_t floor = std::max(shard_->hybrid_clock.Latest(), shard_->actors.OperationFloorOf(key_->partition));
     CrdtLimits limits;
     limits.bytes_max = shard_->config->object_bytes_max;
-    return CreateOperation(before.head, before.elements, change, seen, shard_->actors.For(key_->partition), floor,
+    return CreateOperation(before.head, before.elements, change, seen, shard_->actors.ActorOf(key_->partition), floor,
                            limits);
   }
 

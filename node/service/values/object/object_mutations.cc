@@ -73,7 +73,7 @@ Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Resu
 }
 
 Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why) {
-  shard->actors.Invalidate(key.partition);
+  shard->actors.RetireActorOf(key.partition);
   return OwnStateUnreadable(why);
 }
 
@@ -124,7 +124,7 @@ Result<NewVersion> ObjectMutation::Apply() {
   const ObjectBefore state = std::exchange(before_, {});
   const Object& before = state.object;
   const PlacedKey& key = *key_;
-  const ActorId actor = shard_->actors.For(key.partition);
+  const ActorId actor = shard_->actors.ActorOf(key.partition);
   // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.
   if (!tombstone && context.empty() && before.deleted()) context = ContextOf(before);
@@ -138,7 +138,7 @@ Result<NewVersion> ObjectMutation::Apply() {
     if (!timestamp) return Fail(std::move(timestamp.error()));
     write.timestamp = *timestamp;
   }
-  write.floor = shard_->actors.HighestReapedCounterOf(key.partition);
+  write.highest_reaped_counter = shard_->actors.HighestReapedCounterOf(key.partition);
   write.tombstone_has_content = redis::IsRedisKey(key.key);
   after = shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, context, std::move(write), conflicts_));
   NewVersion version = VersionOf(*shard_, key, actor, state, after);

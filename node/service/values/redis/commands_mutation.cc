@@ -101,7 +101,7 @@ Result<NewVersion> CommandsMutation::Apply() {
 Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   const Object& before = state.object;
   const PlacedKey& key = *key_;
-  const ActorId actor = shard_->actors.For(key.partition);
+  const ActorId actor = shard_->actors.ActorOf(key.partition);
   // The fields stay in memory until the write has ended.
   if (Status grown = GrowRoom(state.fields ? BytesOf(*state.fields) : 0); !grown) return Fail(std::move(grown.error()));
   // A key that had expired when it was read is here without its fields, also if the clock was set back since.
@@ -137,7 +137,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   // A script, a transaction or RESTORE can make many fields of few words.
   const size_t bytes = std::max(change.content.value.size(), redis::BytesForFields(value.fields().size()));
   if (Status grown = GrowRoom(bytes); !grown) return Fail(std::move(grown.error()));
-  change.floor = shard_->actors.HighestReapedCounterOf(key.partition);
+  change.highest_reaped_counter = shard_->actors.HighestReapedCounterOf(key.partition);
   change.tombstone_has_content = true;
   const Object after =
       shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, ContextOf(before), std::move(change)));
@@ -170,11 +170,11 @@ NewVersion CommandsMutation::PatchedVersionOf(ActorId actor, const Before& state
   std::ranges::move(*version.state.records, std::back_inserter(version.state.ops));
   version.state.records.reset();
   const std::optional<redis::FieldsSummary> fields = redis::SummaryOf(head);
-  version.incomplete = !fields || !redis::IsLarge(*fields);
+  version.needs_whole_value = !fields || !redis::IsLarge(*fields);
   return version;
 }
 
-Async<Status> CommandsMutation::Complete(NewVersion* version) {
+Async<Status> CommandsMutation::ReadWholeValue(NewVersion* version) {
   NewState& state = version->state;
   const Result<redis::Patch> patch = redis::DecodePatch(*state.message);
   if (!patch) co_return Fail(patch.error());

@@ -43,7 +43,7 @@ class CommandsMutation final : public Mutation {
   Status CheckStillCurrent() const override;
   Result<NewVersion> Apply() override;
   // Replaces the patch by the whole object, since the key is large no more.
-  Async<Status> Complete(NewVersion* version) override;
+  Async<Status> ReadWholeValue(NewVersion* version) override;
 
   const CommandsRequest request;
   Hash128 on_w_nodes;                    // The digest of a state that W nodes are known to have.

@@ -1,6 +1,5 @@
 #include "node/service/values/stored/crdt_records.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "node/core/crdt/crdt_codec.h"

@@ -1,7 +1,5 @@
 #include "node/service/values/stored/field_records.h"
 
-#include <algorithm>
-#include <iterator>
 #include <map>
 #include <memory>
 #include <utility>

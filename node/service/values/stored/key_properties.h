@@ -4,7 +4,6 @@
 #include <optional>
 #include <string_view>
 
-#include "node/core/values/encoded_value.h"
 #include "node/core/version/dot_set.h"
 #include "node/env/handler/request_handler.h"
 #include "node/service/base/shard_context.h"

@@ -57,7 +57,7 @@ Async<Result<WriteOps>> RepairRecords(Storage* storage, KeyPtr key, Bytes stored
 // For values that merge by content.
 struct PreparedWrite {
   WriteOps ops;  // Empty: nothing changes.
-  ValueChange change;
+  ValuePresence change;
 };
 // `stored`: what `objects` has. `incoming`: a state or an operation.
 Async<Result<PreparedWrite>> PrepareMergeByContent(Storage* storage, KeyPtr key, Bytes stored, Bytes incoming);

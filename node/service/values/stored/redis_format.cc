@@ -1,6 +1,5 @@
 #include "node/service/values/stored/redis_format.h"
 
-#include <string>
 #include <string_view>
 #include <utility>
 

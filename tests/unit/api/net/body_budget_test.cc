@@ -59,7 +59,7 @@ TEST(BodyBudget, AModestBodyPassesALargeOneThatWaits) {
 
 TEST_F(SocketTest, LargeRequestsStayWithinTheMemoryBudget) {
   BodyBudget& budget = Budget(200'000);
-  limits_.bodies = &budget;
+  limits_.request_memory = &budget;
   limits_.object_bytes_max = 1 << 20;
   const uint16_t port = ServeHttpApi();
   const auto put = [port, this](size_t size, bool chunked) {
@@ -83,7 +83,7 @@ TEST_F(SocketTest, LargeRequestsStayWithinTheMemoryBudget) {
 
 TEST_F(SocketTest, LargeResponsesStayWithinTheMemoryBudget) {
   BodyBudget& budget = Budget(200'000);
-  limits_.answers = &budget;
+  limits_.response_memory = &budget;
   handler_.get_reply = GetReply{MakeObject({MakeSibling(1, std::string(150'000, 'x'))}), "token", {}};
   const uint16_t port = ServeHttpApi();
   const std::string get = "GET /buckets/b/keys/k HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n";
@@ -99,7 +99,7 @@ std::string ClosingPut(size_t size) {
 }
 
 TEST_F(SocketTest, ConcurrentUploadsWaitForMemory) {
-  limits_.bodies = &Budget(250'000, std::chrono::seconds(30));
+  limits_.request_memory = &Budget(250'000, std::chrono::seconds(30));
   limits_.object_bytes_max = 1 << 20;
   const uint16_t port = ServeHttpApi();
   std::atomic<int> stored = 0;
@@ -115,7 +115,7 @@ TEST_F(SocketTest, ConcurrentUploadsWaitForMemory) {
 
 TEST_F(SocketTest, SmallerUploadsDoNotOvertakeAWaitingLargeOne) {
   BodyBudget& budget = Budget(200'000, std::chrono::seconds(30));
-  limits_.bodies = &budget;
+  limits_.request_memory = &budget;
   limits_.object_bytes_max = 1 << 20;
   const uint16_t port = ServeHttpApi();
   BodyReservation first(&budget), second(&budget);
@@ -158,7 +158,7 @@ TEST_F(SocketTest, AllocatesOnlyReceivedBytes) {
 // Siblings written one by one can be larger together than the maximum object.
 TEST_F(SocketTest, OneResponseAtATimeCanExceedTheBudget) {
   BodyBudget& budget = Budget(100'000);
-  limits_.answers = &budget;
+  limits_.response_memory = &budget;
   const std::string half(80'000, 'x');
   handler_.get_reply = GetReply{MakeObject({MakeSibling(1, half), MakeSibling(2, half)}), "token", {}};
   const uint16_t port = ServeHttpApi();

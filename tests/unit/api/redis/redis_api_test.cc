@@ -172,7 +172,7 @@ TEST_F(RedisApiTest, RepliesAboveTheMemoryBudgetBecomeErrors) {
   BodyBudget& budget = Budget(100'000);
   BodyReservation taken(&budget);
   ASSERT_TRUE(taken.TakeForResponse(90'000));
-  limits_.answers = &budget;
+  limits_.response_memory = &budget;
   RawClient client(ServeRedisApi());
   const std::string value(70'000, 'x'), whole = "$70000\r\n" + value + "\r\n";
   client.Send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n" + whole);

@@ -18,8 +18,8 @@ class RedisSessionTest : public SocketTest {
  protected:
   RedisSessionTest() {
     limits_.object_bytes_max = 1u << 20;
-    limits_.bodies = &bodies_;
-    limits_.answers = &answers_;
+    limits_.request_memory = &request_memory_;
+    limits_.response_memory = &response_memory_;
     env_ = Env();
     env_.redis = &redis_;
     env_.scope = &scope_;
@@ -55,7 +55,7 @@ class RedisSessionTest : public SocketTest {
     return all;
   }
 
-  BodyBudget bodies_{4u << 20, &metrics_}, answers_{4u << 20, &metrics_};
+  BodyBudget request_memory_{4u << 20, &metrics_}, response_memory_{4u << 20, &metrics_};
   FakeRedisHandler redis_;
   Scope scope_{io_.get_executor()};
   AsioClock clock_{io_.get_executor()};

@@ -57,8 +57,8 @@ TEST_F(RedisSessionTest, NeighboursOfManyWordsAreSeparateStepsAlsoIfTheyArriveTo
 
 TEST_F(RedisSessionTest, TheWordsOfAnInlineCommandNeedRoom) {
   const std::string command = "SMISMEMBER s" + Repeated(" m", 30'000) + "\r\n";
-  BodyReservation of_others(&bodies_);
-  ASSERT_TRUE(of_others.Resize(bodies_.bytes_max()));
+  BodyReservation of_others(&request_memory_);
+  ASSERT_TRUE(of_others.Resize(request_memory_.bytes_max()));
   EXPECT_THAT(Ask(command + "PING\r\n").substr(0, 100), testing::MatchesRegex("-TRYAGAIN.*PONG\r\n"));
   of_others.Free();
   EXPECT_TRUE(Ask(command).starts_with("*30000\r\n"));
@@ -66,8 +66,8 @@ TEST_F(RedisSessionTest, TheWordsOfAnInlineCommandNeedRoom) {
 
 TEST_F(RedisSessionTest, ALongWordWaitsForRoomBeforeItArrives) {
   constexpr size_t kFirst = 60'000, kNext = 16'000;
-  BodyReservation of_others(&bodies_);
-  ASSERT_TRUE(of_others.Add(bodies_.bytes_max() - 200'000));
+  BodyReservation of_others(&request_memory_);
+  ASSERT_TRUE(of_others.Add(request_memory_.bytes_max() - 200'000));
   const std::string set = SetOf("k", 500'000);
   EXPECT_EQ(Ask(set.substr(0, kFirst)), "");
   ASSERT_TRUE(session_->NeedsRoomFor(kNext));
@@ -78,23 +78,23 @@ TEST_F(RedisSessionTest, ALongWordWaitsForRoomBeforeItArrives) {
   of_others.Free();
   while (!session_->holds_memory()) io_.run_one();
   EXPECT_EQ(Ask(set.substr(kFirst, kNext)), "");
-  EXPECT_FALSE(of_others.Resize(bodies_.bytes_max() - 200'000));
+  EXPECT_FALSE(of_others.Resize(request_memory_.bytes_max() - 200'000));
   EXPECT_EQ(Ask(set.substr(kFirst + kNext)), "+OK\r\n");
   EXPECT_FALSE(session_->holds_memory());
 }
 
 TEST_F(RedisSessionTest, ARefusedCommandKeepsNoMemory) {
-  BodyReservation of_others(&bodies_);
-  ASSERT_TRUE(of_others.Add(bodies_.bytes_max() - 200'000));
+  BodyReservation of_others(&request_memory_);
+  ASSERT_TRUE(of_others.Add(request_memory_.bytes_max() - 200'000));
   const std::string set = SetOf("k", 500'000);
   EXPECT_EQ(Ask(set.substr(0, 150'000)), "");
   EXPECT_THAT(Ask(set.substr(150'000, 150'000)), StartsWith("-TRYAGAIN"));
-  EXPECT_TRUE(of_others.Resize(bodies_.bytes_max()));
+  EXPECT_TRUE(of_others.Resize(request_memory_.bytes_max()));
 }
 
 TEST_F(RedisSessionTest, TheKeysOfCommandsShareALimit) {
   BodyBudget keys(402'000, &metrics_, /*wait_max=*/{});
-  env_.limits.redis_keys = &keys;
+  env_.limits.redis_key_memory = &keys;
   constexpr char kLimit[] = "402000 bytes, which follows from memory-budget-bytes";
   const std::string half = "EXISTS" + Repeated(" k", 501) + "\r\n";
   EXPECT_THAT(Ask("MGET" + Repeated(" k", 1001) + "\r\n"), HasSubstr(kLimit));
@@ -358,7 +358,7 @@ TEST_F(RedisSessionTest, APipelineKeepsNoRoomForWhatItsRepliesWereMadeOf) {
 TEST_F(RedisSessionTest, LongNumbersCountTowardsTheReplyToATransaction) {
   std::string commands = "MULTI\r\n";
   for (int key = 0; key < 3000; ++key) commands += fmt::format("INCRBYFLOAT {} 1e2000\r\n", key);
-  EXPECT_LT(Ask(commands + "EXEC\r\n").size(), answers_.bytes_max() * 5 / 4);
+  EXPECT_LT(Ask(commands + "EXEC\r\n").size(), response_memory_.bytes_max() * 5 / 4);
 }
 
 TEST_F(RedisSessionTest, AReadThatRepeatsAValueHasRoomBeforeItsReplyIsKept) {
@@ -369,8 +369,8 @@ TEST_F(RedisSessionTest, AReadThatRepeatsAValueHasRoomBeforeItsReplyIsKept) {
     redis_.steps.clear();
     EXPECT_GT(Ask(read + "\r\n").size(), 100 * value.size()) << read;
     EXPECT_EQ(redis_.steps.size(), 2u) << read;
-    BodyReservation others(&answers_);
-    ASSERT_TRUE(others.Add(answers_.bytes_max() / 2));
+    BodyReservation others(&response_memory_);
+    ASSERT_TRUE(others.Add(response_memory_.bytes_max() / 2));
     EXPECT_THAT(Ask(read + "\r\n"), StartsWith("-TRYAGAIN")) << read;
   }
 }
@@ -411,8 +411,8 @@ TEST_F(RedisSessionTest, AWriteWhoseReplyHasNoRoomChangesNothing) {
        {"GETDEL k", "GETSET k 1", "SET k 1 GET", "GET k\r\nDEL k", "MULTI\r\nGET k\r\nDEL k\r\nEXEC",
         "WATCH k\r\nMULTI\r\nGETDEL k\r\nEXEC", "EVAL \"return redis.call('getdel', KEYS[1])\" 1 k"}) {
     Ask(SetOf("k", kBytes));
-    BodyReservation others(&answers_);
-    ASSERT_TRUE(others.Add(answers_.bytes_max() - kBytes / 2));
+    BodyReservation others(&response_memory_);
+    ASSERT_TRUE(others.Add(response_memory_.bytes_max() - kBytes / 2));
     EXPECT_THAT(Ask(command + "\r\n"), HasSubstr("-TRYAGAIN")) << command;
     EXPECT_EQ(Ask("STRLEN k\r\n"), ":400000\r\n") << command;
     others.Free();
@@ -459,8 +459,8 @@ TEST_F(RedisSessionTest, ASetThatIsNamedManyTimesIsReadOnce) {
 
 TEST_F(RedisSessionTest, ARenameHoldsNoKeyWhileItWaitsForRoom) {
   Ask(SetOf("from", 400'000));
-  BodyReservation others(&answers_);
-  ASSERT_TRUE(others.Add(answers_.bytes_max()));
+  BodyReservation others(&response_memory_);
+  ASSERT_TRUE(others.Add(response_memory_.bytes_max()));
   redis_.steps.clear();
   redis_.before_step = [&](const std::string& /*key*/) {
     if (redis_.steps.back() == "from:release") asio::post(io_, [&] { others.Free(); });
@@ -473,7 +473,7 @@ TEST_F(RedisSessionTest, ARenameHoldsNoKeyWhileItWaitsForRoom) {
 
 TEST_F(RedisSessionTest, ACopyDoesNotWaitForTheRoomThatTheRepliesOfItsTransactionHold) {
   Ask(SetOf("from", 1'000'000));
-  const std::string reads = Repeated("GET from\r\n", answers_.bytes_max() / 1'000'000);
+  const std::string reads = Repeated("GET from\r\n", response_memory_.bytes_max() / 1'000'000);
   for (const std::string command : {"COPY from to", "RENAME from to"}) {
     const std::string replies = Ask("MULTI\r\n" + reads + command + "\r\nEXEC\r\n");
     EXPECT_THAT(replies.substr(replies.size() - 200), HasSubstr("the value and the earlier replies would exceed"));
@@ -484,19 +484,19 @@ TEST_F(RedisSessionTest, ACopyDoesNotWaitForTheRoomThatTheRepliesOfItsTransactio
 TEST_F(RedisSessionTest, ACopyWaitsForRoomAndHoldsItUntilItIsWritten) {
   for (const std::string command : {"COPY from to REPLACE", "RENAME from to"}) {
     Ask(SetOf("from", 400'000));
-    BodyReservation others(&answers_);
-    ASSERT_TRUE(others.Add(answers_.bytes_max()));
+    BodyReservation others(&response_memory_);
+    ASSERT_TRUE(others.Add(response_memory_.bytes_max()));
     bool held = false;
     redis_.before_step = [&](const std::string& key) {
       if (key == "from" && others.bytes() > 0) asio::post(io_, [&] { others.Free(); });
       const bool writes = key == "to" && redis_.steps.back() != "to:hold" && redis_.steps.back() != "to:release";
-      if (writes) held = others.bytes() == 0 && !BodyReservation(&answers_).Add(answers_.bytes_max());
+      if (writes) held = others.bytes() == 0 && !BodyReservation(&response_memory_).Add(response_memory_.bytes_max());
       return Status();
     };
     EXPECT_THAT(Ask(command + "\r\n"), Not(StartsWith("-")));
     redis_.before_step = nullptr;
     EXPECT_TRUE(held) << command;
-    EXPECT_TRUE(BodyReservation(&answers_).Add(answers_.bytes_max()));
+    EXPECT_TRUE(BodyReservation(&response_memory_).Add(response_memory_.bytes_max()));
   }
 }
 

@@ -27,7 +27,7 @@ class AdmissionTest : public ::testing::Test {
  protected:
   // Returns the rate of the next window.
   uint64_t Window(int requests, Duration latency, bool wanted, uint64_t used) {
-    for (int i = 0; i < requests; ++i) admission_.OnForeground(latency);
+    for (int i = 0; i < requests; ++i) admission_.RecordClientLatency(latency);
     return admission_.OnWindow(wanted, used);
   }
   // Background work that uses its full rate, with `requests` client requests in each window.
@@ -78,7 +78,7 @@ TEST_F(AdmissionTest, UsesFreeCapacityAlthoughLatencyVaries) {
     used += static_cast<double>(rate_) / kWindows;
     latency += mean / kWindows;
     for (int request = 0; request < 120; ++request) {
-      admission_.OnForeground(Duration(static_cast<int64_t>(mean * varies(random))));
+      admission_.RecordClientLatency(Duration(static_cast<int64_t>(mean * varies(random))));
     }
     rate_ = admission_.OnWindow(true, rate_);
   }
@@ -163,7 +163,7 @@ TEST_F(AdmissionTest, IgnoresRequestsThatStartedBeforeAPause) {
 TEST_F(AdmissionTest, IgnoresASingleSlowRequest) {
   Window(100, kQuiet, false, 0);
   for (int i = 0; i < 10; ++i) {
-    admission_.OnForeground(kQuiet * 1000);
+    admission_.RecordClientLatency(kQuiet * 1000);
     const uint64_t before = admission_.rate();
     Window(60, kQuiet, true, before);
     EXPECT_GT(admission_.rate(), before);

@@ -115,7 +115,7 @@ class VectorModel {
     if (which > 1) context = contexts_[which - 2];
     dynamo::Write put;
     put.actor = node.actor;
-    put.floor = node.floor;
+    put.highest_reaped_counter = node.floor;
     put.tombstone = rng_.Chance(calm_ ? 0.5 : 0.2);
     if (put.tombstone) deletes_.insert(write);
     put.content.value = std::to_string(write);

@@ -21,7 +21,7 @@ TEST(ChosenReplicas, OwnerWritesItsReplica) {
   const ChosenReplicas replicas = WithOwnRole(PlanWithout({}), kB);
   EXPECT_TRUE(replicas.self);
   const LocalWrite local = LocalWriteOf(replicas);
-  EXPECT_TRUE(local.replica);
+  EXPECT_TRUE(local.as_owner);
   EXPECT_THAT(local.hints_for, IsEmpty());
 }
 
@@ -29,16 +29,16 @@ TEST(ChosenReplicas, FallbackStoresOnlyAHint) {
   const ChosenReplicas replicas = WithOwnRole(PlanWithout({kA}), kD);
   EXPECT_TRUE(replicas.self);
   const LocalWrite local = LocalWriteOf(replicas);
-  EXPECT_FALSE(local.replica);
+  EXPECT_FALSE(local.as_owner);
   EXPECT_THAT(local.hints_for, ElementsAre(kA));
 }
 
 TEST(ChosenReplicas, CoordinatorStoresHintsForOwnersWithoutFallback) {
   const LocalWrite owner = LocalWriteOf(WithOwnRole(PlanWithout({kA, kB}), kC));
-  EXPECT_TRUE(owner.replica);
+  EXPECT_TRUE(owner.as_owner);
   EXPECT_THAT(owner.hints_for, ElementsAre(kB));
   const LocalWrite stand_in = LocalWriteOf(WithOwnRole(PlanWithout({kA, kB}), kD));
-  EXPECT_FALSE(stand_in.replica);
+  EXPECT_FALSE(stand_in.as_owner);
   EXPECT_THAT(stand_in.hints_for, ElementsAre(kB, kA));
 }
 

@@ -45,7 +45,7 @@ ReplicaPlan PlanOf(const PreferenceList& list, const std::vector<NodeId>& down) 
 
 std::string TextOf(const Send& send) {
   return "send " + Letter(send.to.node) + (send.to.fallback_for ? " for " + Letter(send.to.fallback_for) : "") +
-         (send.counted ? "" : " uncounted") + (send.until_deadline ? " patiently" : "");
+         (send.counted ? "" : " uncounted") + (send.uses_client_deadline ? " patiently" : "");
 }
 std::string TextOf(const ReplicatedWrite::SendAtEpoch& action) {
   return TextOf(action.request) + " at epoch " + std::to_string(action.epoch);

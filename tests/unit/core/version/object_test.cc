@@ -123,7 +123,7 @@ TEST(ApplyWrite, WithACompleteContextLeavesOneValue) {
 
 TEST(ApplyWrite, DotExceedsFloorAndVector) {
   Write write = Put(kActors[0], "a");
-  write.floor = 7;
+  write.highest_reaped_counter = 7;
   const Object first = ApplyWrite(Object(), {}, write);
   EXPECT_EQ(first.siblings[0].dot, (Dot{kActors[0], 8}));
   const Object second = ApplyWrite(first, {}, write);

@@ -286,8 +286,8 @@ TEST(AntiEntropy, CorruptObjectWithoutCopiesStaysCorrupt) {
 
 peer::Request RootOf(PartitionId partition, uint32_t n_val) {
   peer::Request request;
-  request.mutable_tree_get()->mutable_tree()->set_partition(partition);
-  request.mutable_tree_get()->mutable_tree()->set_n_val(n_val);
+  request.mutable_tree_get()->mutable_range()->set_partition(partition);
+  request.mutable_tree_get()->mutable_range()->set_n_val(n_val);
   request.mutable_tree_get()->add_nodes(0);
   return request;
 }
@@ -311,9 +311,9 @@ TEST(AntiEntropy, RejectsAndCountsMalformedRequests) {
   bad.back().mutable_tree_get()->add_nodes(0);  // Twice.
   bad.push_back(RootOf(0, 3));
   bad.back().mutable_tree_get()->set_level(99);
-  bad.emplace_back().mutable_leaf_get()->mutable_tree()->set_n_val(3);
+  bad.emplace_back().mutable_leaf_get()->mutable_range()->set_n_val(3);
   bad.back().mutable_leaf_get()->set_leaf(kTreeLeaves);
-  bad.emplace_back().mutable_leaf_get()->mutable_tree()->set_n_val(3);
+  bad.emplace_back().mutable_leaf_get()->mutable_range()->set_n_val(3);
   bad.back().mutable_leaf_get()->set_after("\xff of another leaf");
   for (const peer::Request& request : bad) {
     const auto refused = SendAs(cluster, cluster.IdOf(0), 1, request);

@@ -46,7 +46,7 @@ class AdmissionControllerTest : public ::testing::Test {
     const TimePoint end = world_.now() + time;
     while (world_.now() < end) {
       const bool disturbed = !pages_.empty() && clock_.Now() - pages_.back() < Duration(10'000);
-      controller_.OnForeground(Duration(1'000) + (disturbed ? harm : Duration(0)));
+      controller_.RecordClientLatency(Duration(1'000) + (disturbed ? harm : Duration(0)));
       world_.RunFor(Duration(1s) / a_second);
     }
   }

@@ -17,7 +17,7 @@ class StatusHandler {
  private:
   void OnStatus(NodeId from, peer::TransferStatus status, PeerReply<peer::TransferReady> reply) {
     asked_by = from;
-    if (status.tree().partition() > 7) return reply(Fail(Errc::kInvalidArgument, "no such partition"));
+    if (status.range().partition() > 7) return reply(Fail(Errc::kInvalidArgument, "no such partition"));
     peer::TransferReady ready;
     ready.set_ready(true);
     reply(std::move(ready));
@@ -26,7 +26,7 @@ class StatusHandler {
 
 peer::TransferStatus StatusOfPartition(uint32_t partition) {
   peer::TransferStatus status;
-  status.mutable_tree()->set_partition(partition);
+  status.mutable_range()->set_partition(partition);
   return status;
 }
 

@@ -144,7 +144,7 @@ TEST_F(PendingOwners, NodeWithOlderTopologyIsNotReady) {
   Join();
   // A present owner receives nothing in this change: it is ready from the start.
   peer::Request request;
-  peer::TreeId* tree = request.mutable_transfer_status()->mutable_tree();
+  peer::RangeId* tree = request.mutable_transfer_status()->mutable_range();
   ToProto(ShardOf(cluster_, owners_[0]).context(), {partition(), 0}, tree);
   const auto is_ready = [&] {
     return Must(SendAs(cluster_, id(owners_[1]), owners_[0], request)).transfer_ready().ready();

@@ -111,17 +111,18 @@ TEST(DataPath, ReadsLargeObjectFromSlowDisks) {
   config.service.hint_bytes_max = 0;
   TestCluster cluster(config);
   const std::vector<size_t> walk = cluster.WalkOf(kKey);
-  const auto until_deadline = [](auto options) {
+  const auto uses_client_deadline = [](auto options) {
     options.timeout = 60s;
     return options;
   };
   cluster.Crash({walk[2]});
-  Must(cluster.Put(walk[0], kKey, std::string(30'000'000, 'm'), {}, until_deadline(WithW(QuorumValue::Quorum()))));
+  Must(
+      cluster.Put(walk[0], kKey, std::string(30'000'000, 'm'), {}, uses_client_deadline(WithW(QuorumValue::Quorum()))));
   cluster.RunFor(10s);
-  Must(cluster.Get(walk[5], kKey, until_deadline(ReadOptions{})));
+  Must(cluster.Get(walk[5], kKey, uses_client_deadline(ReadOptions{})));
   cluster.StartAll();
   cluster.RunFor(10s);
-  Must(cluster.Get(walk[2], kKey, until_deadline(ReadOptions{})));
+  Must(cluster.Get(walk[2], kKey, uses_client_deadline(ReadOptions{})));
 }
 
 // As when the file system's journal stalls on a host with several nodes.

@@ -159,7 +159,7 @@ TEST_F(UnownedTest, RejectsProofForAnotherOwner) {
   Must(cluster_.Put(walk_[0], kKey, "milk"));
   peer::Request request;
   ToProto(ShardOf(cluster_, 0).context(), {PlaceOnRing(kKey, *cluster_.TopologyAt(0))->partition, 3},
-          request.mutable_unowned_proof()->mutable_tree());
+          request.mutable_unowned_proof()->mutable_range());
   peer::LeafKey* asked = request.mutable_unowned_proof()->add_keys();
   asked->set_storage_key(cluster_.StorageKey(kKey));
   asked->set_digest(Bytes(16, 'd'));

@@ -345,12 +345,12 @@ class TransferRequests : public testing::Test {
   }
 
   TestCluster cluster_{Nodes(4)};
-  peer::TreeId tree_;
+  peer::RangeId tree_;
 };
 
 TEST_F(TransferRequests, OfNonOwnersAreRejected) {
   peer::Request request;
-  *request.mutable_transfer_get()->mutable_tree() = tree_;
+  *request.mutable_transfer_get()->mutable_range() = tree_;
   request.mutable_transfer_get()->set_last_leaf(kTreeLeaves - 1);
   request.mutable_transfer_get()->set_max_bytes(1000);
   const Error refused = Refused(request);
@@ -361,8 +361,8 @@ TEST_F(TransferRequests, OfNonOwnersAreRejected) {
 
 TEST_F(TransferRequests, OfANewerTopologyAreNotConfirmed) {
   peer::Request request;
-  *request.mutable_transfer_confirm()->mutable_tree() = tree_;
-  request.mutable_transfer_confirm()->mutable_tree()->set_epoch(tree_.epoch() + 1);
+  *request.mutable_transfer_confirm()->mutable_range() = tree_;
+  request.mutable_transfer_confirm()->mutable_range()->set_epoch(tree_.epoch() + 1);
   const Error refused = Refused(request);
   EXPECT_EQ(refused.code, Errc::kUnavailable);
   EXPECT_THAT(refused.message, HasSubstr("behind"));
@@ -371,8 +371,8 @@ TEST_F(TransferRequests, OfANewerTopologyAreNotConfirmed) {
 TEST_F(TransferRequests, ForUnknownTreesAreRejected) {
   for (const auto& [partition, n_val] : {std::pair{16u, 3u}, std::pair{0u, 5u}}) {
     peer::Request confirm, proof;
-    for (peer::TreeId* tree :
-         {confirm.mutable_transfer_confirm()->mutable_tree(), proof.mutable_unowned_proof()->mutable_tree()}) {
+    for (peer::RangeId* tree :
+         {confirm.mutable_transfer_confirm()->mutable_range(), proof.mutable_unowned_proof()->mutable_range()}) {
       *tree = tree_;
       tree->set_partition(partition);
       tree->set_n_val(n_val);

@@ -44,7 +44,7 @@ Bytes AdditionOf(std::vector<Bytes> elements) {
 TEST_F(DataUpdates, AnOperationThatIsWrittenTwiceIsOneHint) {
   cluster_.Crash({2});
   const auto message = std::make_shared<const Bytes>(AdditionOf({"milk"}));
-  const LocalWrite write{.replica = true, .hints_for = {cluster_.IdOf(2)}};
+  const LocalWrite write{.as_owner = true, .hints_for = {cluster_.IdOf(2)}};
   const KeyLocks::Guard guard = Must(cluster_.Await(ShardAt(0).store.Lock(Placed(kSet))));
   for (int i = 0; i < 2; ++i) {
     Must(cluster_.Await(ShardAt(0).replica.WriteLocked(Placed(kSet), write, {message, {}, {}, false})));

@@ -50,7 +50,7 @@ TEST_F(HttpRedisTest, EncodesNoLargeKeyWhoseResponseHasNoRoom) {
   redis_.CopyOf(redis::ObjectOf(0, "k")).Do({{"set", "", std::string(300'000, '"')}});
   BodyBudget answers(1u << 20, &metrics_);
   ApiEnv env = Env();
-  env.limits.answers = &answers;
+  env.limits.response_memory = &answers;
   HttpApi api(env);
   const auto status = [&] { return RunNow(api.Answer({verb::get, "/redis/0/keys/k", 11})).response.result_int(); };
   EXPECT_EQ(status(), 200u);

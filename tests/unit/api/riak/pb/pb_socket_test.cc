@@ -57,7 +57,7 @@ TEST_F(SocketTest, ServesALargeMessageWithinTheLimit) {
 
 TEST_F(SocketTest, RejectsAMessageAboveTheMemoryBudgetAsOverload) {
   BodyBudget& budget = Budget(200'000);
-  limits_.bodies = &budget;
+  limits_.request_memory = &budget;
   limits_.object_bytes_max = 1 << 20;
   RawClient client(ServePbApi());
   riak::PutReq request;
@@ -72,7 +72,7 @@ TEST_F(SocketTest, AResponseAboveTheMemoryBudgetBecomesAnOverloadError) {
   BodyBudget& budget = Budget(100'000);
   BodyReservation taken(&budget);
   ASSERT_TRUE(taken.TakeForResponse(150'000));
-  limits_.answers = &budget;
+  limits_.response_memory = &budget;
   handler_.get_reply = GetReply{MakeObject({MakeSibling(1, std::string(150'000, 'x'))}), "token", {}};
   RawClient client(ServePbApi());
   riak::GetReq request;
