@@ -48,10 +48,10 @@ const peer::RangeId* PeerHandlers::TreeOf(const peer::Request& request) {
   const google::protobuf::Reflection* reflection = request.GetReflection();
   const FieldDescriptor* kind =
       reflection->GetOneofFieldDescriptor(request, request.GetDescriptor()->FindOneofByName("kind"));
-  const FieldDescriptor* tree = kind == nullptr ? nullptr : kind->message_type()->FindFieldByName("tree");
-  if (tree == nullptr) return nullptr;
+  const FieldDescriptor* range = kind == nullptr ? nullptr : kind->message_type()->FindFieldByName("range");
+  if (range == nullptr) return nullptr;
   const Message& message = reflection->GetMessage(request, kind);
-  return &dynamic_cast<const peer::RangeId&>(message.GetReflection()->GetMessage(message, tree));
+  return &dynamic_cast<const peer::RangeId&>(message.GetReflection()->GetMessage(message, range));
 }
 
 void PeerHandlers::Handle(NodeId from, peer::Request request, Responder respond) const {
