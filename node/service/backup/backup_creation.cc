@@ -76,9 +76,16 @@ Async<Status> BackupCreation::Run() {
   co_await ReadParent(*parent);
   const bool delivered = co_await hints_.AwaitDelivery(progress_);
   if (!delivered) {
-    AddGap(progress_.get(),
-           "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut off "
-           "may be missing");
+    const std::set<std::string> down = hints_.Absent(progress_->job);
+    AddGap(
+        progress_.get(),
+        down.empty()
+            ? "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut "
+              "off "
+              "may be missing"
+            : fmt::format(
+                  "members were down or cut off for five minutes ({}): writes that only they have stored are missing",
+                  fmt::join(down, ", ")));
   }
   Status done = co_await WriteTrees();
   if (done && !mark.IsRespected()) {

@@ -11,20 +11,30 @@ namespace {
 constexpr Duration kHintsWait = std::chrono::minutes(5);
 constexpr Duration kAskEvery = std::chrono::seconds(1);  // How many hints there are.
 
+// The fewest nodes that store a write to one of the job's bucket types with the default quorum.
+size_t FewestCopiesOf(const BackupJob& job, const Topology& topology) {
+  size_t fewest = topology.MemberIds().size();
+  for (const auto& [name, type] : topology.types) {
+    if (job.type.empty() || job.type == name) fewest = std::min<size_t>(fewest, type.n_val / 2 + 1);
+  }
+  return fewest;
+}
+
 }  // namespace
 
-Async<bool> EarlierHints::AwaitDelivery(BackupProgressPtr progress, size_t behind_limit) {
+Async<bool> EarlierHints::AwaitDelivery(BackupProgressPtr progress) {
   ShardContext& shard = *node_->shard;
   const TimePoint give_up = shard.Now() + kHintsWait;
+  const size_t copies = FewestCopiesOf(progress->job, shard.topology());
   for (;;) {
     // Before the first report, too: nodes count their hints a moment later.
     co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kAskEvery);
     const bool delivered = co_await AreDelivered();
-    const std::set<std::string> behind = Behind();
-    if ((delivered && behind.size() < behind_limit) || progress->cancelled) co_return true;
+    const std::set<std::string> absent = Absent(progress->job);
+    if ((delivered && absent.size() < copies) || progress->cancelled) co_return true;
     if (shard.Now() >= give_up) co_return false;
     progress->error =
-        delivered ? fmt::format("members are down, or have no space for their hints: {}", fmt::join(behind, ", "))
+        delivered ? fmt::format("members are down, or have no space for their hints: {}", fmt::join(absent, ", "))
                   : "hints for nodes that were down are being delivered";
   }
 }
@@ -41,9 +51,9 @@ std::set<NodeId> EarlierHints::Owners() const {
   return all;
 }
 
-std::set<std::string> EarlierHints::Behind() const {
+std::set<std::string> EarlierHints::Absent(const BackupJob& job) const {
   const ShardContext& shard = *node_->shard;
-  const std::set<NodeId> owners = Owners();
+  const std::set<NodeId> owners = job.kind == BackupJob::Kind::kRestore ? Owners() : std::set<NodeId>();
   std::set<std::string> names;
   for (const NodeId member : shard.topology().MemberIds()) {
     if (!shard.IsUp(member) || owners.contains(member)) names.insert(MemberNameOf(shard, member));

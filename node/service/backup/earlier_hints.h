@@ -2,7 +2,6 @@
 // of hints alone, and then no owner shows it yet.
 #pragma once
 
-#include <limits>
 #include <map>
 #include <set>
 #include <string>
@@ -16,15 +15,16 @@ class EarlierHints {
   // `node` outlives it.
   explicit EarlierHints(const BackupNode* node) : node_(node) {}
 
-  // Waits until the owners that take writes have these hints and fewer than `behind_limit` members are behind, or until
-  // the job is cancelled. False: not within five minutes.
-  Async<bool> AwaitDelivery(BackupProgressPtr progress, size_t behind_limit = std::numeric_limits<size_t>::max());
+  // Waits until the owners that take writes have these hints, and the absent members are too few to be the only ones
+  // that store a write, or until the job is cancelled. False: not within five minutes.
+  Async<bool> AwaitDelivery(BackupProgressPtr progress);
   // Asks the members again, and says whether the owners that take writes have these hints.
   Async<bool> AreDelivered();
   // The owners that such hints still waited for when the members were last asked.
   std::set<NodeId> Owners() const;
-  // The names of those owners, and of the members that are down.
-  std::set<std::string> Behind() const;
+  // The names of the members that are down. For a restore also of those owners, where an earlier write would arrive
+  // afterwards.
+  std::set<std::string> Absent(const BackupJob& job) const;
 
  private:
   bool HasDelivered(const MemberReport& report);

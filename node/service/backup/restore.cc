@@ -94,22 +94,13 @@ void TakeRestoreResult(const peer::RestoreResult& result, BackupProgress* progre
   for (const std::string& gap : result.gaps()) AddGap(progress, gap);
 }
 
-// The fewest nodes that store a write to one of the job's bucket types with the default quorum.
-size_t FewestCopiesOf(const BackupJob& job, const Topology& topology) {
-  size_t fewest = topology.MemberIds().size();
-  for (const auto& [name, type] : topology.types) {
-    if (IsWanted(job, name)) fewest = std::min<size_t>(fewest, type.n_val / 2 + 1);
-  }
-  return fewest;
-}
-
 // A restore supersedes what the owners that are up have. A write that reaches them only later would undo it.
 Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
   EarlierHints hints(node);
-  const bool delivered = co_await hints.AwaitDelivery(progress, FewestCopiesOf(progress->job, node->shard->topology()));
+  const bool delivered = co_await hints.AwaitDelivery(progress);
   progress->error.clear();
   if (delivered) co_return;
-  const std::set<std::string> names = hints.Behind();
+  const std::set<std::string> names = hints.Absent(progress->job);
   AddGap(progress.get(),
          fmt::format("writes and deletes from before the restore may still take effect, because members were down or "
                      "had not received their hints ({}): repeat the restore when all members serve and have space",

@@ -160,8 +160,43 @@ TEST(Backup, ReportsWhatMayBeMissing) {
   const BackupProgress made = CreateBackup(cluster);
   EXPECT_EQ(made.state, BackupProgress::State::kDone) << made.error;
   EXPECT_EQ(made.objects, kKeys);
-  EXPECT_THAT(made.gaps, ElementsAre(HasSubstr("only 1 of 3 owners could be compared")));
+  EXPECT_THAT(made.gaps,
+              ElementsAre(HasSubstr("members were down"), HasSubstr("only 1 of 3 owners could be compared")));
   EXPECT_FALSE(ListBackups(cluster).back().complete);
+}
+
+// Whether a backup is complete while an owner and a fallback, which alone have a write, are cut off.
+bool IsCompleteBesideACut(std::string_view planted) {
+  SimClusterConfig config = SlowlyMoving(9, 0, planted);
+  config.shards = 1;
+  config.partitions = 16;
+  TestCluster cluster(config);
+  // No partition may lose two owners: that is a gap of its own.
+  const auto share_a_partition = [&cluster](size_t a, size_t b) {
+    for (int i = 0; i < 200; ++i) {
+      const std::vector<size_t> walk = cluster.WalkOf(BaseKey(i));
+      if (std::count(walk.begin(), walk.begin() + 3, a) + std::count(walk.begin(), walk.begin() + 3, b) == 2)
+        return true;
+    }
+    return false;
+  };
+  const std::vector<size_t> walk = cluster.WalkOf(BaseKey(0));
+  const auto fallback =
+      std::find_if_not(walk.begin() + 3, walk.end(), [&](size_t node) { return share_a_partition(walk[0], node); });
+  EXPECT_NE(fallback, walk.end());
+  if (fallback == walk.end()) return false;
+  cluster.CutOff({walk[0], *fallback});
+  cluster.RunFor(std::chrono::seconds(30));
+  Must(cluster.Put(walk[0], BaseKey(0), "value"));
+  const BackupProgress made = CreateBackup(cluster, walk[1]);
+  EXPECT_EQ(made.state, BackupProgress::State::kDone) << made.error;
+  EXPECT_EQ(made.objects, 0u);
+  return made.gaps.empty();
+}
+
+TEST(Backup, IsNotCompleteWhileTheMembersThatAreCutOffCanAcknowledgeAWrite) {
+  EXPECT_FALSE(IsCompleteBesideACut(kNoBug));
+  EXPECT_TRUE(IsCompleteBesideACut("backup-ignores-absent-members"));
 }
 
 TEST(Backup, VerificationNamesDamagedAndMissingFiles) {
