@@ -95,8 +95,7 @@ Result<Backups> Client::GetBackups(const std::string& url) {
 }
 
 Result<Safety> Client::GetSafety(const std::string& without) {
-  return Ask("GET", without.empty() ? "/safety" : "/safety?without=" + PercentEncode(without))
-      .and_then(FromJson<Safety>);
+  return Ask("GET", "/safety?condensed=true&without=" + PercentEncode(without)).and_then(FromJson<Safety>);
 }
 
 Result<Plan> Client::GetPlan(const MemberOperation& staged) {

@@ -356,6 +356,7 @@ test('says that a value does not have its encoding', async () => {
   assert.equal((await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=k&w=3'), put)).status, 204);
   const read = await fetch(cluster.admin(1, '/client/by-name/keys?type=lww&bucket=zip&key=k'), { method: 'HEAD' });
   assert.equal(read.headers.get('Cache-Control'), 'no-store');
+  assert.equal((await fetch(cluster.admin(1, '/members'))).headers.get('Cache-Control'), 'private, no-cache');
   await page.goto(cluster.admin(1, '/console#keys/lww/zip/k'));
   await see(page, 'stored as gzip in 14 B · shown without decoding');
   await see(page, 'no gzip at all');

@@ -168,6 +168,7 @@ test('calls no cluster healthy whose members fail, start or shed', async () => {
     [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of reads are failing'],
     [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 are not accepting writes'],
     [(figures) => (figures.state = 'starting'), 'No member is serving yet'],
+    [(figures, i) => i === 1 && (figures.unreached = ['node3']), 'cannot reach node3, although other members can'],
     [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
   ]) {
     const tab = await openWithFigures(change);
@@ -186,7 +187,7 @@ test('shows since when a member is down at the time of the others', async () => 
   const body =
     `process_start_time_seconds ${byFastClock(3000)}\n` +
     `dynamo_membership_last_down_timestamp_seconds{member="${members[1].id}"} ${byFastClock(630)}\n`;
-  await tab.route('**/metrics', (route) => route.fulfill({ body }));
+  await tab.route('**/nodes/*/metrics', (route) => route.fulfill({ body }));
   await tab.route('**/members', async (route) => {
     const json = await (await route.fetch()).json();
     json.members[1].liveness = 'dead';

@@ -140,7 +140,10 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Adm
   if (for_client && sources_.clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), std::move(request));
   }
-  co_return co_await Answer(std::move(request));
+  HttpResponse response = co_await Answer(std::move(request));
+  // A shared cache would show an old state, and does not know that Admin-Authorization is a credential.
+  if (response.count(http::field::cache_control) == 0) response.set(http::field::cache_control, "private, no-cache");
+  co_return response;
 }
 
 Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection, HttpRequest request) {
@@ -245,10 +248,7 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   if (path == "/locate") co_return co_await Locate(ParseTarget(target));
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
   if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
-  if (path == "/safety") {
-    const HttpRoute route = ParseTarget(target);
-    co_return co_await Safety(std::string(route.Parameter("without").value_or("")));
-  }
+  if (path == "/safety") co_return co_await Safety(ParseTarget(target));
   co_return AnswerRead(path);
 }
 
@@ -310,6 +310,7 @@ HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
   json::value answer = ToJson(std::move(figures));
   // The console's advice depends on them.
   answer.as_object()["kubernetes"] = sources_.in_pod;
+  answer.as_object()["unreached"] = json::array(identity.unreached.begin(), identity.unreached.end());
   if (!sources_.pod_namespace.empty()) answer.as_object()["namespace"] = sources_.pod_namespace;
   return Json(HttpStatus::ok, answer);
 }
@@ -377,12 +378,14 @@ Async<HttpResponse> AdminApi::ListBackups(HttpRoute route) {
   co_return Json(HttpStatus::ok, ToJson(ToAdmin(*backups)));
 }
 
-Async<HttpResponse> AdminApi::Safety(std::string without) {
+Async<HttpResponse> AdminApi::Safety(HttpRoute route) {
   const auto reports = co_await handler_->Reports();
   const auto topology = handler_->CurrentTopology();
   if (!topology) co_return JsonError({Errc::kUnavailable, "this node has not joined a cluster"});
-  auto safety = SafetyWithout(without, {topology.get(), handler_->Members()}, reports);
+  auto safety = SafetyWithout(std::string(route.Parameter("without").value_or("")),
+                              {topology.get(), handler_->Members()}, reports);
   if (!safety) co_return JsonError(safety.error());
+  if (route.Parameter("condensed") == "true") Condense(&*safety);
   safety->node_id = ToString(handler_->Identity().node);
   co_return Json(HttpStatus::ok, ToJson(*safety));
 }

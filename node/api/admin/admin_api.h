@@ -71,7 +71,7 @@ class AdminApi {
   HttpResponse CancelBackup();
   Async<HttpResponse> ListBackups(HttpRoute route);
   Async<HttpResponse> GetOperation(std::string id);
-  Async<HttpResponse> Safety(std::string without);
+  Async<HttpResponse> Safety(HttpRoute route);
   HttpResponse Plan(const std::string& body) const;
   void Remember(const admin::Operation& operation);
   Async<Status> Run(admin::Operation* operation, std::string body);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "common/base/text.h"
@@ -274,6 +275,22 @@ Result<admin::Safety> SafetyWithout(const std::string& without, const KnownNodes
   CountKept(*known.topology, reports, &out);
   SetVerdict(*stopped, &out);
   return out;
+}
+
+void Condense(admin::Safety* safety) {
+  std::set<std::tuple<uint32_t, uint32_t, uint32_t>> counts;
+  std::set<std::tuple<uint32_t, bool, bool, bool>> weaknesses;
+  std::vector<admin::Safety::Partition> kept;
+  for (const admin::Safety::Partition& each : safety->partitions) {
+    const uint32_t majority = each.owners / 2 + 1;
+    const bool new_counts = counts.emplace(each.owners, each.ready, each.ready_without).second;
+    const bool new_weakness =
+        weaknesses
+            .emplace(each.partition, each.ready < each.owners, each.ready < majority, each.ready_without < majority)
+            .second;
+    if (new_counts || new_weakness) kept.push_back(each);
+  }
+  safety->partitions = std::move(kept);
 }
 
 bool Describe(const KnownNodes& known, admin::Operation* operation) {

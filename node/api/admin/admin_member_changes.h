@@ -33,6 +33,9 @@ admin::Plan ToAdmin(const TopologyPlan& plan);
 // not report what it stores. kInvalidArgument: no such member.
 Result<admin::Safety> SafetyWithout(const std::string& without, const KnownNodes& known,
                                     const std::vector<MemberReport>& reports);
+// A partition is listed once for each N. Removes the entries that show neither a new combination of counts nor a new
+// weakness of their partition, so that the size does not grow with the number of bucket types.
+void Condense(admin::Safety* safety);
 
 // Finds a member by id or name, and a former member by id. kInvalidArgument: not found.
 Result<NodeId> FindMember(const std::string& text, const KnownNodes& known);

@@ -48,6 +48,8 @@ function aboutMember(member, { figures, hints }) {
     return found;
   }
   if (now.state in kStates) say('bad', ...kStates[now.state]);
+  if (now.unreached?.length > 0)
+    say('bad', null, `cannot reach ${list(now.unreached)}, although other members can; check the network between them`);
   if (isStarting(member, now))
     say('warn', null, 'is starting and not serving requests yet; if this persists, check its log');
   const { capacityBytes, freeBytes, reserveBytes, readOnly } = now.disk ?? {};
@@ -136,11 +138,13 @@ function withoutMajority(members, safety) {
   return lacking === 0 && alive.some((m) => safety.unanswered.includes(m.name)) ? null : lacking;
 }
 
-/** `unfit`: members that answer, but take no writes. */
-function majorityText(lacking, unfit) {
+/** `unfit`: members that answer, but take no writes. `cutOff`: members that cannot reach some others. */
+function majorityText(lacking, unfit, cutOff) {
   if (lacking === null) return 'It is not known yet whether every key has a majority of its owners.';
   if (lacking === 0 && unfit.length > 0)
     return `Every key has a majority of its owners, but ${sentence(unfit, 'is', 'are')} not accepting writes, so some writes may fail.`;
+  if (lacking === 0 && cutOff.length > 0)
+    return `Every key has a majority of its owners, but ${sentence(cutOff, 'does', 'do')} not reach all members, so some requests may fail.`;
   if (lacking === 0) return 'Every key has a majority of its owners: reads and writes continue.';
   return `${plural(lacking, 'partition has', 'partitions have')} no majority of owners: some requests fail.`;
 }
@@ -164,7 +168,8 @@ export function verdict(known, found) {
   const lacking = withoutMajority([...members, ...known.members.filter(isGone)], known.safety);
   const starting = members.filter((m) => isStarting(m, known.figures.get(m.id)));
   const unfit = members.filter((m) => !isDown(m) && (starting.includes(m) || rejectsWrites(known.figures.get(m.id))));
-  const keys = majorityText(lacking, unfit);
+  const cutOff = members.filter((m) => !isDown(m) && known.figures.get(m.id)?.unreached?.length > 0);
+  const keys = majorityText(lacking, unfit, cutOff);
   if (down.length > 0) return { level: 'bad', title: sentence(down, 'is down', 'are down'), text: keys };
   const worst = found[0]?.level;
   const silent = members.filter((m) => m.liveness !== 'alive');

@@ -152,7 +152,8 @@ function parseMetrics(text) {
 async function readMetrics() {
   if (!known.self) await readMembers();
   const read = async (id) => {
-    const path = id === known.self.id ? 'metrics' : `nodes/${id}/metrics`;
+    // A proxy may send each request to another node. Only a member can be asked by its id.
+    const path = id === known.self.id && known.self.state === '' ? 'metrics' : `nodes/${id}/metrics`;
     const text = await getText(path).catch(() => null);
     return [id, text && parseMetrics(text)];
   };

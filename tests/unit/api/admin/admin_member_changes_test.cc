@@ -229,6 +229,7 @@ TEST_F(MemberChangesTest, TopologyReportsTheRunningChange) {
 
 TEST_F(MemberChangesTest, SafetyListsPartitionsThatWouldLackAnOwner) {
   EXPECT_TRUE(Safety("").partitions.empty());
+  EXPECT_EQ(Safety("?condensed=true&without=n2").partitions.size(), 16u);
   const admin::Safety without = Safety("?without=n2");
   ASSERT_EQ(without.partitions.size(), 16u);
   EXPECT_EQ(without.partitions[0].ready, 3u);
@@ -240,6 +241,17 @@ TEST_F(MemberChangesTest, SafetyListsPartitionsThatWouldLackAnOwner) {
   EXPECT_EQ(weak.verdict, "unsafe");
   EXPECT_EQ(weak.why, "partition 0 with N=3 would have 1 live owner; a majority of 3 is 2");
   EXPECT_EQ(Ask(verb::get, "/safety?without=missing").result_int(), 400u);
+}
+
+TEST(CondensedSafety, KeepsEachWeakPartitionAndEachCombinationOfCounts) {
+  admin::Safety safety;
+  for (uint32_t n = 1; n <= 12; ++n) {
+    for (uint32_t partition = 0; partition < 4096; ++partition)
+      safety.partitions.push_back({partition, n, n, n, n - 1});
+  }
+  Condense(&safety);
+  EXPECT_EQ(safety.partitions.size(), 2 * 4096 + 10u)
+      << "N=1 loses its majority, N=3 does not, and one for each other N";
 }
 
 TEST_F(MemberChangesTest, SafetyOfSeveralMembersTogether) {
