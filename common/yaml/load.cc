@@ -20,6 +20,9 @@ constexpr int kDepthMax = 32;
 // Readers copy what an alias stands for. A long text counts as several values.
 constexpr size_t kAliasedValuesMax = 250'000, kBytesOfAValue = 64;
 
+// The parser takes about 500 bytes for a value. A file of the largest size has fewer, unless its values are empty.
+constexpr size_t kValuesMax = 300'000;
+
 // Whether a comment or a collection may begin after `c`.
 bool IsBetweenWords(char c) { return std::string_view(" \t\n,:").find(c) != std::string_view::npos; }
 
@@ -95,6 +98,8 @@ class DocumentOutline : public YAML::EventHandler {
   YAML::Mark start;
   std::optional<YAML::Mark> too_many_aliased;
 
+  size_t written_values() const { return values_ - aliased_; }
+
   void OnDocumentStart(const YAML::Mark& at) override { start = at; }
   void OnDocumentEnd() override {}
   void OnNull(const YAML::Mark&, YAML::anchor_t anchor) override { sizes_[anchor] = 1, ++values_; }
@@ -138,6 +143,8 @@ Status CheckOneDocument(const std::string& text, const std::string& file) {
     return Fail(YamlErrorAt(file, *outline.too_many_aliased,
                             fmt::format("the aliases stand for more than {} values", kAliasedValuesMax)));
   }
+  if (outline.written_values() > kValuesMax)
+    return Fail(Errc::kInvalidArgument, fmt::format("{}: has more than {} values", file, kValuesMax));
   if (!more) return {};
   parser.HandleNextDocument(outline);
   return Fail(YamlErrorAt(file, outline.start, "a second document"));

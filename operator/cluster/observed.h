@@ -110,12 +110,12 @@ struct RackView {
 };
 
 struct Observed {
-  std::vector<RackView> racks;      // In the order of the spec.
-  std::vector<NodeView> nodes;      // Sorted by name.
-  bool objects_current = false;     // All rendered objects were applied in their current form.
-  bool objects_changed = false;     // One of them was modified by another client since.
-  std::string changed_object = {};  // Kind and name of that one, also if applying it again has not undone the change.
-  bool binding_outdated = false;    // The binding Secret exists, and differs from `clients`.
+  std::vector<RackView> racks;                     // In the order of the spec.
+  std::vector<NodeView> nodes;                     // Sorted by name.
+  bool objects_current = false;                    // All rendered objects were applied in their current form.
+  bool objects_changed = false;                    // One of them was modified by another client since.
+  std::vector<std::string> extended_objects = {};  // Kind and name of those to which another client has added items.
+  bool binding_outdated = false;                   // The binding Secret exists, and differs from `clients`.
   ClientsView clients;
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
   std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.

@@ -171,7 +171,12 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   }
   if (serving > 0 && observed.safety) {
     const size_t without = PartitionsWithoutQuorum(*observed.safety).size();
-    if (without == 0) return set("Available", "True", "QuorumServes", fmt::format("{} nodes are ready", serving));
+    if (without == 0) {
+      const std::optional<Wait> cut = WaitForCutOff(observed);
+      return set("Available", "True", "QuorumServes",
+                 fmt::format("{} nodes are ready{}", serving,
+                             cut ? ", but requests to some of them can fail: " + cut->message : ""));
+    }
     return set("Available", "False", "QuorumAtRisk",
                fmt::format("{} of {} partitions have too few ready owners{}", without, PartitionsOf(spec, observed),
                            BringBack(observed)));
@@ -298,10 +303,11 @@ std::string OtherReplicasOf(const ClusterSpec& spec, const Observed& observed) {
 std::string RemarksOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   std::vector<std::string> remarks = {observed.backup_secret_fault, OtherReplicasOf(spec, observed),
                                       IgnoredFieldsOf(spec, status, observed)};
-  if (!observed.changed_object.empty()) {
-    remarks.push_back(observed.changed_object +
-                      " has been edited by another client: the operator neither checks nor removes "
-                      "what was added, so remove it, and use the fields of the DynamoCluster");
+  if (!observed.extended_objects.empty()) {
+    remarks.push_back(fmt::format(
+        "{} {} been edited by another client: the operator neither checks nor removes "
+        "what was added, so remove it, and use the fields of the DynamoCluster",
+        fmt::join(observed.extended_objects, ", "), observed.extended_objects.size() == 1 ? "has" : "have"));
   }
   std::erase(remarks, "");
   return fmt::format("{}", fmt::join(remarks, "; "));

@@ -17,7 +17,7 @@ using kube::Object;
 using kube::StringAt;
 
 constexpr Duration kPollType = std::chrono::seconds(10), kPollReadyType = std::chrono::minutes(5);
-constexpr size_t kNodesAskedMax = 3;
+constexpr size_t kNodesAskedMax = 5;
 constexpr int64_t kReplicasThatSpareOne = 3;
 
 admin::CreateTypeOperation TypeIn(const Object& object) {
@@ -194,6 +194,10 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   // The change would wait for a node that is away, and keep it from being replaced.
   if (std::cmp_less(nodes->ready.size(), kube::IntAt(nodes->cluster, "status.replicas")))
     return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
+  const auto conditions = kube::Conditions::FromStatus(nodes->cluster);
+  const kube::Condition* progressing = conditions.Get("Progressing");
+  if (best->dead_members > 0 || (progressing != nullptr && progressing->reason == "NodeCutOff"))
+    return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes reach each other");
   // Likewise, it would keep nodes from being added.
   if (!full.empty())
     return NotReady(subject, "VolumeFull", "the number of replicas changes only while all nodes have space: " + full);

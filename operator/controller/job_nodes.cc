@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/small_file.h"
+#include "common/base/text.h"
 #include "common/kube/conditions.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/controller/node_access.h"
@@ -104,7 +105,10 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
     const bool ready = kube::Conditions::FromStatus(pod).IsTrue("Ready") && !kube::IsBeingDeleted(pod);
     (ready ? out.ready : out.unready).push_back(std::move(node));
   }
-  std::ranges::sort(out.ready, {}, &NodeView::name);
+  std::ranges::sort(out.ready, {}, [](const NodeView& node) {
+    return std::pair(IntegerIn<int>(std::string_view(node.name).substr(node.name.rfind('-') + 1)),
+                     std::string_view(node.name));
+  });
   if (out.ready.empty() && out.unavailable.empty()) out.unavailable = fmt::format("no node of {} is ready", cluster);
   return out;
 }

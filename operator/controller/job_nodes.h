@@ -15,7 +15,7 @@ struct JobNodes {
   kube::Object cluster;           // Empty: there is none.
   std::string unavailable;        // Why the cluster cannot run a job now; empty: it can.
   std::string storage_pending;    // A pod that is about to restart lacks what spec.backup names; empty: none does.
-  std::vector<NodeView> ready;    // By name.
+  std::vector<NodeView> ready;    // The first of each rack, then the second: a few in a row are in different zones.
   std::vector<NodeView> unready;  // Those that have an address: they may still run a job.
   std::set<std::string> pods;     // Also those that are not ready.
 };

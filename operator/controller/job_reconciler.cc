@@ -94,6 +94,12 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
     return JobState{"Failed", "SpecInvalid",
                     fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
   }
+  if (job.restores && !job.unknown_field.empty()) {
+    return JobState{"Failed", "SpecInvalid",
+                    fmt::format("spec.{:.100} is unknown, so nothing was restored: expected cluster, url, backup, "
+                                "type, bucket, key and replace",
+                                job.unknown_field)};
+  }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
   if (job.attempts == 0 && !nodes.storage_pending.empty())
     return JobState{"Pending", "NodesBusy", nodes.storage_pending};
@@ -540,14 +546,17 @@ NextPass JobReconciler::CheckFiles(Subject* subject) {
   // A result from the annotation is checked at once.
   const WallMicros seen = kube::ParseTime(job.ended_at).value_or(0) + (job.node.empty() ? 0 : kBackupSeenAfter);
   const bool unchecked = job.Reason() == kNotChecked;
-  if (Now() < seen && nodes->unavailable.empty()) return unchecked ? Duration(seen - Now()) : kPollFiles;
+  JobState state{"Complete", "Complete", job.run ? job.run->message : ""};
+  if (Now() < seen && nodes->unavailable.empty()) {
+    if (!unchecked) return kPollFiles;
+    return After(subject->WriteStatus(ReportJob(job, state, std::nullopt, kube::Time(Now()))), Duration(seen - Now()));
+  }
   const Status allowed = CheckUrlAllowed(nodes->cluster, job.asks.url, /*first_restore=*/false);
   tl::expected<Listing, std::string> listing = tl::unexpected(allowed ? "" : allowed.error().message);
   if (allowed) listing = ListingOf(job, *nodes, seen);
   if (listing && listing->storage_is_away) listing = tl::unexpected(std::string(listing->error));
   // What is known against the backup stays.
   if (!listing && !job.IsComplete()) return kPollFilesAgain;
-  JobState state{"Complete", "Complete", job.run ? job.run->message : ""};
   if (!listing) {
     state = {"Complete", kNotChecked, "it was complete, and its files cannot be checked now: " + listing.error()};
   } else if (!listing->error.empty()) {

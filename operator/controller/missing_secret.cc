@@ -19,12 +19,15 @@ using Missing = std::optional<MissingSecret>;
 
 constexpr std::string_view kUsersFile = "users.yaml";
 
-// Each pass parses the file, and the parser takes much more memory than the text.
+// Each pass parses the file, in all workers at once, and the parser takes about 500 bytes for a value. Each value
+// follows one of the marks.
 constexpr size_t kCheckedUsersBytesMax = size_t{128} << 10;
+constexpr ptrdiff_t kCheckedUsersMarksMax = 8000;
+bool IsMark(char c) { return std::string_view(",:-?[{").find(c) != std::string_view::npos; }
 
 // These read the files as a node does.
 Status CheckUsers(const std::string& users) {
-  if (users.size() > kCheckedUsersBytesMax) return {};
+  if (users.size() > kCheckedUsersBytesMax || std::ranges::count_if(users, IsMark) > kCheckedUsersMarksMax) return {};
   return Users::Parse(users, "users.yaml").map([](const Users&) {});
 }
 

@@ -404,7 +404,8 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   if (spec.admin_token && observed.AllAskForToken()) input.admin_namespaces.clear();
   input.admin_token = observed.admin_token;
   input.token_in_use = std::ranges::any_of(observed.nodes, &NodeView::asks_for_token);
-  input.allows_disruption = !status.operation || AllowsDisruption(*status.operation);
+  // Kubernetes counts a pod that is cut off as available.
+  input.allows_disruption = (!status.operation || AllowsDisruption(*status.operation)) && !WaitForCutOff(observed);
   if (status.operation && status.operation->step == Operation::Step::kAddPod) {
     const auto nodes = observed.ExpectedNodes();
     input.members = static_cast<int>(
@@ -444,6 +445,7 @@ Answer<ObjectState> CompareObject(const kube::LiveReader& reader, const ClusterS
   Object desired = rendered.object;
   // The planner controls the replicas.
   if (json::value* body = desired.if_contains("spec"); body != nullptr) body->get_object().erase("replicas");
+  if (HasAdditions(**there, desired)) return ObjectState::kExtended;
   return MatchesDesired(**there, desired) ? ObjectState::kCurrent : ObjectState::kChanged;
 }
 
@@ -533,11 +535,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     const auto state = CompareObject(reader, spec, rendered);
     if (!state) return tl::unexpected(state.error());
     if (IsBinding(spec, rendered)) observed.binding_outdated = *state == ObjectState::kOutdated;
-    if (*state == ObjectState::kChanged)
-      observed.changed_object = rendered.resource.kind + " " + kube::NameOf(rendered.object);
-    observed.objects_changed = observed.objects_changed || *state == ObjectState::kChanged;
-    observed.objects_current =
-        observed.objects_current && (*state == ObjectState::kCurrent || *state == ObjectState::kChanged);
+    if (*state == ObjectState::kExtended)
+      observed.extended_objects.push_back(rendered.resource.kind + " " + kube::NameOf(rendered.object));
+    const bool changed = *state == ObjectState::kChanged || *state == ObjectState::kExtended;
+    observed.objects_changed = observed.objects_changed || changed;
+    observed.objects_current = observed.objects_current && (*state == ObjectState::kCurrent || changed);
   }
   return observed;
 }

@@ -26,8 +26,8 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
                     const Observed& observed, std::vector<int> replicas);
 
 // How an object in the API server compares to its rendered form. kCurrent: as applied last.
-// kChanged: modified by another client since.
-enum class ObjectState { kMissing, kOutdated, kCurrent, kChanged, kForeign };
+// kChanged: modified by another client since. kExtended: that client has added items, which may outlast applying it.
+enum class ObjectState { kMissing, kOutdated, kCurrent, kChanged, kExtended, kForeign };
 kube::Answer<ObjectState> CompareObject(const kube::LiveReader& reader, const ClusterSpec& spec,
                                         const RenderedObject& rendered);
 

@@ -92,6 +92,14 @@ Answer<Object> UserReconciler::OwnSecret(const Object& owner, const std::string&
   return kube::Invalid(fmt::format("the Secret {} already exists and belongs to something else", name));
 }
 
+// The address is copied to Secrets that the authors of the DynamoUsers can read, so it must be the cluster's own.
+Answer<UserReconciler::Binding> UserReconciler::BindingOf(const Object& cluster) {
+  auto own = OwnSecret(cluster, kube::NameOf(cluster) + "-binding", "uri");
+  if (own) return Binding{std::move(*own), ""};
+  if (own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
+  return Binding{{{"data", Object{}}}, own.error().message};
+}
+
 // The password is copied to a Secret that the author of the DynamoUser can read. So a Secret must allow that.
 Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, std::string current) {
   const std::string name = StringAt(user, "spec.passwordSecret.name");
@@ -141,8 +149,9 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
                                                       Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
   const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+  const Status fields_known = CheckFieldsOfGrants(kube::ArrayAt(user, "spec.grants"));
   // Grants can be withdrawn also while the password or the Secret cannot be had.
-  if (const UserEntry* had = table->Find(name)) {
+  if (const UserEntry* had = table->Find(name); had != nullptr && fields_known) {
     UserEntry regranted = *had;
     regranted.grants = grants;
     if (const Status taken = table->Set(std::move(regranted)); !taken)
@@ -170,7 +179,7 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
   };
   Verdict verdict{password->verdict.reason, password->verdict.message, !same_login};
-  if (const Status allowed = table->Check(entry); !allowed) {
+  if (const Status allowed = fields_known ? table->Check(entry) : fields_known; !allowed) {
     verdict = refusal(allowed.error());
     if (known == nullptr) return verdict;
     entry.grants = known->grants;
@@ -220,18 +229,16 @@ Answer<bool> UserReconciler::AreUsersMounted(const Object& cluster) {
 }
 
 Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const Object& cluster) {
-  const auto found =
-      kube::LiveReader(client_).Get(kube::Secrets(), kube::NamespaceOf(cluster), kube::NameOf(cluster) + "-binding");
-  if (!found) return tl::unexpected(found.error());
-  const Object binding = found->value_or(Object{});
+  const auto binding = BindingOf(cluster);
+  if (!binding) return tl::unexpected(binding.error());
   bool any = false;
   for (const Object& user : users) {
     const auto before = OwnSecret(user, LoginSecretName(kube::NameOf(user)), "username");
     if (!before && !IsRefused(before.error())) return tl::unexpected(before.error());
     if (!before || before->empty()) continue;
     any = true;
-    if (binding.empty()) continue;
-    const auto written = WriteLogin(user, *before, binding, Held(*before, "password"));
+    if (binding->secret.empty()) continue;
+    const auto written = WriteLogin(user, *before, binding->secret, Held(*before, "password"));
     if (!written && !IsRefused(written.error())) return tl::unexpected(written.error());
   }
   return any;
@@ -304,14 +311,13 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
 
   const auto before = OwnSecret(*cluster, UsersSecretName(name), kHashesField);
   if (!before) return fail_all(before.error());
-  const auto binding = reader.Get(kube::Secrets(), namespace_, name + "-binding");
+  const auto binding = BindingOf(*cluster);
   if (!binding) return fail_all(binding.error());
   UserTable table(Held(*before, kUsersField), Held(*before, kHashesField), users);
   std::vector<Answer<Verdict>> verdicts;
   verdicts.reserve(users.size());
   Duration hash_time_left = kHashTimeOfAPass;
-  for (const Object& user : users)
-    verdicts.push_back(Admit(user, binding->value_or(Object{}), &table, &hash_time_left));
+  for (const Object& user : users) verdicts.push_back(Admit(user, binding->secret, &table, &hash_time_left));
   if (const auto written = WriteUsers(*cluster, *before, table); !written) return fail_all(written.error());
 
   const auto is_new = [&](size_t i) {
@@ -328,6 +334,9 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     lag = LagOfNodes(*cluster, nodes, table.File(), any_new);
     if (nodes && !nodes->ready.empty()) ring = nodes_.connect(nodes->ready.front(), nodes_.timeout).GetTopology();
   }
+
+  if (!binding->taken.empty())
+    lag = {binding->taken + ", so the login has no address", kPollMissing, true, "NameTaken"};
 
   Answer<void> result;
   bool all_ready = true;

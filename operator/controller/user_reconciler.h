@@ -47,6 +47,11 @@ class UserReconciler final : public kube::Reconciler {
     const char* reason = "NodesPending";
   };
 
+  struct Binding {
+    kube::Object secret;  // Empty: the cluster has none yet.
+    std::string taken;    // Why `secret` has no address; empty: it is the cluster's.
+  };
+
   NextPass Pass(const std::string& namespace_, const std::string& name);
   // Puts the user into the table, as far as that is possible. Hashing a password is charged to `hash_time_left`.
   kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table,
@@ -63,6 +68,7 @@ class UserReconciler final : public kube::Reconciler {
   kube::Answer<bool> AreUsersMounted(const kube::Object& cluster);
   // Keeps the address up to date in the Secrets that users have already. Returns whether there are any.
   kube::Answer<bool> Readdress(const std::vector<kube::Object>& users, const kube::Object& cluster);
+  kube::Answer<Binding> BindingOf(const kube::Object& cluster);
   // `ask`: also asks the nodes which file they have read.
   Lag LagOfNodes(const kube::Object& cluster, const kube::Answer<JobNodes>& nodes, const std::string& file, bool ask);
   kube::Answer<void> Report(const kube::Object& user, const Verdict& verdict);

@@ -40,6 +40,8 @@ spec:
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}
+              # The API server would drop a mistyped field, and more would be restored. The operator refuses the field.
+              x-kubernetes-preserve-unknown-fields: true
               description: What to restore.
               required: [cluster, url]
               properties:

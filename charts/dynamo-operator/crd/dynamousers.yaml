@@ -58,6 +58,8 @@ spec:
                     type: object
                     description: Permissions on a bucket type or bucket.
                     required: [permissions]
+                    # The API server would drop a mistyped field, and the grant would be wider. The operator refuses the field.
+                    x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-validations:
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:

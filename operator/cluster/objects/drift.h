@@ -10,4 +10,7 @@ namespace dynamo::op {
 // value, and empty fields may be missing.
 bool MatchesDesired(const kube::json::value& there, const kube::json::value& desired);
 
+// A list of `there` has more items than in `desired`, such as variables, containers or volumes.
+bool HasAdditions(const kube::json::value& there, const kube::json::value& desired);
+
 }  // namespace dynamo::op

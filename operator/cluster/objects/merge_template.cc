@@ -161,9 +161,10 @@ Status CheckListSizes(const json::value& value, const std::string& where) {
 bool CannotMatch(const json::value& term) {
   const json::array& all = kube::ArrayAt(term.get_object(), "matchExpressions");
   for (const json::value& one : all) {
+    if (StringAt(one.get_object(), "operator") != "In") continue;
     for (const json::value& other : all) {
       const Object &a = one.get_object(), &b = other.get_object();
-      if (StringAt(a, "key") != StringAt(b, "key") || StringAt(a, "operator") != "In") continue;
+      if (StringAt(a, "key") != StringAt(b, "key")) continue;
       const json::array& values = kube::ArrayAt(a, "values");
       const auto in_b = [&b](const json::value& value) {
         return std::ranges::count(kube::ArrayAt(b, "values"), value) > 0;
@@ -177,12 +178,13 @@ bool CannotMatch(const json::value& term) {
 
 // Running pods may have the terms of the template alone, and would not start again.
 bool ExcludeEachOther(const Object& pods, const ClusterSpec& spec) {
-  constexpr size_t kTermsComparedMax = 100;
+  // The work grows with the square of a term's size.
+  constexpr size_t kBytesComparedMax = 32 << 10;
   const json::array& own = kube::ArrayAt(spec.affinity, kRequiredTerms.substr(kRequiredTerms.find("nodeAffinity")));
   const json::array& added = kube::ArrayAt(pods, kRequiredTerms);
-  const size_t terms = own.size() * added.size();
-  return terms > 0 && terms <= kTermsComparedMax && CheckAffinity({{"affinity", spec.affinity}}, "") &&
-         std::ranges::all_of(TermsOfBoth(own, added), CannotMatch);
+  const size_t bytes = json::serialize(own).size() * added.size() + json::serialize(added).size() * own.size();
+  return !own.empty() && !added.empty() && bytes <= kBytesComparedMax &&
+         CheckAffinity({{"affinity", spec.affinity}}, "") && std::ranges::all_of(TermsOfBoth(own, added), CannotMatch);
 }
 
 struct Decided {
@@ -388,6 +390,7 @@ Status CheckPodTemplate(const Object& pods, const ClusterSpec& spec) {
     return shapes;
   if (auto affinity = CheckAffinity(pod, field); !affinity) return affinity;
   if (auto sizes = CheckListSizes(*body, field); !sizes) return sizes;
+  if (auto sizes = CheckListSizes(spec.affinity, "spec.pod.affinity"); !sizes) return sizes;
   if (ExcludeEachOther(pods, spec)) {
     return Fail(Errc::kInvalidArgument,
                 field + ".affinity: no Kubernetes node can match both it and spec.pod.affinity; remove one of them");

@@ -99,6 +99,12 @@ Job ParseJob(const kube::Object& object) {
   for (const char* field : {"spec.key", "spec.bucket", "spec.type"}) {
     if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
   }
+  if (const kube::json::value* spec = kube::Find(object, "spec"); spec != nullptr && spec->is_object()) {
+    static constexpr std::string_view kFields[] = {"cluster", "url", "backup", "type", "bucket", "key", "replace"};
+    for (const auto& [name, value] : spec->get_object()) {
+      if (std::ranges::count(kFields, std::string_view(name)) == 0) job.unknown_field = name;
+    }
+  }
   job.state = StringAt(object, "status.state");
   job.node = StringAt(object, "status.node");
   job.attempts = static_cast<int>(kube::IntAt(object, "status.attempts"));

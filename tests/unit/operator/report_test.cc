@@ -386,7 +386,7 @@ TEST(Report, CallsNoVolumesBoundBeforeTheClusterHasAny) {
 
 TEST(Report, NamesAnObjectThatKeepsTheEditOfAnotherClient) {
   ReportScene scene;
-  scene.observed.changed_object = "StatefulSet demo-a";
+  scene.observed.extended_objects = {"StatefulSet demo-a"};
   EXPECT_THAT(scene.GetCondition("Ready").message, HasSubstr("StatefulSet demo-a has been edited"));
 }
 

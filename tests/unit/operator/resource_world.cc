@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/users/users_reloader.h"
 #include "operator/cluster/objects/objects.h"
+#include "operator/cluster/spec/job.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/job_reconciler.h"
@@ -43,20 +44,9 @@ ResourceWorld::ResourceWorld() {
   };
   api.Do("POST", PathOf("clusters"), {{"metadata", {{"name", "demo"}}}, {"spec", {{"auth", {{"enabled", true}}}}}});
   SetAvailable(true);
-  const kube::Object ready{{"type", "Ready"}, {"status", "True"}};
-  for (const char* pod : {"demo-a-0", "demo-a-1"}) {
-    api.Do("POST", "/api/v1/namespaces/shop/pods",
-           {{"metadata",
-             {{"name", pod},
-              {"labels",
-               {{"app.kubernetes.io/name", "dynamo"},
-                {"app.kubernetes.io/instance", "demo"},
-                {"app.kubernetes.io/component", "node"}}}}},
-            {"status", {{"podIP", "10.0.0.1"}, {"conditions", kube::json::array{ready}}}}});
-    MountUsers(pod, "demo-users");
-  }
+  for (const char* pod : {"demo-a-0", "demo-a-1"}) AddReadyPod(pod);
   api.Do("POST", PathOf("secrets"),
-         {{"metadata", {{"name", "demo-binding"}}},
+         {{"metadata", {{"name", "demo-binding"}, {"labels", {{kManagedByLabel, kOperatorName}}}}},
           {"data", {{"uri", Base64Encode("https://demo.shop.svc:8098")}, {"redisPort", Base64Encode("6379")}}}});
   ring.types.push_back({"default", "lww", "sync"});
 }
@@ -100,6 +90,19 @@ std::string ResourceWorld::Said(const std::string& plural, const std::string& na
   const auto conditions = kube::Conditions::FromStatus(Get(plural, name));
   const kube::Condition* found = conditions.Get(condition);
   return found == nullptr ? "" : found->status + " " + found->reason + ": " + found->message;
+}
+
+void ResourceWorld::AddReadyPod(const std::string& pod) {
+  const kube::Object ready{{"type", "Ready"}, {"status", "True"}};
+  api.Do("POST", "/api/v1/namespaces/shop/pods",
+         {{"metadata",
+           {{"name", pod},
+            {"labels",
+             {{"app.kubernetes.io/name", "dynamo"},
+              {"app.kubernetes.io/instance", "demo"},
+              {"app.kubernetes.io/component", "node"}}}}},
+          {"status", {{"podIP", "10.0.0.1"}, {"conditions", kube::json::array{ready}}}}});
+  MountUsers(pod, "demo-users");
 }
 
 void ResourceWorld::SetAvailable(bool available) {

@@ -47,6 +47,7 @@ class ResourceWorld {
   // Such as "False SecretMissing: there is no Secret mine".
   std::string Said(const std::string& plural, const std::string& name, const char* condition = "Ready");
   void SetAvailable(bool available);
+  void AddReadyPod(const std::string& pod);
   // The Secret of users that the pod has started with; empty: none.
   void MountUsers(const std::string& pod, const std::string& secret);
   void AddPasswordSecret(const std::string& name, const std::string& password, bool labelled = true);

@@ -154,6 +154,10 @@ TEST(Users, AliasesAreLimitedByWhatTheyStandFor) {
   EXPECT_THAT(ErrorOf(file_of(1400)), HasSubstr("the aliases stand for more than 250000 values"));
 }
 
+TEST(Users, AFileOfEmptyValuesIsRefusedBeforeItIsLoaded) {
+  EXPECT_THAT(ErrorOf("{" + std::string(200'000, ',') + "}"), HasSubstr("has more than 300000 values"));
+}
+
 TEST(Users, AcceptsTheOutputOfYaml11Tools) {
   const Users users = Parse(
       "users:\r\n- name: \"app\u00a0\"\r\n  password: p\r\n  grants:\r\n"

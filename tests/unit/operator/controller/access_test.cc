@@ -390,10 +390,41 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
 }
 
 TEST_F(AccessTest, BucketTypeIsNotCreatedThroughANodeThatIsCutOff) {
-  cut_off = {"demo-a-0"};
+  for (const char* pod : {"demo-a-2", "demo-a-3", "demo-a-4", "demo-b-0"}) AddReadyPod(pod);
+  cut_off = {"demo-a-0", "demo-a-1", "demo-a-2", "demo-a-3", "demo-a-4"};
   Add("buckettypes", "carts", {{"typeName", "carts"}});
   EXPECT_EQ(SettledType("carts"), "True Ready: ");
-  EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type"));
+  EXPECT_THAT(Asked(), ElementsAre("demo-b-0 create-bucket-type"));
+}
+
+TEST_F(AccessTest, BucketTypeKeepsItsReplicasWhileANodeIsCutOff) {
+  cut_off = {"demo-a-0", "demo-a-1"};
+  Add("buckettypes", "sets", {{"typeName", "sets"}, {"replicas", 4}});
+  EXPECT_THAT(SettledType("sets"), HasSubstr("only while all nodes reach each other"));
+  EXPECT_TRUE(Asked().empty());
+}
+
+TEST_F(AccessTest, UserGetsNothingOfAForeignSecretWithTheNameOfTheBinding) {
+  Patch("secrets", "demo-binding", {{"metadata", {{"labels", nullptr}}}});
+  AddUser("shop");
+  PassUsers();
+  EXPECT_EQ(SecretField("shop-dynamo", "uri"), "");
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False NameTaken: the Secret demo-binding"));
+  EXPECT_TRUE(LogsIn("shop", "secret-1"));
+}
+
+TEST_F(AccessTest, MistypedFieldOfAGrantWidensNothing) {
+  const json::array mistyped{Object{{"permissions", json::array{"riak_kv.put"}}, {"bucketType", "sets"}}};
+  AddUser("old");
+  PassUsers();
+  AddUser("new", {{"grants", mistyped}});
+  Patch("users", "old", {{"spec", {{"grants", mistyped}}}});
+  PassUsers();
+  for (const char* name : {"old", "new"}) {
+    EXPECT_THAT(Said("users", name), StartsWith("False GrantInvalid: a grant has the unknown field bucketType"));
+    EXPECT_FALSE(May(name, Permission::kPut));
+  }
+  EXPECT_TRUE(May("old", Permission::kGet));
 }
 
 TEST_F(AccessTest, BucketTypeWaitsForTheFirstRestore) {

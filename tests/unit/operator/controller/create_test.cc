@@ -133,6 +133,11 @@ TEST(Create, ReportsMissingUsersSecret) {
   EXPECT_EQ(ConditionOf(world, "Degraded").reason, "SecretInvalid");
   EXPECT_THAT(ConditionOf(world, "Degraded").message, HasSubstr("riak_kv.putt"));
   EXPECT_EQ(world.PodUidAt("demo-a-0") + world.PodUidAt("demo-c-0"), pod);
+
+  world.api.Do("PATCH", "/api/v1/namespaces/shop/secrets/shop-users",
+               {{"data", {{"users.yaml", Base64Encode("{" + std::string(100'000, ',') + "}")}}}});
+  world.Turn(2);
+  EXPECT_NE(ConditionOf(world, "Degraded").reason, "SecretInvalid") << "so many values are not parsed";
 }
 
 TEST(Create, DoesNotWaitForTheSecretOfBackups) {

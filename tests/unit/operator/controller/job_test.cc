@@ -147,6 +147,14 @@ TEST_F(JobTest, RestoreOfAnEarlierReleaseIsNotReadyWithoutItsCluster) {
   EXPECT_THAT(Said("restores", "back"), StartsWith("Unknown NotChecked"));
 }
 
+TEST_F(JobTest, NewBackupIsCompleteAgainAsSoonAsItsClusterServes) {
+  Add("backups", "monday"), RunFor({});
+  SetAvailable(false), Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("Unknown NotChecked"));
+  SetAvailable(true), Backup();
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+}
+
 TEST_F(JobTest, AvoidsANodeThatIsCutOff) {
   cut_off = {"demo-a-0"};
   Add("backups", "monday"), Backup();
@@ -534,6 +542,9 @@ TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
     RunFor({});
     EXPECT_THAT(Said("restores", field), StartsWith(std::string("False SpecInvalid: spec.") + field + " is empty"));
   }
+  Add("restores", "mistyped", {{"type", "default"}, {"buckets", "carts"}});
+  RunFor({});
+  EXPECT_THAT(Said("restores", "mistyped"), StartsWith("False SpecInvalid: spec.buckets is unknown"));
   EXPECT_THAT(Asked(), IsEmpty());
   EXPECT_EQ(ParseJob({{"spec", {{"key", nullptr}}}}).empty_name, "spec.key");
 }

@@ -151,6 +151,8 @@ TEST(PodTemplate, CannotReplaceHandlersVolumesOrTheNode) {
       {pods(wide_affinity) + R"(, "pod": {)" + wide_affinity + "}", "accepted"},  // Equal terms are not combined.
       {pods(wide_affinity), "accepted"},
       {pods(R"("tolerations": )" + json::serialize(json::array(2001, Object{}))), "may have at most 2000 items"},
+      {pods("") + R"(, "pod": {"affinity": {"x": )" + json::serialize(json::array(2001, Object{})) + "}}",
+       "spec.pod.affinity.x: may have at most 2000 items"},
       {pods(R"("nodeName": "n1")"), "spec.nodeName: cannot be set"},
       {redis, "ports[redis]: cannot be set"},
       {redis + R"(, "config": {"redis-port": 6379})", "accepted"},
