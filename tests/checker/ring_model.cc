@@ -111,7 +111,7 @@ RingState RingModel::Initial() const {
   return state;
 }
 
-// For a put that was sent at an epoch: see ShardContext::CheckSentToPending.
+// For a put that was sent at an epoch: see ShardContext::CheckEpochCoversOwnerChange.
 bool RingModel::Accepts(const State& state, int node, int sent_at) const {
   const RingTopology& topology = HeldBy(state, node);
   if (!Up(state, node) || !In(HoldersOf(topology), node)) return false;

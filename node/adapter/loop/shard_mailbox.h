@@ -20,7 +20,7 @@ class ShardMailbox : public std::enable_shared_from_this<ShardMailbox> {
   explicit ShardMailbox(Executor executor) : executor_(executor) {}
 
   // Call it on the shard's thread before passing work to another thread that answers with one Post.
-  void Expect() {
+  void KeepLoopAliveUntilPost() {
     if (expected_++ == 0) guard_.emplace(executor_);
   }
 

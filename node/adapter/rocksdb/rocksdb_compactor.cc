@@ -116,7 +116,7 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
 }
 
 void RocksdbCompactor::CompactScanned(const Range& range) {
-  if (health_->read_only() || health_->stopped() || health_->refuses_writes()) return;
+  if (health_->low_on_space() || health_->stopped() || health_->refuses_writes()) return;
   rocksdb::CompactRangeOptions options;
   // Otherwise a table that overlaps no other one moves to the last level as it is, with its deletions.
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;

@@ -27,7 +27,8 @@ class StoreHealth final : public rocksdb::EventListener {
   // `stop` ends the process. If it returns, as in tests, the store keeps its state and never answers pending syncs.
   StoreHealth(Logger log, Metrics* metrics, std::function<void(const std::string& why)> stop);
 
-  bool read_only() const { return read_only_.load(std::memory_order_acquire); }
+  // The free space is below the reserve, so only writes that need no space pass.
+  bool low_on_space() const { return read_only_.load(std::memory_order_acquire); }
   // RocksDB itself ran out of space.
   bool out_of_space() const { return out_of_space_.load(std::memory_order_acquire); }
   // The last record in RocksDB's log is incomplete.

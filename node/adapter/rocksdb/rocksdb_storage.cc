@@ -54,7 +54,7 @@ std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, Co
   rocksdb::PinnableSlice value;
   Bytes prefixed;
   const rocksdb::Status status =
-      store.db().Get(options, store.family(family), StoredKey(family, key, &prefixed), &value);
+      store.db().Get(options, store.family(family), WithFamilyPrefix(family, key, &prefixed), &value);
   if (status.IsIncomplete()) return std::nullopt;
   return ValueOrError(store, family, status, value);
 }
@@ -81,7 +81,7 @@ std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, con
   options.fill_cache = false;  // As for a scan.
   std::vector<Bytes> prefixed(keys.size());
   std::vector<rocksdb::Slice> stored(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) stored[i] = StoredKey(family, keys[i], &prefixed[i]);
+  for (size_t i = 0; i < keys.size(); ++i) stored[i] = WithFamilyPrefix(family, keys[i], &prefixed[i]);
   std::vector<FoundValue> found;
   size_t bytes = 0, batch = kBatchMax;
   const auto wants_more = [&] { return found.size() < keys.size() && (found.empty() || bytes < max_bytes); };
@@ -123,7 +123,7 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   Bytes prefixed_begin, prefixed_end;
   rocksdb::Slice end;
   if (!range.end.empty()) {
-    end = StoredKey(range.family, range.end, &prefixed_end);
+    end = WithFamilyPrefix(range.family, range.end, &prefixed_end);
   } else if (range.family == ColumnFamily::kElements) {
     end = kNamesPrefix;
   }
@@ -136,7 +136,7 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   const std::unique_ptr<rocksdb::Iterator> at(store.db().NewIterator(options, store.family(range.family)));
   std::vector<KeyValue> found;
   size_t bytes = 0;
-  for (at->Seek(StoredKey(range.family, range.begin, &prefixed_begin)); at->Valid(); at->Next()) {
+  for (at->Seek(WithFamilyPrefix(range.family, range.begin, &prefixed_begin)); at->Valid(); at->Next()) {
     rocksdb::Slice key = at->key();
     key.remove_prefix(prefix_bytes);
     found.push_back({key.ToString(), at->value().ToString()});
@@ -182,7 +182,7 @@ size_t BytesInBatch(const WriteOps& ops) {
 
 rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandle* family, const WriteOp& op) {
   Bytes prefixed;
-  const Bytes& key = StoredKey(op.family, op.key, &prefixed);
+  const Bytes& key = WithFamilyPrefix(op.family, op.key, &prefixed);
   switch (op.kind) {
     case WriteOp::Kind::kPut: return batch.Put(family, key, op.value);
     case WriteOp::Kind::kDelete: return batch.Delete(family, key);
@@ -207,7 +207,7 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
   // Shared, because the coroutine's frame may be destroyed while the reader runs.
   auto answer = std::make_shared<Result<T>>();
   co_await scope_->Suspend([&](Scope::Ticket ticket) {
-    mailbox_->Expect();
+    mailbox_->KeepLoopAliveUntilPost();
     asio::post(store_->readers(),
                [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
                  UseArenaOfReaders();
@@ -283,7 +283,7 @@ size_t RocksdbStorage::HeldBytesMax() const {
 }
 
 bool RocksdbStorage::HasSpaceFor(const WriteOps& ops) const {
-  if (!store_->health().read_only()) return true;
+  if (!store_->health().low_on_space()) return true;
   if (store_->health().out_of_space()) return false;
   const SpaceNeed need = SpaceNeedOf(ops);
   return need == SpaceNeed::kNone || (need == SpaceNeed::kTombstones && store_->syncer().HasHalfOfItsReserve());
@@ -347,7 +347,7 @@ bool RocksdbStorage::WriteOperations(rocksdb::Status* status) {
     return true;
   }
   waits_ = true;
-  mailbox_->Expect();
+  mailbox_->KeepLoopAliveUntilPost();
   store_->health().OnceWritersGo([this, mailbox = mailbox_] { mailbox->Post([this] { waits_ = false; }); });
   // Writes may have been unblocked before the callback was registered.
   if (!store_->HoldsWriters()) store_->health().LetWritersGo();
@@ -361,7 +361,7 @@ bool RocksdbStorage::WritePending() {
     if (!WriteOperations(&status)) return false;
     if (operations_.GetDataSize() > kBatchBytesKept) operations_ = rocksdb::WriteBatch();
     operations_.Clear();
-    store_->syncer().NoteWrite();
+    store_->syncer().ScheduleIntervalSync();
   }
   const std::shared_ptr<Batch> batch = std::exchange(batch_, std::make_shared<Batch>());
   committed_ = last_;
@@ -376,7 +376,7 @@ void RocksdbStorage::StartSync() {
                                   [this](const SyncWait& wait) { return wait.sequence > requested_; });
   if (!wanted) return;
   requested_ = committed_;
-  mailbox_->Expect();
+  mailbox_->KeepLoopAliveUntilPost();
   store_->syncer().Request(
       [this, through = committed_, mailbox = mailbox_] { mailbox->Post([this, through] { OnSynced(through); }); });
 }

@@ -36,7 +36,7 @@ class RocksdbStorage final : public Storage {
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
   bool refuses_writes() const override { return store_->health().refuses_writes(); }
-  bool disk_full() const override { return store_->health().read_only(); }
+  bool disk_full() const override { return store_->health().low_on_space(); }
 
   // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.
   // Returns true if coroutines were resumed, which may queue more writes.

@@ -34,7 +34,7 @@ Error OpenError(const rocksdb::Status& status, const std::string& directory) {
 
 }  // namespace
 
-const Bytes& StoredKey(ColumnFamily family, const Bytes& key, Bytes* prefixed) {
+const Bytes& WithFamilyPrefix(ColumnFamily family, const Bytes& key, Bytes* prefixed) {
   if (family != ColumnFamily::kNames) return key;
   prefixed->reserve(kNamesPrefix.size() + key.size());
   return prefixed->assign(kNamesPrefix).append(key);
@@ -110,7 +110,7 @@ StoreSpace RocksdbStore::Space() {
     uint64_t bytes = 0;
     if (db_->GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) space.data_bytes += bytes;
   }
-  space.read_only = health_->read_only();
+  space.read_only = health_->low_on_space();
   return space;
 }
 

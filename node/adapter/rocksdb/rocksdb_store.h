@@ -53,7 +53,7 @@ struct StoreHooks {
 // the ring, and no key has this one, except with a probability of 2^-64.
 inline constexpr std::string_view kNamesPrefix = "\xff\xff\xff\xff\xff\xff\xff\xff";
 // The key as it is stored. `prefixed` holds it if it differs.
-const Bytes& StoredKey(ColumnFamily family, const Bytes& key, Bytes* prefixed);
+const Bytes& WithFamilyPrefix(ColumnFamily family, const Bytes& key, Bytes* prefixed);
 
 class RocksdbStore {
  public:

@@ -41,7 +41,7 @@ void RocksdbSyncer::Request(std::function<void()> done) {
   wake_.notify_all();
 }
 
-void RocksdbSyncer::NoteWrite() {
+void RocksdbSyncer::ScheduleIntervalSync() {
   if (dirty_.exchange(true) || settings_.interval == Duration::zero()) return;
   {
     std::lock_guard lock(mutex_);
@@ -86,7 +86,7 @@ void RocksdbSyncer::Run() {
   for (;;) {
     WaitForWork(lock);
     if (stop_) return;
-    if (!health_->read_only() || Clock::now() < next_recovery_) {
+    if (!health_->low_on_space() || Clock::now() < next_recovery_) {
       if (MustSync(Clock::now())) SyncRound(lock);
       lock.unlock();
       CheckSpace();

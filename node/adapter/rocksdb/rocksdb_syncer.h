@@ -49,7 +49,7 @@ class RocksdbSyncer {
   // fails. `done` must not block.
   void Request(std::function<void()> done);
   // Reports a write for which no request may follow.
-  void NoteWrite();
+  void ScheduleIntervalSync();
   // Reports that the store became read-only.
   void Wake();
   // True if more than half of free_bytes_min was free at the last check.
@@ -61,7 +61,7 @@ class RocksdbSyncer {
   void Run();
   void WaitForWork(std::unique_lock<std::mutex>& lock);
   bool MustSync(Clock::time_point now) const;
-  Clock::time_point NextLookAtSpace() const { return health_->read_only() ? next_recovery_ : next_idle_check_; }
+  Clock::time_point NextLookAtSpace() const { return health_->low_on_space() ? next_recovery_ : next_idle_check_; }
   void SyncRound(std::unique_lock<std::mutex>& lock);
   bool SyncNow();
   // nullopt: unknown.

@@ -24,7 +24,7 @@ RocksdbTables::~RocksdbTables() {
 }
 
 Status RocksdbTables::Add(const WriteOps& ops) {
-  if (store_->health().read_only()) return Fail(Errc::kReadOnly, "cannot write a table: the disk is full");
+  if (store_->health().low_on_space()) return Fail(Errc::kReadOnly, "cannot write a table: the disk is full");
   for (const WriteOp& op : ops) {
     if (op.family != ColumnFamily::kObjects) {
       others_[static_cast<size_t>(op.family)].push_back(op);
@@ -45,7 +45,7 @@ rocksdb::Status RocksdbTables::Append(const WriteOp& op) {
     if (const rocksdb::Status opened = table.writer->Open(table.path); !opened.ok()) return opened;
   }
   Bytes prefixed;
-  const Bytes& key = StoredKey(op.family, op.key, &prefixed);
+  const Bytes& key = WithFamilyPrefix(op.family, op.key, &prefixed);
   if (op.kind == WriteOp::Kind::kPut) return table.writer->Put(key, op.value);
   table.deleted.push_back(key);
   return table.writer->Delete(key);

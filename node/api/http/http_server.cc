@@ -242,7 +242,7 @@ class HttpSession {
   // Reads until the end of the body, or until the memory budget is exhausted.
   Async<boost::system::error_code> ReadBody(Parser* parser, BodyReservation* room) {
     boost::system::error_code error;
-    if (const auto size = parser->content_length(); size.value_or(0) > BodyReservation::kFree) {
+    if (const auto size = parser->content_length(); size.value_or(0) > BodyReservation::kUncountedBytesMax) {
       if (!co_await room->Await(connection_->stream().get_executor(), *size)) co_return error;
       connection_->SetDeadline(limits_.transfer_timeout);
     }

@@ -104,7 +104,7 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
 
 bool BodyReservation::Add(size_t bytes) {
   bytes_ += bytes;
-  if (budget_ == nullptr || whole_ || bytes_ <= kFree) return true;
+  if (budget_ == nullptr || whole_ || bytes_ <= kUncountedBytesMax) return true;
   if (!budget_->TakeMore(bytes_ - taken_, bytes_)) return Refuse();
   taken_ = bytes_;
   return true;
@@ -113,7 +113,7 @@ bool BodyReservation::Add(size_t bytes) {
 bool BodyReservation::Resize(size_t bytes) {
   bytes_ = bytes;
   whole_ = false;
-  const size_t needed = bytes <= kFree ? 0 : bytes;
+  const size_t needed = bytes <= kUncountedBytesMax ? 0 : bytes;
   if (needed > taken_) return Add(0);
   if (needed < taken_) budget_->Return(std::exchange(taken_, needed) - needed, /*larger=*/false);
   return true;

@@ -49,7 +49,7 @@ class BodyBudget {
 class BodyReservation {
  public:
   // Smaller bodies are not counted.
-  static constexpr size_t kFree = 64u << 10;
+  static constexpr size_t kUncountedBytesMax = 64u << 10;
 
   // `budget` outlives this; nullptr: no limit.
   explicit BodyReservation(BodyBudget* budget) : budget_(budget) {}

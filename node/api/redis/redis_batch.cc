@@ -101,7 +101,7 @@ Async<Result<CommandsReply>> RedisBatch::Send(Group* group) {
 Async<Result<CommandsReply>> RedisBatch::SendWithRoomForReplies(Group* group, redis::Rights denied) {
   const std::vector<redis::Command> commands = std::move(group->commands);
   constexpr size_t kReadBytesBuiltAtOnce = 1u << 20;
-  const size_t uncounted = group->writes ? BodyReservation::kFree : kReadBytesBuiltAtOnce;
+  const size_t uncounted = group->writes ? BodyReservation::kUncountedBytesMax : kReadBytesBuiltAtOnce;
   for (;;) {
     Result<CommandsReply> reply =
         co_await client_->holds.Run(group->key, commands, client_->protocol, denied, group->reserved_bytes + uncounted);

@@ -247,7 +247,8 @@ bool HasFailed(const redis::Reply& reply) {
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
   constexpr size_t kLongReplyBytes = 256;
   redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
-  if (reply.bytes() > kLongReplyBytes && client->replies.bytes() + reply.bytes() > BodyReservation::kFree) {
+  if (reply.bytes() > kLongReplyBytes &&
+      client->replies.bytes() + reply.bytes() > BodyReservation::kUncountedBytesMax) {
     if (auto refusal = client->RefuseSharedMemory()) reply = *std::move(refusal);
   }
   const Status room = reply.bytes() > kLongReplyBytes ? client->replies.Take(reply.bytes()) : Status();
@@ -333,7 +334,7 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
   if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
   BodyBudget* const budget = client->env->limits.redis_key_memory;
   BodyReservation room(budget);
-  if (const size_t bytes = MemoryOfKeys(*requests); budget != nullptr && bytes > BodyReservation::kFree) {
+  if (const size_t bytes = MemoryOfKeys(*requests); budget != nullptr && bytes > BodyReservation::kUncountedBytesMax) {
     const bool fits = co_await room.Await(client->env->scope->executor(), bytes);
     if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
   }

@@ -116,11 +116,12 @@ bool RedisSession::Reserve() {
 
 bool RedisSession::NeedsRoomFor(size_t next_bytes) const {
   const BodyBudget* budget = client_.env->limits.request_memory;
-  if (budget == nullptr || overflow_ || holds_memory() || room_.bytes() + next_bytes <= BodyReservation::kFree)
+  if (budget == nullptr || overflow_ || holds_memory() ||
+      room_.bytes() + next_bytes <= BodyReservation::kUncountedBytesMax)
     return false;
   const size_t bytes = room_.bytes() + reader_.missing_bytes();
-  return bytes > BodyReservation::kFree && bytes + next_bytes <= budget->bytes_max() && !client_.RefuseSharedMemory() &&
-         (client_.DeniedIn(client_.database) & redis::kMayPut) == 0;
+  return bytes > BodyReservation::kUncountedBytesMax && bytes + next_bytes <= budget->bytes_max() &&
+         !client_.RefuseSharedMemory() && (client_.DeniedIn(client_.database) & redis::kMayPut) == 0;
 }
 
 Async<> RedisSession::AwaitRoom(size_t next_bytes) {
@@ -145,7 +146,9 @@ void RedisSession::Admit(RedisRequest* request) {
   const size_t bytes = BytesOfRequest(*request);
   running_bytes_ += bytes;
   // Queue counts the commands of a transaction.
-  if (bytes <= BodyReservation::kFree || !reader_.was_typed() || transaction_ || request->reply || Reserve()) return;
+  if (bytes <= BodyReservation::kUncountedBytesMax || !reader_.was_typed() || transaction_ || request->reply ||
+      Reserve())
+    return;
   // A WATCH keeps an argument, for OnRefused.
   *request = {.type = request->type, .words = {request->words.front(), ""}, .reply = NoRoom("the command exceeds")};
   running_bytes_ -= bytes;
@@ -155,7 +158,7 @@ void RedisSession::Admit(RedisRequest* request) {
 void RedisSession::Receive(std::string_view bytes) {
   if (!bytes.empty()) client_.close.Reset();
   if (overflow_ || ended()) return;
-  if (room_.bytes() + bytes.size() > BodyReservation::kFree) overflow_ = client_.RefuseSharedMemory();
+  if (room_.bytes() + bytes.size() > BodyReservation::kUncountedBytesMax) overflow_ = client_.RefuseSharedMemory();
   if (overflow_) return;
   reader_.Append(bytes);
   if (Reserve()) return;
@@ -322,7 +325,7 @@ redis::Reply RedisSession::Queue(RedisRequest request) {
     transaction.bytes += BytesOfRequest(request);
     transaction.requests.push_back(std::move(request));
     if (!Reserve()) transaction.refusal = NoRoom("the transaction exceeds");
-    if (!transaction.refusal && room_.bytes() > BodyReservation::kFree)
+    if (!transaction.refusal && room_.bytes() > BodyReservation::kUncountedBytesMax)
       transaction.refusal = client_.RefuseSharedMemory();
   }
   if (!transaction.refusal) return redis::Reply::Status("QUEUED");

@@ -41,7 +41,7 @@ class RedisSession {
   // From WATCH on: ioredis does not notice that a new connection watches nothing.
   bool in_transaction() const { return transaction_ || client_.watched; }
   // It has a part of the budget that all clients share, for a transaction or a command that is still arriving.
-  bool holds_memory() const { return held_bytes() > BodyReservation::kFree; }
+  bool holds_memory() const { return held_bytes() > BodyReservation::kUncountedBytesMax; }
   size_t held_bytes() const { return room_.bytes(); }
 
  private:

@@ -49,7 +49,7 @@ Hash128 DigestOf(std::string_view encoded) {
 
 MergeMethod MergeMethodOf(std::string_view encoded) {
   if (IsCrdt(encoded)) return MergeMethod::kByContent;
-  return redis::IsPatch(encoded) ? MergeMethod::kAsPatch : MergeMethod::kByVersion;
+  return redis::IsPatch(encoded) ? MergeMethod::kAsPatch : MergeMethod::kByVersionVector;
 }
 
 bool IsHeadOfRecords(std::string_view stored) {
@@ -94,7 +94,7 @@ StateDigest DigestStateOf(const Bytes& stored) {
   return state;
 }
 
-CachedState CachedStateOf(ObjectHeader header, const Bytes& stored) {
+ObjectSummary SummaryOfObject(ObjectHeader header, const Bytes& stored) {
   const StateDigest state = DigestStateOf(stored);
   return {std::move(header), state.digest, static_cast<uint32_t>(state.bytes), redis::IsHead(stored),
           redis::HasLargeSiblings(stored)};

@@ -22,9 +22,9 @@ Hash128 DigestOf(std::string_view encoded);
 
 // How a replica merges the encoding into what it stores.
 enum class MergeMethod : uint8_t {
-  kByVersion,  // A whole state with a version vector. Mostly the two headers show which state is newer.
-  kByContent,  // The replica must read its own state, because headers show no order. Such values are not cached.
-  kAsPatch,    // A change of some records, which applies to exactly one earlier state.
+  kByVersionVector,  // A whole state with a version vector. Mostly the two headers show which state is newer.
+  kByContent,        // The replica must read its own state, because headers show no order. Such values are not cached.
+  kAsPatch,          // A change of some records, which applies to exactly one earlier state.
 };
 MergeMethod MergeMethodOf(std::string_view encoded);
 
@@ -44,7 +44,8 @@ bool IsPatchableHead(std::string_view stored);
 bool BecomesPatchableHead(std::string_view whole);
 // Whether the state has several siblings, of which one is large. It is stored whole until a write merges them.
 bool HasLargeSiblings(std::string_view whole);
-// The siblings and the version vector of a value that merges kByVersion. Of a head, the siblings lack the records.
+// The siblings and the version vector of a value that merges kByVersionVector. Of a head, the siblings lack the
+// records.
 Result<Object> DecodeObjectOrHead(std::string_view stored);
 // The patch that changes nothing. A replica accepts it only if it has this head.
 Bytes EmptyPatchOf(const Bytes& head);
@@ -64,7 +65,7 @@ struct StateDigest {
 };
 Bytes EncodeVector(const VersionVector& vector);
 StateDigest DigestStateOf(const Bytes& stored);
-CachedState CachedStateOf(ObjectHeader header, const Bytes& stored);
+ObjectSummary SummaryOfObject(ObjectHeader header, const Bytes& stored);
 // Whether writes send less than this whole state, so that the replicas of a busy key seldom have the same digest.
 bool ChangesInSteps(std::string_view whole);
 // Whether a replica that reports `seen` has all changes of the whole state.

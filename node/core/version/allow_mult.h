@@ -20,7 +20,8 @@ struct ConflictRule {
   bool allow_mult = true;
 
   static ConflictRule DefaultOf(ConflictPolicy policy) { return {policy, policy == ConflictPolicy::kSiblings}; }
-  bool is_default() const { return *this == DefaultOf(policy); }
+  // Whether allow_mult has the value that the policy implies.
+  bool follows_policy() const { return *this == DefaultOf(policy); }
   // Whether writes need a timestamp of the hybrid clock, so that "the latest" means the same for all values.
   bool by_clock() const { return policy == ConflictPolicy::kLastWriterWins || !allow_mult; }
   friend bool operator==(const ConflictRule&, const ConflictRule&) = default;

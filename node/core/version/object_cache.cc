@@ -33,8 +33,8 @@ std::optional<size_t> ObjectCache::Find(const Hash128& position) const {
   return std::nullopt;
 }
 
-const CachedState* ObjectCache::FindWide(const Hash128& position) const {
-  const auto found = std::ranges::find(wide_, position, &std::pair<Hash128, CachedState>::first);
+const ObjectSummary* ObjectCache::FindWide(const Hash128& position) const {
+  const auto found = std::ranges::find(wide_, position, &std::pair<Hash128, ObjectSummary>::first);
   return found == wide_.end() ? nullptr : &found->second;
 }
 
@@ -42,15 +42,15 @@ void ObjectCache::ForgetWide(const Hash128& position) {
   std::erase_if(wide_, [&](const auto& wide) { return wide.first == position; });
 }
 
-std::optional<CachedState> ObjectCache::Lookup(const Hash128& position) const {
+std::optional<ObjectSummary> ObjectCache::Lookup(const Hash128& position) const {
   if (const std::optional<size_t> found = Find(position)) return Unpack(entries_[*found]);
-  const CachedState* wide = FindWide(position);
+  const ObjectSummary* wide = FindWide(position);
   return wide == nullptr ? std::nullopt : std::optional(*wide);
 }
 
 bool ObjectCache::Has(const Hash128& position, const Hash128& digest) const {
   if (const std::optional<size_t> found = Find(position)) return entries_[*found].digest == digest;
-  const CachedState* wide = FindWide(position);
+  const ObjectSummary* wide = FindWide(position);
   return wide != nullptr && wide->digest == digest;
 }
 
@@ -63,7 +63,7 @@ std::optional<ObjectCache::Found> ObjectCache::Read(const Hash128& position) {
   return Found{entry.digest, entry.object};
 }
 
-void ObjectCache::Store(const Hash128& position, const CachedState& state, EncodedObject object) {
+void ObjectCache::Store(const Hash128& position, const ObjectSummary& state, EncodedObject object) {
   if (entries_.empty()) return;
   std::optional<Entry> packed = Pack(position, state);
   if (!packed) {
@@ -113,7 +113,7 @@ void ObjectCache::MakeRoom() {
   }
 }
 
-std::optional<ObjectCache::Entry> ObjectCache::Pack(const Hash128& position, const CachedState& state) {
+std::optional<ObjectCache::Entry> ObjectCache::Pack(const Hash128& position, const ObjectSummary& state) {
   Entry entry;
   entry.position = position;
   entry.digest = state.digest;
@@ -140,8 +140,8 @@ std::optional<ObjectCache::Entry> ObjectCache::Pack(const Hash128& position, con
   return entry;
 }
 
-CachedState ObjectCache::Unpack(const Entry& entry) {
-  CachedState state;
+ObjectSummary ObjectCache::Unpack(const Entry& entry) {
+  ObjectSummary state;
   state.digest = entry.digest;
   state.bytes = entry.bytes;
   state.has_records = entry.has_records;

@@ -17,7 +17,7 @@
 
 namespace dynamo {
 
-struct CachedState {
+struct ObjectSummary {
   ObjectHeader header;
   Hash128 digest;               // DigestOf the encoding. Zero: the key is known to be absent.
   uint32_t bytes = 0;           // Size of the encoding.
@@ -26,7 +26,7 @@ struct CachedState {
 
   // Replicas compare it by its version vector, and fetch it in turns.
   bool is_large_key() const { return has_records || large_siblings; }
-  friend bool operator==(const CachedState&, const CachedState&) = default;
+  friend bool operator==(const ObjectSummary&, const ObjectSummary&) = default;
 };
 
 using EncodedObject = std::shared_ptr<const Bytes>;
@@ -42,7 +42,7 @@ class ObjectCache {
   // objects.
   ObjectCache(size_t entries, size_t bytes_max);
 
-  std::optional<CachedState> Lookup(const Hash128& position) const;
+  std::optional<ObjectSummary> Lookup(const Hash128& position) const;
   bool Has(const Hash128& position, const Hash128& digest) const;
   struct Found {
     Hash128 digest;        // Zero: the key is known to be absent.
@@ -55,7 +55,7 @@ class ObjectCache {
   // vector and a timestamp, or if its vector has more than kActorsMax entries or a counter of more than 32 bits.
   // The headers of up to kWideMax keys with large siblings, or with a value of kWideBytesMin, are kept with any vector:
   // to read one costs megabytes.
-  void Store(const Hash128& position, const CachedState& state, EncodedObject object);
+  void Store(const Hash128& position, const ObjectSummary& state, EncodedObject object);
   void Forget(const Hash128& position);
 
  private:
@@ -79,21 +79,21 @@ class ObjectCache {
   // to another key.
   static constexpr size_t kWays = 2;
 
-  static std::optional<Entry> Pack(const Hash128& position, const CachedState& state);
-  static CachedState Unpack(const Entry& entry);
+  static std::optional<Entry> Pack(const Hash128& position, const ObjectSummary& state);
+  static ObjectSummary Unpack(const Entry& entry);
   // The first entry of the position's set.
   size_t SetOf(const Hash128& position) const { return (position.low & mask_) * kWays; }
   static bool Holds(const Entry& entry, const Hash128& position) {
     return entry.kind != Kind::kFree && entry.position == position;
   }
   std::optional<size_t> Find(const Hash128& position) const;
-  const CachedState* FindWide(const Hash128& position) const;
+  const ObjectSummary* FindWide(const Hash128& position) const;
   void ForgetWide(const Hash128& position);
   void DropObject(Entry& entry);
   void MakeRoom();
 
   std::vector<Entry> entries_;
-  std::vector<std::pair<Hash128, CachedState>> wide_;  // Those that fit no Entry; the oldest comes first.
+  std::vector<std::pair<Hash128, ObjectSummary>> wide_;  // Those that fit no Entry; the oldest comes first.
   uint64_t mask_ = 0;
   size_t bytes_max_;
   size_t bytes_ = 0;  // Memory of whole objects.

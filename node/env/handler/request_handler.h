@@ -33,6 +33,8 @@ struct ReadOptions {
 };
 
 struct WriteOptions {
+  // w: nodes that must store the write. dw: nodes that must sync it. pw: owners that must store it.
+  // node_confirms: Riak's second minimum for the count of w.
   QuorumValue w, dw, pw, node_confirms;
   std::optional<bool> sloppy_quorum;
   std::optional<uint32_t> n_val;
@@ -98,7 +100,7 @@ struct BucketProperties {
   uint32_t n_val = 3;
   ConflictPolicy policy = ConflictPolicy::kSiblings;
   std::optional<CrdtType> datatype;  // Of the bucket type; see crdt_handler.h.
-  bool allow_mult = true;
+  bool allow_mult = true;            // False: a read shows only the latest sibling.
   QuorumValue r = QuorumValue::Quorum();
   QuorumValue w = QuorumValue::Quorum();
   QuorumValue dw = QuorumValue::Quorum();

@@ -20,8 +20,9 @@ bool InitiatesExchange(NodeId self, NodeId peer, PartitionId partition) {
 
 AntiEntropy::AntiEntropy(LocalShard* shard, PeerHandlers* handlers)
     : shard_(shard),
-      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->anti_entropy_bytes_per_second),
-      awaited_(&shard->env, &shard->admission, Urgency::kAwaited, /*bytes_per_second=*/0),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kScheduled,
+                shard->config->anti_entropy_bytes_per_second),
+      awaited_(&shard->env, &shard->background_admission, Urgency::kAwaited, /*bytes_per_second=*/0),
       trees_(shard, &throttle_, &awaited_),
       server_(shard, &trees_, handlers),
       wake_(*shard->env.scope) {

@@ -54,6 +54,17 @@ std::string Describe(const std::set<PartitionId>& partitions) {
                      more == 0 ? "" : fmt::format(" and {} more", more));
 }
 
+// `down`: the names of the members that are down.
+std::string DescribeEarlierWrites(const std::set<std::string>& down) {
+  if (down.empty()) {
+    return "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut off "
+           "may be missing";
+  }
+  return fmt::format(
+      "members were down or cut off for five minutes ({}): writes that only they have stored are missing",
+      fmt::join(down, ", "));
+}
+
 }  // namespace
 
 BackupCreation::BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress)
@@ -75,18 +86,7 @@ Async<Status> BackupCreation::Run() {
   if (!marked) co_return marked;
   co_await ReadParent(*parent);
   const bool delivered = co_await hints_.AwaitDelivery(progress_);
-  if (!delivered) {
-    const std::set<std::string> down = hints_.Absent(progress_->job);
-    AddGap(
-        progress_.get(),
-        down.empty()
-            ? "hints were not delivered for five minutes: writes that nodes have missed while they were down or cut "
-              "off "
-              "may be missing"
-            : fmt::format(
-                  "members were down or cut off for five minutes ({}): writes that only they have stored are missing",
-                  fmt::join(down, ", ")));
-  }
+  if (!delivered) AddGap(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
   Status done = co_await WriteTrees();
   if (done && !mark.IsRespected()) {
     done =

@@ -14,7 +14,7 @@ constexpr size_t kWaitingMax = 1024;
 BackupSource::BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, PeerHandlers* handlers)
     : shard_(shard),
       anti_entropy_(anti_entropy),
-      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       turns_(shard->env.scope, kWaitingMax) {
   handlers->Add(this, &BackupSource::OnBackupTree);
 }

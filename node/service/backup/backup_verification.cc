@@ -9,7 +9,7 @@ namespace dynamo {
 BackupVerification::BackupVerification(ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress)
     : storage_(std::move(storage)),
       progress_(std::move(progress)),
-      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->backup_bytes_per_second) {}
+      throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second) {}
 
 Async<Status> BackupVerification::Run() {
   const BackupJob& job = progress_->job;

@@ -82,7 +82,6 @@ Status Backups::Check(const BackupJob& job) const {
     return Fail(Errc::kInvalidArgument,
                 "the id of a backup has 1 to 100 letters, digits, '.', '_' and '-', and begins with a letter or digit");
   }
-
   if (job.kind == BackupJob::Kind::kDelete && job.backup.empty() == (job.keep == 0)) {
     return Fail(Errc::kInvalidArgument, "either the backup to delete or the number to keep is needed");
   }

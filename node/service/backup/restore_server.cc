@@ -58,7 +58,7 @@ RestoreServer::RestoreServer(LocalShard* shard, Coordinator* coordinator, const 
     : shard_(shard),
       coordinator_(coordinator),
       keys_(shard, coordinator, values),
-      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
   handlers->Add(this, &RestoreServer::OnHold);
   handlers->Add(this, &RestoreServer::OnTree);

@@ -40,7 +40,7 @@ struct ServiceConfig {
   // A coordinator remembers the ids of forwarded requests, so that a duplicated frame has
   // no effect: this many per shard, for this long.
   uint32_t request_ids_max = 1u << 16;
-  Duration request_memory{10'000'000};
+  Duration request_id_retention{10'000'000};
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.
 
   // Whether background work is slowed down to protect client latency. Its own limits below

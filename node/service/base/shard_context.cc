@@ -92,7 +92,7 @@ bool ShardContext::IsPendingOwner(NodeId node, const PlacedKey& key) {
   return std::ranges::find(PendingOwnersOf(key), node) != PendingOwnersOf(key).end();
 }
 
-Status ShardContext::CheckSentToPending(const PlacedKey& key, uint64_t sent_at) {
+Status ShardContext::CheckEpochCoversOwnerChange(const PlacedKey& key, uint64_t sent_at) {
   const BucketType* type = TypeOf(key.key);
   const bool other_n = type != nullptr && sent_at < type->n_since;
   if (!other_n && (sent_at >= topology().change_since || PendingOwnersOf(key).empty())) return {};

@@ -27,13 +27,13 @@ class ShardContext {
       : env(std::move(env)),
         config(config),
         metrics(metrics),
-        admission(this->env, config->background_gives_way, config->background_bytes_per_second_min),
+        background_admission(this->env, config->background_gives_way, config->background_bytes_per_second_min),
         pauses(this->env.scope, this->env.clock) {}
 
   const ShardEnv env;
   const ServiceConfig* const config;
   ServiceMetrics* const metrics;
-  AdmissionController admission;
+  AdmissionController background_admission;
   PauseWatch pauses;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.
@@ -112,7 +112,7 @@ class ShardContext {
   // coordinator did not send it to the pending owners. Once an epoch names pending owners, they must
   // receive every write that an owner accepts. The same applies to a write that was sent before the
   // type's N changed. kNotOwner, with this node's epoch; the coordinator retries.
-  Status CheckSentToPending(const PlacedKey& key, uint64_t sent_at);
+  Status CheckEpochCoversOwnerChange(const PlacedKey& key, uint64_t sent_at);
   // This node is being decommissioned and owns no partition any more.
   bool departing() const;
   // The node is departing or was removed. It sends clients elsewhere and accepts no hints, because

@@ -44,7 +44,7 @@ int PeerHandlers::KindOf(const Descriptor& request) {
   return field->number();
 }
 
-const peer::RangeId* PeerHandlers::TreeOf(const peer::Request& request) {
+const peer::RangeId* PeerHandlers::RangeOf(const peer::Request& request) {
   const google::protobuf::Reflection* reflection = request.GetReflection();
   const FieldDescriptor* kind =
       reflection->GetOneofFieldDescriptor(request, request.GetDescriptor()->FindOneofByName("kind"));

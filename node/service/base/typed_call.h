@@ -77,8 +77,8 @@ class PeerHandlers {
     };
   }
 
-  // The partition's tree that the request is about; nullptr: it is not about a partition.
-  static const peer::RangeId* TreeOf(const peer::Request& request);
+  // The replica range that the request is about; nullptr: it is not about a partition.
+  static const peer::RangeId* RangeOf(const peer::Request& request);
 
   bool Has(const peer::Request& request) const { return methods_.contains(request.kind_case()); }
   // kUnsupported, to the peer: no method is registered for the request.

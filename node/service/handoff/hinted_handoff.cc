@@ -145,7 +145,7 @@ Async<bool> HintedHandoff::DeliverPartition(PartitionId partition) {
     uint64_t bytes = 0;
     for (const Hint& hint : page->hints) bytes += IsTried(hint.owner) ? hint.object.size() : 0;
     if (!co_await DeliverBatch(std::move(page->hints), reap_generation)) all = false;
-    co_await shard_->admission.Spend(bytes);
+    co_await shard_->background_admission.Spend(bytes);
   } while (!after.empty());
   shard_->hints.ReleaseSpace(partition);
   co_return all;
@@ -261,7 +261,7 @@ Async<bool> HintedHandoff::DeliverReference(KeyPtr key, NodeId owner, HintRoute 
     if (!co_await shard_->hint_writer.KeepReference(key, node)) co_return false;
   }
   const Result<Removal> dropped = co_await shard_->hint_writer.DropReference(key, owner, renewal);
-  co_await shard_->admission.Spend(DigestStateOf(*stored).bytes);
+  co_await shard_->background_admission.Spend(DigestStateOf(*stored).bytes);
   if (dropped != Removal::kRemoved) co_return false;
   shard_->metrics->hints_delivered.Add();
   co_return true;

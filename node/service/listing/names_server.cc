@@ -38,7 +38,7 @@ Bytes BucketOf(std::string_view entry) {
 
 // The node that has asked waits for half of a request's time. A page of keys gives way twice within it.
 Async<> GiveWay(ShardContext& shard, size_t bytes) {
-  return shard.admission.Spend(bytes, Urgency::kScheduled, shard.config->request_timeout / 10);
+  return shard.background_admission.Spend(bytes, Urgency::kScheduled, shard.config->request_timeout / 10);
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask 
   const auto op = std::make_shared<PutOperation>(shard, std::move(task));
   shard->env.scope->Spawn(Run(op));
   co_await WaitUntil(op->decided_, *shard->env.clock, deadline);
-  if (op->task_.traits().by_client) shard->admission.RecordClientLatency(shard->Now() - began);
+  if (op->task_.traits().by_client) shard->background_admission.RecordClientLatency(shard->Now() - began);
   co_return Outcome{op->Written(), {shard->self, op->stored_by_}, op->replan_};
 }
 

@@ -47,7 +47,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   // Whether this node stores the write as an owner of a large set or hash, which has one record for each element. Its
   // hints then refer to its object.
   bool OwnsLarge() const {
-    return new_version_->state.cached.has_records && !replicas_.self_is_fallback_for && !failed_here_;
+    return new_version_->state.summary.has_records && !replicas_.self_is_fallback_for && !failed_here_;
   }
   WriteOwners OwnersNow() const;
   ReplicaReply ReplyOfStored() const {

@@ -152,7 +152,7 @@ Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
-    const std::optional<CachedState> own = co_await shard->replica.ReadHeader(plan->key);
+    const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(plan->key);
     if (!own || shard->rolled_back) co_return false;
     const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };
     if (std::ranges::all_of(*others, covered)) co_return true;
@@ -198,14 +198,14 @@ Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& pr
 }
 
 Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline) {
-  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
+  const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(key);
   if (!own || own->digest == Hash128{}) co_return false;
   const Result<GetPlan> plan = PlanComparison(shard, key, properties, deadline);
   if (!plan) co_return false;
   const TimePoint began = shard->Now();
   bool current = (co_await NodesWith(shard, &*plan, own->digest)).has_value();
   if (!current && own->is_large_key()) current = co_await HasAllOf(shard, &*plan);
-  if (current) shard->admission.RecordClientLatency(shard->Now() - began);
+  if (current) shard->background_admission.RecordClientLatency(shard->Now() - began);
   co_return current;
 }
 
@@ -214,7 +214,7 @@ Async<Result<CaughtUp>> CatchUpIfLarge(LocalShard* shard, KeyPtr key, BucketProp
     const Status space = co_await CheckSpaceToCatchUp(shard, key, properties, deadline);
     if (!space) co_return Fail(space.error());
   }
-  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
+  const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(key);
   if (!own || !own->is_large_key() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kNo;
   const Result<KeyLocks::Guard> turn = co_await shard->fetches.Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
@@ -276,7 +276,7 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   } else {
     state = co_await GetOperation::Execute(shard, std::move(*plan));
   }
-  shard->admission.RecordClientLatency(shard->Now() - began);
+  shard->background_admission.RecordClientLatency(shard->Now() - began);
   co_return state;
 }
 

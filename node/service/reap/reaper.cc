@@ -37,7 +37,7 @@ Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std
 
 Reaper::Reaper(LocalShard* shard, PeerHandlers* handlers)
     : shard_(shard),
-      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->reap_bytes_per_second),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kScheduled, shard->config->reap_bytes_per_second),
       participant_(shard, &throttle_, handlers) {}
 
 // ---- Start on a new volume

@@ -31,13 +31,13 @@ Async<Status> RaiseGenerations(LocalShard* shard, const std::vector<SentObject>&
 // False: memory does not know enough, or a writer has the key.
 bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore::Batch* batch) {
   const PlacedKey& key = *sent->key;
-  if (MergeMethodOf(sent->object) != MergeMethod::kByVersion || shard->reaping.WasPruned(key)) return false;
+  if (MergeMethodOf(sent->object) != MergeMethod::kByVersionVector || shard->reaping.WasPruned(key)) return false;
   std::optional<KeyLocks::Guard> guard = shard->store.locks().TryAcquire(key.position);
   if (!guard || !shard->generations.Admits(key.partition, sent->reap_generation)) return false;
   const Result<ObjectHeader> header = DecodeValueHeader(sent->object);
   if (!header) return false;
   bool had_value = false;
-  if (const std::optional<CachedState> known = shard->store.Cached(key.position)) {
+  if (const std::optional<ObjectSummary> known = shard->store.Cached(key.position)) {
     const Relation relation = RelationOf(known->header, *header);
     if (relation != Relation::kNewer) return relation == Relation::kContained;
     if (known->has_records) return false;
@@ -54,7 +54,7 @@ bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore:
   batch->writing.push_back(shard->generations.WritingObject(key.partition));
   if (caching == Caching::kKeep) {
     batch->kept.push_back(
-        {key.position, CachedStateOf(*header, sent->object), std::make_shared<const Bytes>(sent->object)});
+        {key.position, SummaryOfObject(*header, sent->object), std::make_shared<const Bytes>(sent->object)});
   }
   shard->store.Add(sent->key, *std::move(guard), shard->store.ObjectOps(key, std::move(sent->object)),
                    {had_value, header->has_value}, batch);

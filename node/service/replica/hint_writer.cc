@@ -111,7 +111,7 @@ Async<Result<Removal>> HintWriter::DropReference(KeyPtr key, NodeId owner, uint6
 }
 
 Async<Result<HintChange>> HintWriter::Prepare(KeyPtr key, NodeId owner, const NewState* state, bool as_object) {
-  const bool refers = as_object && state->cached.has_records;
+  const bool refers = as_object && state->summary.has_records;
   const Hash128 digest = refers ? Hash128{} : DigestOf(*state->message);
   const auto existing = co_await HintsToChange(key, owner, digest, /*adds=*/true);
   if (!existing) co_return Fail(existing.error());
@@ -121,7 +121,7 @@ Async<Result<HintChange>> HintWriter::Prepare(KeyPtr key, NodeId owner, const Ne
   // While there are hints from when it was small, no field is read alone.
   for (const Hint& hint : *existing) {
     const Result<ObjectHeader> header = DecodeValueHeader(hint.object);
-    if (hint.owner != owner || !header || !Dominates(state->cached.header, *header)) continue;
+    if (hint.owner != owner || !header || !Dominates(state->summary.header, *header)) continue;
     HintChange removal = shard_->hints.Remove(owner, hint.digest, *existing);
     std::ranges::move(removal.ops, std::back_inserter(change->ops));
     std::ranges::move(removal.deltas, std::back_inserter(change->deltas));

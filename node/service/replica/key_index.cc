@@ -22,7 +22,8 @@ constexpr Duration kCollectAgainAfter{30'000'000};
 
 KeyIndex::KeyIndex(ShardContext* shard)
     : shard_(shard),
-      throttle_(&shard->env, &shard->admission, Urgency::kScheduled, shard->config->transfer_bytes_per_second) {}
+      throttle_(&shard->env, &shard->background_admission, Urgency::kScheduled,
+                shard->config->transfer_bytes_per_second) {}
 
 Async<Status> KeyIndex::Load() {
   const Result<uint64_t> first_boot = co_await FirstBootOfNames(shard_->env);

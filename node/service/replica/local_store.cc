@@ -42,8 +42,8 @@ Async<Result<LocalStore::Admission>> LocalStore::Admit(KeyPtr key, ReapGeneratio
 
 // ---- Reads
 
-std::optional<CachedState> LocalStore::Cached(const Hash128& position) const {
-  std::optional<CachedState> known = cache_.Lookup(position);
+std::optional<ObjectSummary> LocalStore::Cached(const Hash128& position) const {
+  std::optional<ObjectSummary> known = cache_.Lookup(position);
   (known ? shard_->metrics->cache_hits : shard_->metrics->cache_misses).Add();
   return known;
 }
@@ -68,7 +68,7 @@ void LocalStore::Remember(const PlacedKey& key, const Bytes& object) {
   if (MergeMethodOf(object) == MergeMethod::kByContent) return;
   Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
   if (!header) return;
-  cache_.Store(key.position, CachedStateOf(std::move(*header), object),
+  cache_.Store(key.position, SummaryOfObject(std::move(*header), object),
                object.empty() ? nullptr : std::make_shared<const Bytes>(object));
 }
 
@@ -132,7 +132,7 @@ Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::op
 
 Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes object, std::optional<bool> had_value,
                                       bool had_records) {
-  StoredParts parts = PartsOf(*key, std::make_shared<const Bytes>(std::move(object)));
+  HeadAndRecords parts = SplitForStorage(*key, std::make_shared<const Bytes>(std::move(object)));
   WriteOps ops = ObjectOps(*key, *parts.stored);
   if (had_records || !parts.records.empty()) {
     const bool large_siblings = HasLargeSiblings(*parts.stored);
@@ -142,7 +142,7 @@ Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes obj
   }
   const auto written = co_await Write(key, std::move(ops), ValuePresence{had_value, header.has_value});
   if (!written) co_return Fail(written.error());
-  cache_.Store(key->position, CachedStateOf(std::move(header), *parts.stored), parts.stored);
+  cache_.Store(key->position, SummaryOfObject(std::move(header), *parts.stored), parts.stored);
   co_return Status{};
 }
 

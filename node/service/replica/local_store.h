@@ -47,7 +47,7 @@ class LocalStore {
   // ---- Reads, without hints. kCorrupt: the object fails its checksum.
   ObjectCache& cache() { return cache_; }
   // As ObjectCache::Lookup, and counts the hit or miss.
-  std::optional<CachedState> Cached(const Hash128& position) const;
+  std::optional<ObjectSummary> Cached(const Hash128& position) const;
   // Of a large value only the head. TryGet returns nullopt if the answer is not in memory. Get ignores the cache.
   std::optional<Result<Bytes>> TryGet(const PlacedKey& key);
   Async<Result<Bytes>> Get(KeyPtr key);
@@ -80,7 +80,7 @@ class LocalStore {
     std::vector<ReapGenerations::Writing> writing;
     struct Kept {
       Hash128 position;
-      CachedState state;
+      ObjectSummary state;
       EncodedObject object;
     };
     std::vector<Kept> kept;  // For the cache.

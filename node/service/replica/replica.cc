@@ -87,13 +87,13 @@ Async<Result<std::vector<Hint>>> Replica::ReadHints(KeyPtr key) {
   co_return hints;
 }
 
-Async<std::optional<CachedState>> Replica::ReadHeader(KeyPtr key) {
-  if (std::optional<CachedState> known = CachedHeader(*key)) co_return known;
+Async<std::optional<ObjectSummary>> Replica::ReadHeader(KeyPtr key) {
+  if (std::optional<ObjectSummary> known = CachedHeader(*key)) co_return known;
   if (shard_->hints.Has(key->position) || MergesByContent(*shard_, key->key)) co_return std::nullopt;
   // The value may be large, and one read serves all that wait.
   const Result<KeyLocks::Guard> turn = co_await header_reads_.Acquire(key->position);
   if (!shard_->hints.Has(key->position)) {
-    if (std::optional<CachedState> known = store_->cache().Lookup(key->position)) co_return known;
+    if (std::optional<ObjectSummary> known = store_->cache().Lookup(key->position)) co_return known;
   }
   // With the lock, what is read is still there afterwards, and the next read finds it in memory.
   const std::optional<KeyLocks::Guard> guard = store_->locks().TryAcquire(key->position);
@@ -101,7 +101,7 @@ Async<std::optional<CachedState>> Replica::ReadHeader(KeyPtr key) {
   if (!stored || shard_->hints.Has(key->position)) co_return std::nullopt;
   Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
   if (!header || header->merges_by_content) co_return std::nullopt;
-  const CachedState state = CachedStateOf(std::move(*header), *stored);
+  const ObjectSummary state = SummaryOfObject(std::move(*header), *stored);
   if (guard)
     store_->cache().Store(key->position, state,
                           stored->empty() ? nullptr : std::make_shared<const Bytes>(std::move(*stored)));
@@ -119,7 +119,7 @@ std::optional<Result<Bytes>> Replica::TryRead(const PlacedKey& key) {
 
 std::optional<Result<StateDigest>> Replica::TryDigest(const PlacedKey& key) {
   if (ReadsHints(key)) return std::nullopt;
-  if (const std::optional<CachedState> known = store_->Cached(key.position)) {
+  if (const std::optional<ObjectSummary> known = store_->Cached(key.position)) {
     return StateDigest{known->digest, known->bytes,
                        known->is_large_key() ? EncodeVector(known->header.vclock) : Bytes()};
   }
@@ -135,7 +135,7 @@ std::optional<ObjectCache::Found> Replica::CachedObject(const PlacedKey& key) {
   return found && found->object != nullptr && !IsPatchableHead(*found->object) ? std::move(found) : std::nullopt;
 }
 
-std::optional<CachedState> Replica::CachedHeader(const PlacedKey& key) const {
+std::optional<ObjectSummary> Replica::CachedHeader(const PlacedKey& key) const {
   return shard_->hints.Has(key.position) ? std::nullopt : store_->Cached(key.position);
 }
 
@@ -160,14 +160,14 @@ Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   if (!header) co_return Fail(std::move(header.error()));
   if (header->merges_by_content) co_return co_await MergeByContent(std::move(key), std::move(object));
   shard_->hybrid_clock.Observe(header->timestamp);
-  std::optional<CachedState> known = store_->Cached(key->position);
+  std::optional<ObjectSummary> known = store_->Cached(key->position);
   Result<Bytes> on_disk;
   if (!known || RelationOf(known->header, *header) == Relation::kUnknown) on_disk = co_await store_->Get(key);
   // What supersedes a large value needs none of its records.
   if (on_disk && IsPatchableHead(*on_disk)) {
     Result<ObjectHeader> of_head = DecodeValueHeader(*on_disk);
     if (of_head && RelationOf(*of_head, *header) == Relation::kNewer)
-      known = CachedStateOf(std::move(*of_head), *on_disk);
+      known = SummaryOfObject(std::move(*of_head), *on_disk);
   }
   bool had_value = known && known->header.has_value, had_records = known && known->has_records;
   switch (known ? RelationOf(known->header, *header) : Relation::kUnknown) {
@@ -218,7 +218,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   auto admitted = co_await store_->Admit(key, reap_generation, LocalStore::Writes::kObject);
   if (!admitted) co_return Fail(std::move(admitted.error()));
   // No patch applies to siblings, so their header is enough.
-  const std::optional<CachedState> cached = store_->cache().Lookup(key->position);
+  const std::optional<ObjectSummary> cached = store_->cache().Lookup(key->position);
   const bool siblings = cached && cached->large_siblings;
   Result<Bytes> stored;
   if (!siblings) stored = co_await store_->Get(key);
@@ -233,12 +233,12 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
     const Result<bool> complete = co_await HasRecordsOf(shard_->env.storage, key, *std::move(stored));
     if (!complete) co_return Fail(complete.error());
     if (!*complete) co_return Patched::kNeedsWhole;
-    StoredParts& parts = decoded->parts;
+    HeadAndRecords& parts = decoded->parts;
     WriteOps ops = store_->ObjectOps(*key, *parts.stored);
     std::ranges::move(parts.records, std::back_inserter(ops));
     const auto written = co_await store_->Write(key, std::move(ops), ValuePresence{true, true});
     if (!written) co_return Fail(written.error());
-    store_->cache().Store(key->position, CachedStateOf(std::move(header), *parts.stored), parts.stored);
+    store_->cache().Store(key->position, SummaryOfObject(std::move(header), *parts.stored), parts.stored);
   }
   admitted->guard.Release();
   Status synced;
@@ -310,7 +310,7 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
   if (write.as_owner) ops = std::move(state.ops);
   if (write.as_owner && state.records) {
     Result<WriteOps> records =
-        co_await store_->records().Replace(key, *std::move(state.records), state.cached.large_siblings);
+        co_await store_->records().Replace(key, *std::move(state.records), state.summary.large_siblings);
     if (!records) {
       shard_->actors.RetireActorOf(key->partition);
       co_return Fail(std::move(records.error()));
@@ -329,16 +329,16 @@ Async<Result<WriteSequence>> Replica::WriteLocked(KeyPtr key, LocalWrite write, 
     changes.push_back(std::move(*change));
   }
   const auto high_water =
-      state.cached.header.timestamp == 0 ? std::nullopt : shard_->hybrid_clock.AddHighWaterMarkIfDue(&ops);
+      state.summary.header.timestamp == 0 ? std::nullopt : shard_->hybrid_clock.AddHighWaterMarkIfDue(&ops);
   std::optional<ValuePresence> value;
-  if (write.as_owner) value = {state.replaces_value, state.cached.header.has_value};
+  if (write.as_owner) value = {state.replaces_value, state.summary.header.has_value};
   const auto written = co_await store_->Write(key, std::move(ops), value);
   if (!written) {
     shard_->actors.RetireActorOf(key->partition);
     co_return Fail(written.error());
   }
   if (high_water) shard_->hybrid_clock.OnMarkWritten(*high_water);
-  if (write.as_owner) store_->cache().Store(key->position, state.cached, state.stored);
+  if (write.as_owner) store_->cache().Store(key->position, state.summary, state.stored);
   for (const HintChange& change : changes) shard_->hint_writer.OnWritten(*key, change);
   co_return *written;
 }

@@ -17,9 +17,9 @@ namespace dynamo {
 struct NewState {
   SharedBytes message;           // Sent to the other replicas, and kept in hints.
   WriteOps ops;                  // Store the state as this node's object.
-  CachedState cached;            // The object after these operations.
+  ObjectSummary summary;         // Of the object after these operations.
   bool replaces_value = false;   // The object had a value before them.
-  SharedBytes stored = nullptr;  // What `objects` has after them.
+  SharedBytes stored = nullptr;  // What they write to ColumnFamily::kObjects: the whole object, or its head.
   // Of a value that is or was large: all records that it has from now on.
   std::optional<WriteOps> records = std::nullopt;
 };
@@ -38,7 +38,7 @@ class Replica {
   // too many reads wait.
   Async<Result<Bytes>> ReadInTurn(KeyPtr key, bool digest_only, std::function<bool()> wanted);
   // nullopt: the key has hints, merges by content, or cannot be read.
-  Async<std::optional<CachedState>> ReadHeader(KeyPtr key);
+  Async<std::optional<ObjectSummary>> ReadHeader(KeyPtr key);
   // Whether a read of the key has to join hints.
   bool ReadsHints(const PlacedKey& key) const;
 
@@ -48,7 +48,7 @@ class Replica {
   std::optional<ObjectCache::Found> CachedObject(const PlacedKey& key);
   // Once the key is locked, the header is enough to create a version that supersedes the state. If there is no object,
   // the header is one that was never written.
-  std::optional<CachedState> CachedHeader(const PlacedKey& key) const;
+  std::optional<ObjectSummary> CachedHeader(const PlacedKey& key) const;
 
   // ---- Writes from other nodes. `reap_generation`: that of the node that read the object, before it read. `sync`:
   // resumes only when the write is on stable storage. kConflict: the reap generation is old; see ReapGenerations.

@@ -71,7 +71,7 @@ SharedBytes EncodeStale(PartitionId partition, ReapGeneration generation) {
 }  // namespace
 
 Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoch) {
-  if (shard->IsOwner(shard->self, key)) return shard->CheckSentToPending(key, epoch);
+  if (shard->IsOwner(shard->self, key)) return shard->CheckEpochCoversOwnerChange(key, epoch);
   if (shard->IsPendingOwner(shard->self, key)) return {};
   return Fail(Errc::kNotOwner, "this node does not own the key");
 }
@@ -88,7 +88,7 @@ SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_on
   const ReapGeneration reap_generation = shard_->generations.Of(key.partition);
   const bool unless_large = owner && limits.unless_large;
   const bool by_size = !digest_only && (unless_large || limits.bytes_max != 0);
-  const std::optional<CachedState> known = by_size ? shard_->replica.CachedHeader(key) : std::nullopt;
+  const std::optional<ObjectSummary> known = by_size ? shard_->replica.CachedHeader(key) : std::nullopt;
   digest_only = digest_only || (unless_large && known && known->large_siblings);
   const bool withheld =
       !digest_only && known && !known->has_records && limits.bytes_max != 0 && known->bytes > limits.bytes_max;

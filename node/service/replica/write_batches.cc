@@ -16,7 +16,8 @@ constexpr size_t kBatchBytes = 256u << 10;
 
 bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) const {
   // Operations and patches make the owner read what they change.
-  const bool ordinary = object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersion;
+  const bool ordinary =
+      object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersionVector;
   return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
          shard_->Supports(owner, kManyObjectsVersion);
 }

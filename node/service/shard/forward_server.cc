@@ -43,7 +43,7 @@ void ForwardServer::Reject(NodeId from, TimePoint deadline, const peer::Request&
   SharedBytes answer = EncodeFailure(why);
   const ForwardedRequests::RequestId id{from, NumberOf(request)};
   const TimePoint now = shard_->Now();
-  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_memory);
+  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_id_retention);
   if (id.second != 0 && rejected_.Begin(id, now, keep_until, respond) == ForwardedRequests::Admission::kNew) {
     return rejected_.Finish(id, std::move(answer));
   }
@@ -69,7 +69,7 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
     return;
   }
   const ForwardedRequests::RequestId id{from, number};
-  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_memory);
+  const TimePoint keep_until = std::max(deadline, now + shard_->config->request_id_retention);
   switch (requests_.Begin(id, now, keep_until, respond)) {
     case ForwardedRequests::Admission::kDuplicate: return;
     case ForwardedRequests::Admission::kFull:
@@ -87,7 +87,7 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
 bool ForwardServer::HasRoomFor(size_t bytes) const {
   // Their number bounds the memory of these.
   constexpr size_t kSmallBytes = 4u << 10;
-  // A write that waits takes twice its bytes.
+  // Waiting writes may take half as much memory as the Redis commands of a shard, and each takes twice its bytes.
   const size_t bytes_max = shard_->config->step_memory_bytes_max / 4;
   // One write of any size has room beside short ones.
   return bytes <= kSmallBytes || bytes_in_progress_ <= bytes_max / 64 || bytes_in_progress_ + bytes <= bytes_max;

@@ -59,8 +59,8 @@ void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
   Result<peer::Request> parsed = ParseRequest(request.body);
   if (!parsed) return respond(EncodeFailure(parsed.error()));
   const peer::Key* key = KeyOf(*parsed);
-  const peer::RangeId* tree = key == nullptr ? PeerHandlers::TreeOf(*parsed) : nullptr;
-  if (key == nullptr && tree == nullptr) {
+  const peer::RangeId* range = key == nullptr ? PeerHandlers::RangeOf(*parsed) : nullptr;
+  if (key == nullptr && range == nullptr) {
     return ServeNode(request.from, request.deadline, std::move(*parsed), std::move(respond));
   }
   if (forwards_->RepeatRejection(request.from, *parsed, respond)) return;
@@ -68,7 +68,7 @@ void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
   if (!wanted) return forwards_->Reject(request.from, request.deadline, *parsed, wanted.error(), std::move(respond));
   KeyPtr placed = key == nullptr ? nullptr : PlaceOnRing(FromProto(*key), context_->topology());
   // A partition that does not exist is rejected by whichever shard gets the request.
-  const PartitionId partition = placed == nullptr ? tree->partition() : placed->partition;
+  const PartitionId partition = placed == nullptr ? range->partition() : placed->partition;
   const ShardIndex owner = context_->ShardOf(partition);
   if (owner == context_->env.link->self()) {
     Serve(request.from, request.deadline, std::move(placed), std::move(*parsed), std::move(respond));

@@ -40,7 +40,7 @@ size_t InWholeLeaves(const std::vector<KeyValue>& items, uint32_t partitions) {
 OwnershipCleanup::OwnershipCleanup(LocalShard* shard, const TransferSource* source)
     : shard_(shard),
       source_(source),
-      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
       wake_(*shard->env.scope) {}
 
 // Most changes concern few partitions, or none.

@@ -47,7 +47,7 @@ std::vector<LeafRun> RunsOf(const std::vector<LeafIndex>& leaves) {
 Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers)
     : shard_(shard),
       trees_(trees),
-      throttle_(&shard->env, &shard->admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
+      throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
       turns_(shard->env.scope),
       source_(shard, &throttle_, handlers),
       wake_(*shard->env.scope) {

@@ -112,7 +112,7 @@ Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet g
   const TimePoint read = shard_->Now();
   co_await throttle_->SpendForPeer(bytes);
   // The asking node writes it. It may have no clients of its own yet that would show that it is busy.
-  co_await shard_->admission.Spend(bytes, Urgency::kAwaited);
+  co_await shard_->background_admission.Spend(bytes, Urgency::kAwaited);
   clients_wait_ = shard_->Now() - read >= kGivesWay;
   sending_until_ = shard_->Now() + kNextChunkWithin;
   peer::TransferChunk message;

@@ -47,7 +47,7 @@ Async<Result<Snapshot>> CountedSnapshotOf(RedisClient* client, RedisKeyspace::Ke
   read->dump.reset();
   // The replies of its own transaction do not leave while this waits.
   const size_t own = client->replies.bytes(), limit = client->env->limits.response_memory->bytes_max();
-  if (own > BodyReservation::kFree && own + bytes > limit) {
+  if (own > BodyReservation::kUncountedBytesMax && own + bytes > limit) {
     co_return Fail(Errc::kTooLarge, fmt::format("the value and the earlier replies would exceed the limit of {} bytes, "
                                                 "which follows from memory-budget-bytes: ask for less",
                                                 limit));

@@ -239,7 +239,7 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   auto content = ContentFromHttp(std::move(request));
   if (!content) co_return ErrorResponse(content.error());
   put.content = std::move(*content);
-  // A short header can make megabytes of index entries.
+  // A short header can make megabytes of entries for Riak's secondary indexes.
   size_t index_bytes = 0;
   for (const auto& entry : put.content.indexes) index_bytes += sizeof entry + entry.first.size() + entry.second.size();
   BodyReservation indexes(env_.limits.request_memory);

@@ -48,7 +48,7 @@ bool MayHaveLargeBody(const HttpRequest& head) {
   const std::string_view length = Trimmed(head[http::field::content_length]);
   uint64_t bytes = 0;
   std::from_chars(length.data(), length.data() + length.size(), bytes);
-  return head.chunked() || bytes > BodyReservation::kFree;
+  return head.chunked() || bytes > BodyReservation::kUncountedBytesMax;
 }
 
 }  // namespace

@@ -188,7 +188,8 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
     }
     if (connection->refused())
       co_return co_await RespondAndClose(std::move(connection), kTooManyConnections, env.limits);
-    if (*length > BodyReservation::kFree && co_await room.Await(connection->stream().get_executor(), *length)) {
+    if (*length > BodyReservation::kUncountedBytesMax &&
+        co_await room.Await(connection->stream().get_executor(), *length)) {
       connection->SetDeadline(env.limits.transfer_timeout);
     }
     if (room.refused() || (!reader.Has(*length) && !co_await reader.Need(*length, &room))) {

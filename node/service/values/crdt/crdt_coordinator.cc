@@ -64,8 +64,8 @@ class CrdtMutation final : public Mutation {
     version.state.message = std::make_shared<const Bytes>(EncodeOperation(*operation));
     version.state.ops = ReplaceCrdt(*key_, before, after_);
     version.state.replaces_value = !before.state.head.absent();
-    version.state.cached.header.merges_by_content = true;
-    version.state.cached.header.has_value = !after_.head.absent();
+    version.state.summary.header.merges_by_content = true;
+    version.state.summary.header.has_value = !after_.head.absent();
     return version;
   }
 

@@ -45,7 +45,7 @@ Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperti
                                                       TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
   if (options.bytes_max != 0) {
-    const std::optional<CachedState> own = co_await shard_->replica.ReadHeader(key);
+    const std::optional<ObjectSummary> own = co_await shard_->replica.ReadHeader(key);
     if (own && own->bytes > options.bytes_max) co_return Fail(AboveLimitOfRead(own->bytes, options));
   }
   const ReadLimits limits{.bytes_max = options.bytes_max};

@@ -58,7 +58,7 @@ class RestoredObjectMutation final : public Mutation {
 
 }  // namespace
 
-ObjectBefore BeforeOfHeader(const CachedState& header) {
+ObjectBefore BeforeOfHeader(const ObjectSummary& header) {
   return {{header.header.vclock, header.header.timestamp, {}}, header.header.has_value, header.has_records};
 }
 
@@ -77,9 +77,10 @@ Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why) {
   return OwnStateUnreadable(why);
 }
 
-void SetParts(const LocalShard& shard, const PlacedKey& key, StoredParts parts, ObjectHeader header, NewState* state) {
+void SetHeadAndRecords(const LocalShard& shard, const PlacedKey& key, HeadAndRecords parts, ObjectHeader header,
+                       NewState* state) {
   state->ops = shard.store.ObjectOps(key, *parts.stored);
-  state->cached = CachedStateOf(std::move(header), *parts.stored);
+  state->summary = SummaryOfObject(std::move(header), *parts.stored);
   state->stored = std::move(parts.stored);
   state->records = std::move(parts.records);
 }
@@ -91,7 +92,7 @@ NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId acto
   version.dot = {actor, version.by_timestamp ? after.timestamp : after.vclock.Get(actor)};
   version.state.message = std::make_shared<const Bytes>(EncodeObject(after));
   version.state.replaces_value = before.has_value;
-  SetParts(shard, key, PartsOf(key, version.state.message), HeaderOf(after), &version.state);
+  SetHeadAndRecords(shard, key, SplitForStorage(key, version.state.message), HeaderOf(after), &version.state);
   if (!before.has_records && version.state.records->empty()) version.state.records.reset();
   return version;
 }
@@ -107,9 +108,9 @@ ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, const Redis
       conflicts_(conflicts) {}
 
 Async<Status> ObjectMutation::Read(TimePoint /*deadline*/) {
-  const std::optional<CachedState> known = shard_->replica.CachedHeader(*key_);
+  const std::optional<ObjectSummary> known = shard_->replica.CachedHeader(*key_);
   // A put of a Redis key reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
-  if (known && conflicts_.is_default() && !redis::IsRedisKey(key_->key) &&
+  if (known && conflicts_.follows_policy() && !redis::IsRedisKey(key_->key) &&
       SupersedesAll(known->header, conflicts_.policy, context)) {
     before_ = BeforeOfHeader(*known);
     co_return Status{};

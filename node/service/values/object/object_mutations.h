@@ -14,14 +14,15 @@ struct ObjectBefore {
   // The stored object is the head of a large hash or set, whose elements are separate records (stored/records.h).
   bool has_records = false;
 };
-ObjectBefore BeforeOfHeader(const CachedState& header);
+ObjectBefore BeforeOfHeader(const ObjectSummary& header);
 // `stored`: the result of LocalStore::GetCached. The caller holds the key's lock.
 Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Result<Bytes> stored);
 // The error of a mutation that cannot read the key. Invalidates the partition's actor id.
 Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why);
 
 // Makes the state store these parts.
-void SetParts(const LocalShard& shard, const PlacedKey& key, StoredParts parts, ObjectHeader header, NewState* state);
+void SetHeadAndRecords(const LocalShard& shard, const PlacedKey& key, HeadAndRecords parts, ObjectHeader header,
+                       NewState* state);
 NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId actor, const ObjectBefore& before,
                      const Object& after);
 

@@ -45,7 +45,7 @@ redis::ExecContext RedisKeys::ContextFor(const PlacedKey& key, const CommandsReq
 }
 
 Async<Status> CommandsMutation::Read(TimePoint deadline) {
-  const std::optional<CachedState> known = shard_->replica.CachedHeader(*key_);
+  const std::optional<ObjectSummary> known = shard_->replica.CachedHeader(*key_);
   // Even SET reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
   Result<Before> read = known && known->header.never_written() ? Before{BeforeOfHeader(*known)} : co_await ReadKey();
   // A key that no owner has whole must not block its name.
@@ -152,7 +152,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
 // So that state is sent again, without a new dot.
 Result<NewVersion> CommandsMutation::VersionOfUnchanged(const Before& state) {
   const Object& before = state.object;
-  const std::optional<CachedState> known = shard_->replica.CachedHeader(*key_);
+  const std::optional<ObjectSummary> known = shard_->replica.CachedHeader(*key_);
   unchanged = before.siblings.empty() || request.commands.empty() || (known && known->digest == on_w_nodes);
   if (unchanged) return Fail(Errc::kConflict, "the commands have changed nothing");
   const ActorId writer = before.siblings.front().dot.actor;
@@ -166,7 +166,7 @@ NewVersion CommandsMutation::PatchedVersionOf(ActorId actor, const Before& state
   const redis::Patch patch{DigestOf(redis::EncodeHead(state.object)), redis::EncodeHead(head), std::move(changes)};
   version.state.message = std::make_shared<const Bytes>(redis::EncodePatch(patch));
   version.state.replaces_value = state.has_value;
-  SetParts(*shard_, *key_, PartsOf(*key_, patch), HeaderOf(head), &version.state);
+  SetHeadAndRecords(*shard_, *key_, SplitForStorage(*key_, patch), HeaderOf(head), &version.state);
   std::ranges::move(*version.state.records, std::back_inserter(version.state.ops));
   version.state.records.reset();
   const std::optional<redis::FieldsSummary> fields = redis::SummaryOf(head);
@@ -182,7 +182,7 @@ Async<Status> CommandsMutation::ReadWholeValue(NewVersion* version) {
   Result<Bytes> whole = records ? WholeOf(*records, *key_, *patch) : Fail(records.error());
   if (!whole) co_return Fail(OnUnreadable(shard_, *key_, whole.error()));
   state.message = std::make_shared<const Bytes>(*std::move(whole));
-  SetParts(*shard_, *key_, PartsOf(*key_, state.message), state.cached.header, &state);
+  SetHeadAndRecords(*shard_, *key_, SplitForStorage(*key_, state.message), state.summary.header, &state);
   co_return Status{};
 }
 

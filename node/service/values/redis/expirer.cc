@@ -63,7 +63,7 @@ Async<bool> Expirer::MoveEarlierNotes() {
       moves.push_back(scan.Deletion(note));
     }
     if (!moves.empty() && !co_await shard_->env.storage->Write(std::move(moves))) co_return false;
-    co_await shard_->admission.Spend(bytes);
+    co_await shard_->background_admission.Spend(bytes);
   }
 }
 

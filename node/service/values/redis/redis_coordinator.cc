@@ -22,7 +22,8 @@ namespace {
 constexpr size_t kValueBytesOfAShardMax = 64u << 20;
 
 Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const BucketProperties& properties) {
-  if (properties.datatype || !properties.conflicts().is_default() || properties.policy != ConflictPolicy::kSiblings) {
+  if (properties.datatype || !properties.conflicts().follows_policy() ||
+      properties.policy != ConflictPolicy::kSiblings) {
     return Fail(
         Errc::kInvalidArgument,
         fmt::format("the bucket type '{}' must have the policy siblings and allow_mult, and so must its bucket {}",
@@ -61,16 +62,16 @@ Error CutOffFromOwners() {
 }
 
 // Empty if this node is no owner of the key, or has hints for it.
-Async<CachedState> OwnState(LocalShard* shard, KeyPtr key) {
-  if (!shard->IsOwner(shard->self, *key)) co_return CachedState{};
-  std::optional<CachedState> own = co_await shard->replica.ReadHeader(std::move(key));
-  co_return std::move(own).value_or(CachedState{});
+Async<ObjectSummary> OwnState(LocalShard* shard, KeyPtr key) {
+  if (!shard->IsOwner(shard->self, *key)) co_return ObjectSummary{};
+  std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(std::move(key));
+  co_return std::move(own).value_or(ObjectSummary{});
 }
 
 // False for most reads, which then take a shorter way.
 bool MayHaveLargeCopy(LocalShard* shard, const PlacedKey& key) {
   if (!shard->IsOwner(shard->self, key)) return false;
-  const std::optional<CachedState> own = shard->replica.CachedHeader(key);
+  const std::optional<ObjectSummary> own = shard->replica.CachedHeader(key);
   return !own || own->is_large_key();
 }
 
@@ -248,7 +249,7 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::ReadLargeCopy(KeyP
   }
   // A node with a full disk cannot catch up with a large hash or set.
   if (may_pass && shard_->store.read_only()) {
-    const std::optional<CachedState> own = co_await shard_->replica.ReadHeader(key);
+    const std::optional<ObjectSummary> own = co_await shard_->replica.ReadHeader(key);
     if (own && own->is_large_key()) {
       auto reply = co_await PassRead(AnotherOwnerOf(*shard_, *key), *request, own->bytes, deadline);
       if (reply) co_return reply;
@@ -271,7 +272,7 @@ Async<Result<std::optional<FieldReader::SomeFields>>> RedisCoordinator::ReadMerg
 Async<Result<std::optional<FieldReader::SomeFields>>> RedisCoordinator::ReadSomeFields(
     KeyPtr key, BucketProperties properties, redis::FieldsNeeded needed, TimePoint deadline, IfLagging if_lagging) {
   if (!shard_->IsOwner(shard_->self, *key)) co_return std::nullopt;
-  const std::optional<CachedState> own = co_await shard_->replica.ReadHeader(key);
+  const std::optional<ObjectSummary> own = co_await shard_->replica.ReadHeader(key);
   if (!own || !own->is_large_key()) co_return std::nullopt;
   const auto refuses = [&] { return if_lagging == IfLagging::kRefuse && lagging_.Has(key->position, shard_->Now()); };
   if (refuses() || !co_await IsCurrent(shard_, key, properties, deadline)) {
@@ -432,7 +433,7 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::RunHere(WriteTask 
     run->compared_at = now;
     const uint32_t r = ReadQuorumOfCommands(*shard_, *task.key, task.quorum.w, properties);
     properties.r = QuorumValue::Number(r);
-    const std::optional<CachedState> own = shard_->replica.CachedHeader(*task.key);
+    const std::optional<ObjectSummary> own = shard_->replica.CachedHeader(*task.key);
     const auto read = [&] {
       return ReadInRoom(task.key, properties, /*unless_large=*/false, &run->room, task.deadline);
     };

@@ -20,14 +20,14 @@ size_t BytesOfWords(const ShardContext& shard, const std::vector<redis::Command>
 std::optional<size_t> KnownBytesOfStep(LocalShard* shard, const PlacedKey& key,
                                        const std::vector<redis::Command>& commands) {
   if (!shard->IsOwner(shard->self, key)) return BytesOfWords(*shard, commands);
-  const std::optional<CachedState> own = shard->replica.CachedHeader(key);
+  const std::optional<ObjectSummary> own = shard->replica.CachedHeader(key);
   return own && !own->has_records ? std::optional(BytesOfWords(*shard, commands) + own->bytes) : std::nullopt;
 }
 
 Async<Result<size_t>> BytesOfStep(LocalShard* shard, KeyPtr key, const std::vector<redis::Command>* commands) {
   constexpr size_t kRoomOfAFieldRead = 64;
   const size_t of_words = BytesOfWords(*shard, *commands);
-  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
+  const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(key);
   if (own && !own->has_records) co_return of_words + own->bytes;
   const std::optional<redis::FieldsNeeded> needed = redis::FieldsNeededBy(*commands);
   if (own && needed && needed->random == 0) co_return of_words;
@@ -62,7 +62,7 @@ size_t BytesOf(const redis::SomeFields& some) {
 
 Async<bool> HasExpiredFields(LocalShard* shard, KeyPtr key, WallMicros now) {
   if (!shard->IsOwner(shard->self, *key)) co_return false;
-  const std::optional<CachedState> own = co_await shard->replica.ReadHeader(key);
+  const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(key);
   if (!own || !own->has_records) co_return false;
   const Result<Bytes> head = co_await shard->store.Get(key);
   co_return head.has_value() && HasExpired(*key, *head, now);

@@ -101,7 +101,7 @@ Async<> DiscardedRecords::Run() {
     // The next start drops the damaged table, and finds the note.
     if (!deleted && deleted.error().code == Errc::kCorrupt) left_.erase(position);
     if (guard) guard->Release();
-    co_await shard_->admission.Spend(kBytesOfADiscardedPage);
+    co_await shard_->background_admission.Spend(kBytesOfADiscardedPage);
     if (!deleted) co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kDiscardAgainAfter);
   }
   running_ = false;

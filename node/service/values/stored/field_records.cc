@@ -30,10 +30,10 @@ auto NoHead() { return Fail(Errc::kCorrupt, "the fields of a hash or set have no
 
 }  // namespace
 
-StoredParts PartsOf(const PlacedKey& key, SharedBytes object) {
+HeadAndRecords SplitForStorage(const PlacedKey& key, SharedBytes object) {
   std::optional<Bytes> head = redis::HeadOf(*object);
   if (!head) return {std::move(object), {}};
-  StoredParts parts{std::make_shared<const Bytes>(*std::move(head)), {}};
+  HeadAndRecords parts{std::make_shared<const Bytes>(*std::move(head)), {}};
   parts.records.push_back(PutRecord(HeadRecordKey(key), *parts.stored));
   for (auto& [name, record] : redis::RecordsOf(*object)) {
     parts.records.push_back(PutRecord(RecordKey(key, name), std::move(record)));
@@ -41,8 +41,8 @@ StoredParts PartsOf(const PlacedKey& key, SharedBytes object) {
   return parts;
 }
 
-StoredParts PartsOf(const PlacedKey& key, const redis::Patch& patch) {
-  StoredParts parts{std::make_shared<const Bytes>(patch.head), {}};
+HeadAndRecords SplitForStorage(const PlacedKey& key, const redis::Patch& patch) {
+  HeadAndRecords parts{std::make_shared<const Bytes>(patch.head), {}};
   parts.records.push_back(PutRecord(HeadRecordKey(key), patch.head));
   for (const auto& [name, record] : patch.changes) {
     parts.records.push_back(record ? PutRecord(RecordKey(key, name), *record) : DeleteRecord(RecordKey(key, name)));
@@ -54,7 +54,7 @@ Result<StoredPatch> DecodeStoredPatch(const PlacedKey& key, std::string_view enc
   const Result<redis::Patch> patch = redis::DecodePatch(encoded);
   Result<Object> head = patch ? redis::DecodeHead(patch->head) : Fail(patch.error());
   if (!head) return Fail(std::move(head.error()));
-  return StoredPatch{patch->before, *std::move(head), PartsOf(key, *patch)};
+  return StoredPatch{patch->before, *std::move(head), SplitForStorage(key, *patch)};
 }
 
 Async<Result<bool>> HasRecordsOf(Storage* storage, KeyPtr key, Bytes head) {
@@ -91,7 +91,7 @@ Result<WriteOps> RepairFields(const std::vector<KeyValue>& records, const Placed
   Result<Bytes> whole = redis::Assemble(stored, fields);
   if (!whole && last_copy) whole = redis::AssembleRest(stored, fields);
   if (!whole) return Fail(std::move(whole.error()));
-  StoredParts parts = PartsOf(key, std::make_shared<const Bytes>(*std::move(whole)));
+  HeadAndRecords parts = SplitForStorage(key, std::make_shared<const Bytes>(*std::move(whole)));
   WriteOps ops{PutObject(key, *parts.stored)};
   // The records are there, unless so many are lost that the rest becomes one value.
   if (!parts.records.empty()) {

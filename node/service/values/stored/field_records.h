@@ -12,7 +12,7 @@
 namespace dynamo {
 
 // Changes only these records of a large hash or set.
-StoredParts PartsOf(const PlacedKey& key, const redis::Patch& patch);
+HeadAndRecords SplitForStorage(const PlacedKey& key, const redis::Patch& patch);
 
 // The whole object. kCorrupt: the records are not those of their head.
 Result<Bytes> WholeOf(const std::vector<KeyValue>& records, const PlacedKey& key);

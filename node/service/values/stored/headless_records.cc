@@ -52,7 +52,7 @@ Async<Status> DeleteHeadlessRecords(ShardContext* shard, KeyLocks* locks, Partit
     const Hash128 position = PositionOfStorageKey(first->front().key);
     const Status deleted = co_await DeleteIfHeadless(storage, locks, position);
     if (!deleted && deleted.error().code != Errc::kCorrupt) co_return deleted;
-    co_await shard->admission.Spend(kBytesOfSeeks);
+    co_await shard->background_admission.Spend(kBytesOfSeeks);
     left.begin = EndOfRecords(position);
   }
 }

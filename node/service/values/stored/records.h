@@ -33,15 +33,15 @@ Async<Result<Bytes>> ReadWithRecords(Storage* storage, KeyPtr key);
 Async<Result<bool>> HasRecordsOf(Storage* storage, KeyPtr key, Bytes head);
 
 // A value that merges by version, divided for storage.
-struct StoredParts {
+struct HeadAndRecords {
   SharedBytes stored;  // For `objects`: the whole value, or its head.
   WriteOps records;    // Sorted. The key may have other records.
 };
-StoredParts PartsOf(const PlacedKey& key, SharedBytes object);
+HeadAndRecords SplitForStorage(const PlacedKey& key, SharedBytes object);
 struct StoredPatch {
   Hash128 before;  // The digest of the state to which the patch applies.
   Object head;
-  StoredParts parts;
+  HeadAndRecords parts;
 };
 Result<StoredPatch> DecodeStoredPatch(const PlacedKey& key, std::string_view encoded);
 

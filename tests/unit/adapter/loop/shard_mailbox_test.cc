@@ -15,7 +15,7 @@ TEST(ShardMailbox, AThreadStaysFewBytesAheadOfTheShard) {
   const auto mailbox = std::make_shared<ShardMailbox>(io.get_executor());
   std::atomic<size_t> posted = 0;
   size_t taken = 0;
-  for (size_t i = 0; i < kPosts; ++i) mailbox->Expect();
+  for (size_t i = 0; i < kPosts; ++i) mailbox->KeepLoopAliveUntilPost();
   const std::jthread reader([&] {
     for (; posted < kPosts; ++posted) {
       mailbox->AwaitShard(kBytesMax);
@@ -30,7 +30,7 @@ TEST(ShardMailbox, ClosingEndsTheWaitForTheShard) {
   asio::io_context io;
   const auto mailbox = std::make_shared<ShardMailbox>(io.get_executor());
   bool has_run = false;
-  mailbox->Expect();
+  mailbox->KeepLoopAliveUntilPost();
   mailbox->Post([&] { has_run = true; }, /*bytes=*/2);
   std::thread reader([&] { mailbox->AwaitShard(/*bytes_max=*/1); });
   mailbox->Close();

@@ -17,7 +17,7 @@ using model::AnyObject;
 using model::AnySiblingsObject;
 using model::Pick;
 
-CachedState StateOf(const Object& object) { return {HeaderOf(object), DigestOf(EncodeObject(object))}; }
+ObjectSummary StateOf(const Object& object) { return {HeaderOf(object), DigestOf(EncodeObject(object))}; }
 
 ObjectHeader ClockOf(std::initializer_list<Dot> dots) {
   ObjectHeader header;
@@ -31,7 +31,7 @@ Hash128 AnyPosition() { return {Pick(0, 2), Pick(0, 5)}; }
 RC_GTEST_PROP(ObjectCache, ReturnsTheLatestState, ()) {
   ObjectCache cache(Pick(0, 16), Pick(0, 1) * Pick(0, 100'000));
   struct Stored {
-    CachedState state;
+    ObjectSummary state;
     EncodedObject object;  // nullptr: the key is absent, or only its header was given.
   };
   std::map<Hash128, Stored> truth;
@@ -68,7 +68,7 @@ EncodedObject Kilobyte() { return std::make_shared<const Bytes>(936, 'x'); }
 
 TEST(ObjectCache, KeepsObjectsThatAreReadWithinItsMemory) {
   ObjectCache cache(1024, 20'000);
-  const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};
+  const ObjectSummary state{ClockOf({{{1}, 1}}), {5, 5}};
   cache.Store({0, 0}, state, Kilobyte());
   size_t kept = 0;
   for (uint64_t i = 1; i < 200; ++i) {
@@ -85,7 +85,7 @@ TEST(ObjectCache, KeepsObjectsThatAreReadWithinItsMemory) {
 
 TEST(ObjectCache, KeepsOnlyTheHeaderOfALargeObject) {
   ObjectCache cache(1024, 10'000);
-  const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};
+  const ObjectSummary state{ClockOf({{{1}, 1}}), {5, 5}};
   cache.Store({0, 0}, state, Kilobyte());
   EXPECT_FALSE(cache.Read({0, 0}).has_value());
   EXPECT_TRUE(cache.Has({0, 0}, state.digest));
@@ -95,7 +95,7 @@ RC_GTEST_PROP(ObjectCache, KeepsTheLastTwoKeysOfASet, ()) {
   ObjectCache cache(16, 0);
   const Hash128 first{1, 3}, second{2, 3};
   const auto any = rc::gen::oneOf(AnyLwwObject(), AnySiblingsObject());
-  const CachedState a = StateOf(*any), b = StateOf(*any), c = StateOf(*any);
+  const ObjectSummary a = StateOf(*any), b = StateOf(*any), c = StateOf(*any);
   cache.Store({9, 3}, a, nullptr);
   cache.Store(first, a, nullptr);
   cache.Store(second, b, nullptr);
@@ -108,12 +108,12 @@ RC_GTEST_PROP(ObjectCache, KeepsTheLastTwoKeysOfASet, ()) {
 TEST(ObjectCache, ForgetsAKeyWhoseNewStateDoesNotFit) {
   ObjectCache cache(8, 0);
   const Hash128 position{1, 1};
-  const CachedState small{ClockOf({{{1}, 1}, {{2}, 2}, {{3}, 3}, {{4}, 4294967295u}}), {5, 5}};
-  const CachedState wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}};
-  const CachedState high{ClockOf({{{1}, 4294967296u}}), {7, 7}};
-  CachedState both = small;
+  const ObjectSummary small{ClockOf({{{1}, 1}, {{2}, 2}, {{3}, 3}, {{4}, 4294967295u}}), {5, 5}};
+  const ObjectSummary wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}};
+  const ObjectSummary high{ClockOf({{{1}, 4294967296u}}), {7, 7}};
+  ObjectSummary both = small;
   both.header.timestamp = 1000;
-  for (const CachedState& unfit : {wide, high, both}) {
+  for (const ObjectSummary& unfit : {wide, high, both}) {
     cache.Store(position, small, nullptr);
     EXPECT_EQ(cache.Lookup(position), small);
     cache.Store(position, unfit, nullptr);
@@ -123,8 +123,8 @@ TEST(ObjectCache, ForgetsAKeyWhoseNewStateDoesNotFit) {
 
 TEST(ObjectCache, KeepsTheHeadersOfTheLastLargeSiblingsWithAnyVector) {
   ObjectCache cache(8, 0);
-  const CachedState narrow{ClockOf({{{1}, 1}}), {5, 5}};
-  CachedState wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}};
+  const ObjectSummary narrow{ClockOf({{{1}, 1}}), {5, 5}};
+  ObjectSummary wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}};
   wide.large_siblings = true;
   cache.Store({0, 0}, narrow, nullptr);
   for (uint64_t i = 0; i < ObjectCache::kWideMax; ++i) cache.Store({i, 0}, wide, nullptr);
@@ -141,7 +141,7 @@ TEST(ObjectCache, KeepsTheHeadersOfTheLastLargeSiblingsWithAnyVector) {
 
 TEST(ObjectCache, KeepsTheHeaderOfALargeValueWithAnyVector) {
   ObjectCache cache(2, 0);
-  CachedState wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}, ObjectCache::kWideBytesMin};
+  ObjectSummary wide{ClockOf({{{1}, 1}, {{2}, 1}, {{3}, 1}, {{4}, 1}, {{5}, 1}}), {6, 6}, ObjectCache::kWideBytesMin};
   cache.Store({0, 0}, wide, nullptr);
   EXPECT_EQ(cache.Lookup({0, 0}), wide);
   --wide.bytes;
@@ -151,8 +151,8 @@ TEST(ObjectCache, KeepsTheHeaderOfALargeValueWithAnyVector) {
 
 TEST(ObjectCache, KeepsOneEntryPerKey) {
   ObjectCache cache(2, 0);
-  const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};
-  const CachedState newer{ClockOf({{{1}, 2}}), {6, 6}};
+  const ObjectSummary state{ClockOf({{{1}, 1}}), {5, 5}};
+  const ObjectSummary newer{ClockOf({{{1}, 2}}), {6, 6}};
   cache.Store({1, 0}, state, nullptr);
   cache.Store({2, 0}, state, nullptr);
   cache.Store({1, 0}, newer, nullptr);  // Its older entry must be removed.
@@ -167,7 +167,7 @@ TEST(ObjectCache, KeepsOneEntryPerKey) {
 
 TEST(ObjectCache, UsesFreeEntriesBeforeEvicting) {
   ObjectCache cache(2, 0);
-  const CachedState state{ClockOf({{{1}, 1}}), {5, 5}};
+  const ObjectSummary state{ClockOf({{{1}, 1}}), {5, 5}};
   cache.Store({1, 0}, state, nullptr);
   cache.Store({2, 0}, state, nullptr);
   cache.Forget({2, 0});
@@ -179,7 +179,7 @@ TEST(ObjectCache, UsesFreeEntriesBeforeEvicting) {
 TEST(ObjectCache, CachesAbsentKeys) {
   ObjectCache cache(8, 0);
   cache.Store({1, 2}, {}, nullptr);
-  EXPECT_EQ(cache.Lookup({1, 2}), CachedState());
+  EXPECT_EQ(cache.Lookup({1, 2}), ObjectSummary());
   EXPECT_EQ(cache.Lookup({1, 3}), std::nullopt);
 }
 

@@ -80,14 +80,14 @@ TEST(PeerCall, KeepsTheWireFormatOfTheEnvelope) {
   EXPECT_EQ(*RequestBody(StatusOfPartition(5)), *EncodeRequest(request));
 }
 
-TEST(PeerHandlers, FindTheTreeOfRequestsAboutAPartition) {
+TEST(PeerHandlers, FindTheRangeOfRequestsAboutAPartition) {
   peer::Request request;
   *request.mutable_transfer_status() = StatusOfPartition(5);
-  ASSERT_NE(PeerHandlers::TreeOf(request), nullptr);
-  EXPECT_EQ(PeerHandlers::TreeOf(request)->partition(), 5u);
+  ASSERT_NE(PeerHandlers::RangeOf(request), nullptr);
+  EXPECT_EQ(PeerHandlers::RangeOf(request)->partition(), 5u);
   request.mutable_report_get();
-  EXPECT_EQ(PeerHandlers::TreeOf(request), nullptr);
-  EXPECT_EQ(PeerHandlers::TreeOf(peer::Request()), nullptr);
+  EXPECT_EQ(PeerHandlers::RangeOf(request), nullptr);
+  EXPECT_EQ(PeerHandlers::RangeOf(peer::Request()), nullptr);
 }
 
 }  // namespace
