@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "node/core/topology/member_change.h"
 #include "node/core/topology/topology.h"
 
 namespace dynamo {

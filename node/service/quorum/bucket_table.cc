@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -121,8 +122,6 @@ void Apply(const BucketPropertiesChange& change, BucketProperties* properties) {
   properties->notfound_ok = change.notfound_ok.value_or(properties->notfound_ok);
   properties->allow_mult = change.allow_mult.value_or(properties->allow_mult);
 }
-
-bool AllowMultOf(const BucketType& type) { return type.datatype || ConflictRule::DefaultOf(type.policy).allow_mult; }
 
 bool UsesAllowMult(const BucketMap& overrides) {
   return std::ranges::any_of(overrides, [](const auto& entry) { return entry.second.set.allow_mult.has_value(); });

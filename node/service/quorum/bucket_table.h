@@ -24,8 +24,6 @@ struct BucketOverride {
 // By type and bucket. An empty bucket is the type itself, whose properties are the defaults of its buckets.
 using BucketMap = std::map<std::pair<std::string, std::string>, BucketOverride>;
 
-// Whether buckets of the type keep siblings, unless their allow_mult says otherwise.
-bool AllowMultOf(const BucketType& type);
 // Whether the property is set for any bucket.
 bool UsesAllowMult(const BucketMap& overrides);
 // Riak's defaults, the type's N and conflict policy, and the properties set for the type, then those for the bucket.

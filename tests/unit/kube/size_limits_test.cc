@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "common/base/text.h"
+#include "common/kube/conditions.h"
 #include "common/kube/watch_stream.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/kube/manual_clock.h"

@@ -10,6 +10,7 @@
 #include "node/core/crdt/restored_crdt.h"
 #include "node/service/quorum/put_operation.h"
 #include "node/service/quorum/reads.h"
+#include "node/service/values/forward/forward_codec.h"
 #include "node/service/values/stored/crdt_records.h"
 
 namespace dynamo {

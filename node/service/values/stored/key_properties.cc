@@ -38,6 +38,8 @@ bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, cons
   return MergesByContent(shard, {type, {}, {}}) || redis::DatabaseIn(type, bucket);
 }
 
+bool AllowMultOf(const BucketType& type) { return type.datatype || ConflictRule::DefaultOf(type.policy).allow_mult; }
+
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after) {
   const BucketType& type = *shard.TypeOf(bucket);
   if (after && *after != AllowMultOf(type)) {

@@ -20,6 +20,8 @@ bool HintsSupersede(const ShardContext& shard, const ObjectKey& key);
 bool MayBePatched(const ObjectKey& key);
 // Whether each write of a key in this bucket is stored by at least one owner.
 bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, const std::string& bucket);
+// Whether buckets of the type keep siblings, unless their allow_mult says otherwise.
+bool AllowMultOf(const BucketType& type);
 // kInvalidArgument, kConflict: the values of the bucket, or older releases, do not allow this change of allow_mult.
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after);
 
