@@ -28,6 +28,7 @@ struct BackupJob {
   std::string type, bucket, key;  // Only these; empty: all.
   bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
 
+  bool Covers(const std::string& bucket_type) const { return type.empty() || type == bucket_type; }
   bool operator==(const BackupJob&) const = default;
 };
 

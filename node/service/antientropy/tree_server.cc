@@ -25,9 +25,9 @@ TreeServer::TreeServer(ShardContext* shard, MerkleTrees* trees, PeerHandlers* ha
   handlers->Add(this, &TreeServer::OnLeafGet);
 }
 
-Status TreeServer::MayAsk(NodeId from, const peer::RangeId& tree) const {
-  const ReplicaRange name = NameOf(tree);
-  if (Status known = CheckTree(*shard_, tree); !known) return known;
+Status TreeServer::MayAsk(NodeId from, const peer::RangeId& range) const {
+  const ReplicaRange name = NameOf(range);
+  if (Status known = CheckRange(*shard_, range); !known) return known;
   // A node that is about to own the partition compares what it has received.
   if (!trees_->MayHold(name) || !MayHold(*shard_, from, name)) {
     const TopologyVersion version = shard_->topology().version;

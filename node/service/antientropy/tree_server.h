@@ -22,7 +22,7 @@ class TreeServer {
   void OnLeafGet(NodeId from, peer::LeafGet get, PeerReply<peer::LeafKeys> reply);
 
   // kNotOwner: not both nodes own the partition or are about to.
-  Status MayAsk(NodeId from, const peer::RangeId& tree) const;
+  Status MayAsk(NodeId from, const peer::RangeId& range) const;
   Error Refused(Error error) const;
   peer::TreeNodes NodesOf(ReplicaRange tree, uint32_t level, const std::vector<uint32_t>& nodes) const;
   // Brings the tree up to date first. If that takes longer than a call may last, the response tells the peer to ask

@@ -24,7 +24,7 @@ RangeBackup::RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, Throttle*
       types_(request_.types().begin(), request_.types().end()) {}
 
 Status RangeBackup::MayWrite() const {
-  if (Status owns = CheckOwnsTree(*shard_, request_.range()); !owns) return owns;
+  if (Status owns = CheckOwnsRange(*shard_, request_.range()); !owns) return owns;
   const Topology& topology = shard_->topology();
   for (const std::string& name : types_) {
     const auto type = topology.types.find(name);

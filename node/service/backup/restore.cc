@@ -38,8 +38,6 @@ std::string Describe(const BucketType& type) {
   return type.policy == ConflictPolicy::kSiblings ? "siblings" : "last-writer-wins";
 }
 
-bool IsWanted(const BackupJob& job, const std::string& type) { return job.type.empty() || job.type == type; }
-
 // A later release may have others.
 bool IsKnown(const peer::BackupType& type) {
   const bool policy = type.policy() == static_cast<uint32_t>(ConflictPolicy::kSiblings) ||
@@ -193,7 +191,7 @@ Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job) {
     co_return Fail(Errc::kCorrupt, fmt::format("the manifest of backup {} has no partitions", job.backup));
   }
   const auto& types = manifest.types();
-  const bool has_type = std::ranges::any_of(types, [&](const auto& type) { return IsWanted(job, type.name()); });
+  const bool has_type = std::ranges::any_of(types, [&](const auto& type) { return job.Covers(type.name()); });
   if (!job.type.empty() && !has_type) {
     co_return Fail(Errc::kNotFound, fmt::format("backup {} has no bucket type {}", job.backup, job.type));
   }
@@ -204,7 +202,7 @@ Result<std::vector<CreateBucketType>> Restore::MissingTypes(const BackupJob& job
                                                             const peer::BackupManifest& manifest) const {
   std::vector<CreateBucketType> missing;
   for (const peer::BackupType& backed_up : manifest.types()) {
-    if (!IsWanted(job, backed_up.name())) continue;
+    if (!job.Covers(backed_up.name())) continue;
     if (!IsKnown(backed_up)) {
       return Fail(Errc::kUnsupported, fmt::format("this release does not know the data type of bucket type {}: use the "
                                                   "release that made the backup, or a later one",
@@ -247,7 +245,7 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
   const BucketMap existing = server_->buckets();
   for (const auto& [name, entry] : *backed_up) {
     const auto& [type, bucket] = name;
-    const bool wanted = IsWanted(job, type) && (job.bucket.empty() || bucket.empty() || bucket == job.bucket);
+    const bool wanted = job.Covers(type) && (job.bucket.empty() || bucket.empty() || bucket == job.bucket);
     // Other keys of a type that was there go by these properties, too.
     const bool restores_all = job.key.empty() && (job.bucket.empty() || !bucket.empty());
     if (!restores_all && !new_types.contains(type)) continue;

@@ -18,16 +18,16 @@ struct ReplicaRange {
 };
 
 // Whether the node is a current or pending owner.
-bool MayHold(ShardContext& shard, NodeId node, ReplicaRange tree);
+bool MayHold(ShardContext& shard, NodeId node, ReplicaRange range);
 
 // Includes the version of this node's topology.
-void ToProto(const ShardContext& shard, ReplicaRange tree, peer::RangeId* out);
-ReplicaRange NameOf(const peer::RangeId& tree);
-TopologyVersion VersionOf(const peer::RangeId& tree);
-// kInvalidArgument: the tree does not exist.
-Status CheckTree(const ShardContext& shard, const peer::RangeId& tree);
-// Whether this node can answer for the tree as one of its owners. Errors as CheckTree. kUnavailable: this node's
+void ToProto(const ShardContext& shard, ReplicaRange range, peer::RangeId* out);
+ReplicaRange NameOf(const peer::RangeId& range);
+TopologyVersion VersionOf(const peer::RangeId& range);
+// kInvalidArgument: the range does not exist.
+Status CheckRange(const ShardContext& shard, const peer::RangeId& range);
+// Whether this node can answer for the range as one of its owners. Errors as CheckRange. kUnavailable: this node's
 // topology is older than the asking node's. kNotOwner.
-Status CheckOwnsTree(ShardContext& shard, const peer::RangeId& tree);
+Status CheckOwnsRange(ShardContext& shard, const peer::RangeId& range);
 
 }  // namespace dynamo

@@ -17,7 +17,7 @@ ReapParticipant::ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHand
 
 template <class Message>
 Result<ReapItems> ReapParticipant::ItemsOf(NodeId from, const Message& message) const {
-  if (Status known = CheckTree(*shard_, message.range()); !known) return Fail(std::move(known.error()));
+  if (Status known = CheckRange(*shard_, message.range()); !known) return Fail(std::move(known.error()));
   const ReplicaRange tree = NameOf(message.range());
   auto items = ItemsToReap(message.keys(), message.vectors(), tree.partition, shard_->topology().partitions);
   if (!items) return items;
@@ -38,7 +38,7 @@ void ReapParticipant::OnCheck(NodeId from, peer::ReapCheck check, Reply reply) {
 }
 
 void ReapParticipant::OnRaise(NodeId, peer::ReapRaise raise, Reply reply) {
-  if (Status known = CheckTree(*shard_, raise.range()); !known) return reply(Fail(std::move(known.error())));
+  if (Status known = CheckRange(*shard_, raise.range()); !known) return reply(Fail(std::move(known.error())));
   ReapRequest request{ReapRound::Phase::kRaise, NameOf(raise.range()), raise.reap_generation(), {}, 0};
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), AnswerPeer(std::move(request))));
 }

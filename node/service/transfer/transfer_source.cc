@@ -31,7 +31,7 @@ Async<Status> TransferSource::MayAsk(NodeId from, const peer::RangeId& range) co
   if (VersionOf(range) > shard_->topology().version) {
     static_cast<void>(co_await shard_->WaitForEpoch(range.epoch(), shard_->Now() + kWaitsForTopology));
   }
-  if (Status owns = CheckOwnsTree(*shard_, range); !owns) co_return owns;
+  if (Status owns = CheckOwnsRange(*shard_, range); !owns) co_return owns;
   // Also a node that owns the partition already: where N shrinks, it gets what only the leaving owners have.
   if (MayHold(*shard_, from, NameOf(range))) co_return Status{};
   co_return Fail(Errc::kNotOwner, fmt::format("the asking node neither owns partition {} with N={} nor is about to",

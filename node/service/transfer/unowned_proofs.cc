@@ -15,7 +15,7 @@ UnownedProofs::UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers
 }
 
 Status UnownedProofs::MayAsk(NodeId from, const peer::RangeId& range) {
-  if (Status owns = CheckOwnsTree(*shard_, range); !owns) return owns;
+  if (Status owns = CheckOwnsRange(*shard_, range); !owns) return owns;
   if (!MayHold(*shard_, from, NameOf(range))) return {};
   return Fail(Errc::kNotOwner, fmt::format("the asking node owns partition {}", range.partition()));
 }
