@@ -20,7 +20,7 @@ constexpr int kDepthMax = 32;
 // Readers copy what an alias stands for. A long text counts as several values.
 constexpr size_t kAliasedValuesMax = 250'000, kBytesOfAValue = 64;
 
-// The parser takes about 500 bytes for a value. A file of the largest size has fewer, unless its values are empty.
+// The parser takes about 500 bytes for a value, and a value may take only two bytes of the file.
 constexpr size_t kValuesMax = 300'000;
 
 // Whether a comment or a collection may begin after `c`.
@@ -40,7 +40,8 @@ Status CheckBounds(std::string_view text, const std::string& file) {
       ++line, in_dashes = 0;
       comment = false, indent = true;
     }
-    comment = comment || (c == '#' && IsBetweenWords(before));
+    // What looks like a comment may be a part of a quoted text, which then ends.
+    comment = (comment && c != '"' && c != '\'') || (c == '#' && IsBetweenWords(before));
     if (!comment) {
       began = (c == '[' || c == '{') && (began || IsBetweenWords(before));
       if (began) ++in_brackets;

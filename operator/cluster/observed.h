@@ -69,6 +69,7 @@ struct NodeView {
   WallMicros pod_ready_since = 0;  // 0: not ready, or unknown.
   WallMicros pod_stops_until = 0;  // End of the grace period; 0: the pod is not being deleted.
   std::string trouble;             // Why the pod does not start or is not created, such as "ImagePullBackOff: ...".
+  std::string pod_awaits = {};     // Beside its node, such as "its container proxy"; empty: nothing.
   std::string volume_uid, volume_cluster_id;  // Empty: there is no claim, or it has no such label.
   bool volume_bound = false, volume_deleting = false;
   std::string volume_name;  // Persistent volume that the claim is bound to.

@@ -84,11 +84,11 @@ NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, 
 struct InformedNode {
   const NodeView* node = nullptr;
   admin::Topology ring;
-  size_t dead_members = 0;
+  size_t unreached = 0;
 };
 
 // A node that is cut off from the others is ready, but has an old topology and cannot change it. So this is the first
-// node that sees no member down, or else the one that sees the fewest.
+// node that reaches all members, or else the one that reaches the most.
 Result<InformedNode> BestInformedOf(const std::vector<NodeView>& ready, const NodeAdminOptions& options) {
   Result<InformedNode> best = Fail(Errc::kUnavailable, "no node is ready");
   for (const NodeView& node : std::span(ready).first(std::min(ready.size(), kNodesAskedMax))) {
@@ -97,12 +97,21 @@ Result<InformedNode> BestInformedOf(const std::vector<NodeView>& ready, const No
       if (!best) best = Fail(std::move(ring.error()));
       continue;
     }
-    const auto members = AskForMembers(options, node);
-    const size_t dead = members ? DeadAmong(*members).size() : ring->members.size();
-    if (!best || dead < best->dead_members) best = InformedNode{&node, std::move(*ring), dead};
-    if (dead == 0) break;
+    const auto reach = AskForReach(options, node);
+    const size_t unreached = reach ? reach->unreached : ring->members.size();
+    if (!best || unreached < best->unreached) best = InformedNode{&node, std::move(*ring), unreached};
+    if (unreached == 0) break;
   }
   return best;
+}
+
+// Only the two nodes at its ends know of a broken link. Null: each node reaches all members.
+const NodeView* FirstThatMissesAMember(const std::vector<NodeView>& ready, const NodeAdminOptions& options) {
+  const auto found = std::ranges::find_if(ready, [&options](const NodeView& node) {
+    const auto reach = AskForReach(options, node);
+    return !reach || reach->unreached > 0;
+  });
+  return found == ready.end() ? nullptr : &*found;
 }
 
 // In the words of the cluster's condition; empty: none is.
@@ -194,10 +203,11 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   // The change would wait for a node that is away, and keep it from being replaced.
   if (std::cmp_less(nodes->ready.size(), kube::IntAt(nodes->cluster, "status.replicas")))
     return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
-  const auto conditions = kube::Conditions::FromStatus(nodes->cluster);
-  const kube::Condition* progressing = conditions.Get("Progressing");
-  if (best->dead_members > 0 || (progressing != nullptr && progressing->reason == "NodeCutOff"))
-    return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes reach each other");
+  if (const NodeView* apart = FirstThatMissesAMember(nodes->ready, nodes_)) {
+    return NotReady(subject, "NodeDown",
+                    fmt::format("the number of replicas changes only while all nodes reach each other, and {} does not",
+                                apart->name));
+  }
   // Likewise, it would keep nodes from being added.
   if (!full.empty())
     return NotReady(subject, "VolumeFull", "the number of replicas changes only while all nodes have space: " + full);

@@ -39,13 +39,9 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
 // Empty: the node can be asked to run a job. One that is cut off would accept the job, and not complete it. A silent
 // one would leave open whether it has begun, and a restore is not begun twice.
 std::string WhyNotAsk(const NodeAdminOptions& options, const NodeView& node) {
-  const auto members = AskForMembers(options, node);
-  if (!members) return node.name + " does not answer";
-  const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
-  const auto identity = options.connect(node, options.timeout).GetIdentity();
-  const size_t unreached = DeadAmong(*members).size() + (identity ? identity->unreached.size() : 0);
-  const bool cut_off = std::cmp_greater(unreached * 2, std::ranges::count_if(members->members, is_member));
-  return cut_off ? node.name + " does not reach most members" : "";
+  const auto reach = AskForReach(options, node);
+  if (!reach) return node.name + " does not answer";
+  return reach->unreached * 2 > reach->members ? node.name + " does not reach most members" : "";
 }
 
 // Whether `other` has begun to write another backup to objects that `job` restores from `backup`.
@@ -475,7 +471,7 @@ NextPass JobReconciler::Close(Subject* subject) {
   const JobRun run = noted ? job.run.value_or(ended) : ended;
   const auto written = WriteRun(subject, job, run);
   if (!written || job.state != "Complete") return After(written, std::nullopt);
-  return job.restores ? CheckCrdt(subject, run) : CheckFiles(subject);
+  return job.restores ? CheckClusterData(subject, run) : CheckFiles(subject);
 }
 
 NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
@@ -496,7 +492,7 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   return Report(subject, {"Failed", "JobFailed", fmt::format("the annotation {} has no valid result", kRunAnnotation)});
 }
 
-NextPass JobReconciler::CheckCrdt(Subject* subject, const JobRun& run) {
+NextPass JobReconciler::CheckClusterData(Subject* subject, const JobRun& run) {
   const Job job = JobOf(*subject);
   const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
   if (!cluster) return tl::unexpected(cluster.error());

@@ -62,7 +62,7 @@ class JobReconciler final : public ResourceReconciler {
   // Gives a job that has lost its status the result in its annotation.
   NextPass Recall(Subject* subject, const JobRun& run);
   // A restore is Ready only while its cluster has the data that it has run on.
-  NextPass CheckCrdt(Subject* subject, const JobRun& run);
+  NextPass CheckClusterData(Subject* subject, const JobRun& run);
   // A backup is Ready only while its folder has it.
   NextPass CheckFiles(Subject* subject);
   // A shared listing from before `since` is made anew. An error: the nodes do not tell.

@@ -191,6 +191,15 @@ std::optional<admin::Members> AskForMembers(const NodeAdminOptions& options, con
   return std::move(*members);
 }
 
+std::optional<Reach> AskForReach(const NodeAdminOptions& options, const NodeView& node) {
+  const auto members = AskForMembers(options, node);
+  if (!members) return std::nullopt;
+  const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
+  const auto identity = options.connect(node, options.timeout).GetIdentity();
+  return Reach{static_cast<size_t>(std::ranges::count_if(members->members, is_member)),
+               DeadAmong(*members).size() + (identity ? identity->unreached.size() : 0)};
+}
+
 std::optional<admin::Repair> AskForRepair(const NodeAdminOptions& options, const NodeView& node,
                                           const std::string& repair_id) {
   auto repair = options.connect(node, options.timeout).GetOperation<admin::Repair>(repair_id);

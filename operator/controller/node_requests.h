@@ -57,6 +57,12 @@ Result<admin::Operation> AskToForm(const NodeAdminOptions& options, const NodeVi
                                    const std::string& operation_id, const admin::CreateOperation& create);
 // All nodes that `node` knows of.
 std::optional<admin::Members> AskForMembers(const NodeAdminOptions& options, const NodeView& node);
+struct Reach {
+  size_t members = 0;
+  size_t unreached = 0;  // Members that are down, or behind a broken link.
+};
+// nullopt: the node does not answer.
+std::optional<Reach> AskForReach(const NodeAdminOptions& options, const NodeView& node);
 // Progress of the node's repair with this ID. An empty state: the node does not know the repair.
 std::optional<admin::Repair> AskForRepair(const NodeAdminOptions& options, const NodeView& node,
                                           const std::string& repair_id);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -66,6 +67,26 @@ bool ConditionIsTrue(const Object& object, const char* type) {
     if (StringAt(item.get_object(), "type") == type) return StringAt(item.get_object(), "status") == "True";
   }
   return false;
+}
+
+// What Kubernetes waits for beside the node. It may pass by itself, so it is no trouble. Empty: nothing.
+std::string AwaitedBy(const Object& pod) {
+  if (const std::string scheduler = StringAt(pod, "spec.schedulerName");
+      StringAt(pod, "spec.nodeName").empty() && !scheduler.empty() && scheduler != "default-scheduler")
+    return "the scheduler " + scheduler;
+  for (const char* containers : {"status.initContainerStatuses", "status.containerStatuses"}) {
+    for (const json::value& item : ArrayAt(pod, containers)) {
+      const Object& container = item.get_object();
+      const std::string name = StringAt(container, "name");
+      if (name != "node" && kube::Find(container, "state.running") != nullptr && !kube::BoolAt(container, "ready"))
+        return "its container " + name;
+    }
+  }
+  for (const json::value& gate : ArrayAt(pod, "spec.readinessGates")) {
+    const std::string type = StringAt(gate.get_object(), "conditionType");
+    if (!ConditionIsTrue(pod, type.c_str())) return "its readiness gate " + type;
+  }
+  return "";
 }
 
 // 0: unknown.
@@ -161,6 +182,7 @@ void ReadPod(const Object& pod, NodeView* node) {
   node->asks_for_token = !VariableOf(pod, kAdminTokenVariable).empty();
   node->clients = ClientAccessOf(pod);
   node->trouble = TroubleOf(pod);
+  node->pod_awaits = AwaitedBy(pod);
   node->pod_kube_node = StringAt(pod, "spec.nodeName");
   const std::string phase = StringAt(pod, "status.phase");
   node->pod_pending = phase == "Pending";
@@ -283,7 +305,7 @@ Answer<void> DetectApiResources(const kube::LiveReader& reader, Observed* observ
 }
 
 // Reads the members as a ready node sees them that is not in `except`, and returns that node; null: there is none. A
-// node that is cut off takes all others for dead, so a few more are asked if the first one misses any that run.
+// node that is cut off takes all others for dead, so nodes on the other side of the cut are asked as well.
 const NodeView* AskBestConnected(const NodeAdminOptions& options, std::vector<std::string> except, Observed* observed) {
   constexpr int kViewsComparedMax = 5;
   const NodeView* best = nullptr;
@@ -292,6 +314,9 @@ const NodeView* AskBestConnected(const NodeAdminOptions& options, std::vector<st
     if (node == nullptr || !node->identity) break;
     except.push_back(node->identity->node_id);
     auto members = AskForMembers(options, *node);
+    for (const admin::Member& member : members ? std::span(members->members) : std::span<admin::Member>()) {
+      if (member.liveness != "dead") except.push_back(member.id);
+    }
     if (best == nullptr ||
         (members && observed->members && DeadAmong(*members).size() < DeadAmong(*observed->members).size())) {
       best = node;

@@ -82,6 +82,16 @@ Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observ
               true};
 }
 
+Action WithWhatAPodAwaits(const Observed& observed, Action action) {
+  Wait* wait = std::get_if<Wait>(&action);
+  const auto node = std::ranges::find_if(observed.nodes, [](const NodeView& each) {
+    return !each.pod_ready && !each.pod_deleting && each.trouble.empty() && !each.pod_awaits.empty();
+  });
+  if (wait != nullptr && wait->reason != "Paused" && node != observed.nodes.end())
+    wait->message += fmt::format("; pod {} waits for {}", node->name, node->pod_awaits);
+  return action;
+}
+
 Action DegradeIfStuck(const ClusterSpec& spec, const Operation& operation, const Observed& observed, Action action) {
   const Wait* wait = std::get_if<Wait>(&action);
   if (wait == nullptr || wait->degraded || operation.progress != ProgressOf(operation, observed)) return action;

@@ -14,6 +14,9 @@ Action WithNodesInTheWay(const ClusterStatus& status, const Observed& observed, 
 // a replacement, accepting the loss could give up the last copy of something.
 Action WithWayPastLostVolume(const ClusterStatus& status, const Observed& observed, Action action);
 
+// A pod that is not ready may wait for something that its template has added.
+Action WithWhatAPodAwaits(const Observed& observed, Action action);
+
 // An operation without progress for `progressDeadline` needs manual intervention.
 Action DegradeIfStuck(const ClusterSpec& spec, const Operation& operation, const Observed& observed, Action action);
 

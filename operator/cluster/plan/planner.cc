@@ -394,7 +394,8 @@ Action Plan(const ClusterSpec& spec, const ClusterStatus& status, const Observed
   if (const auto wait = WhyNotOtherCertificates(spec, status, observed)) refused = Trouble{wait->reason, wait->message};
   ClusterSpec rest = spec;
   rest.refused = refused;
-  Action action = DegradeIfEndless(rest, status, observed, PlanNext(rest, status, observed));
+  Action action =
+      DegradeIfEndless(rest, status, observed, WithWhatAPodAwaits(observed, PlanNext(rest, status, observed)));
   if (refused) action = WithRefusal(*refused, std::move(action));
   if (spec.service_refused) action = WithRefusal(*spec.service_refused, std::move(action));
   if (Wait* wait = std::get_if<Wait>(&action); wait != nullptr && observed.still_closed)

@@ -44,9 +44,10 @@ bool IsBelow(std::string_view url, std::string_view prefix) {
   return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
 }
 
-std::string StatisticsOf(const admin::Backup& job) {
+std::string StatisticsOf(const admin::Backup& job, bool replace) {
   std::string text = CountText(job.objects, "object");
-  if (job.kept > 0) text += fmt::format("; {} skipped because the key exists", job.kept);
+  if (job.kept > 0)
+    text += fmt::format("; {} skipped because the key {}", job.kept, replace ? "has that value already" : "exists");
   if (job.younger > 0) text += fmt::format("; {} skipped because clients changed them during the restore", job.younger);
   if (job.expired > 0) text += fmt::format("; {} skipped because they have expired", job.expired);
   return text;
@@ -272,7 +273,7 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
         progress.expired == 0 ? "no objects" : "only " + CountText(progress.expired, "expired Redis key");
     return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
-  if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress)};
+  if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress, job.asks.replace)};
   return {"Partial", "Incomplete", fmt::format("objects may be missing: {}", progress.gaps.front())};
 }
 

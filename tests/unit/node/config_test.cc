@@ -228,6 +228,8 @@ TEST(Config, RejectsOversizedAndDeeplyNestedFiles) {
   EXPECT_THAT(FakeInvocation().File(dashes).ErrorText(), HasSubstr("nested too deeply"));
   EXPECT_THAT(FakeInvocation().File(std::string(2 << 20, '#')).ErrorText(), HasSubstr("larger than"));
   EXPECT_THAT(FakeInvocation().File("zone: {a: " + std::string(100, '[')).ErrorText(), HasSubstr("nested too deeply"));
+  EXPECT_THAT(FakeInvocation().File("seeds: [' #', " + std::string(100, '[')).ErrorText(),
+              HasSubstr("nested too deeply"));
   EXPECT_THAT(FakeInvocation().File("seeds: &a [*a]").ErrorText(), HasSubstr("node.yaml"));
 }
 

@@ -213,6 +213,8 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
     other.liveness = cut_off.contains(pod) ? "dead" : "alive";
     return ReplyWith(members);
   }
+  if (path == "/identity" && with_broken_link.contains(pod))
+    return ReplyWith(admin::Identity{"", "", 1, "normal", false, {"other"}});
   if (path == "/topology") return ReplyWith(ring);
   const std::string id = path.substr(path.rfind('/') + 1);
   for (const NodeJob& job : jobs) {

@@ -82,8 +82,8 @@ class ResourceWorld {
   testing::ManualClock clock;
   Metrics metrics;
   std::function<Fate(const http::Request&)> fate;
-  std::set<std::string> silent, busy, cut_off;  // Pods.
-  std::string token = "none";                   // Of the last node that was asked.
+  std::set<std::string> silent, busy, cut_off, with_broken_link;  // Pods.
+  std::string token = "none";                                     // Of the last node that was asked.
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
   int passwords_hashed = 0;

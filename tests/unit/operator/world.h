@@ -104,7 +104,8 @@ class World : private WorldMemory {
   void FillVolume(const std::string& pod);      // Puts data of no cluster on the volume.
   void set_node_silent(const std::string& pod, bool silent);
   void set_unreached(const std::string& pod, std::vector<std::string> pods) { unreached_[pod] = std::move(pods); }
-  void set_cut_off(const std::string& pod) { cut_off_ = pod; }  // From its peers; empty: no pod is.
+  // The pods whose names begin so are cut off from the others; empty: none is.
+  void set_cut_off(const std::string& prefix) { cut_off_ = prefix; }
   void set_rolled_back(const std::string& pod) { rolled_back_ = pod; }
   void LoseVolume(const std::string& pod);  // Deletes the claim and the pod; both are recreated.
   void PowerOff(const std::string& pod);    // Powers off the Kubernetes node; its disk is kept.

@@ -148,7 +148,7 @@ admin::Members World::MembersNow(const std::string& asked) {
   out.node_id = asked;
   out.members = ring_->members;
   for (admin::Member& member : out.members) {
-    const bool apart = !cut_off_.empty() && (PodOf(member.id) == cut_off_) != (PodOf(asked) == cut_off_);
+    const bool apart = PodOf(member.id).starts_with(cut_off_) != PodOf(asked).starts_with(cut_off_);
     member.liveness = Lives(member.id) && !apart ? "alive" : "dead";
   }
   for (const auto& [pod, uid] : claims_) {

@@ -410,7 +410,7 @@ function whereView(where) {
       { class: 'soft' },
       `Partition ${partition} of ${all}, position `,
       h('code', null, position),
-      `, ${plural(nVal, 'copy', 'copies')}`,
+      `, N = ${nVal}`,
     ),
     h(
       'ol',

@@ -404,6 +404,13 @@ TEST_F(AccessTest, BucketTypeKeepsItsReplicasWhileANodeIsCutOff) {
   EXPECT_TRUE(Asked().empty());
 }
 
+TEST_F(AccessTest, BucketTypeKeepsItsReplicasBesideABrokenLink) {
+  with_broken_link = {"demo-a-1"};
+  Add("buckettypes", "sets", {{"typeName", "sets"}, {"replicas", 4}});
+  EXPECT_THAT(SettledType("sets"), HasSubstr("reach each other, and demo-a-1 does not"));
+  EXPECT_TRUE(Asked().empty());
+}
+
 TEST_F(AccessTest, UserGetsNothingOfAForeignSecretWithTheNameOfTheBinding) {
   Patch("secrets", "demo-binding", {{"metadata", {{"labels", nullptr}}}});
   AddUser("shop");

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/plan/explain_wait.h"
 #include "operator/cluster/spec/job.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/kube/manual_clock.h"
@@ -169,6 +170,26 @@ TEST_F(ObserverTest, ReportsKubernetesReasonForPodThatDoesNotStart) {
   EXPECT_EQ(seen->FindNode("demo-a-2")->trouble, "Unschedulable: no room");
   EXPECT_TRUE(seen->FindNode("demo-b-0")->pod_ready);
   EXPECT_FALSE(seen->FindNode("demo-a-0")->pod_ready);
+}
+
+TEST_F(ObserverTest, NamesWhatAPodAwaitsBesideItsNode) {
+  AddSet("demo-a", 4);
+  const auto running = [](const char* name) {
+    return Object{{"containerStatuses", json::array{Object{{"name", name}, {"state", {{"running", Object{}}}}}}}};
+  };
+  AddPod("demo-a-0", running("node"));
+  AddPod("demo-a-1", running("proxy"));
+  for (const char* pod : {"demo-a-2", "demo-a-3"}) AddPod(pod, {{"phase", "Pending"}});
+  api_.Do("PATCH", std::string(kPods) + "/demo-a-2", {{"spec", {{"schedulerName", "other"}}}});
+  api_.Do("PATCH", std::string(kPods) + "/demo-a-3",
+          {{"spec", {{"readinessGates", json::array{Object{{"conditionType", "balancer"}}}}}}});
+  const auto seen = Look();
+  ASSERT_TRUE(seen);
+  EXPECT_EQ(seen->FindNode("demo-a-0")->pod_awaits, "");
+  EXPECT_EQ(seen->FindNode("demo-a-2")->pod_awaits, "the scheduler other");
+  EXPECT_EQ(seen->FindNode("demo-a-3")->pod_awaits, "its readiness gate balancer");
+  const Action action = WithWhatAPodAwaits(*seen, Wait{"NodeDown", "demo-a-0 is not ready"});
+  EXPECT_EQ(std::get<Wait>(action).message, "demo-a-0 is not ready; pod demo-a-1 waits for its container proxy");
 }
 
 TEST_F(ObserverTest, ReadsTemplateHashAndReadyTimeOfPods) {

@@ -226,6 +226,14 @@ TEST_F(ReplaceWorld, ReportsANodeThatIsCutOffAlsoInACalmCluster) {
   }
 }
 
+TEST_F(ReplaceWorld, NamesTheSmallerSideOfACutInALargeCluster) {
+  world_.ScaleTo(15);
+  ASSERT_TRUE(world_.RunUntilReady(400));
+  world_.set_cut_off("demo-a-");
+  world_.Pass();
+  EXPECT_THAT(world_.GetCondition("Ready").message, HasSubstr("other members do not reach demo-a-0, demo-a-1"));
+}
+
 TEST_F(ReplaceWorld, ReportsABrokenLinkAndRestartsNoNodeBesideIt) {
   const int pods = world_.pods_made();
   world_.set_unreached("demo-b-0", {"demo-c-0"});
