@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <sstream>
 #include <utility>
 #include <vector>
@@ -17,7 +16,7 @@ namespace {
 
 // Nesting depth of collections.
 constexpr int kDepthMax = 32;
-// Readers copy what an alias stands for. A long text counts as several values.
+// Readers copy what an alias stands for. A long text or tag counts as several values.
 constexpr size_t kAliasedValuesMax = 250'000, kBytesOfAValue = 64;
 
 // The parser takes about 500 bytes for a value, and a value may take only two bytes of the file.
@@ -26,8 +25,8 @@ constexpr size_t kValuesMax = 300'000;
 // Whether a comment or a collection may begin after `c`.
 bool IsBetweenWords(char c) { return std::string_view(" \t\n,:").find(c) != std::string_view::npos; }
 
-// Rejects input that is cheap to write but expensive to parse. Brackets in comments and inside words
-// do not count as collections.
+// Rejects the usual input that is cheap to write but expensive to scan. Brackets in comments and inside words do not
+// count as collections. DocumentOutline finds the exact depth.
 Status CheckBounds(std::string_view text, const std::string& file) {
   if (text.size() > kSmallFileBytesMax) {
     return Fail(Errc::kInvalidArgument, fmt::format("{}: larger than {} bytes", file, kSmallFileBytesMax));
@@ -40,8 +39,7 @@ Status CheckBounds(std::string_view text, const std::string& file) {
       ++line, in_dashes = 0;
       comment = false, indent = true;
     }
-    // What looks like a comment may be a part of a quoted text, which then ends.
-    comment = (comment && c != '"' && c != '\'') || (c == '#' && IsBetweenWords(before));
+    comment = comment || (c == '#' && IsBetweenWords(before));
     if (!comment) {
       began = (c == '[' || c == '{') && (began || IsBetweenWords(before));
       if (began) ++in_brackets;
@@ -93,29 +91,28 @@ std::string HintAtTabs(std::string_view text) {
   return "";
 }
 
-// Records where the latest document began, and counts the values that its aliases stand for.
+// Records where the latest document began. Throws YAML::ParserException as soon as a limit is exceeded.
 class DocumentOutline : public YAML::EventHandler {
  public:
   YAML::Mark start;
-  std::optional<YAML::Mark> too_many_aliased;
-
-  size_t written_values() const { return values_ - aliased_; }
 
   void OnDocumentStart(const YAML::Mark& at) override { start = at; }
   void OnDocumentEnd() override {}
-  void OnNull(const YAML::Mark&, YAML::anchor_t anchor) override { sizes_[anchor] = 1, ++values_; }
-  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t anchor, const std::string& text) override {
-    values_ += sizes_[anchor] = 1 + text.size() / kBytesOfAValue;
+  void OnNull(const YAML::Mark& at, YAML::anchor_t anchor) override { sizes_[anchor] = Count(at, 0); }
+  void OnScalar(const YAML::Mark& at, const std::string& tag, YAML::anchor_t anchor, const std::string& text) override {
+    sizes_[anchor] = Count(at, tag.size() + text.size());
   }
   void OnAlias(const YAML::Mark& at, YAML::anchor_t anchor) override {
-    if (too_many_aliased) return;
     values_ += sizes_[anchor];
     aliased_ += sizes_[anchor];
-    if (aliased_ > kAliasedValuesMax) too_many_aliased = at;
+    if (aliased_ > kAliasedValuesMax)
+      throw YAML::ParserException(at, fmt::format("the aliases stand for more than {} values", kAliasedValuesMax));
   }
-  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t anchor,
+  void OnSequenceStart(const YAML::Mark& at, const std::string& tag, YAML::anchor_t anchor,
                        YAML::EmitterStyle::value) override {
-    open_.emplace_back(anchor, values_++);
+    open_.emplace_back(anchor, values_);
+    if (std::ssize(open_) > kDepthMax) throw YAML::ParserException(at, "nested too deeply");
+    Count(at, tag.size());
   }
   void OnMapStart(const YAML::Mark& at, const std::string& tag, YAML::anchor_t anchor,
                   YAML::EmitterStyle::value style) override {
@@ -128,6 +125,15 @@ class DocumentOutline : public YAML::EventHandler {
   void OnMapEnd() override { OnSequenceEnd(); }
 
  private:
+  // Returns as how many values a node with so many bytes counts.
+  size_t Count(const YAML::Mark& at, size_t bytes) {
+    const size_t values = 1 + bytes / kBytesOfAValue;
+    values_ += values;
+    if (values_ - aliased_ > kValuesMax)
+      throw YAML::ParserException(at, fmt::format("the file has more than {} values", kValuesMax));
+    return values;
+  }
+
   std::map<YAML::anchor_t, size_t> sizes_;
   std::vector<std::pair<YAML::anchor_t, size_t>> open_;  // Collections, with the number of values before each.
   size_t values_ = 0, aliased_ = 0;
@@ -139,14 +145,7 @@ Status CheckOneDocument(const std::string& text, const std::string& file) {
   std::istringstream stream(text);
   YAML::Parser parser(stream);
   DocumentOutline outline;
-  const bool more = parser.HandleNextDocument(outline) && parser;
-  if (outline.too_many_aliased) {
-    return Fail(YamlErrorAt(file, *outline.too_many_aliased,
-                            fmt::format("the aliases stand for more than {} values", kAliasedValuesMax)));
-  }
-  if (outline.written_values() > kValuesMax)
-    return Fail(Errc::kInvalidArgument, fmt::format("{}: has more than {} values", file, kValuesMax));
-  if (!more) return {};
+  if (!parser.HandleNextDocument(outline) || !parser) return {};
   parser.HandleNextDocument(outline);
   return Fail(YamlErrorAt(file, outline.start, "a second document"));
 }

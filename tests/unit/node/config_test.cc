@@ -228,9 +228,23 @@ TEST(Config, RejectsOversizedAndDeeplyNestedFiles) {
   EXPECT_THAT(FakeInvocation().File(dashes).ErrorText(), HasSubstr("nested too deeply"));
   EXPECT_THAT(FakeInvocation().File(std::string(2 << 20, '#')).ErrorText(), HasSubstr("larger than"));
   EXPECT_THAT(FakeInvocation().File("zone: {a: " + std::string(100, '[')).ErrorText(), HasSubstr("nested too deeply"));
-  EXPECT_THAT(FakeInvocation().File("seeds: [' #', " + std::string(100, '[')).ErrorText(),
+  EXPECT_THAT(FakeInvocation().File("seeds: [' #', " + std::string(100, '[') + std::string(101, ']')).ErrorText(),
               HasSubstr("nested too deeply"));
   EXPECT_THAT(FakeInvocation().File("seeds: &a [*a]").ErrorText(), HasSubstr("node.yaml"));
+}
+
+TEST(Config, CountsNoBracketsInComments) {
+  std::string comments;
+  for (int i = 0; i < 40; ++i) comments += "# \"grants\": [\n# ]\n";
+  EXPECT_EQ(FakeInvocation().File(comments + "http-port: 7\n").Config().http_port, 7);
+}
+
+TEST(Config, CountsTheBytesOfTags) {
+  for (const char* item : {"!a b,", "!a [],", "!a {},"}) {
+    std::string file = "%TAG ! " + std::string(90'000, 'x') + "\n---\nseeds: [";
+    for (int i = 0; i < 1000; ++i) file += item;
+    EXPECT_THAT(FakeInvocation().File(file + "]").ErrorText(), HasSubstr("more than 300000 values"));
+  }
 }
 
 TEST(Config, AcceptsAnEmptyFile) {
