@@ -18,7 +18,9 @@ import json, os, sys
 arguments = sys.argv[1:]
 with open("calls", "a") as calls:
     print(json.dumps(arguments), file=calls)
-if "pods" in arguments and "name" in arguments:
+if os.environ["DENIED"] in arguments:
+    sys.exit("Forbidden")
+elif "pods" in arguments and "name" in arguments:
     print("pod/demo-default-0\\npod/demo-default-1")
 elif "pods" in arguments:
     print(os.environ["PODS"])
@@ -35,7 +37,6 @@ elif "--previous" in arguments:
 else:
     print("answer to " + " ".join(arguments))
 """
-NODES = "app.kubernetes.io/name=dynamo,app.kubernetes.io/component=node,app.kubernetes.io/instance=demo"
 
 
 class Plugin(unittest.TestCase):
@@ -47,8 +48,8 @@ class Plugin(unittest.TestCase):
         (self.directory / "kubectl").chmod(0o755)
         (self.directory / "kubectl_complete-dynamo").symlink_to(PLUGIN)
 
-    def run_plugin(self, *arguments, program=PLUGIN, pods="False demo-default-0\nTrue demo-default-1", typed=""):
-        environment = {**os.environ, "PATH": f"{self.directory}:{os.environ['PATH']}", "PODS": pods}
+    def run_plugin(self, *arguments, program=PLUGIN, pods="False demo-default-0\nTrue demo-default-1", typed="", denied="-*-"):
+        environment = {**os.environ, "PATH": f"{self.directory}:{os.environ['PATH']}", "PODS": pods, "DENIED": denied}
         return subprocess.run([program, *arguments], cwd=self.directory, env=environment, input=typed, capture_output=True,
                               text=True, timeout=60)
 
@@ -108,9 +109,18 @@ class Plugin(unittest.TestCase):
                          ["dynamoctl", "put", "a/b/c", "two words", "--help"])
         self.assertEqual(self.calls("ctl", "demo", "--", "get", "-n")[-1][-3:], ["dynamoctl", "get", "-n"])
         logs = self.calls("logs", "demo", "--follow")[-1]
-        self.assertEqual((logs[:3], logs[-1]), (["logs", "--selector", NODES], "--follow"))
-        self.assertIn("--ignore-errors", logs, "a pod without a log would hide those of the others")
+        self.assertEqual((logs[0], logs[-2]), ("logs", "--follow"))
         self.assertIn("--tail=-1", self.calls("logs", "demo", "--since=1h")[-1])
+
+    def test_names_what_fails_and_goes_on(self) -> None:
+        logs = self.run_plugin("logs", "demo", denied="pod/demo-default-0")
+        self.assertEqual((logs.returncode, logs.stderr), (1, "Forbidden\nkubectl dynamo: not all logs could be read\n"))
+        self.assertIn("pod/demo-default-1", logs.stdout)
+        self.assert_refused("Forbidden", "status", "demo", denied="pods")
+        report = self.run_plugin("report", "demo", denied="exec")
+        self.assertEqual(report.returncode, 3)
+        self.assertIn("members.txt ring.txt demo-default-0.status.txt demo-default-1.status.txt\n", report.stderr)
+        self.assertTrue((self.directory / report.stdout.strip()).exists())
 
     def test_passes_standard_input_to_the_commands_that_read_it(self) -> None:
         for arguments in (["put", "a/b/c", "-"], ["import", "-"], ["import", "/dev/stdin"], ["hash-password"],
