@@ -188,13 +188,21 @@ test('shows since when a member is down at the time of the others', async () => 
     `process_start_time_seconds ${byFastClock(3000)}\n` +
     `dynamo_membership_last_down_timestamp_seconds{member="${members[1].id}"} ${byFastClock(630)}\n`;
   await tab.route('**/nodes/*/metrics', (route) => route.fulfill({ body }));
+  let answers = null;
   await tab.route('**/members', async (route) => {
     const json = await (await route.fetch()).json();
     json.members[1].liveness = 'dead';
+    if (answers) json.nodeID = answers;
     await route.fulfill({ json });
   });
   await tab.goto(`${tab.url()}#member/${members[1].id}`);
   await tab.locator('dt:text-is("Down since") + dd', { hasText: /\(1[01] min\)/ }).waitFor();
+  // Behind a proxy another node answers, and its metrics have not been read yet.
+  await tab.route('**/nodes/*/metrics', () => {});
+  answers = members[2].id;
+  await tab.getByText(`as seen by ${members[2].name}`).waitFor();
+  assert.equal(await tab.locator('dt:text-is("Down since")').count(), 1);
+
   await tab.context().close();
 });
 

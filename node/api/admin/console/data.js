@@ -18,6 +18,7 @@ export const known = {
   inPod: null, // Whether this node runs on Kubernetes; null: not read yet.
   namespace: '', // Of this node's pod; empty: unknown.
   metrics: new Map(), // By node id, of this node and the member that is shown: see parseMetrics.
+  metricsOfSelf: null, // The member that was `self` when they were read. Behind a proxy it changes.
   problem: null, // Why the last request failed; null: it did not.
   heardAt: 0, // When this node answered last.
 };
@@ -151,14 +152,16 @@ function parseMetrics(text) {
 // This node knows since when a member is down.
 async function readMetrics() {
   if (!known.self) await readMembers();
+  const { self } = known;
   const read = async (id) => {
     // A proxy may send each request to another node. Only a member can be asked by its id.
-    const path = id === known.self.id && known.self.state === '' ? 'metrics' : `nodes/${id}/metrics`;
+    const path = id === self.id && self.state === '' ? 'metrics' : `nodes/${id}/metrics`;
     const text = await getText(path).catch(() => null);
     return [id, text && parseMetrics(text)];
   };
-  const ids = known.members.map((m) => m.id).filter((id) => id === known.self.id || id === shownMember);
+  const ids = known.members.map((m) => m.id).filter((id) => id === self.id || id === shownMember);
   known.metrics = new Map(await Promise.all(ids.map(read)));
+  known.metricsOfSelf = self;
 }
 
 async function readPlatform() {

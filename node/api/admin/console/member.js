@@ -18,13 +18,14 @@ function since(at, id) {
 }
 
 function downSince({ id }) {
-  const own = known.metrics.get(known.self?.id);
+  const self = known.metricsOfSelf;
+  const own = known.metrics.get(self?.id);
   if (!own?.has(kStart)) return null;
   const started = own.get(kStart);
   const noticed = own.get(`dynamo_membership_last_down_timestamp_seconds{member="${id}"}`) ?? started;
   return noticed - started > kNoticeSeconds
-    ? since(noticed, known.self.id)
-    : `${since(noticed, known.self.id)} or earlier, since ${known.self.name} had only just started`;
+    ? since(noticed, self.id)
+    : `${since(noticed, self.id)} or earlier, since ${self.name} had only just started`;
 }
 
 function connections(metrics) {
