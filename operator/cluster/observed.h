@@ -54,7 +54,8 @@ struct NodeView {
   int ordinal = 0;
   bool expected = false;  // Below the replicas of the StatefulSet. Otherwise the pod or volume is left over.
   bool pod_exists = false, pod_ready = false, pod_deleting = false;
-  bool pod_pending = false;  // The pod has not started yet.
+  bool pod_node_ready = false;  // The container of the node is ready, even if the pod is not.
+  bool pod_pending = false;     // The pod has not started yet.
   std::string pod_uid, pod_address;
   bool asks_for_token = false;   // The node refuses administrators without `admin_token`.
   std::string admin_token = {};  // Empty: unknown, or there is none.
@@ -117,6 +118,7 @@ struct Observed {
   bool objects_changed = false;                    // One of them was modified by another client since.
   std::vector<std::string> extended_objects = {};  // Kind and name of those to which another client has added items.
   bool binding_outdated = false;                   // The binding Secret exists, and differs from `clients`.
+  bool budget_outdated = false;                    // The same for the disruption budget and the state of the nodes.
   ClientsView clients;
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
   std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.

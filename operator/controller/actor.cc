@@ -179,14 +179,15 @@ struct Actor::Pass {
   }
 
   Done operator()(const ApplyObjects& action) const {
+    using Which = ApplyObjects::Which;
     // First: the marks are there before the first restore begins, and gone before clients write.
-    if (auto marked = action.binding_only ? Done() : (*this)(MarkVolumes{}); !marked) return marked;
+    if (auto marked = action.which == Which::kAll ? (*this)(MarkVolumes{}) : Done(); !marked) return marked;
     const kube::LiveReader reader(actor.client_);
     auto leftovers = FindLeftovers(reader, spec, observed);
     if (!leftovers) return Fails(leftovers.error());
     if (!observed.stale_restore_uid.empty())
       leftovers->push_back({DynamoRestores(), FirstRestoreName(spec.name), observed.stale_restore_uid});
-    if (action.binding_only) leftovers->clear();
+    if (action.which != Which::kAll) leftovers->clear();
     for (const Leftover& leftover : *leftovers) {
       const auto deleted =
           actor.client_->Delete(leftover.resource, spec.namespace_, leftover.name, {.uid = leftover.uid});
@@ -202,7 +203,8 @@ struct Actor::Pass {
     }
     if (input.admin_token.empty()) input.admin_token = actor.generate_id_();
     for (const RenderedObject& rendered : RenderAll(input)) {
-      if (action.binding_only && !IsBinding(spec, rendered)) continue;
+      if (action.which == Which::kBinding && !IsBinding(spec, rendered)) continue;
+      if (action.which == Which::kBudget && !IsDisruptionBudget(rendered)) continue;
       const auto state = CompareObject(reader, spec, rendered);
       if (!state) return Fails(state.error());
       if (*state == ObjectState::kCurrent) continue;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 #include <sstream>
 #include <utility>
 
@@ -17,7 +16,7 @@ using kube::Object;
 using kube::StringAt;
 
 constexpr Duration kPollType = std::chrono::seconds(10), kPollReadyType = std::chrono::minutes(5);
-constexpr size_t kNodesAskedMax = 5;
+
 constexpr int64_t kReplicasThatSpareOne = 3;
 
 admin::CreateTypeOperation TypeIn(const Object& object) {
@@ -81,30 +80,6 @@ NextPass ReportChange(Subject* subject, const Result<admin::Operation>& change, 
   return change->state == "failed" ? NotReady(subject, "NodeRefused", change->message) : NotReady(subject, reason, "");
 }
 
-struct InformedNode {
-  const NodeView* node = nullptr;
-  admin::Topology ring;
-  size_t unreached = 0;
-};
-
-// A node that is cut off from the others is ready, but has an old topology and cannot change it. So this is the first
-// node that reaches all members, or else the one that reaches the most.
-Result<InformedNode> BestInformedOf(const std::vector<NodeView>& ready, const NodeAdminOptions& options) {
-  Result<InformedNode> best = Fail(Errc::kUnavailable, "no node is ready");
-  for (const NodeView& node : std::span(ready).first(std::min(ready.size(), kNodesAskedMax))) {
-    auto ring = options.connect(node, options.operation_timeout).GetTopology();
-    if (!ring) {
-      if (!best) best = Fail(std::move(ring.error()));
-      continue;
-    }
-    const auto reach = AskForReach(options, node);
-    const size_t unreached = reach ? reach->unreached : ring->members.size();
-    if (!best || unreached < best->unreached) best = InformedNode{&node, std::move(*ring), unreached};
-    if (unreached == 0) break;
-  }
-  return best;
-}
-
 // Only the two nodes at its ends know of a broken link. Null: each node reaches all members.
 const NodeView* FirstThatMissesAMember(const std::vector<NodeView>& ready, const NodeAdminOptions& options) {
   const auto found = std::ranges::find_if(ready, [&options](const NodeView& node) {
@@ -148,10 +123,11 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(object), StringAt(object, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty()) return NotReady(subject, "ClusterUnavailable", nodes->unavailable);
-  const auto best = BestInformedOf(nodes->ready, nodes_);
-  if (!best) return NotReady(subject, "NodeDown", best.error().message);
-  admin::Client node = nodes_.connect(*best->node, nodes_.operation_timeout);
-  const admin::Topology& ring = best->ring;
+  const auto best = BestConnectedOf(nodes_, nodes->ready);
+  admin::Client node = nodes_.connect(best ? *best->node : nodes->ready.front(), nodes_.operation_timeout);
+  const auto topology = node.GetTopology();
+  if (!topology) return NotReady(subject, "NodeDown", topology.error().message);
+  const admin::Topology& ring = *topology;
 
   const admin::CreateTypeOperation wanted = TypeIn(object);
   const auto there = std::ranges::find(ring.types, wanted.name, &admin::Topology::Type::name);
@@ -205,7 +181,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
   if (const NodeView* apart = FirstThatMissesAMember(nodes->ready, nodes_)) {
     return NotReady(subject, "NodeDown",
-                    fmt::format("the number of replicas changes only while all nodes reach each other, and {} does not",
+                    fmt::format("the number of replicas changes only while all nodes reach each other, and {} does not report that",
                                 apart->name));
   }
   // Likewise, it would keep nodes from being added.

@@ -171,7 +171,12 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
   auto observed = Observe(kube::LiveReader(client_), spec, status, options_, client_->clock()->Wall());
   if (!observed) return Stuck(object, status, TroubleOf(observed.error()));
   observed->growth_refused = once->growth_refused;
-  if (once->refused) observed->objects_current = true, observed->objects_changed = observed->binding_outdated = false;
+  if (once->refused) {
+    observed->objects_current = true;
+    observed->objects_changed = observed->binding_outdated = false;
+  }
+  // A budget that is refused is reported when all objects are applied.
+  if (once->budget_refused) observed->budget_outdated = false;
   if (observed->objects_changed) observed->objects_changed = !std::exchange(once->reapplied, true);
   const Action action = planner_(spec, status, *observed);
   log_.Debug("planned cluster={} action={}", kube::KeyOf(object), Quoted(ToString(action)));
@@ -180,11 +185,16 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
   if (!idle) {
     log_.Info("acting cluster={} action={}", kube::KeyOf(object), Quoted(ToString(action)));
     const auto done = actor_.Act(action, object, spec, status, *observed);
-    if (!done && std::holds_alternative<ApplyObjects>(action) && !once->refused && IsRefusal(done.error())) {
+    const ApplyObjects* apply = std::get_if<ApplyObjects>(&action);
+    if (!done && apply != nullptr && apply->which == ApplyObjects::Which::kBudget && IsRefusal(done.error())) {
+      once->budget_refused = true;
+      return std::nullopt;
+    }
+    if (!done && apply != nullptr && !once->refused && IsRefusal(done.error())) {
       (done.error().of_service ? once->service_refused : once->refused) = done.error();
       // The binding comes after the refused object, and clients may need a new authority or login.
       if (once->refused && observed->binding_outdated) {
-        const ApplyObjects binding{std::get<ApplyObjects>(action).replicas, /*binding_only=*/true};
+        const ApplyObjects binding{apply->replicas, ApplyObjects::Which::kBinding};
         if (const auto written = actor_.Act(binding, object, spec, status, *observed); !written)
           log_.Warn("binding_update_failed cluster={} error={}", kube::KeyOf(object), Quoted(written.error().message));
       }

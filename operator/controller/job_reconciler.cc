@@ -36,14 +36,6 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
   return nullptr;
 }
 
-// Empty: the node can be asked to run a job. One that is cut off would accept the job, and not complete it. A silent
-// one would leave open whether it has begun, and a restore is not begun twice.
-std::string WhyNotAsk(const NodeAdminOptions& options, const NodeView& node) {
-  const auto reach = AskForReach(options, node);
-  if (!reach) return node.name + " does not answer";
-  return reach->unreached * 2 > reach->members ? node.name + " does not reach most members" : "";
-}
-
 // Whether `other` has begun to write another backup to objects that `job` restores from `backup`.
 bool WouldMixWith(const Job& other, const Job& job, const std::string& backup) {
   if (other.id == job.id || other.cluster != job.cluster || other.attempts == 0) return false;
@@ -90,12 +82,6 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
     return JobState{"Failed", "SpecInvalid",
                     fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
   }
-  if (job.restores && !job.unknown_field.empty()) {
-    return JobState{"Failed", "SpecInvalid",
-                    fmt::format("spec.{:.100} is unknown, so nothing was restored: expected cluster, url, backup, "
-                                "type, bucket, key and replace",
-                                job.unknown_field)};
-  }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
   if (job.attempts == 0 && !nodes.storage_pending.empty())
     return JobState{"Pending", "NodesBusy", nodes.storage_pending};
@@ -124,6 +110,13 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
                     job.cluster)};
   }
   return std::nullopt;
+}
+
+// Whether `backup` has waited in vain for a restore whose status cannot be written, such as one that is too large.
+bool IsOverdue(const Job& restore, const Job& backup, WallMicros now) {
+  const kube::Condition* ready = backup.conditions.Get("Ready");
+  return restore.state.empty() && ready != nullptr && ready->reason == "NodesBusy" &&
+         kube::ParseTime(ready->since).value_or(now) + kSilenceMax <= now;
 }
 
 // Whether a restore with its name and spec may run later.
@@ -280,7 +273,7 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
   // This backup would become the latest, with the mistake that the restore is to take back.
   for (const Job& restore : *restores) {
     if (!restore.ChosenBackup().empty() || restore.cluster != job.cluster ||
-        !IsSameFolder(restore.asks.url, job.asks.url))
+        !IsSameFolder(restore.asks.url, job.asks.url) || IsOverdue(restore, job, Now()))
       continue;
     return Report(subject,
                   {"Pending", "NodesBusy", fmt::format("the restore {} chooses its backup first", restore.name)});
@@ -368,10 +361,15 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
   if (!job.schedule.empty() && !job.restores)
     asks.backup = NewScheduledBackupId(job, kube::StringAt(nodes.cluster, "status.clusterID"), Now());
   std::string busy;
-  for (size_t i = 0; i < nodes.ready.size(); ++i) {
-    const NodeView& node = nodes.ready[(static_cast<size_t>(job.attempts) + i) % nodes.ready.size()];
-    if (std::string why = WhyNotAsk(nodes_, node); !why.empty()) {
-      busy = std::move(why);
+  std::vector<NodeView> left = nodes.ready;
+  std::ranges::rotate(left, left.begin() + job.attempts % std::ssize(left));
+  while (!left.empty()) {
+    const auto best = BestConnectedOf(nodes_, left);
+    const NodeView node = best ? *best->node : left.front();
+    std::erase_if(left, [&node](const NodeView& other) { return other.name == node.name; });
+    // A silent node would leave open whether it has begun, and a restore is not begun twice.
+    if (!best || best->unreached * 2 > best->members) {
+      busy = node.name + (best ? " does not reach most members" : " does not answer");
       continue;
     }
     Object fields = ReportJob(job, {"Running", "Running", "asking " + node.name}, std::nullopt, kube::Time(Now()));

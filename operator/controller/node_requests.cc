@@ -22,7 +22,7 @@ namespace {
 // Parsed JSON takes many times the memory of its text if the values are short. So an answer may have one value, and one
 // object, for so many bytes of its limit.
 constexpr size_t kBytesForAValue = 16, kBytesForAnObject = 128;
-constexpr size_t kLargeAnswersAtATime = 2;
+constexpr size_t kLargeAnswersAtATime = 2, kNodesComparedMax = 5;
 constexpr size_t kErrorBytesMax = 16 << 10, kTopologyTextBytesMax = 4 << 10;
 
 size_t AnswerBytesMax(std::string_view path) {
@@ -196,8 +196,18 @@ std::optional<Reach> AskForReach(const NodeAdminOptions& options, const NodeView
   if (!members) return std::nullopt;
   const auto is_member = [](const admin::Member& member) { return !member.state.empty() && HoldsPlace(member); };
   const auto identity = options.connect(node, options.timeout).GetIdentity();
-  return Reach{static_cast<size_t>(std::ranges::count_if(members->members, is_member)),
+  return Reach{&node, static_cast<size_t>(std::ranges::count_if(members->members, is_member)),
                DeadAmong(*members).size() + (identity ? identity->unreached.size() : 0)};
+}
+
+std::optional<Reach> BestConnectedOf(const NodeAdminOptions& options, std::span<const NodeView> nodes) {
+  std::optional<Reach> best;
+  for (const NodeView& node : nodes.first(std::min(nodes.size(), kNodesComparedMax))) {
+    const auto reach = AskForReach(options, node);
+    if (reach && (!best || reach->unreached < best->unreached)) best = reach;
+    if (best && best->unreached == 0) break;
+  }
+  return best;
 }
 
 std::optional<admin::Repair> AskForRepair(const NodeAdminOptions& options, const NodeView& node,

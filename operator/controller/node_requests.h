@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -58,11 +59,15 @@ Result<admin::Operation> AskToForm(const NodeAdminOptions& options, const NodeVi
 // All nodes that `node` knows of.
 std::optional<admin::Members> AskForMembers(const NodeAdminOptions& options, const NodeView& node);
 struct Reach {
+  const NodeView* node = nullptr;
   size_t members = 0;
   size_t unreached = 0;  // Members that are down, or behind a broken link.
 };
 // nullopt: the node does not answer.
 std::optional<Reach> AskForReach(const NodeAdminOptions& options, const NodeView& node);
+// A node that is cut off is ready, but has an old topology and completes no job. So this is the first node that reaches
+// all members, or else the one that reaches the most among the first few. nullopt: none of those answers.
+std::optional<Reach> BestConnectedOf(const NodeAdminOptions& options, std::span<const NodeView> nodes);
 // Progress of the node's repair with this ID. An empty state: the node does not know the repair.
 std::optional<admin::Repair> AskForRepair(const NodeAdminOptions& options, const NodeView& node,
                                           const std::string& repair_id);

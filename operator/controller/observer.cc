@@ -183,6 +183,9 @@ void ReadPod(const Object& pod, NodeView* node) {
   node->clients = ClientAccessOf(pod);
   node->trouble = TroubleOf(pod);
   node->pod_awaits = AwaitedBy(pod);
+  node->pod_node_ready = std::ranges::any_of(ArrayAt(pod, "status.containerStatuses"), [](const json::value& each) {
+    return StringAt(each.get_object(), "name") == "node" && kube::BoolAt(each.get_object(), "ready");
+  });
   node->pod_kube_node = StringAt(pod, "spec.nodeName");
   const std::string phase = StringAt(pod, "status.phase");
   node->pod_pending = phase == "Pending";
@@ -429,8 +432,13 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   if (spec.admin_token && observed.AllAskForToken()) input.admin_namespaces.clear();
   input.admin_token = observed.admin_token;
   input.token_in_use = std::ranges::any_of(observed.nodes, &NodeView::asks_for_token);
-  // Kubernetes counts a pod that is cut off as available.
-  input.allows_disruption = (!status.operation || AllowsDisruption(*status.operation)) && !WaitForCutOff(observed);
+  input.fewest_replicas = FewestReplicas(observed);
+  // Kubernetes counts a pod that is cut off or full as available.
+  input.allows_disruption = (!status.operation || AllowsDisruption(*status.operation)) && !WaitForCutOff(observed) &&
+                            !WaitForSpace(spec, observed, SpareNodesOf(spec, input.fewest_replicas));
+  input.unready_pods_serve = std::ranges::any_of(observed.nodes, [](const NodeView& node) {
+    return !node.pod_ready && !node.pod_deleting && node.pod_node_ready && node.identity;
+  });
   if (status.operation && status.operation->step == Operation::Step::kAddPod) {
     const auto nodes = observed.ExpectedNodes();
     input.members = static_cast<int>(
@@ -450,7 +458,6 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.password = observed.clients.password;
   if (observed.clients.known) input.encrypted = observed.clients.encrypted;
   input.redis_port = observed.clients.redis_port;
-  input.fewest_replicas = FewestReplicas(observed);
   for (const RackView& rack : observed.racks) {
     // An equal size in another notation is no change.
     const bool same = ParseBytes(rack.volume_size) == ParseBytes(spec.storage_size);
@@ -560,6 +567,7 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     const auto state = CompareObject(reader, spec, rendered);
     if (!state) return tl::unexpected(state.error());
     if (IsBinding(spec, rendered)) observed.binding_outdated = *state == ObjectState::kOutdated;
+    if (IsDisruptionBudget(rendered)) observed.budget_outdated = *state == ObjectState::kOutdated;
     if (*state == ObjectState::kExtended)
       observed.extended_objects.push_back(rendered.resource.kind + " " + kube::NameOf(rendered.object));
     const bool changed = *state == ObjectState::kChanged || *state == ObjectState::kExtended;

@@ -149,9 +149,9 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
                                                       Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
   const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
-  const Status fields_known = CheckFieldsOfGrants(kube::ArrayAt(user, "spec.grants"));
+
   // Grants can be withdrawn also while the password or the Secret cannot be had.
-  if (const UserEntry* had = table->Find(name); had != nullptr && fields_known) {
+  if (const UserEntry* had = table->Find(name); had != nullptr) {
     UserEntry regranted = *had;
     regranted.grants = grants;
     if (const Status taken = table->Set(std::move(regranted)); !taken)
@@ -179,7 +179,7 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
   };
   Verdict verdict{password->verdict.reason, password->verdict.message, !same_login};
-  if (const Status allowed = fields_known ? table->Check(entry) : fields_known; !allowed) {
+  if (const Status allowed = table->Check(entry); !allowed) {
     verdict = refusal(allowed.error());
     if (known == nullptr) return verdict;
     entry.grants = known->grants;
@@ -332,7 +332,8 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   } else if (!users.empty()) {
     const auto nodes = FindJobNodes(reader, namespace_, name);
     lag = LagOfNodes(*cluster, nodes, table.File(), any_new);
-    if (nodes && !nodes->ready.empty()) ring = nodes_.connect(nodes->ready.front(), nodes_.timeout).GetTopology();
+    if (const auto best = nodes ? BestConnectedOf(nodes_, nodes->ready) : std::nullopt)
+      ring = nodes_.connect(*best->node, nodes_.timeout).GetTopology();
   }
 
   if (!binding->taken.empty())

@@ -35,14 +35,25 @@ def refusals(kube: Kubernetes) -> str:
              ("spec.grants[0].permissions[0]", resource("DynamoUser", "x", grants=[{"permissions": ["riak_kv.listkeys"]}])),
              ("spec.typeName", resource("DynamoBucketType", "x", typeName="t" * 65)),
              ("spec.passwordSecret.name", resource("DynamoUser", "x", passwordSecret={"name": ".."}))]
+    get = ["riak_kv.get"]
+    wrong += [("a field is unknown or has no value", text) for text in (
+        resource("DynamoBackup", "x", url=URL, Full=True),
+        resource("DynamoBackupSchedule", "x", url=URL, schedule="@daily", Keep=30),
+        resource("DynamoRestore", "x", url=URL, type="default", buckets="carts"),
+        resource("DynamoRestore", "x", url=URL, type=None),
+        resource("DynamoBucketType", "x", typeName="t", dataType="set"),
+        resource("DynamoUser", "x", grants=[{"permissions": get}], type="siblings"),
+        resource("DynamoUser", "x", grants=[{"permissions": get, "bucketType": "siblings"}]),
+        resource("DynamoUser", "x", passwordSecret={"name": "s", "Key": "k"}))]
     for field, text in wrong:
         try:
-            kube.kubectl("apply", "--dry-run=server", "--filename=-", stdin=text)
+            # Helm 3 does not ask for the validation of fields either.
+            kube.kubectl("create", "--validate=false", "--dry-run=server", "--filename=-", stdin=text)
         except Failed as refused:
             if field not in str(refused):
                 raise
         else:
-            raise Failed(f"a wrong {field} was accepted")
+            raise Failed(f"accepted, although it should be refused with {field!r}: {text}")
     kube.apply(resource("DynamoBackup", "elsewhere", url="file:///var/lib/dynamo"))
     await_reason(kube, "dynb/elsewhere", "UrlNotAllowed")
     kube.apply(resource("DynamoRestore", "unset", url=URL, type="default", bucket="carts", key=""))

@@ -36,7 +36,11 @@ spec:
             metadata: {type: object}
             spec:
               type: object
+              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+              # So the field is preserved until the first rule counts it.
+              x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
+                - {rule: "size(dyn(self)) == 2 + (has(self.full) ? 1 : 0) + (has(self.share) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, full and share"}
                 - {rule: "self == oldSelf", message: "a backup cannot be changed; create another resource"}
               description: The backup to make.
               required: [cluster, url]

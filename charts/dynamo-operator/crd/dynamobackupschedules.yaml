@@ -40,6 +40,11 @@ spec:
               type: object
               description: When backups are made, and how many are kept.
               required: [cluster, url, schedule]
+              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+              # So the field is preserved until the first rule counts it.
+              x-kubernetes-preserve-unknown-fields: true
+              x-kubernetes-validations:
+                - {rule: "size(dyn(self)) == 3 + (has(self.timeZone) ? 1 : 0) + (has(self.keep) ? 1 : 0) + (has(self.full) ? 1 : 0) + (has(self.share) ? 1 : 0) + (has(self.suspend) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, schedule, timeZone, keep, full, share and suspend"}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
                 url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder that all nodes share, as in file:///backups, or S3, as in s3://BUCKET/PREFIX."}

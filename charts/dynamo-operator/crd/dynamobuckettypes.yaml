@@ -36,7 +36,11 @@ spec:
               type: object
               description: Properties of the bucket type.
               required: [cluster, typeName]
+              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+              # So the field is preserved until the first rule counts it.
+              x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
+                - {rule: "size(dyn(self)) == 2 + (has(self.datatype) ? 1 : 0) + (has(self.policy) ? 1 : 0) + (has(self.durability) ? 1 : 0) + (has(self.replicas) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, typeName, datatype, policy, durability and replicas"}
                 - {rule: "self.cluster == oldSelf.cluster && self.typeName == oldSelf.typeName && self.policy == oldSelf.policy && self.durability == oldSelf.durability && has(self.datatype) == has(oldSelf.datatype) && (!has(self.datatype) || self.datatype == oldSelf.datatype)", message: only replicas can be changed}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}

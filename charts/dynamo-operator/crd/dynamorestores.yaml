@@ -36,12 +36,14 @@ spec:
             metadata: {type: object}
             spec:
               type: object
+              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+              # So the field is preserved until the first rule counts it.
+              x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
+                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key and replace"}
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}
-              # The API server would drop a mistyped field, and more would be restored. The operator refuses the field.
-              x-kubernetes-preserve-unknown-fields: true
               description: What to restore.
               required: [cluster, url]
               properties:

@@ -39,7 +39,11 @@ spec:
               type: object
               description: What the user may do. The name of the resource is that of the user.
               required: [cluster]
+              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+              # So the field is preserved until the first rule counts it.
+              x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
+                - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.grants) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret and grants"}
                 - {rule: "self.cluster == oldSelf.cluster", message: cluster cannot be changed}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
@@ -47,6 +51,9 @@ spec:
                   type: object
                   description: "Where the password is. If not set, the operator makes one."
                   required: [name]
+                  x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-validations:
+                    - {rule: "size(dyn(self)) == 1 + (has(self.key) ? 1 : 0)", message: "a field is unknown or has no value; the fields are name and key"}
                   properties:
                     name: {type: string, minLength: 1, maxLength: 253, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: "Name of the Secret, which needs the label dynamo.internal/password=true."}
                     key: {type: string, minLength: 1, maxLength: 253, default: password, description: Key in the Secret.}
@@ -58,9 +65,9 @@ spec:
                     type: object
                     description: Permissions on a bucket type or bucket.
                     required: [permissions]
-                    # The API server would drop a mistyped field, and the grant would be wider. The operator refuses the field.
                     x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-validations:
+                      - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, type and bucket"}
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:
                       permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}

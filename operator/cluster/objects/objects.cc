@@ -92,20 +92,24 @@ Object RenderHeadlessService(const ClusterSpec& spec) {
                   {"ports", json::array{Port("peer", kPeerPort), Port("admin", kAdminPort)}}});
 }
 
-Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members,
-                              std::optional<int> fewest_replicas) {
-  const int spare = std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
-                                         (fewest_replicas.value_or(spec.factor) - 1) / 2));
+int SpareNodesOf(const ClusterSpec& spec, std::optional<int> fewest_replicas) {
+  return std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
+                              (fewest_replicas.value_or(spec.factor) - 1) / 2));
+}
+
+Object RenderDisruptionBudget(const RenderInput& input) {
+  const ClusterSpec& spec = *input.spec;
+  const int spare = input.allows_disruption ? SpareNodesOf(spec, input.fewest_replicas) : 0;
   // Kubernetes would count the new pod as an unavailable one.
-  const bool one_more = allows_disruption && members;
-  const int number = one_more ? std::max(0, *members - spare) : allows_disruption ? spare : 0;
+  const bool one_more = input.allows_disruption && input.members;
+  const int number = one_more ? std::max(0, *input.members - spare) : spare;
   return {{"apiVersion", "policy/v1"},
           {"kind", "PodDisruptionBudget"},
           {"metadata", Metadata(spec, spec.name)},
           {"spec",
            {{one_more ? "minAvailable" : "maxUnavailable", number},
-            // The eviction of a pod that is not ready costs no availability.
-            {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
+            // The eviction of a node that does not serve costs no availability.
+            {"unhealthyPodEvictionPolicy", input.unready_pods_serve ? "IfHealthyBudget" : "AlwaysAllow"},
             {"selector", {{"matchLabels", SelectorLabels(spec)}}}}}};
 }
 
@@ -207,8 +211,7 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
       {kube::Services(), RenderHeadlessService(spec)},       {kube::Services(), std::move(client_service)}};
   if (spec.network_policy) all.push_back({kube::NetworkPolicies(), RenderNetworkPolicy(ports, input.admin_namespaces)});
   if (WantsDisruptionBudget(spec)) {
-    all.push_back({kube::PodDisruptionBudgets(),
-                   RenderDisruptionBudget(spec, input.allows_disruption, input.members, input.fewest_replicas)});
+    all.push_back({kube::PodDisruptionBudgets(), RenderDisruptionBudget(input)});
   }
   if (spec.AsksForPeerCertificate() && input.cert_manager)
     all.push_back({Certificates(), RenderPeerCertificate(spec, input.cluster_id)});

@@ -30,6 +30,7 @@ struct RenderInput {
   std::string default_image;               // Image repository of the operator's release, without the tag.
   std::set<std::string> admin_namespaces;  // Their pods may reach the admin port; empty: those of all namespaces may.
   bool allows_disruption = true;           // No pod is unavailable because of an operation; see AllowsDisruption.
+  bool unready_pods_serve = false;  // A node serves although its pod is not ready, for example because of a sidecar.
   // Number of pods besides new ones that are no members yet and may never start. nullopt: there is no such pod.
   std::optional<int> members;
   std::optional<int> fewest_replicas;  // Of any bucket type; nullopt: unknown.
@@ -84,8 +85,9 @@ kube::Object RenderStatefulSet(const RenderInput& input, size_t rack);
 kube::Object RenderClientService(const ClusterSpec& spec);
 bool IsClientService(const ClusterSpec& spec, const kube::Object& object);
 kube::Object RenderHeadlessService(const ClusterSpec& spec);
-kube::Object RenderDisruptionBudget(const ClusterSpec& spec, bool allows_disruption, std::optional<int> members,
-                                    std::optional<int> fewest_replicas = std::nullopt);
+// Number of pods that may be evicted at a time.
+int SpareNodesOf(const ClusterSpec& spec, std::optional<int> fewest_replicas);
+kube::Object RenderDisruptionBudget(const RenderInput& input);
 kube::Object RenderNetworkPolicy(const ClusterSpec& spec, const std::set<std::string>& admin_namespaces);
 kube::Object RenderServiceAccount(const ClusterSpec& spec);
 kube::Object RenderRole(const ClusterSpec& spec);
@@ -107,6 +109,9 @@ kube::Object RenderAdminToken(const ClusterSpec& spec, const std::string& token)
 // Secret with the client address, in the format of the Service Binding specification.
 kube::Object RenderBinding(const RenderInput& input);
 bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered);
+inline bool IsDisruptionBudget(const RenderedObject& rendered) {
+  return rendered.resource.kind == "PodDisruptionBudget";
+}
 
 // The pods' topologySpreadConstraints before the template is merged.
 kube::json::array TopologySpread(const ClusterSpec& spec);

@@ -41,10 +41,9 @@ const NodeView* After(const Observed& observed, const std::string& name) {
 
 // The comparison starts again when all nodes are ready, and does not block other operations until
 // then.
-Finish Interrupted(const Observed& observed, const Operation& operation, const std::string& down) {
+Finish Interrupted(const Observed& observed, const Operation& operation, const std::string& why) {
   const admin::Topology* ring = observed.NewestRing();
-  return {ring == nullptr ? operation.ring_epoch : static_cast<int64_t>(ring->epoch), "AntiEntropyInterrupted",
-          down + " is down"};
+  return {ring == nullptr ? operation.ring_epoch : static_cast<int64_t>(ring->epoch), "AntiEntropyInterrupted", why};
 }
 
 }  // namespace
@@ -67,7 +66,7 @@ Action ContinueAntiEntropy(const ClusterStatus& status, const Observed& observed
   const Operation& operation = *status.operation;
   const NodeView* node = observed.FindNode(operation.node);
   const bool there = node != nullptr && node->identity && node->identity->node_id == operation.node_id;
-  if (!there) return Interrupted(observed, operation, operation.node);
+  if (!there) return Interrupted(observed, operation, operation.node + " is down");
   const auto& repair = observed.repair;
   if (!repair) return Wait{"NodeDown", operation.node + " does not report the progress of its repair"};
   if (repair->state.empty()) return AskNode{AskNode::What::kRepair, operation.node, operation.node_id};
@@ -77,14 +76,15 @@ Action ContinueAntiEntropy(const ClusterStatus& status, const Observed& observed
   }
   Operation next = operation;
   next.keys_repaired += static_cast<int64_t>(repair->keys_repaired);
-  if (repair->exchanges_failed + repair->keys_failed > 0) {
-    if (const NodeView* down = observed.FirstUnreadyNode()) return Interrupted(observed, operation, down->name);
-    if (const auto cut = CutOffNodes(observed); !cut.empty()) return Interrupted(observed, operation, cut.front());
+  if (const std::string failures = FailuresOf(*repair); !failures.empty()) {
+    if (const NodeView* down = observed.FirstUnreadyNode())
+      return Interrupted(observed, operation, down->name + " is down");
+    if (const auto cut = WaitForCutOff(observed)) return Interrupted(observed, operation, cut->message);
     if (++next.attempts <= kAttemptsMax) return To(next, Step::kRepair);
-    next.message += fmt::format("; some comparisons of {} failed, see its log", operation.node);
+    next.message += fmt::format("; {}: {}", operation.node, failures);
   }
   if (const NodeView* following = After(observed, operation.node)) {
-    if (!following->identity) return Interrupted(observed, operation, following->name);
+    if (!following->identity) return Interrupted(observed, operation, following->name + " is down");
     return To(At(next, *following), Step::kRepair);
   }
   const admin::Topology* ring = observed.AgreedRing(/*all_members=*/false);

@@ -156,8 +156,8 @@ Action RepairStep(const ClusterStatus& status, const Observed& observed) {
     return Wait{"NodeRepairing", fmt::format("{}: {} of {} comparisons completed, {} keys repaired", operation.node,
                                              repair->exchanges_done, repair->exchanges, repair->keys_repaired)};
   }
-  const uint64_t failed = repair->exchanges_failed + repair->keys_failed;
-  if (failed > 0 && operation.attempts < kRepairsMax && !IsAnyLost(status, observed)) {
+  const std::string failures = FailuresOf(*repair);
+  if (!failures.empty() && operation.attempts < kRepairsMax && !IsAnyLost(status, observed)) {
     if (observed.AgreedRing(/*all_members=*/true) == nullptr) {
       return Wait{"NodeDown", "the repair is repeated when all members respond"};
     }
@@ -167,10 +167,9 @@ Action RepairStep(const ClusterStatus& status, const Observed& observed) {
   }
   Operation next = operation;
   next.message = fmt::format("{} keys repaired", repair->keys_repaired);
-  if (failed > 0)
-    next.message += fmt::format(", {} comparisons failed and are left to background anti-entropy", failed);
+  if (!failures.empty()) next.message += fmt::format(", {}; the rest is left to background anti-entropy", failures);
   Record record = To(next, Step::kForget, "AntiEntropyCompleted", fmt::format("{}: {}", operation.node, next.message));
-  record.rebuild_repair = {static_cast<int64_t>(repair->keys_repaired), static_cast<int64_t>(failed)};
+  record.rebuild_repair = {static_cast<int64_t>(repair->keys_repaired), static_cast<int64_t>(repair->exchanges_failed)};
   return record;
 }
 

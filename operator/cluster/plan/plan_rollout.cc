@@ -32,6 +32,9 @@ std::vector<const NodeView*> NextOutdated(const ClusterSpec& spec, const Cluster
     const NodeView* node = nodes[number - 1];
     if (IsOutdated(spec, status, *node) && !(broken && node->Serves())) next.push_back(node);
   }
+  // Beside a full node no other may be able to stop, and the new template may give it space.
+  const auto full = std::ranges::find_if(next, [](const NodeView* node) { return !WhyFull(*node).empty(); });
+  if (full != next.end()) std::rotate(next.begin(), full, full + 1);
   std::erase_if(next, [rack = next.empty() ? "" : next[0]->rack](const NodeView* node) { return node->rack != rack; });
   next.resize(std::min(next.size(), static_cast<size_t>(spec.max_unavailable)));
   return next;
@@ -152,13 +155,19 @@ Action RestartStep(const ClusterSpec& spec, const ClusterStatus& status, const O
         Wait{"StatefulSetBehind", "the StatefulSet of rack " + operation.rack + " has not observed the new template"};
   } else if (cancelled.empty()) {
     wait = WhyNotRestart(spec, operation, observed);
+    const auto takes_writes = [&observed](const Operation& one) {
+      const NodeView& node = *observed.FindNode(one.node);
+      return node.Serves() && WhyFull(node).empty();
+    };
+    if (!wait) wait = WaitForSpace(spec, observed, static_cast<int>(std::ranges::count_if(left, takes_writes)));
   }
   if (cancelled.empty() && !wait) return RestartPod{left[0].node, left[0].pod_uid};
   // The others restart later.
   if (!restarted.empty()) return To(Together(restarted), Step::kAwaitReady);
   if (!cancelled.empty()) return EndOf(observed, "RestartCancelled", cancelled);
   // Nodes of older releases know the safety without one node only.
-  const bool too_many = wait->reason == "QuorumAtRisk" || wait->reason == "SafetyUnknown";
+  const bool too_many =
+      wait->reason == "QuorumAtRisk" || wait->reason == "SafetyUnknown" || wait->reason == "VolumeFull";
   if (too_many && left.size() > 1) return To(left[0], Step::kRestart);
   return DegradeIfOverdue(spec, operation, observed, *wait);
 }

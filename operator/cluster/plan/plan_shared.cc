@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/text.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/plan/detect_lost_volume.h"
 
@@ -146,6 +147,24 @@ std::optional<Wait> WaitForCutOff(const Observed& observed) {
   if (cut_off.empty()) return WaitForLinks(observed);
   return Wait{"NodeCutOff",
               fmt::format("other members do not reach {} on port {}", fmt::join(cut_off, ", "), kPeerPort)};
+}
+
+std::string FailuresOf(const admin::Repair& repair) {
+  std::vector<std::string> parts;
+  if (repair.exchanges_failed > 0) parts.push_back(CountText(repair.exchanges_failed, "comparison") + " failed");
+  if (repair.keys_failed > 0) parts.push_back(CountText(repair.keys_failed, "key") + " could not be repaired");
+  return fmt::format("{}", fmt::join(parts, ", "));
+}
+
+std::optional<Wait> WaitForSpace(const ClusterSpec& spec, const Observed& observed, int stopped) {
+  const auto is_full = [](const NodeView& node) { return !WhyFull(node).empty(); };
+  const auto full = std::ranges::find_if(observed.nodes, is_full);
+  const auto with_space =
+      std::ranges::count_if(observed.nodes, [&](const NodeView& node) { return node.Serves() && !is_full(node); });
+  // If writes fail already, a restart may be what helps.
+  if (full == observed.nodes.end() || with_space < spec.write_quorum || with_space - stopped >= spec.write_quorum)
+    return std::nullopt;
+  return Wait{"VolumeFull", "writes would fail while another node restarts, since " + WhyFull(*full), true};
 }
 
 std::optional<Wait> WhyNotStop(const NodeView& node) {

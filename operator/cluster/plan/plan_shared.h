@@ -41,6 +41,10 @@ std::optional<Wait> WaitForLostVoters(const ClusterStatus& status, const Observe
 std::optional<Wait> WaitForCutOff(const Observed& observed);
 // The part of it that gossip does not show: two members do not reach each other, although a third one reaches both.
 std::optional<Wait> WaitForLinks(const Observed& observed);
+// Such as "2 comparisons failed, 5 keys could not be repaired"; empty: nothing failed.
+std::string FailuresOf(const admin::Repair& repair);
+// A full node takes no writes, so too few nodes with space may remain if `stopped` of those stop.
+std::optional<Wait> WaitForSpace(const ClusterSpec& spec, const Observed& observed, int stopped);
 // Why the node would not come back if its pod stopped: its claim was deleted, or it lies outside its rack's zone.
 std::optional<Wait> WhyNotStop(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.

@@ -71,7 +71,7 @@ std::optional<Action> RenewCertificates(const ClusterSpec& spec, const ClusterSt
                                         const Observed& observed) {
   if (ForeignVolume(status, observed) != nullptr || ForeignNode(status, observed) != nullptr) return std::nullopt;
   if (WhyNotOtherCertificates(spec, status, observed)) return std::nullopt;
-  if (observed.binding_outdated) return ApplyObjects{ReplicasNow(status, observed), /*binding_only=*/true};
+  if (observed.binding_outdated) return ApplyObjects{ReplicasNow(status, observed), ApplyObjects::Which::kBinding};
   if (!observed.certificates) return std::nullopt;
   return NextCertificateStep(*observed.certificates, spec.tls_rotate_token, observed.now);
 }
@@ -337,6 +337,9 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   // Comes before everything else: the user may delete the resource next, and expects the data to be
   // kept.
   if (!spec.delete_volumes_with_cluster && AnyVolumeOwned(observed, true)) return OwnVolumes{false};
+  // Drains go on whatever the operator waits for.
+  if (status.ring_epoch > 0 && observed.budget_outdated)
+    return ApplyObjects{ReplicasNow(status, observed), ApplyObjects::Which::kBudget};
   if (spec.paused) {
     if (auto renewal = RenewCertificates(spec, status, observed)) return *renewal;
     if (NeedsMarks(status, observed)) return MarkVolumes{};

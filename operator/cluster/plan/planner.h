@@ -54,10 +54,11 @@ struct Finish {
   bool awake = false;                         // The hibernation has ended.
   friend bool operator==(const Finish&, const Finish&) = default;
 };
-// Applies all objects. `replicas` are those of the StatefulSets, in the order of the racks.
+// Applies objects. `replicas` are those of the StatefulSets, in the order of the racks.
 struct ApplyObjects {
+  enum class Which : uint8_t { kAll, kBinding, kBudget };
   std::vector<int> replicas;
-  bool binding_only = false;
+  Which which = Which::kAll;
   friend bool operator==(const ApplyObjects&, const ApplyObjects&) = default;
 };
 // Makes kUnfilledAnnotation of the volumes agree with the status. ApplyObjects does so too.

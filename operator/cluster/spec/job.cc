@@ -48,7 +48,12 @@ std::string StatisticsOf(const admin::Backup& job, bool replace) {
   std::string text = CountText(job.objects, "object");
   if (job.kept > 0)
     text += fmt::format("; {} skipped because the key {}", job.kept, replace ? "has that value already" : "exists");
-  if (job.younger > 0) text += fmt::format("; {} skipped because clients changed them during the restore", job.younger);
+  if (job.younger > 0) {
+    text += fmt::format(
+        "; {} skipped because clients changed them during the restore, or in the minute before it if a member did not "
+        "answer",
+        job.younger);
+  }
   if (job.expired > 0) text += fmt::format("; {} skipped because they have expired", job.expired);
   return text;
 }
@@ -99,12 +104,6 @@ Job ParseJob(const kube::Object& object) {
   job.asks.key = StringAt(object, "spec.key");
   for (const char* field : {"spec.key", "spec.bucket", "spec.type"}) {
     if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
-  }
-  if (const kube::json::value* spec = kube::Find(object, "spec"); spec != nullptr && spec->is_object()) {
-    static constexpr std::string_view kFields[] = {"cluster", "url", "backup", "type", "bucket", "key", "replace"};
-    for (const auto& [name, value] : spec->get_object()) {
-      if (std::ranges::count(kFields, std::string_view(name)) == 0) job.unknown_field = name;
-    }
   }
   job.state = StringAt(object, "status.state");
   job.node = StringAt(object, "status.node");

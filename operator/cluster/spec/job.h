@@ -56,9 +56,8 @@ struct Job {
   int64_t generation = 0;
   std::optional<WallMicros> created;
   admin::BackupOperation asks;
-  std::string empty_name;     // The field type, bucket or key of a restore that is there without a value.
-  std::string unknown_field;  // Of the spec, if it is that of a restore: perhaps a mistyped type, bucket or key.
-  std::string schedule;       // That owns it, and whose label it has; empty: none.
+  std::string empty_name;  // The field type, bucket or key of a restore that is there without a value.
+  std::string schedule;    // That owns it, and whose label it has; empty: none.
   std::string schedule_uid;
   bool of_operator = false;  // The first restore of a cluster.
   bool being_deleted = false;

@@ -90,19 +90,6 @@ json::array GrantsForNodes(const json::array& of_resource) {
   return grants;
 }
 
-Status CheckFieldsOfGrants(const json::array& of_resource) {
-  for (const json::value& grant : of_resource) {
-    if (!grant.is_object()) continue;
-    for (const auto& [name, value] : grant.get_object()) {
-      if (name == "permissions" || name == "type" || name == "bucket") continue;
-      return Fail(Errc::kInvalidArgument,
-                  fmt::format("a grant has the unknown field {:.100}: expected permissions, type and bucket",
-                              std::string_view(name)));
-    }
-  }
-  return {};
-}
-
 std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topology* ring) {
   constexpr int kRedisDatabases = 16;
   std::set<std::string> doubts;

@@ -37,8 +37,6 @@ struct UserEntry {
 };
 
 kube::json::array GrantsForNodes(const kube::json::array& of_resource);
-// kInvalidArgument: a field is unknown. Without its mistyped `type` or `bucket`, a grant would hold everywhere.
-Status CheckFieldsOfGrants(const kube::json::array& of_resource);
 // Why grants of a resource may open nothing, although nodes accept them. `ring`: null if it is unknown.
 std::set<std::string> DoubtsAbout(const kube::json::array& grants, const admin::Topology* ring);
 

@@ -56,6 +56,15 @@ class ManifestsTest(unittest.TestCase):
         for field, words in ignored:
             self.assertTrue(re.search(rf' {field}: \{{.*message: "{re.escape(words)}"', definition), field)
 
+    def test_the_rules_against_unknown_fields_count_every_field(self) -> None:
+        rule = r'^( +)  - \{rule: "size\(dyn\(self\)\) == (\d)(.*?)",.*\n(?:\1.*\n)*?\1properties:\n((?:\1 .*\n)+)'
+        found = [each for path in ROOT.glob("charts/dynamo-operator/crd/dynamo*.yaml")
+                 for each in re.findall(f"(?={rule})", path.read_text(), re.M)]
+        self.assertEqual(len(found), 7)
+        for indent, required, counted, properties in found:
+            fields = re.findall(rf"^{indent}  (\w+):", properties, re.M)
+            self.assertEqual(re.findall(r"has\(self\.(\w+)\)", counted), fields[int(required):])
+
     def test_the_definition_takes_no_longer_name_of_a_type_than_the_nodes(self) -> None:
         most = re.findall(r"kTypeNameBytesMax = (\d+);", text("node", "core", "topology", "type_change.cc"))[0]
         self.assertIn(f"typeName: {{type: string, minLength: 1, maxLength: {most},",

@@ -208,14 +208,16 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
   }
   if (path == "/members") {
     admin::Members members;
-    admin::Member& other = members.members.emplace_back();
-    other.state = "normal";
-    other.liveness = cut_off.contains(pod) ? "dead" : "alive";
+    members.members.resize(3);
+    for (admin::Member& other : members.members) {
+      other.state = "normal";
+      other.liveness = cut_off.contains(pod) ? "dead" : "alive";
+    }
     return ReplyWith(members);
   }
   if (path == "/identity" && with_broken_link.contains(pod))
     return ReplyWith(admin::Identity{"", "", 1, "normal", false, {"other"}});
-  if (path == "/topology") return ReplyWith(ring);
+  if (path == "/topology") return ReplyWith(cut_off.contains(pod) ? admin::Topology{} : ring);
   const std::string id = path.substr(path.rfind('/') + 1);
   for (const NodeJob& job : jobs) {
     if (job.pod == pod && job.progress.id == id) return ReplyWith(job.progress);

@@ -383,8 +383,10 @@ TEST_F(AccessTest, BucketTypeIsCreatedAndGetsItsReplicas) {
   Add("buckettypes", "carts", {{"typeName", "carts"}, {"replicas", 3}});
   EXPECT_EQ(SettledType("carts"), "True Ready: ");
   Patch("buckettypes", "carts", {{"spec", {{"replicas", 5}}}});
+  EXPECT_THAT(SettledType("carts"), HasSubstr("demo-a-0 does not report that"));
+  silent.clear();
   EXPECT_EQ(SettledType("carts"), "True Ready: ");
-  EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type", "demo-a-1 change-bucket-type"));
+  EXPECT_THAT(Asked(), ElementsAre("demo-a-1 create-bucket-type", "demo-a-0 change-bucket-type"));
   ring.types.back().policy = "lww";
   EXPECT_THAT(SettledType("carts"), StartsWith("False TypeDiffers: the bucket type carts exists with policy lww"));
 }
@@ -398,10 +400,17 @@ TEST_F(AccessTest, BucketTypeIsNotCreatedThroughANodeThatIsCutOff) {
 }
 
 TEST_F(AccessTest, BucketTypeKeepsItsReplicasWhileANodeIsCutOff) {
-  cut_off = {"demo-a-0", "demo-a-1"};
+  cut_off = {"demo-a-1"};
   Add("buckettypes", "sets", {{"typeName", "sets"}, {"replicas", 4}});
   EXPECT_THAT(SettledType("sets"), HasSubstr("only while all nodes reach each other"));
   EXPECT_TRUE(Asked().empty());
+}
+
+TEST_F(AccessTest, UserIsNotCheckedAgainstTheTypesOfANodeThatIsCutOff) {
+  cut_off = {"demo-a-0"};
+  AddUser("shop", {{"grants", json::array{Object{{"permissions", json::array{"riak_kv.get"}}, {"type", "sets"}}}}});
+  PassUsers();
+  EXPECT_EQ(Said("users", "shop"), "True Ready: ");
 }
 
 TEST_F(AccessTest, BucketTypeKeepsItsReplicasBesideABrokenLink) {
@@ -418,20 +427,6 @@ TEST_F(AccessTest, UserGetsNothingOfAForeignSecretWithTheNameOfTheBinding) {
   EXPECT_EQ(SecretField("shop-dynamo", "uri"), "");
   EXPECT_THAT(Said("users", "shop"), StartsWith("False NameTaken: the Secret demo-binding"));
   EXPECT_TRUE(LogsIn("shop", "secret-1"));
-}
-
-TEST_F(AccessTest, MistypedFieldOfAGrantWidensNothing) {
-  const json::array mistyped{Object{{"permissions", json::array{"riak_kv.put"}}, {"bucketType", "sets"}}};
-  AddUser("old");
-  PassUsers();
-  AddUser("new", {{"grants", mistyped}});
-  Patch("users", "old", {{"spec", {{"grants", mistyped}}}});
-  PassUsers();
-  for (const char* name : {"old", "new"}) {
-    EXPECT_THAT(Said("users", name), StartsWith("False GrantInvalid: a grant has the unknown field bucketType"));
-    EXPECT_FALSE(May(name, Permission::kPut));
-  }
-  EXPECT_TRUE(May("old", Permission::kGet));
 }
 
 TEST_F(AccessTest, BucketTypeWaitsForTheFirstRestore) {

@@ -109,7 +109,7 @@ TEST(AntiEntropyPlan, NamesTheNodesWhoseComparisonsHaveFailed) {
   LostScene scene;
   Comparing(scene, "demo-c-0", "done", 1), scene.status.operation->attempts = 3;
   EXPECT_THAT(std::get<Finish>(Plan(scene.spec, scene.status, scene.observed)).message,
-              ::testing::HasSubstr("some comparisons of demo-c-0 failed"));
+              ::testing::HasSubstr("demo-c-0: 1 comparison failed"));
 }
 
 TEST(AntiEntropy, RunsOncePerRequestToken) {

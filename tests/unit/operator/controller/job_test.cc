@@ -161,6 +161,12 @@ TEST_F(JobTest, AvoidsANodeThatIsCutOff) {
   EXPECT_EQ(State(), "Running demo-a-1");
 }
 
+TEST_F(JobTest, PrefersTheNodeThatReachesAllMembers) {
+  with_broken_link = {"demo-a-0"};
+  Add("backups", "monday"), Backup();
+  EXPECT_EQ(State(), "Running demo-a-1");
+}
+
 TEST_F(JobTest, FullClusterIsBackedUpButNotRestored) {
   const Object available{{"type", "Available"}, {"status", "False"}, {"reason", "VolumeFull"}};
   SetClusterStatus({{"conditions", json::array{available}}});
@@ -542,9 +548,6 @@ TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
     RunFor({});
     EXPECT_THAT(Said("restores", field), StartsWith(std::string("False SpecInvalid: spec.") + field + " is empty"));
   }
-  Add("restores", "mistyped", {{"type", "default"}, {"buckets", "carts"}});
-  RunFor({});
-  EXPECT_THAT(Said("restores", "mistyped"), StartsWith("False SpecInvalid: spec.buckets is unknown"));
   EXPECT_THAT(Asked(), IsEmpty());
   EXPECT_EQ(ParseJob({{"spec", {{"key", nullptr}}}}).empty_name, "spec.key");
 }
@@ -613,9 +616,10 @@ TEST_F(JobTest, RestoreSaysWhatItHasLeftOut) {
   Restore(), EndJobs();
   jobs.back().progress.kept = 1, jobs.back().progress.younger = 2, jobs.back().progress.expired = 3;
   Restore();
-  EXPECT_EQ(Said("restores", "back"),
-            "True Complete: 7 objects; 1 skipped because the key exists; 2 skipped because clients changed them "
-            "during the restore; 3 skipped because they have expired");
+  EXPECT_EQ(
+      Said("restores", "back"),
+      "True Complete: 7 objects; 1 skipped because the key exists; 2 skipped because clients changed them "
+      "during the restore, or in the minute before it if a member did not answer; 3 skipped because they have expired");
   EXPECT_EQ(kube::IntAt(Get("restores", "back"), "status.expired"), 3);
 }
 
@@ -707,6 +711,14 @@ TEST_F(JobTest, BackupWaitsForTheChoiceOfARestoreWhoseUrlEndsInASlash) {
   Add("backups", "monday");
   Backup();
   EXPECT_EQ(Said("backups", "monday"), "False NodesBusy: the restore back chooses its backup first");
+}
+
+TEST_F(JobTest, BackupPassesARestoreThatGetsNoStatus) {
+  Add("restores", "back"), Add("backups", "monday");
+  Backup(), clock.Advance(std::chrono::minutes(4)), Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("False NodesBusy"));
+  clock.Advance(std::chrono::minutes(2)), Backup();
+  EXPECT_EQ(State(), "Running demo-a-0");
 }
 
 TEST_F(JobTest, NoBackupPassesARestoreThatCannotListTheFolder) {

@@ -192,6 +192,22 @@ TEST_F(ObserverTest, NamesWhatAPodAwaitsBesideItsNode) {
   EXPECT_EQ(std::get<Wait>(action).message, "demo-a-0 is not ready; pod demo-a-1 waits for its container proxy");
 }
 
+TEST_F(ObserverTest, BudgetCountsFullNodesAndThoseThatServeInUnreadyPods) {
+  AddSet("demo-a", 3);
+  const json::array ready{Object{{"name", "node"}, {"ready", true}}};
+  for (const char* pod : {"demo-a-0", "demo-a-1", "demo-a-2"}) AddPod(pod, {{"containerStatuses", ready}});
+  auto seen = Look();
+  ASSERT_TRUE(seen);
+  const auto budget = [&] { return RenderDisruptionBudget(InputOf(spec_, status_, options_, *seen, {})); };
+  for (NodeView& node : seen->nodes) node.identity.emplace();
+  EXPECT_EQ(kube::StringAt(budget(), "spec.unhealthyPodEvictionPolicy"), "IfHealthyBudget");
+  for (NodeView& node : seen->nodes) node.pod_ready = true;
+  EXPECT_EQ(kube::StringAt(budget(), "spec.unhealthyPodEvictionPolicy"), "AlwaysAllow");
+  EXPECT_EQ(kube::IntAt(budget(), "spec.maxUnavailable"), 1);
+  seen->nodes[0].disk.emplace().read_only = true;
+  EXPECT_EQ(kube::IntAt(budget(), "spec.maxUnavailable"), 0);
+}
+
 TEST_F(ObserverTest, ReadsTemplateHashAndReadyTimeOfPods) {
   AddSet("demo-a", 2);
   AddSet("demo-b", 0);

@@ -234,24 +234,35 @@ TEST_F(ReplaceWorld, NamesTheSmallerSideOfACutInALargeCluster) {
   EXPECT_THAT(world_.GetCondition("Ready").message, HasSubstr("other members do not reach demo-a-0, demo-a-1"));
 }
 
+int64_t EvictionsIn(World* world) {
+  return kube::IntAt(world->api.Get("/apis/policy/v1/namespaces/shop/poddisruptionbudgets/demo"),
+                     "spec.maxUnavailable");
+}
+
 TEST_F(ReplaceWorld, ReportsABrokenLinkAndRestartsNoNodeBesideIt) {
   const int pods = world_.pods_made();
   world_.set_unreached("demo-b-0", {"demo-c-0"});
   world_.PassUndisturbed();
   EXPECT_EQ(world_.GetCondition("Ready").message, "NodeCutOff: demo-b-0 does not reach demo-c-0 on port 8099");
   EXPECT_THAT(world_.GetCondition("Available").message, HasSubstr("requests to some of them can fail"));
-  const auto evictions = [this] {
-    return kube::IntAt(world_.api.Get("/apis/policy/v1/namespaces/shop/poddisruptionbudgets/demo"),
-                       "spec.maxUnavailable");
-  };
-  EXPECT_EQ(evictions(), 0);
+  EXPECT_EQ(EvictionsIn(&world_), 0);
   world_.Apply({{"restartToken", "now"}});
   world_.Turn(5);
   EXPECT_EQ(world_.pods_made(), pods);
   world_.set_unreached("demo-b-0", {});
   EXPECT_TRUE(world_.RunUntilReady());
   EXPECT_GT(world_.pods_made(), pods);
-  EXPECT_EQ(evictions(), 1);
+  EXPECT_EQ(EvictionsIn(&world_), 1);
+}
+
+TEST_F(ReplaceWorld, DisruptionBudgetFollowsTheNodesDuringAPause) {
+  world_.Apply({{"paused", true}});
+  world_.set_cut_off("demo-b-0");
+  world_.Pass();
+  EXPECT_EQ(EvictionsIn(&world_), 0);
+  world_.set_cut_off("");
+  world_.Pass();
+  EXPECT_EQ(EvictionsIn(&world_), 1);
 }
 
 TEST_F(ReplaceWorld, AddsNoNodeBesideOneThatIsCutOff) {

@@ -204,7 +204,9 @@ TEST(Objects, DisruptionBudgetKeepsQuorumAndAllowsNothingDuringOperations) {
   const auto budget = [](int factor, int read, int write, bool spared) {
     ClusterSpec spec = SpecOf({{"replicas", 5}});
     spec.factor = factor, spec.read_quorum = read, spec.write_quorum = write;
-    const Object rendered = RenderDisruptionBudget(spec, spared, std::nullopt);
+    RenderInput input = InputFor(spec);
+    input.allows_disruption = spared;
+    const Object rendered = RenderDisruptionBudget(input);
     EXPECT_EQ(StringAt(rendered, "spec.unhealthyPodEvictionPolicy"), "AlwaysAllow");
     return kube::IntAt(rendered, "spec.maxUnavailable", -1);
   };
@@ -212,12 +214,14 @@ TEST(Objects, DisruptionBudgetKeepsQuorumAndAllowsNothingDuringOperations) {
   EXPECT_EQ(budget(5, 2, 3, true), 2);
   EXPECT_EQ(budget(3, 3, 1, true), 1);
   EXPECT_EQ(budget(3, 2, 2, false), 0);
-  // Kubernetes would count a pending fourth pod as unavailable, so the budget sets minAvailable
-  // instead.
+
   const ClusterSpec five = SpecOf({{"replicas", 5}, {"replication", {{"factor", 5}}}});
-  EXPECT_EQ(kube::IntAt(RenderDisruptionBudget(five, true, std::nullopt, 3), "spec.maxUnavailable"), 1)
-      << "a type of three";
-  const Object joining = RenderDisruptionBudget(SpecOf({{"replicas", 4}}), true, 3);
+  RenderInput of_five = InputFor(five);
+  of_five.fewest_replicas = 3;
+  EXPECT_EQ(kube::IntAt(RenderDisruptionBudget(of_five), "spec.maxUnavailable"), 1) << "a type of three";
+  // Kubernetes would count a pending fourth pod as unavailable, so the budget sets minAvailable instead.
+  of_five.members = 3;
+  const Object joining = RenderDisruptionBudget(of_five);
   EXPECT_EQ(json::serialize(*Find(joining, "spec.minAvailable")), "2");
   EXPECT_EQ(Find(joining, "spec.maxUnavailable"), nullptr);
   const auto kinds = [](const ClusterSpec& spec) {

@@ -107,8 +107,15 @@ TEST(RolloutPlan, RestartsOnlyNodesThatMayBeUnavailable) {
   const auto weak = [restart](RolloutScene& s, admin::Safety::Partition partition) {
     restart(s), s.observed.safety_without->partitions = {partition};
   };
+  const auto fill = [](RolloutScene& s, const char* pod) { s.Node(pod).disk.emplace().read_only = true; };
   CheckPlans<RolloutScene>({
       {"a quorum remains", restart, "RestartPod(demo-b-0)"},
+      {"writes need its space", [&](RolloutScene& s) { restart(s), fill(s, "demo-a-0"); }, "Wait(VolumeFull"},
+      {"it is full itself", [&](RolloutScene& s) { restart(s), fill(s, "demo-b-0"); }, "RestartPod(demo-b-0)"},
+      {"writes fail already", [&](RolloutScene& s) { restart(s), fill(s, "demo-a-0"), fill(s, "demo-c-0"); },
+       "RestartPod(demo-b-0)"},
+      {"a full node goes first", [&](RolloutScene& s) { s.AllOlder(), fill(s, "demo-a-0"); },
+       "Record(Rollout/Restart demo-a-0"},
       {"fewer", [&](RolloutScene& s) { weak(s, {9, 3, 3, 2, 1}); },
        "Wait(QuorumAtRisk: without demo-b-0 partition 9 has 1 ready owners and needs 2"},
       {"too few already, but not because of this node", [&](RolloutScene& s) { weak(s, {9, 3, 3, 1, 1}); },
