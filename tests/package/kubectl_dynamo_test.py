@@ -20,14 +20,14 @@ with open("calls", "a") as calls:
     print(json.dumps(arguments), file=calls)
 if os.environ["DENIED"] in arguments:
     sys.exit("Forbidden")
+elif "app.kubernetes.io/name=dynamo-operator" in arguments:
+    print("dynamo-system operator-0" if "--all-namespaces" in arguments else "")
 elif "pods" in arguments and "name" in arguments:
     print("pod/demo-default-0\\npod/demo-default-1")
 elif "pods" in arguments:
     print(os.environ["PODS"])
 elif "dyn" in arguments and "name" in arguments:
     print("dynamocluster.dynamo.internal/demo\\ndynamocluster.dynamo.internal/shop")
-elif "deployments" in arguments:
-    print("dynamo-system")
 elif "--stdin" in arguments:
     print("read " + sys.stdin.read())
 elif "dmeo" in arguments:
@@ -110,6 +110,7 @@ class Plugin(unittest.TestCase):
         self.assertEqual(self.calls("ctl", "demo", "--", "get", "-n")[-1][-3:], ["dynamoctl", "get", "-n"])
         logs = self.calls("logs", "demo", "--follow")[-1]
         self.assertEqual((logs[0], logs[-2]), ("logs", "--follow"))
+        self.assertNotIn("--container", self.calls("logs", "demo", "--all-containers")[-1])
         self.assertIn("--tail=-1", self.calls("logs", "demo", "--since=1h")[-1])
 
     def test_names_what_fails_and_goes_on(self) -> None:
@@ -117,6 +118,7 @@ class Plugin(unittest.TestCase):
         self.assertEqual((logs.returncode, logs.stderr), (1, "Forbidden\nkubectl dynamo: not all logs could be read\n"))
         self.assertIn("pod/demo-default-1", logs.stdout)
         self.assert_refused("Forbidden", "status", "demo", denied="pods")
+        self.assert_refused("hold an error: operator.log\n", "report", "demo", denied="--all-namespaces")
         report = self.run_plugin("report", "demo", denied="exec")
         self.assertEqual(report.returncode, 3)
         self.assertIn("members.txt ring.txt demo-default-0.status.txt demo-default-1.status.txt\n", report.stderr)
