@@ -41,6 +41,7 @@ def refusals(kube: Kubernetes) -> str:
         resource("DynamoBackupSchedule", "x", url=URL, schedule="@daily", Keep=30),
         resource("DynamoRestore", "x", url=URL, type="default", buckets="carts"),
         resource("DynamoRestore", "x", url=URL, type=None),
+        json.dumps({**json.loads(resource("DynamoRestore", "x", url=URL)), "type": "default"}),
         resource("DynamoBucketType", "x", typeName="t", dataType="set"),
         resource("DynamoUser", "x", grants=[{"permissions": get}], type="siblings"),
         resource("DynamoUser", "x", grants=[{"permissions": get, "bucketType": "siblings"}]),

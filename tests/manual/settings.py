@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The table of settings in docs/configuration.md, made from the help text of dynamo-node.
+"""The settings in docs/configuration.md and in the definition of DynamoCluster, made from the help text of dynamo-node.
 
 usage: tests/manual/settings.py DYNAMO-NODE           prints the table
-       tests/manual/settings.py DYNAMO-NODE --check   fails if the page has another one
-       tests/manual/settings.py DYNAMO-NODE --write   puts it into the page
+       tests/manual/settings.py DYNAMO-NODE --check   fails if one of the files has other settings
+       tests/manual/settings.py DYNAMO-NODE --write   puts them into the files
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ import re
 import subprocess
 import sys
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "configuration.md"
-BEGIN, END = "<!-- settings -->\n", "<!-- end of settings -->\n"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGE, DEFINITION = ROOT / "docs" / "configuration.md", ROOT / "charts" / "dynamo-operator" / "crd" / "dynamoclusters.yaml"
+INDENT = " " * 20
 TOPIC = re.compile(r"^(?P<topic>[A-Z][^:]*):$")
 SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P<help>\S.*))?$")
 
@@ -32,17 +33,28 @@ def table_of(help_text: str) -> str:
     return "\n".join(rows) + "\n"
 
 
+def fields_of(help_text: str) -> str:
+    """A schema has no type for what may be a list, a Boolean or a text, so those settings are not declared."""
+    decided = re.findall(rf"^{INDENT}([\w-]+): {{x-kubernetes-int-or-string: true, maxLength", DEFINITION.read_text(), re.M)
+    names = re.findall(r"^  --(\S+) (?:NUMBER|BYTES|MS|LEVEL|TEXT)(?:=| |$)", help_text, re.M)
+    return "".join(f"{INDENT}{name}: {{x-kubernetes-int-or-string: true, description: See docs/configuration.md.}}\n"
+                   for name in names if name not in decided)
+
+
 def main(program: str, action: str = "") -> int:
-    table = table_of(subprocess.run([program, "--help-all"], check=True, capture_output=True, text=True).stdout)
-    before, _, rest = PAGE.read_text().partition(BEGIN)
-    present, _, after = rest.partition(END)
-    if action == "--write":
-        PAGE.write_text(before + BEGIN + table + END + after)
-    elif action != "--check":
-        print(table, end="")
-    elif present != table:
-        print(f"docs/configuration.md differs from the program's settings. To update it: {__file__} {program} --write", file=sys.stderr)
-        return 1
+    help_text = subprocess.run([program, "--help-all"], check=True, capture_output=True, text=True).stdout
+    if action not in ("--check", "--write"):
+        print(table_of(help_text), end="")
+        return 0
+    for file, begin, end, wanted in ((PAGE, "<!-- settings -->\n", "<!-- end of settings -->\n", table_of(help_text)),
+                                     (DEFINITION, "settings.py writes them.\n", f"{INDENT}# End of the settings.\n", fields_of(help_text))):
+        before, _, rest = file.read_text().partition(begin)
+        present, _, after = rest.partition(end)
+        if action == "--write":
+            file.write_text(before + begin + wanted + end + after)
+        elif present != wanted:
+            print(f"{file.name} differs from the program's settings. To update it: {__file__} {program} --write", file=sys.stderr)
+            return 1
     return 0
 
 

@@ -30,14 +30,17 @@ spec:
           type: object
           description: "DynamoBackup makes one backup of a DynamoCluster. Deleting it cancels a running backup, and deletes no files."
           required: [spec]
+          # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+          # So each object preserves such a field, and its first rule counts the fields.
+          x-kubernetes-preserve-unknown-fields: true
+          x-kubernetes-validations:
+            - {rule: "size(dyn(self)) == 4 + (has(self.status) ? 1 : 0)", message: "a field is unknown or has no value; the fields are apiVersion, kind, metadata, spec and status"}
           properties:
             apiVersion: {type: string, description: APIVersion defines the versioned schema of this representation of an object.}
             kind: {type: string, description: Kind is DynamoBackup.}
             metadata: {type: object}
             spec:
               type: object
-              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
-              # So the field is preserved until the first rule counts it.
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 2 + (has(self.full) ? 1 : 0) + (has(self.share) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, full and share"}

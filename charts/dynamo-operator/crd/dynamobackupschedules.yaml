@@ -30,7 +30,11 @@ spec:
           type: object
           description: "DynamoBackupSchedule makes a DynamoBackup at regular times, and deletes old backups."
           required: [spec]
+          # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+          # So each object preserves such a field, and its first rule counts the fields.
+          x-kubernetes-preserve-unknown-fields: true
           x-kubernetes-validations:
+            - {rule: "size(dyn(self)) == 4 + (has(self.status) ? 1 : 0)", message: "a field is unknown or has no value; the fields are apiVersion, kind, metadata, spec and status"}
             - {rule: "size(self.metadata.name) <= 52", message: "the name may have at most 52 characters, because backups are labelled with it"}
           properties:
             apiVersion: {type: string, description: APIVersion defines the versioned schema of this representation of an object.}
@@ -40,8 +44,6 @@ spec:
               type: object
               description: When backups are made, and how many are kept.
               required: [cluster, url, schedule]
-              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
-              # So the field is preserved until the first rule counts it.
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 3 + (has(self.timeZone) ? 1 : 0) + (has(self.keep) ? 1 : 0) + (has(self.full) ? 1 : 0) + (has(self.share) ? 1 : 0) + (has(self.suspend) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, schedule, timeZone, keep, full, share and suspend"}

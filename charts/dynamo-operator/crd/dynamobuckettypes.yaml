@@ -28,6 +28,11 @@ spec:
           type: object
           description: "DynamoBucketType is a bucket type of a DynamoCluster. Deleting it keeps the type, which nodes cannot delete."
           required: [spec]
+          # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+          # So each object preserves such a field, and its first rule counts the fields.
+          x-kubernetes-preserve-unknown-fields: true
+          x-kubernetes-validations:
+            - {rule: "size(dyn(self)) == 4 + (has(self.status) ? 1 : 0)", message: "a field is unknown or has no value; the fields are apiVersion, kind, metadata, spec and status"}
           properties:
             apiVersion: {type: string, description: APIVersion defines the versioned schema of this representation of an object.}
             kind: {type: string, description: Kind is DynamoBucketType.}
@@ -36,8 +41,6 @@ spec:
               type: object
               description: Properties of the bucket type.
               required: [cluster, typeName]
-              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
-              # So the field is preserved until the first rule counts it.
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 2 + (has(self.datatype) ? 1 : 0) + (has(self.policy) ? 1 : 0) + (has(self.durability) ? 1 : 0) + (has(self.replicas) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, typeName, datatype, policy, durability and replicas"}

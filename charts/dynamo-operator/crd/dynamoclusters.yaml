@@ -57,7 +57,7 @@ spec:
                 replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. Nodes join and leave together, in one change of the ring."}
                 version: {type: string, minLength: 1, maxLength: 255, default: "0.2.0", description: Version of the nodes. It is the tag of the operator's default image.}
                 image: {type: string, maxLength: 500, description: "Container image of the nodes, with its tag. Overrides version."}
-                paused: {type: boolean, default: false, description: "If true, the operator only observes the cluster, reports its status and renews its certificates. Restores and changes of bucket types wait; backups and users go on."}
+                paused: {type: boolean, default: false, description: "If true, the operator changes no pods, volumes or members. It still renews certificates and keeps the disruption budget. Restores and changes of bucket types wait; backups and users go on."}
                 hibernated: {type: boolean, default: false, description: "If true, all pods are stopped and their volumes kept. A running change of the ring is completed first. false starts the same nodes again."}
                 restartToken: {x-kubernetes-int-or-string: true, maxLength: 253, default: "", description: Any change of this value triggers a rolling restart.}
                 ring:
@@ -262,10 +262,9 @@ spec:
                     enabled: {type: boolean, default: true, description: "If true, only nodes can reach the peer port, and only nodes and the namespaces of the operator and of Prometheus the admin port."}
                 config:
                   type: object
-                  description: "Settings of the nodes by name, as listed by `dynamo-node --help-all`. Sizes and durations may have units, such as 10Gi or 90s. The fields below cannot be changed."
+                  description: "Settings of the nodes by name, as listed by `dynamo-node --help-all`. Sizes and durations may have units, such as 10Gi or 90s. The operator decides some of them."
                   maxProperties: 100
                   default: {}
-                  # Only settings that the operator decides are listed: their rules need declared fields.
                   x-kubernetes-preserve-unknown-fields: true
                   properties:
                     http-port: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Port of the HTTP API.", x-kubernetes-validations: [{rule: "string(self) == '8098'", message: "must be 8098; for another port, create a Service with targetPort http"}]}
@@ -286,6 +285,52 @@ spec:
                     transfer-bytes-per-second: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Limit for moving partitions.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.transfer.bandwidth"}]}
                     anti-entropy-interval-ms: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Time between comparisons.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.antiEntropy.interval"}]}
                     config: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "File with settings.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; write the settings of the file into spec.config"}]}
+                    # Other settings, for tools that know only declared fields. tests/manual/settings.py writes them.
+                    log-level: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    redis-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    gossip-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    gossip-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    create-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    probe-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    probe-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    suspicion-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    clock-ahead-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    shards: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    memory-budget-bytes: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    clock-cache-entries: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    request-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    object-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    siblings-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    request-timeout-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    replica-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    requests-in-flight-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    anti-entropy-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    anti-entropy-rescan-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    departure-grace-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    reap-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    reap-age-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-credentials-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-s3-endpoint: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-s3-ca-file: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-s3-encryption: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    tls-client-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    tls-peer-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    auth-users-file: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    # End of the settings.
                 pod:
                   type: object
                   description: Pods of the nodes.

@@ -30,14 +30,17 @@ spec:
           type: object
           description: "DynamoRestore restores a backup into a DynamoCluster, which goes on serving. It runs once, also if it is created again. Deleting it cancels it."
           required: [spec]
+          # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+          # So each object preserves such a field, and its first rule counts the fields.
+          x-kubernetes-preserve-unknown-fields: true
+          x-kubernetes-validations:
+            - {rule: "size(dyn(self)) == 4 + (has(self.status) ? 1 : 0)", message: "a field is unknown or has no value; the fields are apiVersion, kind, metadata, spec and status"}
           properties:
             apiVersion: {type: string, description: APIVersion defines the versioned schema of this representation of an object.}
             kind: {type: string, description: Kind is DynamoRestore.}
             metadata: {type: object}
             spec:
               type: object
-              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
-              # So the field is preserved until the first rule counts it.
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key and replace"}

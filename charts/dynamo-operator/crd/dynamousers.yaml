@@ -29,7 +29,11 @@ spec:
           type: object
           description: "DynamoUser is a user of a DynamoCluster with auth.enabled. The Secret NAME-dynamo has what an application needs to log in."
           required: [spec]
+          # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
+          # So each object preserves such a field, and its first rule counts the fields.
+          x-kubernetes-preserve-unknown-fields: true
           x-kubernetes-validations:
+            - {rule: "size(dyn(self)) == 4 + (has(self.status) ? 1 : 0)", message: "a field is unknown or has no value; the fields are apiVersion, kind, metadata, spec and status"}
             - {rule: "size(self.metadata.name) <= 240", message: "the name may have at most 240 characters, because its Secret is named after it"}
           properties:
             apiVersion: {type: string, description: APIVersion defines the versioned schema of this representation of an object.}
@@ -39,8 +43,6 @@ spec:
               type: object
               description: What the user may do. The name of the resource is that of the user.
               required: [cluster]
-              # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
-              # So the field is preserved until the first rule counts it.
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.grants) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret and grants"}
