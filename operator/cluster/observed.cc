@@ -122,6 +122,14 @@ std::vector<std::string> CutOffNodes(const Observed& observed) {
   return names;
 }
 
+std::vector<std::string> SilentNodes(const Observed& observed) {
+  std::vector<std::string> names;
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (node->pod_ready && !node->pod_deleting && !node->identity) names.push_back(node->name);
+  }
+  return names;
+}
+
 std::optional<int> FewestReplicas(const Observed& observed) {
   const admin::Topology* ring = observed.NewestRing();
   if (ring == nullptr || ring->types.empty()) return std::nullopt;

@@ -118,7 +118,7 @@ struct Observed {
   bool objects_changed = false;                    // One of them was modified by another client since.
   std::vector<std::string> extended_objects = {};  // Kind and name of those to which another client has added items.
   bool binding_outdated = false;                   // The binding Secret exists, and differs from `clients`.
-  bool budget_outdated = false;                    // The same for the disruption budget and the state of the nodes.
+  bool budget_outdated = false;  // The disruption budget is missing, or does not fit the state of the nodes.
   ClientsView clients;
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
   std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.
@@ -187,6 +187,8 @@ bool HoldsPlace(const admin::Member& member);
 std::vector<std::string> DeadAmong(const admin::Members& members);
 // The pods that answer the operator, although the members do not hear them.
 std::vector<std::string> CutOffNodes(const Observed& observed);
+// The pods that are ready for Kubernetes, but do not answer the operator.
+std::vector<std::string> SilentNodes(const Observed& observed);
 // Of all bucket types, also during a change; nullopt: no node reports any.
 std::optional<int> FewestReplicas(const Observed& observed);
 // The zone that the members of the rack have in the ring; empty: it has none that answer.

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/text.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/objects/template_hash.h"
 #include "operator/cluster/plan/plan_shared.h"
@@ -137,17 +138,29 @@ int64_t PartitionsOf(const ClusterSpec& spec, const Observed& observed) {
 }
 
 // The owners of a key are in different racks, as far as there are racks.
-bool MayAllOwnersBeFull(const ClusterSpec& spec, const Observed& observed) {
+bool MayAllOwnersBeFullOrDown(const ClusterSpec& spec, const Observed& observed) {
   std::set<std::string> racks, with_full;
   int full = 0;
   for (const NodeView* node : observed.ExpectedNodes()) {
     racks.insert(node->rack);
-    if (WhyFull(*node).empty()) continue;
+    if (WhyFull(*node).empty() && node->pod_ready) continue;
     with_full.insert(node->rack);
     ++full;
   }
   const int owners = std::min(spec.factor, observed.Replicas());
   return full >= owners && with_full.size() >= std::min(racks.size(), static_cast<size_t>(owners));
+}
+
+// The largest write quorum of any bucket type.
+int NodesThatAWriteNeeds(const ClusterSpec& spec, const Observed& observed) {
+  int needed = spec.write_quorum;
+  if (const admin::Topology* ring = observed.NewestRing()) {
+    for (const admin::Topology::Type& type : ring->types) {
+      const int owners = std::min(static_cast<int>(type.n_val), observed.Replicas());
+      if (owners > spec.factor) needed = std::max(needed, owners / 2 + 1);
+    }
+  }
+  return std::min(needed, observed.Replicas());
 }
 
 // Whether clients can be served. Unknown if too many nodes do not respond.
@@ -164,19 +177,25 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   // A write whose owners are full may fail, and needs nodes with space for its hints in any case.
   const auto with_space = std::ranges::count_if(
       observed.nodes, [](const NodeView& node) { return node.pod_ready && WhyFull(node).empty(); });
-  if (full > 0 &&
-      (MayAllOwnersBeFull(spec, observed) || with_space < std::min(spec.write_quorum, observed.Replicas()))) {
-    return set("Available", "False", "VolumeFull",
-               fmt::format("{} nodes reject writes: their volumes are full{}", full, BringBack(observed)));
+  if (full > 0 && (MayAllOwnersBeFullOrDown(spec, observed) || with_space < NodesThatAWriteNeeds(spec, observed))) {
+    return set(
+        "Available", "False", "VolumeFull",
+        CountText(full, "node rejects writes: its volume is full", "nodes reject writes: their volumes are full") +
+            BringBack(observed));
   }
+  const std::string ready = CountText(serving, "node is ready", "nodes are ready");
   if (serving > 0 && observed.safety) {
     const size_t without = PartitionsWithoutQuorum(*observed.safety).size();
+    const std::vector<std::string> unheard = SilentNodes(observed);
+    std::string doubt =
+        unheard.empty() ? "" : fmt::format("the operator gets no answer from {}", fmt::join(unheard, ", "));
     if (without == 0) {
-      const std::optional<Wait> cut = WaitForCutOff(observed);
+      if (const std::optional<Wait> cut = WaitForCutOff(observed)) doubt = cut->message;
       return set("Available", "True", "QuorumServes",
-                 fmt::format("{} nodes are ready{}", serving,
-                             cut ? ", but requests to some of them can fail: " + cut->message : ""));
+                 ready + (doubt.empty() ? "" : ", but requests to some nodes can fail: " + doubt));
     }
+    // The operator may be on the smaller side of a cut.
+    if (std::cmp_greater(unheard.size(), serving)) return set("Available", "Unknown", "NodesUnreachable", doubt);
     return set("Available", "False", "QuorumAtRisk",
                fmt::format("{} of {} partitions have too few ready owners{}", without, PartitionsOf(spec, observed),
                            BringBack(observed)));
@@ -191,11 +210,13 @@ void SetAvailable(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   const int unavailable = nodes - serving;
   // With at most N - max(R, W) nodes unavailable every key has its quorum.
   const int spare = spec.factor - std::max(spec.read_quorum, spec.write_quorum);
-  if (unavailable <= spare) return set("Available", "True", "QuorumServes", fmt::format("{} nodes are ready", serving));
+  if (unavailable <= spare) return set("Available", "True", "QuorumServes", ready);
   if (silent > 0)
-    return set("Available", "Unknown", "NodesUnreachable", fmt::format("{} nodes do not respond", silent));
+    return set("Available", "Unknown", "NodesUnreachable",
+               CountText(silent, "node does not respond", "nodes do not respond"));
   set("Available", "False", "QuorumAtRisk",
-      fmt::format("{} nodes are not ready, but only {} may be{}", unavailable, spare, BringBack(observed)));
+      fmt::format("{} not ready, but only {} may be{}", CountText(unavailable, "node is", "nodes are"), spare,
+                  BringBack(observed)));
 }
 
 void SetVolumes(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, const Action& action,
@@ -450,7 +471,8 @@ void SetHibernated(const ClusterSpec& spec, const ClusterStatus& status, const O
     const auto has_volume = [](const NodeView& node) { return !node.volume_uid.empty(); };
     const auto nodes =
         status.hibernation ? NodesOf(*status.hibernation) : std::ranges::count_if(observed.nodes, has_volume);
-    return set("Hibernated", "True", "Hibernated", fmt::format("no pod runs; the volumes of {} nodes are kept", nodes));
+    return set("Hibernated", "True", "Hibernated",
+               fmt::format("no pod runs; the volumes of {} are kept", CountText(nodes, "node")));
   }
   const bool other = status.operation && status.operation->type != Operation::Type::kHibernate;
   const std::string first =

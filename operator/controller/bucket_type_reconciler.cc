@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "common/base/text.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/node_requests.h"
 
@@ -64,8 +65,8 @@ bool MayCreate(const Object& cluster, const admin::CreateTypeOperation& wanted) 
 std::string RemarkOnReplicas(const admin::Topology& ring, uint32_t replicas) {
   const auto members = std::ranges::count_if(ring.members, HoldsPlace);
   if (members == 0 || std::cmp_greater_equal(members, replicas)) return "";
-  return fmt::format("the cluster has {0} nodes, so objects have {0} copies, not {1}, until it grows", members,
-                     replicas);
+  return fmt::format("the cluster has {}, so objects have {}, not {}, until it grows", CountText(members, "node"),
+                     CountText(members, "copy", "copies"), replicas);
 }
 
 NextPass NotReady(Subject* subject, const std::string& reason, const std::string& message) {
@@ -123,8 +124,8 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(object), StringAt(object, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty()) return NotReady(subject, "ClusterUnavailable", nodes->unavailable);
-  const auto best = BestConnectedOf(nodes_, nodes->ready);
-  admin::Client node = nodes_.connect(best ? *best->node : nodes->ready.front(), nodes_.operation_timeout);
+
+  admin::Client node = nodes_.connect(NodeToAsk(nodes_, *nodes), nodes_.operation_timeout);
   const auto topology = node.GetTopology();
   if (!topology) return NotReady(subject, "NodeDown", topology.error().message);
   const admin::Topology& ring = *topology;
@@ -180,9 +181,10 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   if (std::cmp_less(nodes->ready.size(), kube::IntAt(nodes->cluster, "status.replicas")))
     return NotReady(subject, "NodeDown", "the number of replicas changes only while all nodes are ready");
   if (const NodeView* apart = FirstThatMissesAMember(nodes->ready, nodes_)) {
-    return NotReady(subject, "NodeDown",
-                    fmt::format("the number of replicas changes only while all nodes reach each other, and {} does not report that",
-                                apart->name));
+    return NotReady(
+        subject, "NodeDown",
+        fmt::format("the number of replicas changes only while all nodes reach each other, and {} does not report that",
+                    apart->name));
   }
   // Likewise, it would keep nodes from being added.
   if (!full.empty())

@@ -175,8 +175,7 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     observed->objects_current = true;
     observed->objects_changed = observed->binding_outdated = false;
   }
-  // A budget that is refused is reported when all objects are applied.
-  if (once->budget_refused) observed->budget_outdated = false;
+  if (once->budget_applied) observed->budget_outdated = false;
   if (observed->objects_changed) observed->objects_changed = !std::exchange(once->reapplied, true);
   const Action action = planner_(spec, status, *observed);
   log_.Debug("planned cluster={} action={}", kube::KeyOf(object), Quoted(ToString(action)));
@@ -186,8 +185,9 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     log_.Info("acting cluster={} action={}", kube::KeyOf(object), Quoted(ToString(action)));
     const auto done = actor_.Act(action, object, spec, status, *observed);
     const ApplyObjects* apply = std::get_if<ApplyObjects>(&action);
-    if (!done && apply != nullptr && apply->which == ApplyObjects::Which::kBudget && IsRefusal(done.error())) {
-      once->budget_refused = true;
+    // A budget that is refused is reported when all objects are applied.
+    if (apply != nullptr && apply->which == ApplyObjects::Which::kBudget && (done || IsRefusal(done.error()))) {
+      once->budget_applied = true;
       return std::nullopt;
     }
     if (!done && apply != nullptr && !once->refused && IsRefusal(done.error())) {

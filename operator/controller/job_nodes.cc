@@ -113,6 +113,11 @@ kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::s
   return out;
 }
 
+const NodeView& NodeToAsk(const NodeAdminOptions& options, const JobNodes& nodes) {
+  const auto best = BestConnectedOf(options, nodes.ready);
+  return best ? *best->node : nodes.ready.front();
+}
+
 // A node tries its storage for longer than the operator waits.
 Result<admin::Backups> ListBackups(const NodeAdminOptions& options, const NodeView& node, const std::string& url) {
   auto stored = options.connect(node, options.operation_timeout).GetBackups(url);

@@ -36,6 +36,9 @@ kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, c
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,
                                     const std::string& cluster);
 
+// The best connected of the ready nodes, of which there is one at least.
+const NodeView& NodeToAsk(const NodeAdminOptions& options, const JobNodes& nodes);
+
 // kTimeout: the node does not answer. kUnavailable: it does, and the storage does not.
 Result<admin::Backups> ListBackups(const NodeAdminOptions& options, const NodeView& node, const std::string& url);
 

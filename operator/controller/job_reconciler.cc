@@ -516,7 +516,7 @@ tl::expected<JobReconciler::Listing, std::string> JobReconciler::ListingOf(const
     listings_.erase(key);
   }
   if (!nodes.unavailable.empty()) return tl::unexpected(nodes.unavailable);
-  const auto stored = ListBackups(nodes_, nodes.ready.front(), job.asks.url);
+  const auto stored = ListBackups(nodes_, NodeToAsk(nodes_, nodes), job.asks.url);
   if (!stored && stored.error().code == Errc::kTimeout) return tl::unexpected(stored.error().message);
   Listing listing{now, {}, stored ? "" : stored.error().message};
   // Each backup would otherwise take a worker for the whole timeout.

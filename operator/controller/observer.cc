@@ -37,6 +37,12 @@ std::string SelectorOf(const ClusterSpec& spec) {
   return "app.kubernetes.io/name=dynamo,app.kubernetes.io/instance=" + spec.name + ",app.kubernetes.io/component=node";
 }
 
+bool HasLabelsOfNode(const Object& pod, const ClusterSpec& spec) {
+  return kube::LabelOf(pod, "app.kubernetes.io/name") == "dynamo" &&
+         kube::LabelOf(pod, "app.kubernetes.io/instance") == spec.name &&
+         kube::LabelOf(pod, "app.kubernetes.io/component") == "node";
+}
+
 // Why a pod does not run, as reported by Kubernetes; empty: unknown.
 std::string TroubleOf(const Object& pod) {
   for (const json::value& item : ArrayAt(pod, "status.conditions")) {
@@ -256,7 +262,13 @@ void ReadCreateFailures(const kube::LiveReader& reader, const ClusterSpec& spec,
     const std::string set = spec.StatefulSetName(rack.name);
     const auto events =
         reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=StatefulSet,involvedObject.name=" + set);
-    for (NodeView* node : missing) node->trouble = events ? CreateFailureOf(node->name, rack.uid, events->items) : "";
+    for (NodeView* node : missing) {
+      node->trouble = events ? CreateFailureOf(node->name, rack.uid, events->items) : "";
+      const Object pod =
+          reader.Get(kube::Pods(), spec.namespace_, node->name).value_or(std::nullopt).value_or(Object{});
+      if (!pod.empty() && !HasLabelsOfNode(pod, spec))
+        node->trouble = fmt::format("lacks one of the labels {}: put it back, or delete the pod", SelectorOf(spec));
+    }
   }
 }
 
@@ -433,9 +445,9 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.admin_token = observed.admin_token;
   input.token_in_use = std::ranges::any_of(observed.nodes, &NodeView::asks_for_token);
   input.fewest_replicas = FewestReplicas(observed);
-  // Kubernetes counts a pod that is cut off or full as available.
+  // Kubernetes counts a pod that is cut off, silent or full as available.
   input.allows_disruption = (!status.operation || AllowsDisruption(*status.operation)) && !WaitForCutOff(observed) &&
-                            !WaitForSpace(spec, observed, SpareNodesOf(spec, input.fewest_replicas));
+                            !WaitForSpace(observed) && SilentNodes(observed).empty();
   input.unready_pods_serve = std::ranges::any_of(observed.nodes, [](const NodeView& node) {
     return !node.pod_ready && !node.pod_deleting && node.pod_node_ready && node.identity;
   });
@@ -567,7 +579,8 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     const auto state = CompareObject(reader, spec, rendered);
     if (!state) return tl::unexpected(state.error());
     if (IsBinding(spec, rendered)) observed.binding_outdated = *state == ObjectState::kOutdated;
-    if (IsDisruptionBudget(rendered)) observed.budget_outdated = *state == ObjectState::kOutdated;
+    if (IsDisruptionBudget(rendered))
+      observed.budget_outdated = *state != ObjectState::kCurrent && *state != ObjectState::kForeign;
     if (*state == ObjectState::kExtended)
       observed.extended_objects.push_back(rendered.resource.kind + " " + kube::NameOf(rendered.object));
     const bool changed = *state == ObjectState::kChanged || *state == ObjectState::kExtended;

@@ -184,7 +184,7 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty() || !nodes->storage_pending.empty()) return EarlierTroubleOfFolder(schedule);
-  const auto stored = ListBackups(nodes_, nodes->ready.front(), StringAt(schedule, "spec.url"));
+  const auto stored = ListBackups(nodes_, NodeToAsk(nodes_, *nodes), StringAt(schedule, "spec.url"));
   if (stored && stored->of_other_cluster && !kube::BoolAt(schedule, "spec.share")) {
     return JobState{"", kFolderTaken,
                     "spec.url has backups of another cluster, or of this one from before it was "

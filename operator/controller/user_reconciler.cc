@@ -332,8 +332,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   } else if (!users.empty()) {
     const auto nodes = FindJobNodes(reader, namespace_, name);
     lag = LagOfNodes(*cluster, nodes, table.File(), any_new);
-    if (const auto best = nodes ? BestConnectedOf(nodes_, nodes->ready) : std::nullopt)
-      ring = nodes_.connect(*best->node, nodes_.timeout).GetTopology();
+    if (nodes && !nodes->ready.empty()) ring = nodes_.connect(NodeToAsk(nodes_, *nodes), nodes_.timeout).GetTopology();
   }
 
   if (!binding->taken.empty())

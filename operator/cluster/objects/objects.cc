@@ -25,6 +25,12 @@ Object Port(const char* name, int port) {
   return {{"name", name}, {"port", port}, {"targetPort", name}, {"protocol", "TCP"}};
 }
 
+// Number of pods that may be evicted at a time.
+int SpareNodesOf(const ClusterSpec& spec, std::optional<int> fewest_replicas) {
+  return std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
+                              (fewest_replicas.value_or(spec.factor) - 1) / 2));
+}
+
 // A field that is refused could change all other objects.
 bool IsAlwaysKnown(const RenderInput& input, const RenderedObject& rendered) {
   if (input.encrypted && IsBinding(*input.spec, rendered)) return true;
@@ -90,11 +96,6 @@ Object RenderHeadlessService(const ClusterSpec& spec) {
                   {"publishNotReadyAddresses", true},
                   {"selector", SelectorLabels(spec)},
                   {"ports", json::array{Port("peer", kPeerPort), Port("admin", kAdminPort)}}});
-}
-
-int SpareNodesOf(const ClusterSpec& spec, std::optional<int> fewest_replicas) {
-  return std::max(1, std::min(spec.factor - std::max(spec.read_quorum, spec.write_quorum),
-                              (fewest_replicas.value_or(spec.factor) - 1) / 2));
 }
 
 Object RenderDisruptionBudget(const RenderInput& input) {

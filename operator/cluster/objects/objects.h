@@ -85,8 +85,7 @@ kube::Object RenderStatefulSet(const RenderInput& input, size_t rack);
 kube::Object RenderClientService(const ClusterSpec& spec);
 bool IsClientService(const ClusterSpec& spec, const kube::Object& object);
 kube::Object RenderHeadlessService(const ClusterSpec& spec);
-// Number of pods that may be evicted at a time.
-int SpareNodesOf(const ClusterSpec& spec, std::optional<int> fewest_replicas);
+
 kube::Object RenderDisruptionBudget(const RenderInput& input);
 kube::Object RenderNetworkPolicy(const ClusterSpec& spec, const std::set<std::string>& admin_namespaces);
 kube::Object RenderServiceAccount(const ClusterSpec& spec);

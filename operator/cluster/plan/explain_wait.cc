@@ -126,7 +126,7 @@ Action WithRefusal(const Trouble& refusal, Action action) {
 }
 
 Wait WaitWhilePaused(const ClusterSpec& spec, const ClusterStatus& status) {
-  std::string message = "spec.paused is true: the operator only observes the cluster and renews certificates";
+  std::string message = "spec.paused is true: the operator changes no pods, volumes or members";
   if (status.operation && !AllowsDisruption(*status.operation) && spec.disruption_budget) {
     message += fmt::format("; {} is unfinished, so kubectl drain evicts no ready pod until the pause ends",
                            NameOf(status.operation->type));

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
 #include "operator/cluster/plan/detect_lost_volume.h"
 #include "operator/cluster/plan/plan_shared.h"
 
@@ -52,7 +53,7 @@ Action BeginHibernate(const ClusterStatus& status, const Observed& observed) {
     hibernation.replicas[rack.name] = *rack.replicas;
   }
   Record record = To(NewOperation(Type::kHibernate, status, observed), Step::kStopPods, "Hibernating",
-                     fmt::format("stopping {} nodes; their volumes are kept", observed.Replicas()));
+                     fmt::format("stopping {}; the volumes are kept", CountText(observed.Replicas(), "node")));
   record.hibernation = std::move(hibernation);
   return record;
 }
@@ -93,7 +94,8 @@ Action ContinueWake(const ClusterSpec& spec, const ClusterStatus& status, const 
   if (spec.hibernated) return Finish{operation.ring_epoch, "WakingCancelled", "stopping the nodes again"};
   if (!status.hibernation) return Finish{operation.ring_epoch, "Woken", "no node was hibernated"};
   if (auto resize = Resize(observed, status.hibernation->replicas)) return *resize;
-  Finish finish{operation.ring_epoch, "Woken", fmt::format("{} nodes are ready again", observed.Replicas())};
+  Finish finish{operation.ring_epoch, "Woken",
+                CountText(observed.Replicas(), "node is ready again", "nodes are ready again")};
   finish.awake = true;
   // A Replace operation handles the lost volume.
   if (!FindLostVolumes(status, observed).empty()) {

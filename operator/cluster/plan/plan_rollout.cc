@@ -23,6 +23,8 @@ std::vector<const NodeView*> InOrderOfPartition(const ClusterSpec& spec, const O
   return nodes;
 }
 
+bool HasSpace(const NodeView* node) { return WhyFull(*node).empty(); }
+
 // The next pods to restart, all of one rack. The last one comes first, so that `partition` keeps the first ones.
 std::vector<const NodeView*> NextOutdated(const ClusterSpec& spec, const ClusterStatus& status,
                                           const Observed& observed, bool broken) {
@@ -32,9 +34,8 @@ std::vector<const NodeView*> NextOutdated(const ClusterSpec& spec, const Cluster
     const NodeView* node = nodes[number - 1];
     if (IsOutdated(spec, status, *node) && !(broken && node->Serves())) next.push_back(node);
   }
-  // Beside a full node no other may be able to stop, and the new template may give it space.
-  const auto full = std::ranges::find_if(next, [](const NodeView* node) { return !WhyFull(*node).empty(); });
-  if (full != next.end()) std::rotate(next.begin(), full, full + 1);
+  // Full nodes go first, since the others wait for them, and the new template may give them space.
+  if (!std::ranges::all_of(next, HasSpace)) std::erase_if(next, HasSpace);
   std::erase_if(next, [rack = next.empty() ? "" : next[0]->rack](const NodeView* node) { return node->rack != rack; });
   next.resize(std::min(next.size(), static_cast<size_t>(spec.max_unavailable)));
   return next;
@@ -128,12 +129,14 @@ Action EndOf(const Observed& observed, const char* event, const std::string& mes
 
 // Why the pod is not restarted any more; empty: it is.
 std::string WhyCancelled(const ClusterSpec& spec, const ClusterStatus& status, const Operation& one,
-                         const NodeView* node) {
+                         const Observed& observed) {
+  const NodeView* node = observed.FindNode(one.node);
   if (node == nullptr || !node->expected) return one.node + " was removed from its StatefulSet";
   if (!IsOutdated(spec, status, *node)) return one.node + " is up to date";
   // The safety of the restart was checked for another node.
   if (node->identity && node->identity->node_id != one.node_id) return one.node + " runs another node now";
-  return "";
+  const auto full = node->Serves() && HasSpace(node) ? WaitForSpace(observed) : std::nullopt;
+  return full ? full->message : "";
 }
 
 Action RestartStep(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
@@ -145,7 +148,7 @@ Action RestartStep(const ClusterSpec& spec, const ClusterStatus& status, const O
     const bool stands =
         node == nullptr || !node->expected || (node->pod_exists && !node->pod_deleting && node->pod_uid == one.pod_uid);
     (stands ? left : restarted).push_back(one);
-    if (stands && cancelled.empty()) cancelled = WhyCancelled(spec, status, one, node);
+    if (stands && cancelled.empty()) cancelled = WhyCancelled(spec, status, one, observed);
   }
   if (left.empty()) return To(operation, Step::kAwaitReady);
   const RackView* rack = observed.FindRack(operation.rack);
@@ -155,19 +158,13 @@ Action RestartStep(const ClusterSpec& spec, const ClusterStatus& status, const O
         Wait{"StatefulSetBehind", "the StatefulSet of rack " + operation.rack + " has not observed the new template"};
   } else if (cancelled.empty()) {
     wait = WhyNotRestart(spec, operation, observed);
-    const auto takes_writes = [&observed](const Operation& one) {
-      const NodeView& node = *observed.FindNode(one.node);
-      return node.Serves() && WhyFull(node).empty();
-    };
-    if (!wait) wait = WaitForSpace(spec, observed, static_cast<int>(std::ranges::count_if(left, takes_writes)));
   }
   if (cancelled.empty() && !wait) return RestartPod{left[0].node, left[0].pod_uid};
   // The others restart later.
   if (!restarted.empty()) return To(Together(restarted), Step::kAwaitReady);
   if (!cancelled.empty()) return EndOf(observed, "RestartCancelled", cancelled);
   // Nodes of older releases know the safety without one node only.
-  const bool too_many =
-      wait->reason == "QuorumAtRisk" || wait->reason == "SafetyUnknown" || wait->reason == "VolumeFull";
+  const bool too_many = wait->reason == "QuorumAtRisk" || wait->reason == "SafetyUnknown";
   if (too_many && left.size() > 1) return To(left[0], Step::kRestart);
   return DegradeIfOverdue(spec, operation, observed, *wait);
 }
@@ -261,6 +258,7 @@ std::optional<Action> BeginRollout(const ClusterSpec& spec, const ClusterStatus&
                               down->trouble.empty() ? "is not ready" : down->trouble),
                   !down->trouble.empty()};
     }
+    if (const auto full = HasSpace(next[0]) ? WaitForSpace(observed) : std::nullopt) return *full;
   }
   std::vector<Operation> pods;
   for (const NodeView* node : next) {

@@ -156,15 +156,12 @@ std::string FailuresOf(const admin::Repair& repair) {
   return fmt::format("{}", fmt::join(parts, ", "));
 }
 
-std::optional<Wait> WaitForSpace(const ClusterSpec& spec, const Observed& observed, int stopped) {
-  const auto is_full = [](const NodeView& node) { return !WhyFull(node).empty(); };
-  const auto full = std::ranges::find_if(observed.nodes, is_full);
-  const auto with_space =
-      std::ranges::count_if(observed.nodes, [&](const NodeView& node) { return node.Serves() && !is_full(node); });
-  // If writes fail already, a restart may be what helps.
-  if (full == observed.nodes.end() || with_space < spec.write_quorum || with_space - stopped >= spec.write_quorum)
-    return std::nullopt;
-  return Wait{"VolumeFull", "writes would fail while another node restarts, since " + WhyFull(*full), true};
+std::optional<Wait> WaitForSpace(const Observed& observed) {
+  for (const NodeView* node : observed.ExpectedNodes()) {
+    if (const std::string full = WhyFull(*node); !full.empty())
+      return Wait{"VolumeFull", "no node with space restarts, since " + full, true};
+  }
+  return std::nullopt;
 }
 
 std::optional<Wait> WhyNotStop(const NodeView& node) {

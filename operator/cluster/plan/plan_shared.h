@@ -43,8 +43,8 @@ std::optional<Wait> WaitForCutOff(const Observed& observed);
 std::optional<Wait> WaitForLinks(const Observed& observed);
 // Such as "2 comparisons failed, 5 keys could not be repaired"; empty: nothing failed.
 std::string FailuresOf(const admin::Repair& repair);
-// A full node takes no writes, so too few nodes with space may remain if `stopped` of those stop.
-std::optional<Wait> WaitForSpace(const ClusterSpec& spec, const Observed& observed, int stopped);
+// A full node counts as a ready owner but takes no writes, so they may need every other node.
+std::optional<Wait> WaitForSpace(const Observed& observed);
 // Why the node would not come back if its pod stopped: its claim was deleted, or it lies outside its rack's zone.
 std::optional<Wait> WhyNotStop(const NodeView& node);
 // How long the operation may wait. The time that a restarted node must be ready comes on top.

@@ -373,7 +373,28 @@ TEST(Report, IsNotAvailableIfAllOwnersOfAKeyMayBeFull) {
     };
   };
   Expect({{"one in each rack", full({"a-0", "b-1", "c-2"}), "Available", "False", "VolumeFull", "3 nodes reject"},
-          {"a rack has space", full({"a-0", "a-1", "b-0", "b-1"}), "Available", "True", "QuorumServes"}});
+          {"a rack has space", full({"a-0", "a-1", "b-0", "b-1"}), "Available", "True", "QuorumServes"},
+          {"a node of that rack is down",
+           [&](ReportScene& t) { full({"a-0", "b-0"})(t), t.Node("demo-c-1").pod_ready = false; }, "Available", "False",
+           "VolumeFull", "bring back demo-c-1"}});
+}
+
+TEST(Report, NeedsSpaceForTheLargestWriteQuorum) {
+  const auto full = [](ReportScene& t) {
+    t.AddNode("a", 1), ++*t.observed.racks[0].replicas;
+    t.ring.types.push_back({"four", "siblings", "sync"}), t.ring.types.back().n_val = 4;
+    t.Share();
+    for (const char* pod : {"demo-a-0", "demo-a-1"}) t.Node(pod).disk.emplace().read_only = true;
+  };
+  Expect({{"two of four", full, "Available", "False", "VolumeFull"}});
+}
+
+TEST(Report, DoesNotJudgeFromTheSmallerSideOfACut) {
+  const auto cut = [](ReportScene& t) {
+    for (const char* pod : {"demo-a-0", "demo-b-0"}) t.Node(pod).identity.reset();
+    t.observed.safety.emplace().partitions = {{0, 3, 3, 1, 1}};
+  };
+  Expect({{"two ready pods are silent", cut, "Available", "Unknown", "NodesUnreachable", "demo-a-0, demo-b-0"}});
 }
 
 TEST(Report, CallsNoVolumesBoundBeforeTheClusterHasAny) {

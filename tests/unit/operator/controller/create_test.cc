@@ -357,6 +357,11 @@ TEST(Create, ReportsUnavailableWhenTooManyOwnersAreDown) {
   EXPECT_EQ(ConditionOf(world, "Ready").status, "False");
   world.set_node_silent("demo-b-0", true);
   world.Pass();
+  EXPECT_EQ(ConditionOf(world, "Available").status, "Unknown") << "the operator may be the one that is cut off";
+  world.PowerOff("demo-a-0");
+  world.PowerOff("demo-b-0");
+  world.Act();
+  world.Pass();
   EXPECT_EQ(ConditionOf(world, "Available").status, "False");
 }
 

@@ -208,6 +208,14 @@ TEST_F(ObserverTest, BudgetCountsFullNodesAndThoseThatServeInUnreadyPods) {
   EXPECT_EQ(kube::IntAt(budget(), "spec.maxUnavailable"), 0);
 }
 
+TEST_F(ObserverTest, NamesTheLabelsThatAPodHasLost) {
+  AddSet("demo-a", 1);
+  api_.Do("POST", kPods, {{"metadata", {{"name", "demo-a-0"}}}});
+  const auto seen = Look();
+  ASSERT_TRUE(seen);
+  EXPECT_TRUE(seen->FindNode("demo-a-0")->trouble.starts_with("lacks one of the labels app.kubernetes.io/name=dynamo"));
+}
+
 TEST_F(ObserverTest, ReadsTemplateHashAndReadyTimeOfPods) {
   AddSet("demo-a", 2);
   AddSet("demo-b", 0);

@@ -234,17 +234,16 @@ TEST_F(ReplaceWorld, NamesTheSmallerSideOfACutInALargeCluster) {
   EXPECT_THAT(world_.GetCondition("Ready").message, HasSubstr("other members do not reach demo-a-0, demo-a-1"));
 }
 
-int64_t EvictionsIn(World* world) {
-  return kube::IntAt(world->api.Get("/apis/policy/v1/namespaces/shop/poddisruptionbudgets/demo"),
-                     "spec.maxUnavailable");
-}
+constexpr char kDisruptionBudget[] = "/apis/policy/v1/namespaces/shop/poddisruptionbudgets/demo";
+
+int64_t EvictionsIn(World* world) { return kube::IntAt(world->api.Get(kDisruptionBudget), "spec.maxUnavailable"); }
 
 TEST_F(ReplaceWorld, ReportsABrokenLinkAndRestartsNoNodeBesideIt) {
   const int pods = world_.pods_made();
   world_.set_unreached("demo-b-0", {"demo-c-0"});
   world_.PassUndisturbed();
   EXPECT_EQ(world_.GetCondition("Ready").message, "NodeCutOff: demo-b-0 does not reach demo-c-0 on port 8099");
-  EXPECT_THAT(world_.GetCondition("Available").message, HasSubstr("requests to some of them can fail"));
+  EXPECT_THAT(world_.GetCondition("Available").message, HasSubstr("requests to some nodes can fail"));
   EXPECT_EQ(EvictionsIn(&world_), 0);
   world_.Apply({{"restartToken", "now"}});
   world_.Turn(5);
@@ -261,8 +260,16 @@ TEST_F(ReplaceWorld, DisruptionBudgetFollowsTheNodesDuringAPause) {
   world_.Pass();
   EXPECT_EQ(EvictionsIn(&world_), 0);
   world_.set_cut_off("");
+  world_.api.Do("DELETE", kDisruptionBudget);
   world_.Pass();
   EXPECT_EQ(EvictionsIn(&world_), 1);
+}
+
+TEST_F(ReplaceWorld, AllowsNoEvictionBesideAReadyPodThatDoesNotAnswer) {
+  world_.set_node_silent("demo-b-0", true);
+  world_.Pass();
+  EXPECT_EQ(EvictionsIn(&world_), 0);
+  EXPECT_THAT(world_.GetCondition("Available").message, HasSubstr("the operator gets no answer from demo-b-0"));
 }
 
 TEST_F(ReplaceWorld, AddsNoNodeBesideOneThatIsCutOff) {

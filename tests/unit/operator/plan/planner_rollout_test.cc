@@ -110,10 +110,10 @@ TEST(RolloutPlan, RestartsOnlyNodesThatMayBeUnavailable) {
   const auto fill = [](RolloutScene& s, const char* pod) { s.Node(pod).disk.emplace().read_only = true; };
   CheckPlans<RolloutScene>({
       {"a quorum remains", restart, "RestartPod(demo-b-0)"},
-      {"writes need its space", [&](RolloutScene& s) { restart(s), fill(s, "demo-a-0"); }, "Wait(VolumeFull"},
+      {"another volume has become full", [&](RolloutScene& s) { restart(s), fill(s, "demo-a-0"); }, "Finish("},
       {"it is full itself", [&](RolloutScene& s) { restart(s), fill(s, "demo-b-0"); }, "RestartPod(demo-b-0)"},
-      {"writes fail already", [&](RolloutScene& s) { restart(s), fill(s, "demo-a-0"), fill(s, "demo-c-0"); },
-       "RestartPod(demo-b-0)"},
+      {"writes may need its space", [&](RolloutScene& s) { s.Older("demo-b-0"), fill(s, "demo-a-0"); },
+       "Wait(VolumeFull: no node with space restarts"},
       {"a full node goes first", [&](RolloutScene& s) { s.AllOlder(), fill(s, "demo-a-0"); },
        "Record(Rollout/Restart demo-a-0"},
       {"fewer", [&](RolloutScene& s) { weak(s, {9, 3, 3, 2, 1}); },
