@@ -60,10 +60,11 @@ TEST_F(ScheduleTest, ScheduleMakesOneBackupAtATime) {
 
 TEST_F(ScheduleTest, ScheduleTriesItsFolderBeforeItsFirstBackupThere) {
   folder_is_gone = true;
+  silent = {"demo-a-0"};
   Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
   PassAll();
   EXPECT_EQ(Said("backupschedules", "hourly"), "False BackupsUnreadable: spec.url: no folder");
-  silent = {"demo-a-0"};
+  silent = {"demo-a-0", "demo-a-1"};
   PassAll();
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupsUnreadable")) << "silence is no answer";
   silent.clear(), folder_is_gone = false;
@@ -82,7 +83,7 @@ TEST_F(ScheduleTest, IsNotReadyWhileItsFolderBelongsToAnEarlierCluster) {
   GiveFolderToAnotherCluster();
   Pass("backupschedules", "hourly");
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False FolderTaken: "));
-  silent = {"demo-a-0"};
+  silent = {"demo-a-0", "demo-a-1"};
   Pass("backupschedules", "hourly");
   EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False FolderTaken: ")) << "silence is no answer";
   silent.clear();
