@@ -362,7 +362,7 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
     asks.backup = NewScheduledBackupId(job, kube::StringAt(nodes.cluster, "status.clusterID"), Now());
   std::string busy;
   std::vector<NodeView> left = nodes.ready;
-  std::ranges::rotate(left, left.begin() + job.attempts % std::ssize(left));
+  std::ranges::rotate(left, left.begin() + std::max(job.attempts, 0) % std::ssize(left));
   while (!left.empty()) {
     const auto best = BestConnectedOf(nodes_, left);
     const NodeView node = best ? *best->node : left.front();
