@@ -24,7 +24,7 @@ Async<Status> BackupVerification::Run() {
   for (const peer::BackedUpTree& tree : manifest_.trees()) {
     const Status goes_on = CheckCancelled(*progress_);
     if (!goes_on) co_return goes_on;
-    const Status checked = co_await CheckRange(tree);
+    const Status checked = co_await CheckTree(tree);
     if (!checked) co_return checked;
     ++progress_->trees_done;
   }
@@ -42,7 +42,7 @@ Status BackupVerification::Report(const std::string& file, const Error& error) {
   return {};
 }
 
-Async<Status> BackupVerification::CheckRange(peer::BackedUpTree tree) {
+Async<Status> BackupVerification::CheckTree(peer::BackedUpTree tree) {
   if (tree.index().empty()) co_return Status{};
   auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, tree.index());
   if (!index) co_return Report(tree.index(), index.error());

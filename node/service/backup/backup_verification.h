@@ -25,7 +25,7 @@ class BackupVerification {
     std::string name;
     std::vector<int> blocks;  // Of the index.
   };
-  Async<Status> CheckRange(peer::BackedUpTree tree);
+  Async<Status> CheckTree(peer::BackedUpTree tree);
   Async<Status> CheckPack(Pack pack);
   // kCorrupt: why not.
   Status CheckBlock(std::string_view content, int block);
