@@ -14,9 +14,9 @@
 
 #include "common/base/small_file.h"
 #include "common/cli/generate_option.h"
-#include "tools/bench/cpu.h"
 #include "tools/bench/driver.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/usage.h"
 
 namespace dynamo::bench {
 namespace {
@@ -61,7 +61,8 @@ void Declare(CLI::App& app, Options* options) {
   app.add_option("--keys", options->workload.keys, "Number of distinct keys")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  app.add_option("--value-bytes", options->workload.value_bytes, "Size of each value, in bytes")->capture_default_str();
+  app.add_option("--value-bytes", options->workload.value_bytes, "Size of each value, in bytes; values do not compress")
+      ->capture_default_str();
   app.add_option("--distribution", options->distribution, "Distribution of the keys: uniform or zipfian")
       ->check(CLI::IsMember({"uniform", "zipfian"}))
       ->capture_default_str();
@@ -84,7 +85,8 @@ void Declare(CLI::App& app, Options* options) {
   app.add_option("--seed", options->workload.seed, "Seed of the random keys and values")->capture_default_str();
   app.add_flag("--no-load", options->no_load, "Skip the load phase, which writes every key once");
   app.add_option("--server-pids", options->server_pids,
-                 "Process ids of nodes on this host, PID,...; their CPU time and memory are reported")
+                 "Process ids of nodes on this host, PID,...; their CPU time, memory, thread switches and disk reads "
+                 "are reported")
       ->delimiter(',');
   app.add_flag("--quiet", options->quiet, "Print no progress");
   app.add_option("-o,--output", options->output, "Output format: text or json")
@@ -140,8 +142,20 @@ json::object LatencyJson(const LatencyHistogram& histogram) {
 
 struct Costs {
   double client_cpu_us = 0;  // Per operation; indicates the speed of the host when results are compared.
-  std::optional<double> server_cpu_us, server_memory_bytes;
+  std::optional<ServerCosts> server;
 };
+
+void PrintServerText(const ServerCosts& costs) {
+  std::cout << fmt::format("server CPU  {:.1f} us/operation, memory {:.0f} MiB in total\n", costs.cpu_us,
+                           costs.memory_bytes / (1 << 20));
+  std::cout << fmt::format("compactions {:.1f} us/operation of the server CPU\n", costs.compaction_cpu_us);
+  std::cout << fmt::format("switches    {:.2f}/operation (voluntary, all threads of the servers)\n",
+                           costs.thread_switches);
+  if (costs.disk_reads) std::cout << fmt::format("disk reads  {:.2f}/operation (whole host)\n", *costs.disk_reads);
+  if (costs.disk_read_bytes) {
+    std::cout << fmt::format("disk bytes  {:.0f}/operation (read by the servers)\n", *costs.disk_read_bytes);
+  }
+}
 
 void PrintText(const Tally& tally, const Costs& costs) {
   const auto operations = static_cast<double>(tally.operations());
@@ -155,13 +169,10 @@ void PrintText(const Tally& tally, const Costs& costs) {
                              histogram->QuantileUs(0.999), histogram->max_us());
   }
   std::cout << fmt::format("client CPU  {:.1f} us/operation\n", costs.client_cpu_us);
-  if (costs.server_cpu_us) {
-    std::cout << fmt::format("server CPU  {:.1f} us/operation, memory {:.0f} MiB in total\n", *costs.server_cpu_us,
-                             *costs.server_memory_bytes / (1 << 20));
-  }
+  if (costs.server) PrintServerText(*costs.server);
 }
 
-void PrintJson(const Options& options, const Tally& tally, const Costs& costs) {
+void PrintJson(const Options& options, const Tally& tally, const Costs& costs, uint64_t unmeasured_writes) {
   json::object out{{"connections", options.connections},
                    {"reads_percent", options.reads_percent},
                    {"distribution", options.distribution},
@@ -173,10 +184,15 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs) {
                    {"errors", tally.errors},
                    {"reads", LatencyJson(tally.reads)},
                    {"writes", LatencyJson(tally.writes)},
+                   {"unmeasured_writes", unmeasured_writes},
                    {"client_cpu_us_per_operation", costs.client_cpu_us}};
-  if (costs.server_cpu_us) {
-    out["server_cpu_us_per_operation"] = *costs.server_cpu_us;
-    out["server_memory_bytes"] = *costs.server_memory_bytes;
+  if (const std::optional<ServerCosts>& server = costs.server) {
+    out["server_cpu_us_per_operation"] = server->cpu_us;
+    out["server_compaction_cpu_us_per_operation"] = server->compaction_cpu_us;
+    out["server_memory_bytes"] = server->memory_bytes;
+    out["server_thread_switches_per_operation"] = server->thread_switches;
+    if (server->disk_reads) out["disk_reads_per_operation"] = *server->disk_reads;
+    if (server->disk_read_bytes) out["server_disk_read_bytes_per_operation"] = *server->disk_read_bytes;
   }
   std::cout << json::serialize(out) << '\n';
 }
@@ -191,22 +207,25 @@ Status Bench(const Options& options) {
   auto driver = Driver::Connect(std::move(*protocol), *endpoints, options.connections, tls->get());
   if (!driver) return Fail(driver.error());
   Workload workload(options.workload);
+  uint64_t unmeasured_writes = 0;
   if (!options.no_load) {
     const auto loaded = (*driver)->Load(workload, ProgressLine(options, "load"));
     if (!loaded) return Fail(loaded.error());
     if (loaded->errors > 0) return Fail(Errc::kUnavailable, "loading failed: " + loaded->first_error);
+    unmeasured_writes += loaded->writes.count();
   }
   if (options.warm_up_seconds > 0) {
     const auto warm = (*driver)->Run(workload, options.warm_up_seconds, options.rate, ProgressLine(options, "warm-up"));
     if (!warm) return Fail(warm.error());
+    unmeasured_writes += warm->writes.count();
   }
-  const double own_before = OwnCpuSeconds();
-  const auto server_before = CpuSecondsOf(options.server_pids);
+  const auto server_before = UsageOf(options.server_pids);
   if (!server_before) return Fail(server_before.error());
+  const double own_before = OwnCpuSeconds();
   const auto tally = (*driver)->Run(workload, options.seconds, options.rate, ProgressLine(options, "run"));
   if (!tally) return Fail(tally.error());
   const double own_after = OwnCpuSeconds();
-  const auto server_after = CpuSecondsOf(options.server_pids);
+  const auto server_after = UsageOf(options.server_pids);
   if (!server_after) return Fail(server_after.error());
   if (!options.quiet) std::fputc('\n', stderr);
   if (tally->operations() == 0) return Fail(Errc::kUnavailable, "no operation succeeded: " + tally->first_error);
@@ -214,14 +233,9 @@ Status Bench(const Options& options) {
   const auto operations = static_cast<double>(tally->operations());
   Costs costs;
   costs.client_cpu_us = 1e6 * (own_after - own_before) / operations;
-  if (!options.server_pids.empty()) {
-    const auto memory = ResidentBytesOf(options.server_pids);
-    if (!memory) return Fail(memory.error());
-    costs.server_cpu_us = 1e6 * (*server_after - *server_before) / operations;
-    costs.server_memory_bytes = *memory;
-  }
+  if (!options.server_pids.empty()) costs.server = CostsBetween(*server_before, *server_after, tally->operations());
   if (options.output == "json") {
-    PrintJson(options, *tally, costs);
+    PrintJson(options, *tally, costs, unmeasured_writes);
   } else {
     PrintText(*tally, costs);
   }

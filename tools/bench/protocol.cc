@@ -93,8 +93,8 @@ class Http : public Protocol {
     return fmt::format("GET {}{} HTTP/1.1\r\n{}\r\n", path_, key, header_);
   }
   std::string Put(std::string_view key, std::string_view value) const override {
-    return fmt::format("PUT {}{} HTTP/1.1\r\n{}Content-Type: text/plain\r\nContent-Length: {}\r\n\r\n{}", path_, key,
-                       header_, value.size(), value);
+    return fmt::format("PUT {}{} HTTP/1.1\r\n{}Content-Type: application/octet-stream\r\nContent-Length: {}\r\n\r\n{}",
+                       path_, key, header_, value.size(), value);
   }
   size_t ResponseSize(std::string_view in, bool /*read*/) const override {
     constexpr std::string_view kLength = "\r\nContent-Length: ";

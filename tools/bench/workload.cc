@@ -37,9 +37,10 @@ uint64_t Zipfian::Next(Rng& rng) const {
 }
 
 Workload::Workload(const WorkloadConfig& config)
-    : config_(config), rng_(config.seed), zipfian_(config.zipfian ? config.keys : 2) {
-  while (value_.size() < config_.value_bytes) value_ += static_cast<char>('a' + rng_.Below(26));
-}
+    : config_(config),
+      rng_(config.seed),
+      zipfian_(config.zipfian ? config.keys : 2),
+      words_((config.value_bytes + 7) / 8) {}
 
 Workload::Operation Workload::Next() {
   Operation next;
@@ -54,11 +55,9 @@ Workload::Operation Workload::Next() {
   return next;
 }
 
-const std::string& Workload::NextValue() {
-  if (value_.size() < 8) return value_;
-  const uint64_t difference = rng_.Next();
-  for (size_t i = 0; i < 8; ++i) value_[i] = static_cast<char>('a' + (difference >> (8 * i)) % 26);
-  return value_;
+std::string_view Workload::NextValue() {
+  for (uint64_t& word : words_) word = rng_.Next();
+  return {reinterpret_cast<const char*>(words_.data()), config_.value_bytes};
 }
 
 }  // namespace dynamo::bench

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "common/base/rng.h"
 
@@ -39,15 +41,15 @@ class Workload {
   };
   Operation Next();
 
-  // Of so many bytes; each is another one, so that no layer can deduplicate the values.
-  const std::string& NextValue();
+  // New random bytes, so that no layer can compress or deduplicate the values. Valid until the next call.
+  std::string_view NextValue();
   const WorkloadConfig& config() const { return config_; }
 
  private:
   WorkloadConfig config_;
   Rng rng_;
   Zipfian zipfian_;
-  std::string value_;
+  std::vector<uint64_t> words_;  // Of the last value.
 };
 
 }  // namespace dynamo::bench

@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <map>
 #include <set>
@@ -6,6 +7,7 @@
 
 #include "tools/bench/latency.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/usage.h"
 #include "tools/bench/workload.h"
 
 namespace dynamo::bench {
@@ -60,6 +62,44 @@ TEST(Workload, ZipfianKeysHaveAFewHotKeysAndALongTail) {
   // The first rank is drawn with a probability of 1/zeta(1000, 0.99).
   EXPECT_NEAR(hottest, 13'000, 2000);
   EXPECT_GT(counts.size(), 500u);
+}
+
+TEST(Workload, ValuesUseAllBytesAndRepeatNothing) {
+  Workload workload({.value_bytes = 1021});
+  std::set<std::string> pieces;
+  std::set<char> bytes;
+  for (int i = 0; i < 10; ++i) {
+    const std::string_view value = workload.NextValue();
+    ASSERT_EQ(value.size(), 1021u);
+    bytes.insert(value.begin(), value.end());
+    for (size_t at = 0; at + 5 <= value.size(); ++at) ASSERT_TRUE(pieces.emplace(value.substr(at, 5)).second);
+  }
+  EXPECT_EQ(bytes.size(), 256u);
+}
+
+TEST(Usage, IsReadOnlyForProcessesThatExist) {
+  const Result<Usage> usage = UsageOf({getpid()});
+  ASSERT_TRUE(usage);
+  EXPECT_GT(usage->cpu_seconds, 0);
+  EXPECT_GT(usage->resident_bytes, 0);
+  EXPECT_TRUE(usage->threads.contains(getpid()));
+  EXPECT_EQ(UsageOf({INT32_MAX}).error().code, Errc::kNotFound);
+}
+
+TEST(Usage, CostsAllowForThreadsThatBeginAndEnd) {
+  Usage before, after;
+  before.threads = {{1, {false, 1, 10}}, {2, {true, 1, 0}}, {3, {true, 1, 500}}};
+  before.cpu_seconds = 3;
+  before.disk_reads = 100;
+  after.threads = {{1, {false, 2, 30}}, {2, {true, 3, 0}}, {4, {false, 1, 10}}};
+  after.cpu_seconds = 8;
+  after.disk_reads = 120;
+  const ServerCosts costs = CostsBetween(before, after, 10);
+  EXPECT_DOUBLE_EQ(costs.cpu_us, 500'000);
+  EXPECT_DOUBLE_EQ(costs.compaction_cpu_us, 300'000);
+  EXPECT_DOUBLE_EQ(costs.thread_switches, 3);
+  EXPECT_EQ(costs.disk_reads, 2);
+  EXPECT_EQ(costs.disk_read_bytes, std::nullopt);
 }
 
 // The size of `response` is known once it is complete, whatever follows it.
