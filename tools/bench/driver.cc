@@ -1,5 +1,6 @@
 #include "tools/bench/driver.h"
 
+#include <fmt/format.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@ uint64_t MicrosBetween(Clock::time_point from, Clock::time_point to) {
 
 struct Request {
   bool read = false;
+  uint64_t key = 0;
   std::string frame;
   Clock::time_point due;
 };
@@ -27,6 +29,7 @@ struct Request {
 // A connection with at most one request in progress.
 struct Client {
   Stream stream;
+  size_t endpoint = 0;
   std::string in;
   std::optional<Request> request;
 };
@@ -37,7 +40,11 @@ struct Driver::State {
   std::unique_ptr<Protocol> protocol;
   int epoll = -1;
   std::vector<Client> clients;
+  std::vector<Endpoint> endpoints;
+  SSL_CTX* tls = nullptr;
   std::vector<size_t> idle;
+  size_t in_progress_max = 0;
+  std::vector<uint16_t> endpoint_of_key;  // Empty: any endpoint takes any key.
   // Of the current run.
   Tally tally;
   std::function<std::optional<Request>()> source;
@@ -63,6 +70,69 @@ struct Driver::State {
     return response;
   }
 
+  // Adds an idle connection.
+  Status Open(size_t endpoint) {
+    Result<Stream> stream = Stream::Connect(endpoints[endpoint]);
+    if (!stream) return Fail(stream.error());
+    const auto ask = [&](const std::string& request) { return Ask(*stream, request); };
+    Status ready = tls == nullptr ? Status{} : protocol->AskForTls(ask);
+    if (ready && tls != nullptr) ready = stream->Secure(tls, endpoints[endpoint]);
+    if (ready) ready = protocol->Greet(ask);
+    if (!ready) return ready;
+    epoll_event event{};
+    event.events = EPOLLIN;
+    event.data.u64 = clients.size();
+    ::epoll_ctl(epoll, EPOLL_CTL_ADD, stream->socket(), &event);
+    idle.push_back(clients.size());
+    clients.push_back({std::move(*stream), endpoint, {}, std::nullopt});
+    return {};
+  }
+
+  // Removes a connection that may carry a request for the key from the idle ones.
+  Result<size_t> TakeIdle(uint64_t key) {
+    const auto found = std::find_if(idle.rbegin(), idle.rend(), [&](size_t index) {
+      return endpoint_of_key.empty() || clients[index].endpoint == endpoint_of_key[key];
+    });
+    if (found != idle.rend()) {
+      std::swap(*found, idle.back());
+    } else if (Status opened = Open(endpoint_of_key[key]); !opened) {
+      return Fail(std::move(opened.error()));
+    }
+    const size_t index = idle.back();
+    idle.pop_back();
+    return index;
+  }
+
+  // Waits for the next response to pipelined requests. An error in the response is kUnavailable.
+  Result<std::string> NextResponse(Client& client) const {
+    while (protocol->ResponseSize(client.in, /*read=*/true) == 0) {
+      if (Status received = client.stream.Receive(&client.in); !received) return Fail(std::move(received.error()));
+    }
+    std::string response = client.in.substr(0, protocol->ResponseSize(client.in, /*read=*/true));
+    client.in.erase(0, response.size());
+    if (auto error = protocol->ErrorIn(response)) return Fail(Errc::kUnavailable, std::move(*error));
+    return response;
+  }
+
+  // Appends the endpoints of the keys from `first` to before `end`.
+  Status Locate(const Ring& ring, uint64_t first, uint64_t end) {
+    Client& client = clients.front();
+    std::string requests;
+    for (uint64_t key = first; key < end; ++key) requests += protocol->Locate(KeyName(key));
+    if (Status sent = requests.empty() ? Status{} : client.stream.Send(requests); !sent) return sent;
+    for (uint64_t key = first; key < end; ++key) {
+      const Result<std::string> response = requests.empty() ? std::string() : NextResponse(client);
+      if (!response) return Fail(response.error());
+      const auto partition = protocol->PartitionOf(KeyName(key), *response, static_cast<uint32_t>(ring.size()));
+      if (!partition || *partition >= ring.size()) {
+        return Fail(Errc::kUnavailable,
+                    fmt::format("the preference list of {} names no partition of the ring", KeyName(key)));
+      }
+      endpoint_of_key.push_back(ring[*partition]);
+    }
+    return {};
+  }
+
   Status OnReadable(size_t index) {
     Client& client = clients[index];
     if (Status received = client.stream.Receive(&client.in); !received) return received;
@@ -86,16 +156,16 @@ struct Driver::State {
     client.request.reset();
   }
 
-  bool busy() const { return idle.size() < clients.size(); }
+  size_t in_progress() const { return clients.size() - idle.size(); }
 
   // Sends the next requests on idle connections.
   Status Feed() {
-    while (!idle.empty()) {
+    while (in_progress() < in_progress_max) {
       std::optional<Request> next = source();
       if (!next) return {};
-      const size_t index = idle.back();
-      idle.pop_back();
-      if (auto sent = Send(index, std::move(*next)); !sent) return sent;
+      const Result<size_t> index = TakeIdle(next->key);
+      if (!index) return Fail(index.error());
+      if (auto sent = Send(*index, std::move(*next)); !sent) return sent;
     }
     return {};
   }
@@ -116,7 +186,7 @@ struct Driver::State {
     const auto start = Clock::now();
     auto next_report = start + std::chrono::seconds(1);
     uint64_t reported = 0;
-    while (!done() || busy()) {
+    while (!done() || in_progress() > 0) {
       if (!done()) {
         if (auto fed = Feed(); !fed) return Fail(fed.error());
       }
@@ -145,23 +215,23 @@ Result<std::unique_ptr<Driver>> Driver::Connect(std::unique_ptr<Protocol> protoc
   auto state = std::make_unique<State>();
   state->protocol = std::move(protocol);
   state->epoll = ::epoll_create1(EPOLL_CLOEXEC);
-  for (int i = 0; i < connections; ++i) {
-    const Endpoint& endpoint = endpoints[static_cast<size_t>(i) % endpoints.size()];
-    Result<Stream> stream = Stream::Connect(endpoint);
-    if (!stream) return Fail(stream.error());
-    const auto ask = [&](const std::string& request) { return state->Ask(*stream, request); };
-    Status ready = tls == nullptr ? Status{} : state->protocol->AskForTls(ask);
-    if (ready && tls != nullptr) ready = stream->Secure(tls, endpoint);
-    if (ready) ready = state->protocol->Greet(ask);
-    if (!ready) return Fail(ready.error());
-    epoll_event event{};
-    event.events = EPOLLIN;
-    event.data.u64 = state->clients.size();
-    ::epoll_ctl(state->epoll, EPOLL_CTL_ADD, stream->socket(), &event);
-    state->idle.push_back(state->clients.size());
-    state->clients.push_back({std::move(*stream), {}, std::nullopt});
+  state->endpoints = endpoints;
+  state->tls = tls;
+  state->in_progress_max = static_cast<size_t>(connections);
+  for (size_t i = 0; i < state->in_progress_max; ++i) {
+    if (Status opened = state->Open(i % endpoints.size()); !opened) return Fail(std::move(opened.error()));
   }
   return std::unique_ptr<Driver>(new Driver(std::move(state)));
+}
+
+Status Driver::RouteBy(const Ring& ring, uint64_t keys) {
+  // So many requests fit into the socket's buffers, so sending does not wait for responses to be read.
+  constexpr uint64_t kPipelinedMax = 128;
+  state_->endpoint_of_key.clear();
+  for (uint64_t first = 0; first < keys; first += kPipelinedMax) {
+    if (Status located = state_->Locate(ring, first, std::min(keys, first + kPipelinedMax)); !located) return located;
+  }
+  return {};
 }
 
 Result<Tally> Driver::Load(Workload& workload, const Progress& progress) {
@@ -169,7 +239,8 @@ Result<Tally> Driver::Load(Workload& workload, const Progress& progress) {
   const uint64_t keys = workload.config().keys;
   state_->source = [&]() -> std::optional<Request> {
     if (next == keys) return std::nullopt;
-    return Request{false, state_->protocol->Put(KeyName(next++), workload.NextValue()), Clock::now()};
+    const uint64_t key = next++;
+    return Request{false, key, state_->protocol->Put(KeyName(key), workload.NextValue()), Clock::now()};
   };
   return state_->Drive([&] { return next == keys; }, progress);
 }
@@ -182,7 +253,8 @@ Result<Tally> Driver::Run(Workload& workload, double seconds, double rate_per_se
     const Workload::Operation operation = workload.Next();
     const Protocol& protocol = *state_->protocol;
     const std::string key = KeyName(operation.key);
-    return Request{operation.read, operation.read ? protocol.Get(key) : protocol.Put(key, workload.NextValue()), due};
+    return Request{operation.read, operation.key,
+                   operation.read ? protocol.Get(key) : protocol.Put(key, workload.NextValue()), due};
   };
   state_->source = [&, rate_per_second]() -> std::optional<Request> {
     if (rate_per_second == 0) return make(Clock::now());

@@ -12,6 +12,7 @@
 #include "common/base/result.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/ring.h"
 #include "tools/bench/stream.h"
 #include "tools/bench/workload.h"
 
@@ -29,10 +30,15 @@ struct Tally {
 class Driver {
  public:
   // Distributes the connections over the endpoints in turn. kUnavailable: an endpoint cannot be
-  // reached; the message names it. `tls` may be nullptr.
+  // reached; the message names it. `tls` is nullptr or outlives the driver.
   static Result<std::unique_ptr<Driver>> Connect(std::unique_ptr<Protocol> protocol,
                                                  const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls);
   ~Driver();
+
+  // From now on each request goes to its key's first owner. The number of requests in progress stays the same, so the
+  // driver opens another connection when all those to an owner are busy. Workloads must have at most `keys` keys.
+  // kUnavailable: the first endpoint did not give the preference list of a key.
+  Status RouteBy(const Ring& ring, uint64_t keys);
 
   // Called each second with the number of operations so far and in the last second.
   using Progress = std::function<void(uint64_t total, uint64_t last_second)>;

@@ -16,6 +16,7 @@
 #include "common/cli/generate_option.h"
 #include "tools/bench/driver.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/ring.h"
 #include "tools/bench/usage.h"
 
 namespace dynamo::bench {
@@ -31,10 +32,25 @@ struct Options {
   std::string distribution = "uniform", output = "text";
   std::string protocol = "riak", bucket_type = "lww", bucket = "bench";
   std::string ca_file, user, password_file;
+  std::string route = "any", admin_token_file;
+  std::vector<std::string> admin_urls;
   double reads_percent = 50;
   bool no_load = false, quiet = false;
   std::vector<pid_t> server_pids;
 };
+
+void DeclareRouting(CLI::App& app, Options* options) {
+  app.add_option("--route", options->route,
+                 "Node that gets a request: any, or ring (the first owner of the key; --endpoints must name all "
+                 "members, and --connections limits the requests in progress)")
+      ->check(CLI::IsMember({"any", "ring"}))
+      ->capture_default_str();
+  app.add_option("--admin", options->admin_urls,
+                 "Admin ports for --route ring, in the order of --endpoints: HOST:PORT,... or https://HOST:PORT,...; "
+                 "default: port 8091 of each endpoint")
+      ->delimiter(',');
+  app.add_option("--admin-token-file", options->admin_token_file, "File with the bearer token for the admin ports");
+}
 
 void Declare(CLI::App& app, Options* options) {
   app.add_option("--endpoints", options->endpoints,
@@ -44,6 +60,7 @@ void Declare(CLI::App& app, Options* options) {
   app.add_option("--connections", options->connections, "Number of connections, distributed over the endpoints")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
+  DeclareRouting(app, options);
   app.add_option("--seconds", options->seconds, "Duration of the measurement, in seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
@@ -122,6 +139,37 @@ Result<std::vector<Endpoint>> ParseEndpoints(const std::vector<std::string>& tex
   return out;
 }
 
+Result<Ring> RingOf(const Options& options, const std::vector<Endpoint>& endpoints) {
+  if (options.protocol == "cassandra" || options.protocol == "redis-wait") {
+    return Fail(Errc::kInvalidArgument, "--route ring needs the protocol riak, http or redis");
+  }
+  if (!options.admin_urls.empty() && options.admin_urls.size() != endpoints.size()) {
+    return Fail(Errc::kInvalidArgument, "--admin must name one port for each of --endpoints");
+  }
+  admin::Credentials credentials;
+  credentials.token_file = options.admin_token_file;
+  std::vector<admin::Client> nodes;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    const std::string url = options.admin_urls.empty() ? endpoints[i].host + ":8091" : options.admin_urls[i];
+    credentials.ca_file = url.starts_with("https://") ? options.ca_file : "";
+    nodes.emplace_back(admin::Endpoint(url, credentials));
+  }
+  return ReadRing(std::move(nodes));
+}
+
+Result<std::unique_ptr<Driver>> MakeDriver(const Options& options, SSL_CTX* tls) {
+  const auto endpoints = ParseEndpoints(options.endpoints);
+  if (!endpoints) return Fail(endpoints.error());
+  auto protocol = MakeProtocol(options);
+  if (!protocol) return Fail(protocol.error());
+  const Result<Ring> ring = options.route == "ring" ? RingOf(options, *endpoints) : Ring();
+  if (!ring) return Fail(ring.error());
+  auto driver = Driver::Connect(std::move(*protocol), *endpoints, options.connections, tls);
+  if (!driver || ring->empty()) return driver;
+  if (Status routed = (*driver)->RouteBy(*ring, options.workload.keys); !routed) return Fail(std::move(routed.error()));
+  return driver;
+}
+
 Driver::Progress ProgressLine(const Options& options, const char* phase) {
   if (options.quiet) return [](uint64_t, uint64_t) {};
   return [phase](uint64_t total, uint64_t last_second) {
@@ -174,6 +222,7 @@ void PrintText(const Tally& tally, const Costs& costs) {
 
 void PrintJson(const Options& options, const Tally& tally, const Costs& costs, uint64_t unmeasured_writes) {
   json::object out{{"connections", options.connections},
+                   {"route", options.route},
                    {"reads_percent", options.reads_percent},
                    {"distribution", options.distribution},
                    {"keys", options.workload.keys},
@@ -198,13 +247,9 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs, u
 }
 
 Status Bench(const Options& options) {
-  const auto endpoints = ParseEndpoints(options.endpoints);
-  if (!endpoints) return Fail(endpoints.error());
-  auto protocol = MakeProtocol(options);
-  if (!protocol) return Fail(protocol.error());
   const Result<TlsSettings> tls = options.ca_file.empty() ? TlsSettings() : Trusting(options.ca_file);
   if (!tls) return Fail(tls.error());
-  auto driver = Driver::Connect(std::move(*protocol), *endpoints, options.connections, tls->get());
+  auto driver = MakeDriver(options, tls->get());
   if (!driver) return Fail(driver.error());
   Workload workload(options.workload);
   uint64_t unmeasured_writes = 0;

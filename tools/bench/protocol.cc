@@ -9,6 +9,8 @@
 
 #include "common/base/bytes.h"
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/ring/token_map.h"
 
 namespace dynamo::bench {
 namespace {
@@ -55,11 +57,28 @@ class Riak : public Protocol {
     fields.U8();  // The message is the first field.
     return std::string(fields.String());
   }
+  std::string Locate(std::string_view key) const override {
+    std::string body;
+    Field(&body, 1, bucket_);
+    Field(&body, 2, key);
+    Field(&body, 3, type_);
+    return Frame(kPreferenceListRequest, body);
+  }
+  std::optional<uint32_t> PartitionOf(std::string_view /*key*/, std::string_view response,
+                                      uint32_t /*partitions*/) const override {
+    constexpr uint8_t kEntryTag = 0x0a, kPartitionTag = 0x08;
+    ByteReader list(response.substr(kLengthBytes + 1));
+    if (list.U8() != kEntryTag) return std::nullopt;
+    ByteReader first(list.String());
+    if (first.U8() != kPartitionTag) return std::nullopt;
+    return static_cast<uint32_t>(first.Varint());
+  }
 
  private:
   static constexpr size_t kLengthBytes = 4;
   static constexpr char kErrorResponse = 0;
-  static constexpr uint8_t kGetRequest = 9, kPutRequest = 11, kAuthRequest = 253, kStartTls = 255;
+  static constexpr uint8_t kGetRequest = 9, kPutRequest = 11, kPreferenceListRequest = 33, kAuthRequest = 253,
+                           kStartTls = 255;
 
   // Appends a length-delimited Protocol Buffers field.
   static void Field(std::string* out, uint32_t number, std::string_view value) {
@@ -115,6 +134,15 @@ class Http : public Protocol {
     if (status == "404" && body == "not found") return std::nullopt;
     return fmt::format("{} {}", status, body);
   }
+  std::string Locate(std::string_view key) const override { return Get(fmt::format("{}/preflist", key)); }
+  std::optional<uint32_t> PartitionOf(std::string_view /*key*/, std::string_view response,
+                                      uint32_t /*partitions*/) const override {
+    constexpr std::string_view kField = R"("partition":)";
+    const size_t field = response.find(kField);
+    if (field == std::string_view::npos) return std::nullopt;
+    const std::string_view rest = response.substr(field + kField.size());
+    return IntegerIn<uint32_t>(rest.substr(0, rest.find_first_of(",}")));
+  }
 
  private:
   static constexpr std::string_view kHeadEnd = "\r\n\r\n";
@@ -143,6 +171,11 @@ class Redis : public Protocol {
   std::optional<std::string> ErrorIn(std::string_view response) const override {
     if (response.front() != '-') return std::nullopt;
     return std::string(response.substr(1, response.find('\r') - 1));
+  }
+  // The key's slot decides, whatever the seed is.
+  std::optional<uint32_t> PartitionOf(std::string_view key, std::string_view /*response*/,
+                                      uint32_t partitions) const override {
+    return dynamo::PartitionOf(PositionOf(redis::ObjectOf(/*database=*/0, key), /*ring_seed=*/0), partitions);
   }
 
  private:
@@ -269,6 +302,11 @@ class Cassandra : public Protocol {
 
 Status Protocol::AskForTls(const Ask& /*ask*/) { return {}; }
 Status Protocol::Greet(const Ask& /*ask*/) { return {}; }
+std::string Protocol::Locate(std::string_view /*key*/) const { return {}; }
+std::optional<uint32_t> Protocol::PartitionOf(std::string_view /*key*/, std::string_view /*response*/,
+                                              uint32_t /*partitions*/) const {
+  return std::nullopt;
+}
 
 Result<std::string> Protocol::Succeed(const Ask& ask, const std::string& request) const {
   Result<std::string> response = ask(request);

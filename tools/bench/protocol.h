@@ -1,6 +1,7 @@
 // The protocols of the stores that the benchmark can drive, with one request at a time on each connection.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -33,6 +34,13 @@ class Protocol {
   virtual size_t ResponseSize(std::string_view in, bool read) const = 0;
   // nullopt: the request succeeded.
   virtual std::optional<std::string> ErrorIn(std::string_view response) const = 0;
+
+  // The request for the key's preference list. Clients cannot compute the position of an object, since the nodes keep
+  // the seed of the hash secret. Empty: the protocol needs no request.
+  virtual std::string Locate(std::string_view key) const;
+  // The key's partition in a ring of `partitions`, given the response to Locate. nullopt: unknown.
+  virtual std::optional<uint32_t> PartitionOf(std::string_view key, std::string_view response,
+                                              uint32_t partitions) const;
 
  protected:
   // As `ask`, but an error in the response is kUnavailable.

@@ -7,6 +7,7 @@
 
 #include "tools/bench/latency.h"
 #include "tools/bench/protocol.h"
+#include "tools/bench/ring.h"
 #include "tools/bench/usage.h"
 #include "tools/bench/workload.h"
 
@@ -156,6 +157,41 @@ TEST(Protocol, SpeaksToRedis) {
   ExpectResponse(*redis, "+OK\r\n:1\r\n", false);
   ExpectResponse(*RedisProtocol(/*waits=*/false), "+OK\r\n", false);
   EXPECT_EQ(redis->ErrorIn("-ERR no\r\n:0\r\n"), "ERR no");
+}
+
+TEST(Protocol, FindsThePartitionOfAKey) {
+  const auto riak = RiakProtocol("lww", "b"), http = HttpProtocol("lww", "b"), redis = RedisProtocol(/*waits=*/false);
+  EXPECT_EQ(riak->PartitionOf("k", std::string("\0\0\0\x0a\x22\x0a\x03\x08\xc8\x01\x0a\x02\x08\x07", 14), 256), 200u);
+  EXPECT_EQ(riak->PartitionOf("k", std::string("\0\0\0\x01\x22", 5), 256), std::nullopt);
+  EXPECT_TRUE(http->Locate("k").starts_with("GET /types/lww/buckets/b/keys/k/preflist "));
+  EXPECT_EQ(http->PartitionOf("k", R"({"preflist":[{"partition":200,"node":"a"},{"partition":7}]})", 256), 200u);
+  EXPECT_EQ(http->PartitionOf("k", R"({"preflist":[]})", 256), std::nullopt);
+  EXPECT_EQ(redis->Locate("foo"), "");
+  EXPECT_EQ(redis->PartitionOf("foo", "", 256), 12182u / 64);  // The slot of "foo", and the slots of a partition.
+}
+
+// A node of a ring whose partitions belong to a, b, b and a.
+admin::Client NodeOfRing(const std::string& id) {
+  admin::Identity identity;
+  identity.node_id = id;
+  admin::Topology topology;
+  topology.owners = {"a", "b", "b", "a"};
+  return admin::Client([=](const std::string&, const std::string& path, const std::string&) {
+    return admin::Client::Reply{
+        200, boost::json::serialize(path == "/identity" ? admin::ToJson(identity) : admin::ToJson(topology))};
+  });
+}
+
+TEST(Ring, NamesOwnersByTheOrderOfTheEndpoints) {
+  const Result<Ring> ring = ReadRing({NodeOfRing("b"), NodeOfRing("a")});
+  ASSERT_TRUE(ring);
+  EXPECT_EQ(*ring, (Ring{1, 0, 0, 1}));
+}
+
+TEST(Ring, NeedsAnEndpointForEachOwner) {
+  const Result<Ring> ring = ReadRing({NodeOfRing("a")});
+  ASSERT_FALSE(ring);
+  EXPECT_EQ(ring.error().message, "--route ring needs all members: add b to --endpoints");
 }
 
 }  // namespace

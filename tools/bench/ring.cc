@@ -1,0 +1,32 @@
+#include "tools/bench/ring.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+namespace dynamo::bench {
+
+Result<Ring> ReadRing(std::vector<admin::Client> nodes) {
+  std::vector<std::string> ids;
+  for (admin::Client& node : nodes) {
+    const Result<admin::Identity> identity = node.GetIdentity();
+    if (!identity) return Fail(identity.error());
+    ids.push_back(identity->node_id);
+  }
+  const Result<admin::Topology> topology = nodes.front().GetTopology();
+  if (!topology) return Fail(topology.error());
+  Ring ring;
+  for (const std::string& owner : topology->owners) {
+    const auto found = std::ranges::find(ids, owner);
+    if (found == ids.end()) {
+      const auto member = std::ranges::find(topology->members, owner, &admin::Member::id);
+      return Fail(Errc::kInvalidArgument, fmt::format("--route ring needs all members: add {} to --endpoints",
+                                                      member == topology->members.end() ? owner : member->name));
+    }
+    ring.push_back(static_cast<uint16_t>(found - ids.begin()));
+  }
+  return ring;
+}
+
+}  // namespace dynamo::bench
