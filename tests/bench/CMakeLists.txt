@@ -13,3 +13,5 @@ set_target_properties(relay PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINAR
 
 dynamo_program_test(training_runs bench NEEDS programs
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/training.py" "${PROJECT_BINARY_DIR}/bin" --keys 500)
+dynamo_program_test(bench_routes_by_ring bench NEEDS programs
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/routing_test.py" "${PROJECT_BINARY_DIR}/bin")

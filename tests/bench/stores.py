@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
+import random
 import socket
 import subprocess
 import sys
@@ -15,14 +16,37 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import cassandra
+import tables
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import HTTP_PORT, PB_PORT, REDIS_PORT, Cluster, Node, wait_until  # noqa: E402
+from nodes import ADMIN_PORT, HTTP_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until  # noqa: E402
 
-ADDRESSES = [f"127.0.15.{number}" for number in range(1, 4)]
+NETWORK = "127.0.15"
+ADDRESSES = [f"{NETWORK}.{number}" for number in range(1, 4)]
 PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT}
 KEYS = 100_000
 WARM_UP = 300
+NO_ANTI_ENTROPY = ("--anti-entropy-interval-ms", "0", "--anti-entropy-rescan-ms", "0", "--reap-interval-ms", "0")
+ROUTED = ("--route", "ring")
+
+
+@dataclass(frozen=True)
+class Setup:
+    """What the stores of one build have in common."""
+
+    binaries: pathlib.Path  # Has dynamo-node and dynamoctl.
+    tools: pathlib.Path  # Has dynamo-bench.
+    filler: pathlib.Path  # The binaries that fill a large data set.
+    data: pathlib.Path  # Keeps the large data sets.
+    scale: float = 1
+    network: str = NETWORK
+    options: Sequence[str] = ()  # Of each node.
+
+    def addresses(self, count: int) -> list[str]:
+        return [f"{self.network}.{number + 1}" for number in range(count)]
+
+    def scaled(self, keys: int) -> int:
+        return max(1, round(keys * self.scale))
 
 
 @dataclass
@@ -34,18 +58,49 @@ class Store:
     endpoints: list[str]
     pids: list[int]
     keys: int = KEYS
-    filled: bool = False  # It has all keys from the start.
+    bucket_type: str = "default"
+    large: bool = False  # It has all keys from the start, and they exceed its memory.
+    cold: bool = False  # Its tables are to be kept out of the page cache.
     arguments: list[str] = field(default_factory=list)
+    nodes: list[Node] = field(default_factory=list)
+    compactions: list[tables.Compactions] = field(default_factory=list)
+
+    def count_compactions(self, folders: list[pathlib.Path]) -> None:
+        """From now on, a run that writes returns when flushes and compactions have ended. `folders` has one for each server."""
+        tables.settle(self.pids)
+        self.compactions = [tables.Compactions(pid, folder) for pid, folder in zip(self.pids, folders)]
 
     def run(self, reads: int, *arguments: str) -> dict[str, Any]:
         command = [str(self.binaries / "dynamo-bench"), "--protocol", self.protocol, "--endpoints", ",".join(self.endpoints)]
-        command += ["--type", "default", "--keys", str(self.keys), "--reads", str(reads), "--quiet", "--output", "json"]
+        command += ["--type", self.bucket_type, "--keys", str(self.keys), "--reads", str(reads), "--quiet", "--output", "json"]
+        command += ["--seed", str(random.getrandbits(63))]  # With the keys of the last run, caches would answer.
         command += ["--server-pids", ",".join(map(str, self.pids)), *self.arguments, *arguments]
         outcome: dict[str, Any] = json.loads(subprocess.check_output(command, text=True))
+        if self.compactions and (writes := outcome["writes"]["count"] + outcome["unmeasured_writes"]):
+            tables.settle(self.pids)
+            for server in self.compactions:
+                server.add(writes)
         return outcome
 
     def fill(self, bucket: str = "bench") -> None:
         self.run(100, "--seconds", "1", "--warm-up", "0", "--bucket", bucket)
+
+    def prepare(self) -> None:
+        """Writes all keys unless the store has them, and warms its caches."""
+        tables.cache([server.folder for server in self.compactions if not self.cold])
+        self.run(100, "--seconds", "2", "--warm-up", "0", "--connections", "256", *(["--no-load"] if self.large else []))
+
+    def has_whole_cycles(self) -> bool:
+        return all(server.whole_cycles.writes for server in self.compactions)
+
+    def finish_cycles(self) -> None:
+        """Writes until each server has compacted. The runs are short, so that a cycle gets few writes of the next."""
+
+        def write_more() -> bool:
+            self.run(0, "--no-load", "--seconds", "0.5", "--warm-up", "0", "--connections", "256")
+            return self.has_whole_cycles()
+
+        wait_until(lambda: self.has_whole_cycles() or write_more(), every=0)
 
 
 def accepts(address: str, port: int) -> bool:
@@ -61,15 +116,15 @@ def await_port(address: str, port: int) -> None:
 
 
 @contextlib.contextmanager
-def processes(commands: list[list[str]], port: int, in_turn: bool = False) -> Iterator[list[int]]:
+def processes(commands: list[list[str]], port: int, in_turn: bool = False, addresses: Sequence[str] = ADDRESSES) -> Iterator[list[int]]:
     """Runs a command for each address, and continues once all accept connections. `in_turn`: each starts after the last."""
     running: list[subprocess.Popen[bytes]] = []
     try:
-        for address, command in zip(ADDRESSES, commands):
+        for address, command in zip(addresses, commands):
             running.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
             if in_turn:
                 await_port(address, port)
-        for address in ADDRESSES:
+        for address in addresses:
             await_port(address, port)
         yield [process.pid for process in running]
     finally:
@@ -88,20 +143,51 @@ def relay(binaries: pathlib.Path) -> Iterator[Store]:
 
 def store_of(binaries: pathlib.Path, nodes: list[Node], protocol: str = "riak", keys: int = KEYS) -> Store:
     endpoints = [f"{node.address}:{PORTS[protocol]}" for node in nodes]
-    return Store(binaries, protocol, endpoints, [node.pid for node in nodes], keys)
+    return Store(binaries, protocol, endpoints, [node.pid for node in nodes], keys, nodes=nodes)
+
+
+def measured(setup: Setup, nodes: list[Node], protocol: str, keys: int = KEYS) -> Store:
+    """As store_of, with compactions counted."""
+    store = store_of(setup.tools, nodes, protocol, setup.scaled(keys))
+    store.count_compactions([node.data_directory for node in nodes])
+    return store
+
+
+def sees_alive(node: Node, others: list[Node]) -> bool:
+    with urllib.request.urlopen(f"http://{node.address}:{ADMIN_PORT}/members", timeout=60) as answer:
+        alive = {member["peerAddress"].rpartition(":")[0] for member in json.load(answer)["members"] if member["liveness"] == "alive"}
+    return alive == {other.address for other in others}
+
+
+def read_one_copy(node: Node) -> None:
+    """Sets R=1 for the Redis keys of the node's cluster."""
+    properties = urllib.request.Request(
+        f"http://{node.address}:{HTTP_PORT}/types/redis/buckets/%000/props",
+        data=json.dumps({"props": {"r": 1}}).encode(),
+        headers={"Content-Type": "application/json"},
+        method="PUT",
+    )
+    urllib.request.urlopen(properties).close()
 
 
 @contextlib.contextmanager
-def dynamo(binaries: pathlib.Path, protocol: str = "riak", nodes: int = 3, options: Sequence[str] = ()) -> Iterator[Store]:
-    with Cluster(binaries, [f"127.0.15.{number + 1}" for number in range(nodes)], options=options) as cluster:
-        yield store_of(binaries, cluster.nodes, protocol)
+def dynamo(
+    setup: Setup, protocol: str = "riak", nodes: int = 3, keys: int = KEYS, options: Sequence[str] = (), routed: bool = False
+) -> Iterator[Store]:
+    with Cluster(setup.binaries, setup.addresses(nodes), options=[*WITH_REDIS, *setup.options, *options]) as cluster:
+        if protocol == "redis":
+            read_one_copy(cluster.nodes[0])
+        store = measured(setup, cluster.nodes, protocol, keys)
+        store.arguments += ROUTED if routed else ()
+        yield store
 
 
 @contextlib.contextmanager
-def dynamo_secured(binaries: pathlib.Path, protocol: str) -> Iterator[Store]:
+def dynamo_secured(setup: Setup, protocol: str) -> Iterator[Store]:
     """With TLS for clients and between nodes, and a user."""
-    with tempfile.TemporaryDirectory(prefix="dynamo-tls-") as folder, Cluster(binaries, ADDRESSES) as cluster:
-        names = ",".join(["URI:dynamo://bench", *(f"IP:{address}" for address in ADDRESSES)])
+    binaries, addresses = setup.binaries, setup.addresses(3)
+    with tempfile.TemporaryDirectory(prefix="dynamo-tls-") as folder, Cluster(binaries, addresses, options=setup.options) as cluster:
+        names = ",".join(["URI:dynamo://bench", *(f"IP:{address}" for address in addresses)])
         request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
         subprocess.run([*request, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.crt"], cwd=folder, capture_output=True, check=True)
         request += ["-subj", "/CN=node", "-CA", "ca.crt", "-CAkey", "ca.key", "-keyout", "tls.key", "-out", "tls.crt"]
@@ -116,22 +202,9 @@ def dynamo_secured(binaries: pathlib.Path, protocol: str) -> Iterator[Store]:
             node.options += ["--tls-client", "required", "--tls-client-folder", folder, "--auth-users-file", f"{folder}/users.yaml"]
             node.options += ["--tls-peer", "required", "--tls-peer-folder", folder]
         cluster.restart(cluster.nodes)
-        store = store_of(binaries, cluster.nodes, protocol)
+        store = measured(setup, cluster.nodes, protocol)
         store.arguments = ["--tls-ca", f"{folder}/ca.crt", "--user", "bench", "--password-file", f"{folder}/password"]
         yield store
-
-
-@contextlib.contextmanager
-def dynamo_redis(binaries: pathlib.Path) -> Iterator[Store]:
-    with Cluster(binaries, ADDRESSES) as cluster:
-        properties = urllib.request.Request(
-            f"http://{ADDRESSES[0]}:{HTTP_PORT}/types/redis/buckets/%000/props",
-            data=json.dumps({"props": {"r": 1}}).encode(),
-            headers={"Content-Type": "application/json"},
-            method="PUT",
-        )
-        urllib.request.urlopen(properties).close()
-        yield store_of(binaries, cluster.nodes, "redis")
 
 
 def await_replicas() -> None:
@@ -143,7 +216,7 @@ def await_replicas() -> None:
 
 
 @contextlib.contextmanager
-def redis(binaries: pathlib.Path, fsync: str) -> Iterator[Store]:
+def redis(setup: Setup, fsync: str) -> Iterator[Store]:
     with tempfile.TemporaryDirectory(prefix="dynamo-redis-") as folder:
         commands = []
         for address in ADDRESSES:
@@ -155,16 +228,16 @@ def redis(binaries: pathlib.Path, fsync: str) -> Iterator[Store]:
             commands.append(command)
         with processes(commands, REDIS_PORT) as pids:
             await_replicas()
-            yield Store(binaries, "redis-wait", [f"{ADDRESSES[0]}:{REDIS_PORT}"], pids)
+            yield Store(setup.tools, "redis-wait", [f"{ADDRESSES[0]}:{REDIS_PORT}"], pids, setup.scaled(KEYS))
 
 
 @contextlib.contextmanager
-def cassandra_nodes(binaries: pathlib.Path) -> Iterator[Store]:
+def cassandra_nodes(setup: Setup) -> Iterator[Store]:
     with tempfile.TemporaryDirectory(prefix="dynamo-cassandra-") as name:
         folder = pathlib.Path(name)
         cassandra.download(folder)
         commands = [cassandra.command(folder, address, ADDRESSES[0]) for address in ADDRESSES]
         with processes(commands, cassandra.CQL_PORT, in_turn=True) as pids:
-            store = Store(binaries, "cassandra", [f"{address}:{cassandra.CQL_PORT}" for address in ADDRESSES], pids)
+            store = Store(setup.tools, "cassandra", [f"{address}:{cassandra.CQL_PORT}" for address in ADDRESSES], pids, setup.scaled(KEYS))
             store.run(50, "--seconds", str(WARM_UP), "--warm-up", "0")
             yield store

@@ -32,11 +32,12 @@ class Node:
 
     def __init__(self, binaries: pathlib.Path, directory: pathlib.Path, address: str, options: Sequence[str]) -> None:
         self.binaries, self.address, self.options = binaries, address, list(options)
+        self.data_directory = directory / address
         self._directory = directory
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        command = [str(self.binaries / "dynamo-node"), "--data-dir", str(self._directory / self.address)]
+        command = [str(self.binaries / "dynamo-node"), "--data-dir", str(self.data_directory)]
         command += ["--name", f"node-{self.address}", "--listen-address", self.address, *self.options]
         with open(self._directory / f"{self.address}.log", "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log)
@@ -65,7 +66,7 @@ class Node:
 
     def table_bytes(self) -> int:
         total = 0
-        for table in (self._directory / self.address).rglob("*.sst"):
+        for table in self.data_directory.rglob("*.sst"):
             with contextlib.suppress(FileNotFoundError):  # A compaction has deleted it.
                 total += table.stat().st_size
         return total
