@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "common/base/rng.h"
+#include "node/adapter/rocksdb/rocksdb_table_reads.h"
 
 namespace dynamo {
 
@@ -25,7 +26,7 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
  public:
   using IOStatus = rocksdb::IOStatus;
 
-  FaultyDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  FaultyDisk() : FileSystemWrapper(EnvWithReadLimits()->GetFileSystem()) {}
   const char* Name() const override { return "FaultyDisk"; }
 
   std::atomic<bool> fail_syncs{false};

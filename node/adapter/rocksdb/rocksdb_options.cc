@@ -160,8 +160,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb
   options.db_write_buffer_size = memory.write_buffer_bytes * kWriteBuffersMax;
   // Limits the log that a start replays, and the logs that a rarely written family keeps alive.
   options.max_total_wal_size = 2 * memory.write_buffer_bytes * kWriteBuffersMax;
-  // With a limit, RocksDB 7 reports keys of closed tables as missing when reading from memory only (ReadTier
-  // kBlockCacheTier, as in RocksdbStorage::TryGet).
+  // With a limit, RocksdbStorage::TryGet would open tables, and so make the shard wait for the disk.
   options.max_open_files = -1;
   // A compaction has such a buffer for each table of level 0, which grows by the largest block. With little memory only
   // the kernel reads ahead.

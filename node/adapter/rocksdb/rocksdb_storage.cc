@@ -22,6 +22,9 @@ using FoundValue = Result<std::optional<Bytes>>;
 // The size of a value is known only once it is read. So readers wait while the shard has not taken so many bytes.
 constexpr size_t kReadAheadBytesMax = 8u << 20;
 
+// A shard leaves larger blocks to the readers.
+constexpr size_t kSmallBlockBytes = 64u << 10;
+
 size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
 // The callers of other reads limit their size.
 template <class Answer>
@@ -47,17 +50,20 @@ FoundValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb:
   return Fail(ReadError(store, status, "read ", family));
 }
 
-// nullopt: the answer requires disk access.
-std::optional<FoundValue> Lookup(RocksdbStore& store, rocksdb::ReadTier tier, ColumnFamily family, const Bytes& key) {
+// nullopt: the limit has refused a block.
+std::optional<FoundValue> Lookup(RocksdbStore& store, ColumnFamily family, const Bytes& key,
+                                 const TableReadLimit& limit) {
   rocksdb::ReadOptions options;
-  options.read_tier = tier;
+  options.ignore_range_deletions = true;  // The store has none.
   rocksdb::PinnableSlice value;
   Bytes prefixed;
   const rocksdb::Status status =
       store.db().Get(options, store.family(family), WithFamilyPrefix(family, key, &prefixed), &value);
-  if (status.IsIncomplete()) return std::nullopt;
+  if (limit.refusal() != TableReadLimit::Refusal::kNone) return std::nullopt;
   return ValueOrError(store, family, status, value);
 }
+
+Hash128 HashOfKey(ColumnFamily family, const Bytes& key) { return HashOf(key, static_cast<uint64_t>(family)); }
 
 // How many of the first keys lie in so few blocks that they may all be in memory. LZ4 expands a block 255 times at
 // most.
@@ -198,7 +204,16 @@ RocksdbStorage::RocksdbStorage(Scope* scope, RocksdbStore* store)
 RocksdbStorage::~RocksdbStorage() { mailbox_->Close(); }
 
 std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Bytes& key) {
-  return Lookup(*store_, rocksdb::kBlockCacheTier, family, key);
+  if (!refused_.empty() && refused_.contains(HashOfKey(family, key))) return std::nullopt;
+  const size_t bytes_max = store_->settings().shard_read_bytes_max;
+  TableReadLimit limit({.may_wait = false,
+                        .block_bytes_max = kSmallBlockBytes,
+                        .bytes_max = bytes_max - std::min(read_bytes_, bytes_max)});
+  std::optional<FoundValue> found = Lookup(*store_, family, key, limit);
+  // A small block may hold a large value that compresses well.
+  if (limit.bytes() != 0) read_bytes_ += std::max(limit.bytes(), found ? BytesOfAnswer(*found) : 0);
+  if (!found) refused_.emplace(HashOfKey(family, key), limit.refusal());
+  return found;
 }
 
 // Runs read(store) on a reader thread and resumes with what it returns.
@@ -222,10 +237,8 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
 
 Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
   if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
-  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
-    std::optional<FoundValue> found = Lookup(store, rocksdb::kReadAllTier, family, key);
-    return found ? std::move(*found) : FoundValue(Fail(Errc::kStorage, "incomplete read from RocksDB"));
-  });
+  co_return co_await OnReaders<std::optional<Bytes>>(
+      [family, key = std::move(key)](RocksdbStore& store) { return *Lookup(store, family, key, TableReadLimit({})); });
 }
 
 Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
@@ -330,6 +343,8 @@ Async<Status> RocksdbStorage::Sync(WriteSequence sequence) {
 }
 
 bool RocksdbStorage::Commit() {
+  read_bytes_ = 0;
+  refused_.clear();
   const bool wrote = WritePending();
   StartSync();
   return wrote;

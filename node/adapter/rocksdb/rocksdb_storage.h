@@ -3,12 +3,14 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "node/adapter/loop/shard_mailbox.h"
 #include "node/adapter/rocksdb/rocksdb_store.h"
+#include "node/adapter/rocksdb/rocksdb_table_reads.h"
 #include "node/env/async/scope.h"
 #include "node/env/storage.h"
 
@@ -70,6 +72,10 @@ class RocksdbStorage final : public Storage {
   Scope* const scope_;
   RocksdbStore* const store_;
   std::shared_ptr<ShardMailbox> mailbox_;
+
+  // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
+  size_t read_bytes_ = 0;
+  std::map<Hash128, TableReadLimit::Refusal> refused_;
 
   rocksdb::WriteBatch operations_;
   std::shared_ptr<Batch> batch_ = std::make_shared<Batch>();

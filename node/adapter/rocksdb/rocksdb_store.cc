@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/adapter/rocksdb/rocksdb_status.h"
+#include "node/adapter/rocksdb/rocksdb_table_reads.h"
 
 namespace dynamo {
 namespace {
@@ -52,7 +53,7 @@ Result<std::unique_ptr<RocksdbStore>> RocksdbStore::Open(StoreSettings settings,
 
 Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks) {
   if (!hooks.stop) hooks.stop = [](const std::string&) { std::abort(); };
-  if (hooks.env == nullptr) hooks.env = rocksdb::Env::Default();
+  if (hooks.env == nullptr) hooks.env = EnvWithReadLimits();
   health_ = std::make_shared<StoreHealth>(log, metrics, std::move(hooks.stop));
 
   std::error_code ignored;

@@ -31,6 +31,8 @@ struct StoreSettings {
   Duration compactor_pause = std::chrono::seconds(10);  // See RocksdbCompactor.
   int cores = 2;                                        // Processors that the process may use.
   int reader_threads = 4;                               // Number of concurrent disk reads.
+  // What a shard reads from the page cache in one wake-up. The reader threads do the rest.
+  size_t shard_read_bytes_max = 2u << 20;
 };
 
 struct StoreSpace {
@@ -44,7 +46,7 @@ struct StoreSpace {
 struct StoreHooks {
   // Ends the process; nullptr: abort().
   std::function<void(const std::string& why)> stop;
-  // nullptr: RocksDB's default environment. Must outlive the store.
+  // nullptr: EnvWithReadLimits(), which a replacement should wrap. Must outlive the store.
   rocksdb::Env* env = nullptr;
 };
 

@@ -91,16 +91,6 @@ TEST_F(RocksdbStorageTest, DeletesKeys) {
   EXPECT_EQ(Text(shard().Get(ColumnFamily::kHints, "k")), "<none>");
 }
 
-TEST_F(RocksdbStorageTest, TryGetReadsOnlyFromMemory) {
-  ASSERT_TRUE(shard().Put(ColumnFamily::kObjects, "k", "v"));
-  fixture_.Flush();
-  EXPECT_FALSE(storage().TryGet(ColumnFamily::kObjects, "k").has_value());
-  EXPECT_EQ(Text(shard().Get(ColumnFamily::kObjects, "k")), "v");
-  // Now it is in the block cache.
-  ASSERT_TRUE(storage().TryGet(ColumnFamily::kObjects, "k").has_value());
-  EXPECT_EQ(Text(storage().TryGet(ColumnFamily::kObjects, "k")), "v");
-}
-
 TEST_F(RocksdbStorageTest, FilterAnswersForMissingKeysWithoutDiskAccess) {
   ASSERT_TRUE(shard().Put(ColumnFamily::kObjects, "a", "v"));
   ASSERT_TRUE(shard().Put(ColumnFamily::kObjects, "z", "v"));

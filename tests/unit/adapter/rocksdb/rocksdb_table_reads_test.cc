@@ -1,0 +1,103 @@
+#include "node/adapter/rocksdb/rocksdb_table_reads.h"
+
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <set>
+
+#include "common/base/rng.h"
+#include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
+
+namespace dynamo {
+namespace {
+
+class TableReads : public testing::Test {
+ protected:
+  static constexpr int kKeys = 5'000;
+  static Bytes KeyOf(int i) { return "k" + std::to_string(100'000 + i); }
+  static Bytes Incompressible(size_t size) {
+    Rng rng(1);
+    Bytes value(size, '\0');
+    for (char& byte : value) byte = static_cast<char>(rng.Next());
+    return value;
+  }
+
+  // One table below level 0, whose filter and index are not pinned, and no block cache.
+  void SetUp() override {
+    fixture_.settings().memory.block_cache_bytes = 0;
+    ASSERT_TRUE(fixture_.Open());
+    WriteOps ops{{WriteOp::Kind::kPut, ColumnFamily::kObjects, "large", Incompressible(100'000)}};
+    for (int i = 0; i < kKeys; ++i) ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kObjects, KeyOf(i), KeyOf(i)});
+    ASSERT_TRUE(fixture_.shard().Run(storage().Write(std::move(ops))));
+    ASSERT_TRUE(fixture_.store().db().CompactRange({}, objects(), nullptr, nullptr).ok());
+    ASSERT_TRUE(fixture_.Open());
+  }
+  void ReadPerWakeUp(size_t bytes) {
+    fixture_.settings().shard_read_bytes_max = bytes;
+    ASSERT_TRUE(fixture_.Open());
+  }
+
+  RocksdbStorage& storage() { return fixture_.shard().storage(); }
+  rocksdb::ColumnFamilyHandle* objects() { return fixture_.store().family(ColumnFamily::kObjects); }
+  std::string Table() { return FilesIn(fixture_.directory().path(), ".sst").at(0); }
+  std::string Try(const Bytes& key) { return Text(storage().TryGet(ColumnFamily::kObjects, key)); }
+  std::string Get(const Bytes& key) { return Text(fixture_.shard().Get(ColumnFamily::kObjects, key)); }
+  bool NotedDamage() { return std::filesystem::exists(fixture_.directory().path() + "/DAMAGED"); }
+
+  // What TryGet gives for a value in the page cache. Some file systems, such as tmpfs, lack RWF_NOWAIT.
+  std::string FromPageCache(const Bytes& value) {
+    ReadFile(Table());
+    char byte = 0;
+    const iovec buffer{&byte, 1};
+    const int descriptor = open(Table().c_str(), O_RDONLY | O_CLOEXEC);
+    const bool supported = preadv2(descriptor, &buffer, 1, 0, RWF_NOWAIT) == 1;
+    close(descriptor);
+    return supported ? value : "<disk>";
+  }
+
+  StoreFixture fixture_;
+};
+
+TEST_F(TableReads, ShardReadsThePageCacheUpToTheLimitOfAWakeUp) {
+  const std::string expected = FromPageCache(KeyOf(7));
+  EXPECT_EQ(Try(KeyOf(7)), expected);
+  for (int i = 0; i < kKeys; ++i) Try(KeyOf(i));
+  EXPECT_EQ(Try(KeyOf(7)), "<disk>");
+  storage().Commit();
+  EXPECT_EQ(Try(KeyOf(7)), expected);
+}
+
+TEST_F(TableReads, RefusalOfFilterIndexOrDataIsNeitherAbsenceNorDamage) {
+  std::set<size_t> bytes_before_a_block;
+  for (size_t bytes_max = 0; bytes_max < (16u << 10); bytes_max += 16) {
+    TableReadLimit limit({.bytes_max = bytes_max});
+    std::string value;
+    fixture_.store().db().Get({}, objects(), KeyOf(7), &value).PermitUncheckedError();
+    if (limit.refusal() != TableReadLimit::Refusal::kNone) bytes_before_a_block.insert(limit.bytes());
+  }
+  ASSERT_EQ(bytes_before_a_block.size(), 3u);
+  for (const size_t bytes : bytes_before_a_block) {
+    ReadPerWakeUp(bytes);
+    EXPECT_EQ(Try(KeyOf(7)), "<disk>") << bytes;
+    EXPECT_EQ(Get(KeyOf(7)), KeyOf(7)) << bytes;
+    EXPECT_FALSE(NotedDamage());
+  }
+}
+
+TEST_F(TableReads, ShardLeavesALargeValueToTheReaders) {
+  EXPECT_EQ(Try("large"), "<disk>");
+  EXPECT_EQ(Get("large"), Incompressible(100'000));
+}
+
+TEST_F(TableReads, OnlyAReaderTakesAShortReadForDamage) {
+  std::filesystem::resize_file(Table(), 100);
+  EXPECT_EQ(Try(KeyOf(7)), "<disk>");
+  EXPECT_FALSE(NotedDamage());
+  EXPECT_EQ(Get(KeyOf(7)), "<corrupt>");
+  EXPECT_TRUE(NotedDamage());
+}
+
+}  // namespace
+}  // namespace dynamo
