@@ -36,6 +36,8 @@ struct KeyValue {
   Bytes value;
 };
 
+inline constexpr size_t kSmallReadBytes = 64u << 10;
+
 // Counts the writes of this shard; see Storage::Sync.
 using WriteSequence = uint64_t;
 
@@ -59,10 +61,13 @@ class Storage {
  public:
   virtual ~Storage() = default;
 
-  // Returns the value or its absence if that is known without disk access, else nullopt: call Get. Sees exactly
-  // the writes for which Write has resumed.
+  // Returns the value or its absence if that is known without waiting for the disk, else nullopt: call Get. Sees
+  // exactly the writes for which Write has resumed.
   virtual std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, const Bytes& key) = 0;
   virtual Async<Result<std::optional<Bytes>>> Get(ColumnFamily family, Bytes key) = 0;
+  // As Get, for a read that may be abandoned and repeated. kTooLarge instead of reading more than kSmallReadBytes from
+  // the disk in one piece.
+  virtual Async<Result<std::optional<Bytes>>> GetSmall(ColumnFamily family, Bytes key) = 0;
   // As Get for the first of `keys`, which ascend and are not empty; stops soon after the values have `max_bytes`.
   // Unlike a scan it reads no block that only has other keys, and such a block is as large as its largest value.
   virtual Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,

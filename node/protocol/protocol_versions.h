@@ -38,6 +38,9 @@ inline constexpr uint8_t kRedisVersion = 3;
 // The first version whose releases read tombstones with metadata, and the second format of a Redis key's metadata.
 inline constexpr uint8_t kRedisLivesVersion = 4;
 
+// The first version whose releases answer CopiesGet.
+inline constexpr uint8_t kCopiesVersion = 5;
+
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);
 bool HasRedisKeys(const Topology& topology);

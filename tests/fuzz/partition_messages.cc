@@ -1,5 +1,6 @@
-// Messages about Merkle trees, moving partitions and unowned objects: accepted input must be limited, sorted and within
-// its range.
+// Messages about Merkle trees, copies, moving partitions and unowned objects: accepted input must be limited, sorted
+// and within its range.
+#include "node/protocol/copy_messages.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/protocol/tree_messages.h"
 #include "tests/fuzz/codec.h"
@@ -58,6 +59,11 @@ void TakeQuestions(std::string_view body) {
   }
   DYNAMO_CHECK(BytesAskedFor(Parse<peer::TransferGet>(body)) <= kChunkBytesMax);
   static_cast<void>(HashesOf(Parse<peer::TreeNodes>(body), 3));
+  ByteReader questions(body), copies(body);
+  DYNAMO_CHECK(ReadCopyQuestion(questions).bytes_max <= kCopyBytesMax || !questions.ok());
+  Bytes again;
+  AppendOwnerCopy(ReadOwnerCopy(copies), &again);
+  DYNAMO_CHECK(!copies.ok() || body.starts_with(again));
 }
 
 }  // namespace

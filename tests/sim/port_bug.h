@@ -14,6 +14,8 @@ enum class PortBug : uint8_t {
   kObjectSyncReturnsEarly,  // Before the objects are on stable storage.
   kHintSyncReturnsEarly,    // The same for hints.
   kReadErrorIsNotFound,     // What cannot be read is reported as absent.
+  kRefusedReadIsNotFound,   // What the page cache lacks is reported as absent.
+  kRefusedReadIsDamage,     // What the page cache lacks is reported as damaged.
   kDeletesNeedSpace,        // A disk with little space left refuses tombstones too.
   kMemoryTypesNotLogged,    // Objects of types with durability `memory` are lost in every crash, synced or not.
   // Transport.
@@ -29,6 +31,8 @@ inline constexpr std::array kPortBugs{
     PortBugName{PortBug::kObjectSyncReturnsEarly, "ack-before-sync"},
     PortBugName{PortBug::kHintSyncReturnsEarly, "hint-ack-before-sync"},
     PortBugName{PortBug::kReadErrorIsNotFound, "read-error-is-not-found"},
+    PortBugName{PortBug::kRefusedReadIsNotFound, "refused-read-is-not-found"},
+    PortBugName{PortBug::kRefusedReadIsDamage, "refused-read-is-damage"},
     PortBugName{PortBug::kDeletesNeedSpace, "deletes-need-space"},
     PortBugName{PortBug::kMemoryTypesNotLogged, "memory-types-not-logged"},
     PortBugName{PortBug::kNameResolvedOnce, "name-resolved-once"},

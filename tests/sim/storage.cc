@@ -21,7 +21,12 @@ std::optional<Bytes> SimStorage::Look(ColumnFamily family, const Bytes& key) con
 }
 
 std::optional<Result<std::optional<Bytes>>> SimStorage::TryGet(ColumnFamily family, const Bytes& key) {
-  if (disk_->rng().Chance(disk_->config().memory_misses)) return std::nullopt;
+  if (disk_->rng().Chance(disk_->config().memory_misses)) {
+    const PortBug bug = family == ColumnFamily::kObjects ? disk_->config().bug : PortBug::kNone;
+    if (bug == PortBug::kRefusedReadIsNotFound) return Result<std::optional<Bytes>>(std::nullopt);
+    if (bug == PortBug::kRefusedReadIsDamage) return Failure(family, BadChecksum());
+    return std::nullopt;
+  }
   if (disk_->EngineRefuses(family, key)) return Failure(family, BadChecksum());
   return Look(family, key);
 }
@@ -65,6 +70,11 @@ Async<Result<std::optional<Bytes>>> SimStorage::Get(ColumnFamily family, Bytes k
   co_await WaitForDisk(bytes);
   if (auto failure = DrawFailure(family, key)) co_return std::move(*failure);
   co_return Look(family, key);
+}
+
+Async<Result<std::optional<Bytes>>> SimStorage::GetSmall(ColumnFamily family, Bytes key) {
+  if (Look(family, key).value_or(Bytes()).size() > kSmallReadBytes) co_return Fail(Errc::kTooLarge, "a large value");
+  co_return co_await Get(family, std::move(key));
 }
 
 Async<std::vector<Result<std::optional<Bytes>>>> SimStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys,

@@ -22,8 +22,7 @@ using FoundValue = Result<std::optional<Bytes>>;
 // The size of a value is known only once it is read. So readers wait while the shard has not taken so many bytes.
 constexpr size_t kReadAheadBytesMax = 8u << 20;
 
-// A shard leaves larger blocks to the readers.
-constexpr size_t kSmallBlockBytes = 64u << 10;
+FoundValue NotSmall() { return Fail(Errc::kTooLarge, "the value is in a large block"); }
 
 size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
 // The callers of other reads limit their size.
@@ -207,7 +206,7 @@ std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Byte
   if (!refused_.empty() && refused_.contains(HashOfKey(family, key))) return std::nullopt;
   const size_t bytes_max = store_->settings().shard_read_bytes_max;
   TableReadLimit limit({.may_wait = false,
-                        .block_bytes_max = kSmallBlockBytes,
+                        .block_bytes_max = kSmallReadBytes,
                         .bytes_max = bytes_max - std::min(read_bytes_, bytes_max)});
   std::optional<FoundValue> found = Lookup(*store_, family, key, limit);
   // A small block may hold a large value that compresses well.
@@ -238,7 +237,18 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
 Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
   if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
   co_return co_await OnReaders<std::optional<Bytes>>(
-      [family, key = std::move(key)](RocksdbStore& store) { return *Lookup(store, family, key, TableReadLimit({})); });
+      [family, key = std::move(key)](RocksdbStore& store) { TableReadLimit none({});
+    return *Lookup(store, family, key, none); });
+}
+
+Async<FoundValue> RocksdbStorage::GetSmall(ColumnFamily family, Bytes key) {
+  if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
+  if (refused_.at(HashOfKey(family, key)) == TableReadLimit::Refusal::kLargeBlock) co_return NotSmall();
+  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
+    TableReadLimit limit({.block_bytes_max = kSmallReadBytes});
+    std::optional<FoundValue> found = Lookup(store, family, key, limit);
+    return found ? *std::move(found) : NotSmall();
+  });
 }
 
 Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {

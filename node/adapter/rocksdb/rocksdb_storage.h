@@ -29,6 +29,7 @@ class RocksdbStorage final : public Storage {
 
   std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, const Bytes& key) override;
   Async<Result<std::optional<Bytes>>> Get(ColumnFamily family, Bytes key) override;
+  Async<Result<std::optional<Bytes>>> GetSmall(ColumnFamily family, Bytes key) override;
   Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,
                                                            size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,

@@ -48,11 +48,14 @@ std::optional<ObjectSummary> ObjectCache::Lookup(const Hash128& position) const 
   return wide == nullptr ? std::nullopt : std::optional(*wide);
 }
 
-bool ObjectCache::Has(const Hash128& position, const Hash128& digest) const {
-  if (const std::optional<size_t> found = Find(position)) return entries_[*found].digest == digest;
+std::optional<ObjectCache::DigestAndSize> ObjectCache::Peek(const Hash128& position) const {
+  if (const std::optional<size_t> found = Find(position))
+    return DigestAndSize{entries_[*found].digest, entries_[*found].bytes};
   const ObjectSummary* wide = FindWide(position);
-  return wide != nullptr && wide->digest == digest;
+  return wide == nullptr ? std::nullopt : std::optional(DigestAndSize{wide->digest, wide->bytes});
 }
+
+bool ObjectCache::IsFullFor(const Bytes& object) const { return bytes_ + MemoryOf(object) > bytes_max_; }
 
 std::optional<ObjectCache::Found> ObjectCache::Read(const Hash128& position) {
   const std::optional<size_t> found = Find(position);

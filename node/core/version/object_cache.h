@@ -43,7 +43,14 @@ class ObjectCache {
   ObjectCache(size_t entries, size_t bytes_max);
 
   std::optional<ObjectSummary> Lookup(const Hash128& position) const;
-  bool Has(const Hash128& position, const Hash128& digest) const;
+  // A part of what Lookup returns, without the cost of the version vector.
+  struct DigestAndSize {
+    Hash128 digest;
+    uint32_t bytes = 0;
+  };
+  std::optional<DigestAndSize> Peek(const Hash128& position) const;
+  // Whether a further whole object of this size would displace others.
+  bool IsFullFor(const Bytes& object) const;
   struct Found {
     Hash128 digest;        // Zero: the key is known to be absent.
     EncodedObject object;  // nullptr: likewise.

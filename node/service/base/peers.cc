@@ -23,7 +23,7 @@ void Peers::Call(NodeId to, SharedBytes body, TimePoint deadline, Reply reply) {
 
 void Peers::Record(NodeId peer, Duration latency, const Result<peer::Response>& response) {
   // Only reads measure the distance to a peer: writes wait for its disk, forwards for a quorum.
-  const bool read = response && (response->has_replica_state() || response->has_digests_checked());
+  const bool read = response && (response->has_replica_state() || response->has_copies());
   const bool late = !response && response.error().code == Errc::kTimeout;
   if (read || late) latency_.Record(peer, latency, shard_->Now());
   if (response && alive_ && !shard_->IsUp(peer)) alive_(peer);

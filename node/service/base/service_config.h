@@ -26,6 +26,7 @@ struct ServiceConfig {
   Duration hedge_after_min{5'000};
   // From so many on, the writes of a wake-up travel to a node in one message; 0: never.
   size_t write_batch_min = 2;
+  size_t read_batch_max = 64;  // Keys in one message of ReadBatches; 0: every read asks all N replicas.
   size_t object_bytes_max = 50u << 20;
   uint32_t siblings_max = 100;
   size_t vclock_cache_entries = 1u << 16;       // Per shard.

@@ -16,6 +16,7 @@ Counter& Refused(Metrics& metrics, const char* reason) {
 
 ServiceMetrics::ServiceMetrics(Metrics& metrics)
     : read_repairs(metrics.counter("dynamo_read_repairs_total", "Outdated replicas found and repaired by reads")),
+      full_reads(metrics.counter("dynamo_full_reads_total", "Reads that asked all N replicas instead of R owners")),
       hedged_reads(metrics.counter("dynamo_hedged_reads_total", "Reads repeated at a second replica")),
       forwards(metrics.counter("dynamo_forwards_total", "Client requests forwarded to another coordinator")),
       shed(metrics.counter("dynamo_requests_shed_total", "Requests refused because of overload")),

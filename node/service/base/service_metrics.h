@@ -18,6 +18,7 @@ class ServiceMetrics {
   void OnCoordinated(Operation operation, const Error* error, Duration latency);
 
   Counter& read_repairs;
+  Counter& full_reads;
   Counter& hedged_reads;
   Counter& forwards;
   Counter& shed;

@@ -71,27 +71,40 @@ Result<GetPlan> PlanComparison(LocalShard* shard, const KeyPtr& key, const Bucke
   return plan;
 }
 
-// The nodes that have the object with this digest, if they are as many as the read needs. This node is one of them.
-Async<std::optional<std::vector<NodeId>>> NodesWith(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
-  const bool hurries = plan->deadline < shard->ReplicaDeadline();
-  if (!plan->replicas.self || plan->replicas.self_is_fallback_for || hurries || plan->owners_awaited != 0)
-    co_return std::nullopt;
-  const ReadQuorum& quorum = plan->quorum;
-  const uint32_t needed = std::max({quorum.r, quorum.pr, quorum.node_confirms});
-  std::optional<std::vector<NodeId>> others = shard->digest_checks.Choose(plan->replicas.plan.targets, needed - 1);
-  if (!others || !co_await shard->digest_checks.AllHave(plan->key, digest, *others)) co_return std::nullopt;
-  if (shard->rolled_back) co_return std::nullopt;
-  others->push_back(shard->self);
-  co_return others;
+bool IsAtOwner(const GetPlan& plan) { return plan.replicas.self && !plan.replicas.self_is_fallback_for; }
+
+// The other owners whose equal copies complete the read. nullopt: the read has to ask all replicas.
+std::optional<std::vector<NodeId>> OtherOwnersToAsk(LocalShard* shard, const GetPlan& plan) {
+  if (plan.deadline < shard->ReplicaDeadline() || plan.owners_awaited != 0) return std::nullopt;
+  const uint32_t needed = std::max({plan.quorum.r, plan.quorum.pr, plan.quorum.node_confirms, 1U});
+  return shard->read_batches.Choose(plan.replicas.plan.targets, IsAtOwner(plan) ? needed - 1 : needed);
 }
 
-// The object that this node has in memory, if as many owners have the same as the read needs.
-Async<std::optional<ReadState>> ReadMemory(LocalShard* shard, const GetPlan* plan) {
-  const std::optional<ObjectCache::Found> own = shard->replica.CachedObject(*plan->key);
-  if (!own || (plan->quorum.r == 1 && shard->store.read_only())) co_return std::nullopt;
-  std::optional<std::vector<NodeId>> nodes = co_await NodesWith(shard, plan, own->digest);
-  if (!nodes) co_return std::nullopt;
-  co_return ReadState{*own->object, {shard->self, std::move(*nodes)}};
+// Whether this node and enough other owners for the read have the object with this digest.
+Async<bool> OwnersHave(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
+  const std::optional<std::vector<NodeId>> others = IsAtOwner(*plan) ? OtherOwnersToAsk(shard, *plan) : std::nullopt;
+  if (!others || others->empty()) co_return others.has_value() && !shard->rolled_back;
+  const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan->key, &*others, /*bytes_max=*/0);
+  co_return copy.has_value() && copy->digest == digest;
+}
+
+// The object, if as many owners as the read needs have the same.
+Async<std::optional<ReadState>> ReadEqualOwners(LocalShard* shard, const GetPlan* plan) {
+  const bool at_owner = IsAtOwner(*plan);
+  // This node knows that its state may be outdated, or that an owner has missed a write.
+  if (at_owner ? plan->quorum.r == 1 && shard->store.read_only() : shard->hints.Has(plan->key->position))
+    co_return std::nullopt;
+  std::optional<std::vector<NodeId>> owners = OtherOwnersToAsk(shard, *plan);
+  if (!owners) co_return std::nullopt;
+  if (at_owner) owners->push_back(shard->self);
+  const ReadLimits& limits = plan->limits;
+  const size_t sent_max = limits.bytes_max == 0 ? kCopyBytesMax : std::min(limits.bytes_max, kCopyBytesMax);
+  const auto copy = co_await shard->read_batches.Read(plan->key, &*owners, at_owner ? SIZE_MAX : sent_max);
+  if (!copy) co_return std::nullopt;
+  // A single owner is compared with no other, so no read would ever bring it an object that it has lost.
+  if (copy->object == nullptr && (!plan->notfound_ok || owners->size() == 1)) co_return std::nullopt;
+  if (copy->object != nullptr && limits.unless_large && HasLargeSiblings(*copy->object)) co_return std::nullopt;
+  co_return ReadState{copy->object == nullptr ? Bytes() : *copy->object, {shard->self, *std::move(owners)}};
 }
 
 // What other owners answer about a large value.
@@ -148,7 +161,7 @@ constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
 Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
-  if (!plan->replicas.self || plan->replicas.self_is_fallback_for) co_return false;
+  if (!IsAtOwner(*plan)) co_return false;
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
@@ -203,7 +216,7 @@ Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties
   const Result<GetPlan> plan = PlanComparison(shard, key, properties, deadline);
   if (!plan) co_return false;
   const TimePoint began = shard->Now();
-  bool current = (co_await NodesWith(shard, &*plan, own->digest)).has_value();
+  bool current = co_await OwnersHave(shard, &*plan, own->digest);
   if (!current && own->is_large_key()) current = co_await HasAllOf(shard, &*plan);
   if (current) shard->background_admission.RecordClientLatency(shard->Now() - began);
   co_return current;
@@ -268,12 +281,16 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   Result<GetPlan> plan = PlanRead(*shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
   plan->limits = limits;
-  plan->limits.unless_large &= !plan->replicas.self || plan->replicas.self_is_fallback_for || shard->store.read_only();
+  plan->limits.unless_large &= !IsAtOwner(*plan) || shard->store.read_only();
   const TimePoint began = shard->Now();
   Result<ReadState> state;
-  if (std::optional<ReadState> known = co_await ReadMemory(shard, &*plan)) {
-    state = std::move(*known);
+  // The replicas of a busy counter or set seldom have equal digests.
+  std::optional<ReadState> equal;
+  if (!MergesByContent(properties)) equal = co_await ReadEqualOwners(shard, &*plan);
+  if (equal) {
+    state = *std::move(equal);
   } else {
+    shard->metrics->full_reads.Add();
     state = co_await GetOperation::Execute(shard, std::move(*plan));
   }
   shard->background_admission.RecordClientLatency(shard->Now() - began);

@@ -2,13 +2,15 @@
 #pragma once
 
 #include "node/service/base/kept_bytes.h"
+#include "node/service/base/peers.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/actor_ids.h"
-#include "node/service/replica/digest_checks.h"
 #include "node/service/replica/hint_writer.h"
 #include "node/service/replica/key_index.h"
 #include "node/service/replica/patch_queues.h"
+#include "node/service/replica/read_batches.h"
 #include "node/service/replica/reaping.h"
+#include "node/service/replica/replica.h"
 #include "node/service/replica/shard_clock.h"
 #include "node/service/replica/write_batches.h"
 
@@ -40,7 +42,8 @@ class LocalShard : public ShardContext {
 
   Peers peers{this};
   PeerHandlers peer_handlers;
-  DigestChecks digest_checks{this};
+  CopyServer copies{this};
+  ReadBatches read_batches{this};
   WriteBatches write_batches{this, &peers};
   PatchQueues patch_queues{this};
 

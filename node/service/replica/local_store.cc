@@ -54,31 +54,50 @@ std::optional<Result<Bytes>> LocalStore::TryGet(const PlacedKey& key) {
   }
   auto found = shard_->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
   if (!found) return std::nullopt;
-  if (!*found) {
-    OnReadFailed(key, found->error());
-    return Result<Bytes>(Fail(std::move(found->error())));
-  }
-  Bytes stored = std::move(**found).value_or(Bytes());
-  // A writer in its critical section may have read before this, and write later.
-  if (!locks_.IsHeld(key.position)) Remember(key, stored);
-  return Result<Bytes>(std::move(stored));
+  Result<Bytes> stored = OnRead(key, *std::move(found));
+  // The caller finds damage when it decodes the object.
+  if (stored && MergeMethodOf(*stored) != MergeMethod::kByContent)
+    static_cast<void>(Load(key, *stored, /*may_cache=*/true));
+  return stored;
 }
 
-void LocalStore::Remember(const PlacedKey& key, const Bytes& object) {
-  if (MergeMethodOf(object) == MergeMethod::kByContent) return;
-  Result<ObjectHeader> header = object.empty() ? ObjectHeader{} : DecodeValueHeader(object);
-  if (!header) return;
-  cache_.Store(key.position, SummaryOfObject(std::move(*header), object),
-               object.empty() ? nullptr : std::make_shared<const Bytes>(object));
+std::optional<Result<ObjectCache::Found>> LocalStore::TryLoad(const PlacedKey& key) {
+  if (std::optional<ObjectCache::Found> known = cache_.Read(key.position)) return *std::move(known);
+  auto found = shard_->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  if (!found) return std::nullopt;
+  return Load(key, OnRead(key, *std::move(found)), /*may_cache=*/true);
+}
+
+Async<Result<ObjectCache::Found>> LocalStore::LoadSmall(KeyPtr key) {
+  auto found = co_await shard_->env.storage->GetSmall(ColumnFamily::kObjects, key->storage_key);
+  if (!found && found.error().code == Errc::kTooLarge) co_return Fail(std::move(found.error()));
+  co_return Load(*key, OnRead(*key, std::move(found)), /*may_cache=*/false);
+}
+
+Result<ObjectCache::Found> LocalStore::Load(const PlacedKey& key, Result<Bytes> stored, bool may_cache) {
+  if (!stored) return Fail(std::move(stored.error()));
+  Result<ObjectHeader> header = stored->empty() ? ObjectHeader{} : DecodeValueHeader(*stored);
+  if (!header) return Fail(std::move(header.error()));
+  const ObjectSummary summary = SummaryOfObject(*std::move(header), *stored);
+  EncodedObject object = stored->empty() ? nullptr : std::make_shared<const Bytes>(*std::move(stored));
+  // A writer in its critical section may have read before this, and write later.
+  if (may_cache && !locks_.IsHeld(key.position)) {
+    cache_.Store(key.position, summary, object);
+  }
+  return ObjectCache::Found{summary.digest, std::move(object)};
+}
+
+Result<Bytes> LocalStore::OnRead(const PlacedKey& key, Result<std::optional<Bytes>> found) {
+  if (found) return std::move(*found).value_or(Bytes());
+  OnReadFailed(key, found.error());
+  return Fail(std::move(found.error()));
 }
 
 Async<Result<Bytes>> LocalStore::Get(KeyPtr key) {
   Storage* storage = shard_->env.storage;
   auto found = storage->TryGet(ColumnFamily::kObjects, key->storage_key);
   if (!found) found = co_await storage->Get(ColumnFamily::kObjects, key->storage_key);
-  if (*found) co_return std::move(**found).value_or(Bytes());
-  OnReadFailed(*key, found->error());
-  co_return Fail(std::move(found->error()));
+  co_return OnRead(*key, *std::move(found));
 }
 
 Async<Result<Bytes>> LocalStore::GetCached(KeyPtr key) {

@@ -52,6 +52,9 @@ class LocalStore {
   std::optional<Result<Bytes>> TryGet(const PlacedKey& key);
   Async<Result<Bytes>> Get(KeyPtr key);
   Async<Result<Bytes>> GetCached(KeyPtr key);
+  // As TryGet and Get, with the digest, and only of a value whose checksum is right. kTooLarge: see Storage::GetSmall.
+  std::optional<Result<ObjectCache::Found>> TryLoad(const PlacedKey& key);
+  Async<Result<ObjectCache::Found>> LoadSmall(KeyPtr key);
   // Adds the records if `stored`, a result of Get, is a patchable head.
   struct StoredWhole {
     Bytes object;
@@ -111,7 +114,10 @@ class LocalStore {
 
  private:
   void CheckLocked(const PlacedKey& key) const;
-  void Remember(const PlacedKey& key, const Bytes& object);
+  // Follows every read of the storage.
+  Result<Bytes> OnRead(const PlacedKey& key, Result<std::optional<Bytes>> found);
+  // Decodes the header of an object. `may_cache`: the object was read in this step.
+  Result<ObjectCache::Found> Load(const PlacedKey& key, Result<Bytes> stored, bool may_cache);
   WriteOps RemovalOps(const PlacedKey& key, std::string_view stored) const;
   Async<Removal> RemoveExactly(KeyPtr key, Hash128 digest, std::function<bool(const PlacedKey&)> may);
   // Follows every write. `needs_space`: the write cannot succeed on a full disk.

@@ -129,12 +129,6 @@ std::optional<Result<StateDigest>> Replica::TryDigest(const PlacedKey& key) {
   return DigestStateOf(**found);
 }
 
-std::optional<ObjectCache::Found> Replica::CachedObject(const PlacedKey& key) {
-  if (shard_->hints.Has(key.position)) return std::nullopt;
-  auto found = store_->cache().Read(key.position);
-  return found && found->object != nullptr && !IsPatchableHead(*found->object) ? std::move(found) : std::nullopt;
-}
-
 std::optional<ObjectSummary> Replica::CachedHeader(const PlacedKey& key) const {
   return shard_->hints.Has(key.position) ? std::nullopt : store_->Cached(key.position);
 }

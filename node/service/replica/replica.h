@@ -45,7 +45,6 @@ class Replica {
   // ---- Reads from memory. nullopt: memory does not have the answer.
   std::optional<Result<Bytes>> TryRead(const PlacedKey& key);
   std::optional<Result<StateDigest>> TryDigest(const PlacedKey& key);
-  std::optional<ObjectCache::Found> CachedObject(const PlacedKey& key);
   // Once the key is locked, the header is enough to create a version that supersedes the state. If there is no object,
   // the header is one that was never written.
   std::optional<ObjectSummary> CachedHeader(const PlacedKey& key) const;

@@ -176,9 +176,10 @@ void DrawSizes(Rng rng, Plan* plan) {
   if (rng.Chance(0.2)) service.hint_bytes_max = static_cast<uint64_t>(rng.Between(2'000, 200'000));
   if (rng.Chance(0.1)) plan->workload.keys = static_cast<int>(rng.Between(50, 300));
   plan->chaos.changes_n = rng.Chance(0.7);
-  // Half of the seeds read without the cache of objects, and thus without comparing digests first.
+  // Half of the seeds read without the cache of objects, and from all N replicas.
   constexpr size_t kFew = 2'000;
   service.object_cache_bytes = rng.Chance(0.5) ? 0 : rng.Chance(0.5) ? kFew : service.object_cache_bytes;
+  service.read_batch_max = service.object_cache_bytes == 0 ? 0 : 2;
   // The same seeds send each write alone. The others send even one as a batch: here writes rarely begin together.
   service.write_batch_min = service.object_cache_bytes == 0 ? 0 : 1;
   // Half of the seeds write what they copy as tables.

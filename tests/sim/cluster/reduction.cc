@@ -63,6 +63,7 @@ void Reduction::ApplyTo(Plan* plan) const {
     ServiceConfig& service = plan->cluster.service;
     const bool quick = service.object_cache_bytes > 0;
     service.object_cache_bytes = quick ? 0 : ServiceConfig().object_cache_bytes;
+    service.read_batch_max = quick ? 0 : ServiceConfig().read_batch_max;
     service.write_batch_min = quick ? 0 : ServiceConfig().write_batch_min;
   }
   if (faults) plan->chaos.only_faults = faults;

@@ -88,6 +88,10 @@ TEST_F(TableReads, RefusalOfFilterIndexOrDataIsNeitherAbsenceNorDamage) {
 
 TEST_F(TableReads, ShardLeavesALargeValueToTheReaders) {
   EXPECT_EQ(Try("large"), "<disk>");
+  EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, "large"))), "<too_large>");
+  ReadPerWakeUp(0);
+  EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, "large"))), "<too_large>");
+  EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, KeyOf(7)))), KeyOf(7));
   EXPECT_EQ(Get("large"), Incompressible(100'000));
 }
 

@@ -57,7 +57,7 @@ RC_GTEST_PROP(ObjectCache, ReturnsTheLatestState, ()) {
         RC_ASSERT(expected != truth.end() && whole->object == expected->second.object);
         RC_ASSERT(whole->digest == expected->second.state.digest);
         RC_ASSERT((whole->object == nullptr) == (whole->digest == Hash128{}));
-        RC_ASSERT(cache.Has({high, low}, whole->digest));
+        RC_ASSERT(cache.Peek({high, low}).value().digest == whole->digest);
       }
     }
   }
@@ -88,7 +88,7 @@ TEST(ObjectCache, KeepsOnlyTheHeaderOfALargeObject) {
   const ObjectSummary state{ClockOf({{{1}, 1}}), {5, 5}};
   cache.Store({0, 0}, state, Kilobyte());
   EXPECT_FALSE(cache.Read({0, 0}).has_value());
-  EXPECT_TRUE(cache.Has({0, 0}, state.digest));
+  EXPECT_TRUE(cache.Peek({0, 0}).value().digest == state.digest);
 }
 
 RC_GTEST_PROP(ObjectCache, KeepsTheLastTwoKeysOfASet, ()) {
@@ -129,7 +129,7 @@ TEST(ObjectCache, KeepsTheHeadersOfTheLastLargeSiblingsWithAnyVector) {
   cache.Store({0, 0}, narrow, nullptr);
   for (uint64_t i = 0; i < ObjectCache::kWideMax; ++i) cache.Store({i, 0}, wide, nullptr);
   EXPECT_EQ(cache.Lookup({0, 0}), wide);
-  EXPECT_TRUE(cache.Has({0, 0}, wide.digest));
+  EXPECT_TRUE(cache.Peek({0, 0}).value().digest == wide.digest);
   cache.Store({0, 1}, wide, nullptr);
   EXPECT_EQ(cache.Lookup({0, 0}), std::nullopt);
   cache.Forget({1, 0});

@@ -54,7 +54,7 @@ TEST_F(WritesTogether, NeedFewMessagesAndStayInMemory) {
   EXPECT_LT(cluster_.network().counts().messages - before, uint64_t{kWrites});
   for (size_t node = 0; node < cluster_.size(); ++node) {
     ExpectAllAt(node);
-    for (int i = 0; i < kWrites; ++i) EXPECT_TRUE(ShardAt(node).replica.CachedObject(*Placed(i)));
+    for (int i = 0; i < kWrites; ++i) EXPECT_TRUE(ShardAt(node).store.cache().Read(Placed(i)->position));
   }
 }
 

@@ -1,6 +1,7 @@
-// Reads of objects that an owner has in memory: it asks others only for digests.
+// Reads that ask only R owners, from memory and from the disk.
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
+#include "node/service/base/replica_range.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -80,6 +81,83 @@ TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
   });
   EXPECT_EQ(**removed, std::vector{Removal::kRemoved});
   EXPECT_THAT(Must(*ShardAt(0).replica.TryRead(*Placed())), IsEmpty());
+}
+
+TEST_F(MemoryReads, AnswerTheDigestChecksOfEarlierReleases) {
+  peer::Request request;
+  ToProto(ShardAt(0), {Placed()->partition, 0}, request.mutable_digest_check()->mutable_range());
+  ByteWriter objects(request.mutable_digest_check()->mutable_objects());
+  for (const Hash128 digest : {DigestOf(*cluster_.StoredAt(0, kKey)), Hash128{1, 1}}) {
+    objects.Hash(Placed()->position);
+    objects.Hash(digest);
+    objects.U64(0);
+  }
+  EXPECT_THAT(Must(SendAs(cluster_, cluster_.IdOf(0), 1, request)).digests_checked().equal(), ElementsAre(1, 0));
+}
+
+TEST_F(MemoryReads, RejectQuestionsWhoseAnswerCouldBeTooLarge) {
+  const auto ask = [&](size_t count, size_t bytes_max) {
+    peer::Request request;
+    for (size_t i = 0; i < count; ++i)
+      AppendCopyQuestion({"name", 0, bytes_max}, request.mutable_copies_get()->mutable_questions());
+    return SendAs(cluster_, cluster_.IdOf(0), 1, request).has_value();
+  };
+  EXPECT_TRUE(ask(kCopiesMax, kCopyBytesMax));
+  EXPECT_FALSE(ask(kCopiesMax + 1, 0));
+  EXPECT_FALSE(ask(1, kCopyBytesMax + 1));
+}
+
+// Five nodes whose disks have nothing in memory.
+SimClusterConfig WithColdDisks(Duration read) {
+  SimClusterConfig config = Nodes(5);
+  config.disk.memory_misses = 1;
+  config.disk.read_min = config.disk.read_max = read;
+  config.service.anti_entropy_interval = Duration(0);
+  config.service.hedge_after_min = 500ms;
+  return config;
+}
+
+TEST(DiskReads, AskAllReplicasOnlyForALargeObject) {
+  SimClusterConfig config = WithColdDisks(1ms);
+  config.service.vclock_cache_entries = 0;
+  TestCluster cluster(config);
+  const std::string large(2 * kCopyBytesMax, 'v');
+  Must(cluster.Put(0, NumberedKey(0), "small", {}, kByAll));
+  Must(cluster.Put(0, NumberedKey(1), large, {}, kByAll));
+  const uint64_t before = cluster.Sample("dynamo_full_reads_total");
+  for (size_t node = 0; node < cluster.size(); ++node) {
+    EXPECT_THAT(cluster.Read(node, NumberedKey(0)), ElementsAre("small"));
+    EXPECT_THAT(cluster.Read(node, NumberedKey(2)), IsEmpty());
+  }
+  EXPECT_EQ(cluster.Sample("dynamo_full_reads_total"), before);
+  for (size_t node = 0; node < cluster.size(); ++node)
+    EXPECT_THAT(cluster.Read(node, NumberedKey(1)), ElementsAre(large));
+  EXPECT_EQ(cluster.Sample("dynamo_full_reads_total"), before + cluster.size());
+}
+
+TEST(DiskReads, DoNotDelayAReadFromMemoryInTheSameBatch) {
+  SimClusterConfig config = WithColdDisks(20ms);
+  config.nodes = config.n_val = 2;
+  TestCluster cluster(config);
+  Must(cluster.Put(0, kKey, "cached", {}, kByAll));
+  const TimePoint began = cluster.now();
+  const auto cold = cluster.Begin(cluster.node(0).service().requests(0).Get({NumberedKey(0), {}}));
+  Must(cluster.Await(cluster.node(0).service().requests(0).Get({kKey, {}})));
+  EXPECT_LT(cluster.now() - began, 10ms);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cold->has_value(); }));
+  EXPECT_TRUE(Must(**cold).object.never_written());
+}
+
+TEST(DiskReads, WithROfOneRepairAnOwnerThatLacksTheObject) {
+  TestCluster cluster(WithColdDisks(1ms));
+  Must(cluster.Put(0, kKey, "value", {}, kByAll));
+  const size_t owner = cluster.WalkOf(kKey).front();
+  cluster.LoseObjects(owner);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  cluster.Read(owner, kKey, WithR(QuorumValue::One()));
+  cluster.RunFor(1s);
+  EXPECT_THAT(Stored(cluster, owner, kKey), ElementsAre("value"));
 }
 
 class MemoryReadsOfABadDisk : public MemoryReads {
