@@ -28,6 +28,18 @@ Async<Status> RaiseGenerations(LocalShard* shard, const std::vector<SentObject>&
   co_return Status{};
 }
 
+// What this node stores under a locked key, perhaps without the digest. nullopt: Replica::Merge has to read it.
+std::optional<ObjectSummary> TrySummary(LocalShard* shard, const PlacedKey& key) {
+  if (std::optional<ObjectSummary> known = shard->store.Cached(key.position)) return known;
+  const auto stored = shard->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  if (!stored || !*stored) return std::nullopt;
+  if (!**stored) return ObjectSummary();
+  const Bytes& object = ***stored;
+  Result<ObjectHeader> header = DecodeValueHeader(object);
+  if (!header || header->merges_by_content) return std::nullopt;
+  return ObjectSummary{*std::move(header), {}, static_cast<uint32_t>(object.size()), IsHeadOfRecords(object)};
+}
+
 // False: memory does not know enough, or a writer has the key.
 bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore::Batch* batch) {
   const PlacedKey& key = *sent->key;
@@ -36,18 +48,11 @@ bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore:
   if (!guard || !shard->generations.Admits(key.partition, sent->reap_generation)) return false;
   const Result<ObjectHeader> header = DecodeValueHeader(sent->object);
   if (!header) return false;
-  bool had_value = false;
-  if (const std::optional<ObjectSummary> known = shard->store.Cached(key.position)) {
-    const Relation relation = RelationOf(known->header, *header);
-    if (relation != Relation::kNewer) return relation == Relation::kContained;
-    if (known->has_records) return false;
-    had_value = known->header.has_value;
-  } else {
-    // Without an answer the disk has to be asked.
-    const auto stored = shard->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
-    if (!stored || !*stored) return false;
-    if (**stored) return ***stored == sent->object;
-  }
+  const std::optional<ObjectSummary> known = TrySummary(shard, key);
+  if (!known) return false;
+  const Relation relation = known->bytes == 0 ? Relation::kNewer : RelationOf(known->header, *header);
+  if (relation != Relation::kNewer) return relation == Relation::kContained;
+  if (known->has_records) return false;
   // The key may have records that are not known here.
   if (BecomesPatchableHead(sent->object)) return false;
   shard->hybrid_clock.Observe(header->timestamp);
@@ -57,7 +62,7 @@ bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore:
         {key.position, SummaryOfObject(*header, sent->object), std::make_shared<const Bytes>(sent->object)});
   }
   shard->store.Add(sent->key, *std::move(guard), shard->store.ObjectOps(key, std::move(sent->object)),
-                   {had_value, header->has_value}, batch);
+                   {known->header.has_value, header->has_value}, batch);
   return true;
 }
 
