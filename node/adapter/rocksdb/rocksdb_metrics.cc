@@ -43,8 +43,10 @@ StoreMetrics::StoreMetrics(Metrics* metrics, RocksdbStore* store)
       log_bytes_(&metrics->gauge("dynamo_storage_log_bytes", "Size of the write-ahead logs, replayed at a start")),
       table_reader_bytes_(
           &metrics->gauge("dynamo_storage_table_reader_bytes", "Memory of open tables, outside the block cache")),
-      block_cache_bytes_(&metrics->gauge("dynamo_storage_block_cache_bytes",
-                                         "Memory of the block cache: data, indexes and filters")) {}
+      block_cache_bytes_(
+          &metrics->gauge("dynamo_storage_block_cache_bytes", "Memory of the block cache: data, indexes and filters")),
+      index_bytes_(
+          &metrics->gauge("dynamo_storage_index_bytes", "Memory that the indexes and filters of all tables need")) {}
 
 void StoreMetrics::Refresh() {
   using Properties = rocksdb::DB::Properties;
@@ -53,10 +55,8 @@ void StoreMetrics::Refresh() {
   level0_files_->Set(SumOf(*store_, Properties::kNumFilesAtLevelPrefix + "0"));
   log_bytes_->Set(BytesOfLogs(store_->db().GetName()));
   table_reader_bytes_->Set(SumOf(*store_, Properties::kEstimateTableReadersMem));
-  uint64_t cached = 0;  // All families share one cache.
-  if (store_->db().GetIntProperty(store_->family(ColumnFamily::kObjects), Properties::kBlockCacheUsage, &cached)) {
-    block_cache_bytes_->Set(static_cast<int64_t>(cached));
-  }
+  block_cache_bytes_->Set(static_cast<int64_t>(store_->block_cache().cache()->GetUsage()));
+  index_bytes_->Set(static_cast<int64_t>(store_->block_cache().index_bytes()));
 }
 
 }  // namespace dynamo

@@ -20,6 +20,7 @@ class StoreMetrics {
   Gauge* log_bytes_;
   Gauge* table_reader_bytes_;
   Gauge* block_cache_bytes_;
+  Gauge* index_bytes_;
 };
 
 }  // namespace dynamo

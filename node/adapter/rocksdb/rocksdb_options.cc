@@ -125,14 +125,15 @@ rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::sha
 StoreMemory StoreMemory::FitInto(uint64_t budget_bytes) {
   StoreMemory memory;
   memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 16, 2 * kMiB, memory.write_buffer_bytes);
-  // For data, indexes and filters. The rest is left for the shards' caches of objects, connections and the kernel's
+  // A quarter in all. The rest is left for the shards' caches of objects, connections and the kernel's
   // page cache, which also counts towards the container's limit.
   memory.block_cache_bytes = std::clamp<uint64_t>(budget_bytes / 16, 4 * kMiB, 16384 * kMiB);
+  memory.index_bytes_max = budget_bytes / 16 * 3;
   return memory;
 }
 
-std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& memory) {
-  const auto cache = rocksdb::NewLRUCache(memory.block_cache_bytes);
+std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& memory,
+                                                            const std::shared_ptr<rocksdb::Cache>& cache) {
   const uint64_t large = memory.write_buffer_bytes;
   const uint64_t small = std::max<uint64_t>(large / 8, kMiB);
   // After many objects were deleted, a listing would read what is left of their names.

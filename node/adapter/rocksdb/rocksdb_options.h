@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "common/base/log.h"
@@ -14,6 +15,7 @@ namespace dynamo {
 struct StoreMemory {
   uint64_t write_buffer_bytes = 32 << 20;  // Of one buffer; up to kWriteBuffersMax are in use at a time.
   uint64_t block_cache_bytes = 32 << 20;
+  uint64_t index_bytes_max = 0;  // The block cache grows by up to this for indexes and filters.
 
   // Derives the sizes from `budget_bytes`, the memory limit of the whole process.
   static StoreMemory FitInto(uint64_t budget_bytes);
@@ -23,7 +25,8 @@ constexpr int kWriteBuffersMax = 3;
 
 // RocksDB's "default", which has names and the elements of large sets, so that earlier releases can open the store;
 // then the others in the order of ColumnFamily (env/storage.h).
-std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& memory);
+std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& memory,
+                                                            const std::shared_ptr<rocksdb::Cache>& cache);
 
 // Also configures the environment's compaction threads: one for every four `cores`, at idle priority, so that
 // compactions use the processor time that requests leave.

@@ -69,15 +69,17 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   rocksdb::DBOptions options = DatabaseOptions(settings_.memory, settings_.cores, hooks.env, log);
   options.create_if_missing = directory_.fresh();
   options.create_missing_column_families = directory_.fresh();
-  const std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory);
+  block_cache_ = std::make_shared<BlockCache>(settings_.memory);
+  const std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
   damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
   if (!directory_.fresh()) damage_->Drop(options, families, directory_.store_path());
   health_->set_on_damage([damage = damage_.get()](const rocksdb::Status& error) { return damage->Note(error); });
-  options.listeners.push_back(health_);
+  options.listeners = {health_, block_cache_};
   rocksdb::DB* db = nullptr;
   const rocksdb::Status opened = rocksdb::DB::Open(options, directory_.store_path(), families, &families_, &db);
   if (!opened.ok()) return Fail(OpenError(opened, settings_.directory));
   db_.reset(db);
+  block_cache_->AddTablesOf(db, families_);
   if (directory_.fresh()) {
     if (Status ready = directory_.MarkReady(); !ready) return ready;
   }

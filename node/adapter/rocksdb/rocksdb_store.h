@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/result.h"
+#include "node/adapter/rocksdb/rocksdb_block_cache.h"
 #include "node/adapter/rocksdb/rocksdb_compactor.h"
 #include "node/adapter/rocksdb/rocksdb_damage.h"
 #include "node/adapter/rocksdb/rocksdb_directory.h"
@@ -79,6 +80,7 @@ class RocksdbStore {
   // For a table that the database takes over later. What is left of them is deleted by the next start.
   std::string NewTablePath();
   StoreHealth& health() { return *health_; }
+  const BlockCache& block_cache() const { return *block_cache_; }
   DamagedTables& damage() { return *damage_; }
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
@@ -96,7 +98,8 @@ class RocksdbStore {
   StoreSettings settings_;
   DataDirectory directory_;
   std::unique_ptr<DamagedTables> damage_;
-  std::shared_ptr<StoreHealth> health_;  // Shared with RocksDB, which calls it as a listener.
+  std::shared_ptr<StoreHealth> health_;      // Shared with RocksDB, which calls it as a listener.
+  std::shared_ptr<BlockCache> block_cache_;  // Likewise.
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   std::atomic<uint64_t> new_tables_{0};

@@ -82,7 +82,9 @@ Result<ObjectCache::Found> LocalStore::Load(const PlacedKey& key, Result<Bytes> 
   EncodedObject object = stored->empty() ? nullptr : std::make_shared<const Bytes>(*std::move(stored));
   // A writer in its critical section may have read before this, and write later.
   if (may_cache && !locks_.IsHeld(key.position)) {
-    cache_.Store(key.position, summary, object);
+    // With more data than memory most objects are read once. Only a second read lets an object displace others.
+    const bool displaces = object != nullptr && cache_.IsFullFor(*object);
+    cache_.Store(key.position, summary, displaces && !cache_.Peek(key.position) ? nullptr : object);
   }
   return ObjectCache::Found{summary.digest, std::move(object)};
 }

@@ -181,6 +181,32 @@ TEST(RocksdbStore, TryGetNeverMissesAnExistingKey) {
   EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kObjects, key(1))), key(1) + std::string(200, 'v'));
 }
 
+TEST(RocksdbStore, BlockCacheFollowsTheIndexesOfItsTablesUpToALimit) {
+  StoreFixture fixture;
+  StoreMemory& memory = fixture.settings().memory;
+  memory.index_bytes_max = 1 << 20;
+  ASSERT_TRUE(fixture.Open());
+  const auto growth = [&] { return fixture.store().block_cache().cache()->GetCapacity() - memory.block_cache_bytes; };
+  constexpr size_t kManyKeys = 5'000;
+  const auto write_all = [&](WriteOp::Kind kind) {
+    WriteOps ops;
+    for (size_t i = 0; i < kManyKeys; ++i) ops.push_back({kind, ColumnFamily::kObjects, std::to_string(i), {}});
+    ASSERT_TRUE(fixture.shard().Run(fixture.shard().storage().Write(std::move(ops))));
+    fixture.Flush();
+  };
+  EXPECT_EQ(growth(), 0u);
+  write_all(WriteOp::Kind::kPut);
+  EXPECT_GT(growth(), 2 * kManyKeys) << "a filter has 16 bits for each key";
+  memory.index_bytes_max = 1'000;
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_EQ(growth(), 1'000u);
+  write_all(WriteOp::Kind::kDelete);
+  rocksdb::DB& db = fixture.store().db();
+  ASSERT_TRUE(db.CompactRange({}, fixture.store().family(ColumnFamily::kObjects), nullptr, nullptr).ok());
+  ASSERT_TRUE(db.PauseBackgroundWork().ok());  // Waits until the compaction has deleted its inputs.
+  EXPECT_EQ(growth(), 0u);
+}
+
 TEST(RocksdbStore, EngineWritesNoLogFiles) {
   StoreFixture fixture;
   ASSERT_TRUE(fixture.Open());
