@@ -26,6 +26,11 @@ std::optional<std::vector<NodeId>> ReadBatches::Choose(const std::vector<Replica
   for (size_t i = 0; i < count; ++i) {
     std::swap(others[i], others[i + shard_->env.random->rng().Below(others.size() - i)]);
   }
+  size_t preferred = 0;
+  for (NodeId& node : others) {
+    const auto batch = batches_.lower_bound({node, 0, {}});
+    if (batch != batches_.end() && batch->first.owner == node) std::swap(node, others[preferred++]);
+  }
   others.resize(count);
   return others;
 }

@@ -18,8 +18,9 @@ class ReadBatches {
  public:
   explicit ReadBatches(LocalShard* shard) : shard_(shard) {}
 
-  // `count` other owners among the targets, at random, so that reads compare all replicas in the long run. Leaves out
-  // owners that are much slower than others. nullopt: too few are left.
+  // `count` other owners among the targets, first those that get a message in this wake-up anyway. Otherwise the choice
+  // is random, so that reads compare all replicas in the long run. Leaves out owners that are much slower than others.
+  // nullopt: too few are left.
   std::optional<std::vector<NodeId>> Choose(const std::vector<ReplicaTarget>& targets, size_t count);
 
   // The copy that all `owners` have; they must have been chosen in this step. The last owner gives the object if
