@@ -65,8 +65,8 @@ class Storage {
   // exactly the writes for which Write has resumed.
   virtual std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, const Bytes& key) = 0;
   virtual Async<Result<std::optional<Bytes>>> Get(ColumnFamily family, Bytes key) = 0;
-  // As Get, for a read that may be abandoned and repeated. kTooLarge instead of reading more than kSmallReadBytes from
-  // the disk in one piece.
+  // As Get, for a read that may be abandoned and repeated. kTooLarge: this value, or one that is read together with it,
+  // has more than kSmallReadBytes; call Get.
   virtual Async<Result<std::optional<Bytes>>> GetSmall(ColumnFamily family, Bytes key) = 0;
   // As Get for the first of `keys`, which ascend and are not empty; stops soon after the values have `max_bytes`.
   // Unlike a scan it reads no block that only has other keys, and such a block is as large as its largest value.

@@ -25,6 +25,11 @@ constexpr size_t kReadAheadBytesMax = 8u << 20;
 FoundValue NotSmall() { return Fail(Errc::kTooLarge, "the value is in a large block"); }
 
 size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
+size_t BytesOfAnswer(const Result<std::vector<FoundValue>>& all) {
+  size_t bytes = 0;
+  for (const FoundValue& found : *all) bytes += BytesOfAnswer(found);
+  return bytes;
+}
 // The callers of other reads limit their size.
 template <class Answer>
 size_t BytesOfAnswer(const Answer& /*answer*/) {
@@ -60,6 +65,30 @@ std::optional<FoundValue> Lookup(RocksdbStore& store, ColumnFamily family, const
       store.db().Get(options, store.family(family), WithFamilyPrefix(family, key, &prefixed), &value);
   if (limit.refusal() != TableReadLimit::Refusal::kNone) return std::nullopt;
   return ValueOrError(store, family, status, value);
+}
+
+struct KeyInFamily {
+  ColumnFamily family = ColumnFamily::kObjects;
+  Bytes key;
+};
+
+// The first pass makes the kernel fetch the blocks of all keys in parallel, and the second waits for them.
+std::vector<FoundValue> LookUpSmall(RocksdbStore& store, const std::vector<KeyInFamily>& keys) {
+  std::vector<std::optional<FoundValue>> found(keys.size());
+  size_t bytes = 0;
+  for (const bool waits : {keys.size() == 1, true}) {
+    // Small blocks may hold large values that compress well.
+    for (size_t i = 0; i < keys.size() && bytes <= keys.size() * kSmallReadBytes; ++i) {
+      if (found[i]) continue;
+      TableReadLimit limit({.may_wait = waits, .reads_ahead = true, .block_bytes_max = kSmallReadBytes});
+      found[i] = Lookup(store, keys[i].family, keys[i].key, limit);
+      if (found[i]) bytes += BytesOfAnswer(*found[i]);
+    }
+  }
+  std::vector<FoundValue> values;
+  values.reserve(keys.size());
+  for (std::optional<FoundValue>& one : found) values.push_back(one ? *std::move(one) : NotSmall());
+  return values;
 }
 
 Hash128 HashOfKey(ColumnFamily family, const Bytes& key) { return HashOf(key, static_cast<uint64_t>(family)); }
@@ -235,20 +264,42 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
 }
 
 Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
-  if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
-  co_return co_await OnReaders<std::optional<Bytes>>(
-      [family, key = std::move(key)](RocksdbStore& store) { TableReadLimit none({});
-    return *Lookup(store, family, key, none); });
+  FoundValue small = co_await GetSmall(family, key);
+  if (small || small.error().code != Errc::kTooLarge) co_return small;
+  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
+    TableReadLimit none({});
+    return *Lookup(store, family, key, none);
+  });
 }
+
+// The keys that TryGet could not read, which share one change of threads.
+struct RocksdbStorage::Misses {
+  static constexpr size_t kKeysMax = 16;
+  std::vector<KeyInFamily> keys;
+  std::vector<Scope::Ticket> waiters;
+  std::vector<FoundValue> found;
+};
 
 Async<FoundValue> RocksdbStorage::GetSmall(ColumnFamily family, Bytes key) {
   if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
   if (refused_.at(HashOfKey(family, key)) == TableReadLimit::Refusal::kLargeBlock) co_return NotSmall();
-  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
-    TableReadLimit limit({.block_bytes_max = kSmallReadBytes});
-    std::optional<FoundValue> found = Lookup(store, family, key, limit);
-    return found ? *std::move(found) : NotSmall();
-  });
+  if (misses_ == nullptr || misses_->keys.size() == Misses::kKeysMax) {
+    misses_ = std::make_shared<Misses>();
+    scope_->Spawn(ReadTogether(misses_));
+  }
+  const std::shared_ptr<Misses> misses = misses_;
+  const size_t place = misses->keys.size();
+  misses->keys.push_back({family, std::move(key)});
+  co_await scope_->Suspend([&](Scope::Ticket ticket) { misses->waiters.push_back(ticket); });
+  co_return std::move(misses->found[place]);
+}
+
+Async<> RocksdbStorage::ReadTogether(std::shared_ptr<Misses> misses) {
+  co_await scope_->Yield();
+  if (misses_ == misses) misses_ = nullptr;
+  misses->found = *co_await OnReaders<std::vector<FoundValue>>(
+      [keys = std::move(misses->keys)](RocksdbStore& store) { return LookUpSmall(store, keys); });
+  for (const Scope::Ticket ticket : misses->waiters) scope_->Resume(ticket);
 }
 
 Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {

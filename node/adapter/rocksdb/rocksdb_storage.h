@@ -49,6 +49,7 @@ class RocksdbStorage final : public Storage {
 
  private:
   class Bulk;
+  struct Misses;
   // All writes of one wake-up succeed or fail together.
   struct Batch {
     std::vector<Scope::Ticket> waiters;
@@ -61,6 +62,7 @@ class RocksdbStorage final : public Storage {
 
   template <class T, class Read>
   Async<Result<T>> OnReaders(Read read);
+  Async<> ReadTogether(std::shared_ptr<Misses> misses);
   size_t HeldBytesMax() const;
   bool HasSpaceFor(const WriteOps& ops) const;
   Status Append(const WriteOps& ops);
@@ -77,6 +79,7 @@ class RocksdbStorage final : public Storage {
   // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
   size_t read_bytes_ = 0;
   std::map<Hash128, TableReadLimit::Refusal> refused_;
+  std::shared_ptr<Misses> misses_;  // nullptr: none wait for a reader.
 
   rocksdb::WriteBatch operations_;
   std::shared_ptr<Batch> batch_ = std::make_shared<Batch>();

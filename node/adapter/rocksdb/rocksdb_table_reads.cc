@@ -58,8 +58,10 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     if (limit->terms_.may_wait) return ReadWaiting(offset, size, result, scratch);
     // A read that waits finds out whether an error or a short read is real.
     const iovec buffer{scratch, size};
-    if (std::cmp_not_equal(preadv2(descriptor_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT), size))
+    if (std::cmp_not_equal(preadv2(descriptor_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT), size)) {
+      if (limit->terms_.reads_ahead) Advise(offset, size, POSIX_FADV_WILLNEED);
       return refuse(Refusal::kNotNow);
+    }
     *result = {scratch, size};
     return rocksdb::IOStatus::OK();
   }

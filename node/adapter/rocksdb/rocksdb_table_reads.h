@@ -14,6 +14,7 @@ class TableReadLimit {
  public:
   struct Terms {
     bool may_wait = true;               // False: only from the page cache, and not at all without RWF_NOWAIT.
+    bool reads_ahead = false;           // Makes the kernel fetch a block that the page cache lacks. That may take time.
     size_t block_bytes_max = SIZE_MAX;  // As stored, that is, compressed.
     size_t bytes_max = SIZE_MAX;        // Of all blocks together.
   };
@@ -26,7 +27,7 @@ class TableReadLimit {
 
   // After a refusal the status that RocksDB returns means nothing: neither "not found" nor damage.
   Refusal refusal() const { return refusal_; }
-  // Includes a block that the page cache lacked, since the kernel begins to read that block.
+  // Includes a block that the page cache lacked, since some kernels begin to read that block.
   size_t bytes() const { return bytes_; }
 
  private:

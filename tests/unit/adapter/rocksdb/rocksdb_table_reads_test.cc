@@ -8,6 +8,7 @@
 #include <set>
 
 #include "common/base/rng.h"
+#include "node/env/async/task_group.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
 namespace dynamo {
@@ -93,6 +94,17 @@ TEST_F(TableReads, ShardLeavesALargeValueToTheReaders) {
   EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, "large"))), "<too_large>");
   EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, KeyOf(7)))), KeyOf(7));
   EXPECT_EQ(Get("large"), Incompressible(100'000));
+}
+
+TEST_F(TableReads, MissesThatAreReadTogetherGetTheirOwnValues) {
+  ReadPerWakeUp(0);
+  std::vector<std::pair<Bytes, std::string>> expected{{"large", Incompressible(100'000)}, {KeyOf(1) + "x", "<none>"}};
+  for (int i = 0; i < kKeys; i += 100) expected.emplace_back(KeyOf(i), KeyOf(i));
+  std::vector<Async<Result<std::optional<Bytes>>>> reads;
+  reads.reserve(expected.size());
+  for (const auto& [key, value] : expected) reads.push_back(storage().Get(ColumnFamily::kObjects, key));
+  const auto found = fixture_.shard().Run(AwaitAll(&fixture_.shard().scope(), std::move(reads)));
+  for (size_t i = 0; i < expected.size(); ++i) EXPECT_EQ(Text(found[i]), expected[i].second);
 }
 
 TEST_F(TableReads, OnlyAReaderTakesAShortReadForDamage) {
