@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/ids.h"
+#include "common/base/net.h"
 #include "common/base/result.h"
 #include "node/core/membership/member_table.h"
 #include "node/core/membership/peer_clocks.h"
@@ -28,6 +29,8 @@ struct ClusterView {
   std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.
   ClockRange clocks;                // Of the other members.
+  // The other nodes that serve clients of Redis Cluster, as their last probe has said.
+  std::map<NodeId, HostPort> redis_addresses;
 
   bool IsUp(NodeId node) const { return up.contains(node); }
   bool TakesWrites(NodeId node) const { return IsUp(node) && !refuse_writes.contains(node); }

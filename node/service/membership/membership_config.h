@@ -2,6 +2,7 @@
 
 #include <cstddef>
 
+#include "common/base/net.h"
 #include "common/base/time.h"
 #include "node/core/membership/failure_detector.h"
 #include "node/core/version/hybrid_clock.h"
@@ -19,6 +20,7 @@ struct MembershipConfig {
   size_t updates_per_message = 8;    // Piggybacked on a ping or an ack.
   Duration clock_ahead_max = HybridClock::kAheadMax;  // If two clocks differ by more, one of them is wrong.
   FailureDetectorConfig failure_detector;
+  HostPort redis_address;  // Of this node, for clients of Redis Cluster. Port 0: none.
 };
 
 }  // namespace dynamo

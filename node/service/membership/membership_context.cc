@@ -24,7 +24,8 @@ void MembershipContext::Refresh() {
   const bool same = view_ && view_->topology == topology && view_->nodes_hash == table.hash() &&
                     view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes &&
                     view_->full_disks == full_disks && view_->had_full_disks == had_full_disks &&
-                    view_->wrong_clocks == wrong_clocks && view_->clocks == clocks;
+                    view_->wrong_clocks == wrong_clocks && view_->clocks == clocks &&
+                    view_->redis_addresses == redis_addresses;
   if (same && view_verdicts_ == detector.verdicts()) return;
   view_verdicts_ = detector.verdicts();
   std::set<NodeId> up;
@@ -55,6 +56,7 @@ void MembershipContext::Refresh() {
   fresh->had_full_disks = had_full_disks;
   fresh->wrong_clocks = wrong_clocks;
   fresh->clocks = clocks;
+  fresh->redis_addresses = redis_addresses;
   view_ = std::move(fresh);
   if (!same_peers) {
     up_peers_ = FindUpPeers();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -40,6 +41,7 @@ class MembershipContext {
   std::set<NodeId> had_full_disks;  // As in ClusterView.
   std::set<NodeId> wrong_clocks;    // Members that have found their clock wrong.
   ClockRange clocks;
+  std::map<NodeId, HostPort> redis_addresses;  // As in ClusterView.
 
   // Publishes a new view if anything in it has changed. Cheap otherwise.
   void Refresh();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -21,6 +22,23 @@ void ReportHealth(const MembershipContext& context, Message* message) {
   message->set_disk_full(env.storage->disk_full());
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
+  if (context.config.redis_address.port != 0) message->set_redis_address(ToString(context.config.redis_address));
+}
+
+void OnRedisAddress(MembershipContext* context, NodeId from, std::string_view text) {
+  context->redis_addresses.erase(from);
+  if (text.empty() || !context->IsMember(from)) return;
+  Result<HostPort> address = ParseHostPort(text);
+  if (!address) return context->CountDropped("malformed");
+  context->redis_addresses.emplace(from, *std::move(address));
+}
+
+// A member that has not noticed a restart of this node announces nothing to it. Its Ack has its address, though.
+void OnAnnounced(MembershipContext* context, NodeId member, const Result<Bytes>& reply) {
+  const auto answer = ParseReply(reply);
+  if (!answer || answer->ack().redis_address().empty()) return;
+  OnRedisAddress(context, member, answer->ack().redis_address());
+  context->Refresh();
 }
 
 template <class Message>
@@ -33,6 +51,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
   note(context->refuse_writes, message.refuses_writes(), "node_refuses_writes", "node_accepts_writes");
   note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
   note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
+  OnRedisAddress(context, from, message.redis_address());
 }
 
 }  // namespace
@@ -66,8 +85,9 @@ void Probes::AnnounceHealth() {
   const std::vector<NodeId> before = std::exchange(told_, up);
   const SharedBytes body = EncodeRequest(request);
   for (const NodeId member : told_) {
-    if (std::ranges::find(before, member) == before.end())
-      context_->env.transport->Call(member, body, ReplyDeadline(), [](const Result<Bytes>&) {});
+    if (std::ranges::find(before, member) != before.end()) continue;
+    context_->env.transport->Call(member, body, ReplyDeadline(),
+                                  [this, member](const Result<Bytes>& reply) { OnAnnounced(context_, member, reply); });
   }
 }
 
