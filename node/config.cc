@@ -190,6 +190,11 @@ Status CheckAddresses(NodeConfig& config) {
     if (!advertised) return refuse("advertise-address: " + advertised.error().message);
     config.advertise_address = std::move(*advertised);
   }
+  if (!config.redis_cluster_host.empty()) {
+    auto host = ParseHost(config.redis_cluster_host);
+    if (!host) return refuse("redis-cluster-host: " + host.error().message);
+    config.redis_cluster_host = std::move(*host);
+  }
   for (const std::string& seed : config.seeds) {
     if (const auto parsed = ParseHostPort(seed); !parsed) return refuse("seeds: " + parsed.error().message);
   }
@@ -264,6 +269,7 @@ Status Complete(NodeConfig& config) {
     return Fail(Errc::kInvalidArgument, "request-timeout-ms must not exceed request-timeout-max-ms");
   }
   if (config.advertise_address.empty()) config.advertise_address = config.listen_address;
+  if (config.redis_cluster_host.empty()) config.redis_cluster_host = config.advertise_address;
   if (config.name.empty()) config.name = "dynamo@" + config.advertise_address;
   return {};
 }

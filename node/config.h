@@ -34,6 +34,9 @@ struct NodeConfig {
   uint16_t http_port = 8098;
   uint16_t pb_port = 8087;
   uint16_t redis_port = 0;  // 0: no Redis API.
+  // Off by default: some libraries become cluster clients if CLUSTER answers, and then reject keys of several slots.
+  bool redis_cluster = false;
+  std::string redis_cluster_host;  // Default: the advertise address.
   uint16_t peer_port = 8099;
   uint16_t admin_port = 8091;
 

@@ -59,6 +59,12 @@ std::vector<Setting> NetworkSettings() {
       Common("pb-port", DYNAMO_FIELD(pb_port), "Port of the Protocol Buffers API for clients; 0: any free port"),
       Common("redis-port", DYNAMO_FIELD(redis_port),
              "Port for Redis clients, usually 6379; 0: disabled. Requires the bucket type redis"),
+      Common("redis-cluster", DYNAMO_FIELD(redis_cluster),
+             "Answer the CLUSTER commands on redis-port, so that Redis Cluster clients send each key to its first "
+             "owner: true or false"),
+      Advanced(
+          "redis-cluster-host", DYNAMO_FIELD(redis_cluster_host),
+          "Host name or IP address at which Redis Cluster clients reach this node; default: the advertise address"),
       Common("peer-port", DYNAMO_FIELD(peer_port), "Port for requests from other nodes; 0: any free port"),
       Common("admin-port", DYNAMO_FIELD(admin_port),
              "Port for administration, health checks and metrics; 0: any free port"),

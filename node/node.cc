@@ -224,6 +224,7 @@ void Node::MakeService() {
   limiters_ = MakeConnectionLimiters(shards_.size(), log_);
   ServiceConfig service = config_.service;
   service.self = Self();
+  if (config_.redis_cluster) service.membership.redis_address = {config_.redis_cluster_host, config_.redis_port};
   service.vclock_cache_entries = VclockCacheEntries(config_, shards_.size());
   service.object_cache_bytes = ObjectCacheBytes(config_, shards_.size());
   service.step_memory_bytes_max = MemoryForRedisSteps(config_);
@@ -234,6 +235,7 @@ void Node::MakeService() {
     env.data = &service_->data_requests(i);
     env.listings = &service_->listings(i);
     env.redis = &service_->redis_requests(i);
+    env.slot_map = service_->slot_map(i);
     env.limits.request_memory = &request_memory_;
     env.limits.response_memory = &response_memory_;
     env.limits.redis_key_memory = &redis_key_memory_;

@@ -35,6 +35,7 @@ struct ApiEnv {
   Clock* clock = nullptr;              // Likewise.
   bool secure_referer_check = true;
   const RequestStats* request_stats = nullptr;  // nullptr: /stats lacks the counts of requests.
+  SlotMapSource slot_map = nullptr;             // nullptr: the Redis API lacks the commands of Redis Cluster.
 };
 
 }  // namespace dynamo

@@ -16,6 +16,7 @@
 #include "node/service/topology/topology_consensus.h"
 #include "node/service/transfer/decommission.h"
 #include "node/service/transfer/ownership_changes.h"
+#include "node/service/values/redis/slot_owners.h"
 
 namespace dynamo {
 namespace {
@@ -312,6 +313,11 @@ CrdtHandler& NodeService::data_requests(ShardIndex shard) { return *state_->api_
 RedisHandler& NodeService::redis_requests(ShardIndex shard) { return *state_->api_servers[shard]; }
 
 ListingHandler& NodeService::listings(ShardIndex shard) { return *state_->api_servers[shard]; }
+
+SlotMapSource NodeService::slot_map(ShardIndex shard) {
+  if (state_->config.membership.redis_address.port == 0) return nullptr;
+  return [context = &state_->shards[shard]->context()] { return CurrentSlotMap(*context); };
+}
 
 AdminHandler& NodeService::admin() { return state_->admin; }
 

@@ -37,6 +37,8 @@ class NodeService {
   CrdtHandler& data_requests(ShardIndex shard);
   RedisHandler& redis_requests(ShardIndex shard);
   ListingHandler& listings(ShardIndex shard);
+  // nullptr without MembershipConfig::redis_address.
+  SlotMapSource slot_map(ShardIndex shard);
   // Call on shard 0, like the functions below.
   AdminHandler& admin();
   BackupHandler& backups();

@@ -62,6 +62,8 @@ struct RedisClient {
   // `api` and `shared` outlive this.
   RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end);
 
+  // Whether the commands of Redis Cluster exist.
+  bool with_cluster() const { return env->slot_map != nullptr; }
   // Whether the client may send other commands than AUTH.
   bool authenticated() const;
   // The error reply; nullopt: the client has logged in as a user with a grant, or need not.

@@ -205,7 +205,8 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
   switch (std::get<SessionCommand>(type->run)) {
     case SessionCommand::kAuth: co_return co_await command::Auth(client, std::move(words));
     case SessionCommand::kClient: co_return command::Client(client, words);
-    case SessionCommand::kCommand: co_return command::ListCommands(words);
+    case SessionCommand::kCluster: co_return command::Cluster(*client, words);
+    case SessionCommand::kCommand: co_return command::ListCommands(words, client->with_cluster());
     case SessionCommand::kConfig: co_return command::Config(words);
     case SessionCommand::kCopy: co_return co_await command::Copy(client, std::move(words));
     case SessionCommand::kDbSize: co_return co_await command::DbSize(client);
@@ -227,6 +228,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
     case SessionCommand::kWait: co_return command::Wait(*client, words);
     case SessionCommand::kWatch: co_return co_await command::Watch(client, std::move(words));
     case SessionCommand::kQuit: client->ended = true; break;
+    case SessionCommand::kRouting: break;
     case SessionCommand::kUnwatch: client->Unwatch(); break;
     case SessionCommand::kDiscard:
     case SessionCommand::kExec:
@@ -294,7 +296,7 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
 }  // namespace
 
 RedisRequest CheckRedisRequest(const RedisClient& client, redis::Command words, int database) {
-  const redis::CommandType* type = redis::TypeOf(words[0]);
+  const redis::CommandType* type = redis::TypeOf(words[0], client.with_cluster());
   RedisRequest request{type, std::move(words), database};
   request.reply = CheckWords(client, &request);
   if (!request.reply) request.reply = RefuseRedisRequest(client, request);

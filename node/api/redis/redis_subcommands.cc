@@ -15,11 +15,12 @@ struct RedisSubcommand {
 };
 
 constexpr RedisSubcommand kRedisSubcommands[] = {
-    {"client", "getname", 2},  {"client", "id", 2},        {"client", "info", 2},    {"client", "no-evict", 3},
-    {"client", "no-touch", 3}, {"client", "setinfo", 4},   {"client", "setname", 3}, {"command", "count", -2},
-    {"command", "docs", -2},   {"command", "getkeys", -3}, {"command", "info", -2},  {"command", "list", -2},
-    {"config", "get", -3},     {"script", "exists", -3},   {"script", "flush", -2},  {"script", "kill", -2},
-    {"script", "load", 3},
+    {"client", "getname", 2},  {"client", "id", 2},      {"client", "info", 2},    {"client", "no-evict", 3},
+    {"client", "no-touch", 3}, {"client", "setinfo", 4}, {"client", "setname", 3}, {"cluster", "info", 2},
+    {"cluster", "keyslot", 3}, {"cluster", "myid", 2},   {"cluster", "nodes", 2},  {"cluster", "shards", 2},
+    {"cluster", "slots", 2},   {"command", "count", -2}, {"command", "docs", -2},  {"command", "getkeys", -3},
+    {"command", "info", -2},   {"command", "list", -2},  {"config", "get", -3},    {"script", "exists", -3},
+    {"script", "flush", -2},   {"script", "kill", -2},   {"script", "load", 3},
 };
 
 }  // namespace

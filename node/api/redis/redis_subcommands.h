@@ -1,4 +1,5 @@
-// The subcommands of CLIENT, COMMAND, CONFIG and SCRIPT. They are checked as commands are, before a transaction runs.
+// The subcommands of CLIENT, CLUSTER, COMMAND, CONFIG and SCRIPT. They are checked as commands are, before a
+// transaction runs.
 #pragma once
 
 #include <optional>

@@ -13,8 +13,10 @@ using enum CommandType::Flag;
 
 constexpr CommandType kTable[] = {
     {"append", 3, Append, kMayPut, Keys::kFirst},
+    {"asking", 1, SessionCommand::kRouting},
     {"auth", -2, SessionCommand::kAuth, 0, Keys::kNone, Needs::kNone, kBeforeAuth},
     {"client", -2, SessionCommand::kClient},
+    {"cluster", -2, SessionCommand::kCluster},
     {"command", -1, SessionCommand::kCommand},
     {"config", -2, SessionCommand::kConfig},
     {"copy", -3, SessionCommand::kCopy, kMayGet, Keys::kFirstTwo},
@@ -76,6 +78,8 @@ constexpr CommandType kTable[] = {
     {"pttl", 2, PTtl, kMayGet, Keys::kFirst},
     {"quit", -1, SessionCommand::kQuit, 0, Keys::kNone, Needs::kNone, kBeforeAuth | kNotQueued},
     {"randomkey", 1, SessionCommand::kRandomKey, kMayList},
+    {"readonly", 1, SessionCommand::kRouting},
+    {"readwrite", 1, SessionCommand::kRouting},
     {"rename", 3, SessionCommand::kRename, kMayGet | kMayPut | kMayDelete, Keys::kFirstTwo},
     {"rename.hold", 3, Hold, kMayPut, Keys::kFirst, Needs::kNone, kInternal},
     {"rename.mark", 2, Mark, kMayGet, Keys::kFirst, Needs::kNone, kInternal | kPrecedesWrite},

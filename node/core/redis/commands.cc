@@ -79,9 +79,10 @@ std::variant<std::vector<size_t>, Reply> CountedKeysOf(const Command& command) {
 
 }  // namespace
 
-const CommandType* TypeOf(std::string_view name) {
+const CommandType* TypeOf(std::string_view name, bool with_cluster) {
   const CommandType* type = FetchTopologyIfTypeUnknown(name);
-  return type == nullptr || type->Has(CommandType::kInternal) ? nullptr : type;
+  if (type == nullptr || type->Has(CommandType::kInternal)) return nullptr;
+  return with_cluster || !type->of_cluster() ? type : nullptr;
 }
 
 Rights RightsNeededBy(const CommandType& type, const Command& command) {
@@ -121,8 +122,8 @@ Reply ArityError(std::string_view name) {
 
 Reply UnknownCommand(std::string_view name) {
   // Tools go on after exactly this text, by which they know a server that is no Redis Cluster.
-  for (const std::string_view of_cluster : {"asking", "cluster", "readonly", "readwrite"}) {
-    if (SameWord(name, of_cluster)) return Reply::Error("ERR This instance has cluster support disabled");
+  if (const CommandType* type = TypeOf(name, /*with_cluster=*/true); type != nullptr && type->of_cluster()) {
+    return Reply::Error("ERR This instance has cluster support disabled");
   }
   constexpr size_t kShownMax = 128;
   return Reply::Error(

@@ -32,6 +32,7 @@ inline constexpr Rights kMayGet = 1, kMayPut = 2, kMayDelete = 4, kMayList = 8;
 enum class SessionCommand : uint8_t {
   kAuth,
   kClient,
+  kCluster,
   kCommand,
   kConfig,
   kCopy,
@@ -49,6 +50,7 @@ enum class SessionCommand : uint8_t {
   kRandomKey,
   kRename,
   kReset,
+  kRouting,  // ASKING, READONLY and READWRITE, which change nothing: every node takes every key.
   kScan,
   kScript,
   kSelect,
@@ -110,14 +112,15 @@ struct CommandType {
   bool Has(Flag flag) const { return (flags & flag) != 0; }
   bool Is(SessionCommand command) const { return run == decltype(run)(command); }
   bool of_session() const { return std::holds_alternative<SessionCommand>(run); }
+  bool of_cluster() const { return Is(SessionCommand::kCluster) || Is(SessionCommand::kRouting); }
   bool writes() const { return (rights & (kMayPut | kMayDelete)) != 0; }
   bool Takes(size_t words) const { return FitsArity(arity, words); }
 };
 
 // Sorted by name, with the internal ones.
 std::span<const CommandType> CommandTypes();
-// nullptr: clients have no such command here.
-const CommandType* TypeOf(std::string_view name);
+// nullptr: clients have no such command here. Those of Redis Cluster exist only `with_cluster`.
+const CommandType* TypeOf(std::string_view name, bool with_cluster = false);
 
 // The command has the right number of words, here and below.
 Rights RightsNeededBy(const CommandType& type, const Command& command);

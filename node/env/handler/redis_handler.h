@@ -2,10 +2,12 @@
 // accepts every key.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "common/base/result.h"
 #include "node/core/redis/commands.h"
+#include "node/core/redis/slot_map.h"
 #include "node/core/version/object_key.h"
 #include "node/env/async/async.h"
 #include "node/env/handler/long_steps.h"
@@ -33,6 +35,9 @@ struct CommandsReply {
   size_t withheld_bytes = 0;
   bool at_limit = false;  // As in redis::Results.
 };
+
+// Returns the current map. Fails as Execute does on a node that is no member.
+using SlotMapSource = std::function<Result<redis::SlotMap>()>;
 
 class RedisHandler {
  public:

@@ -63,6 +63,7 @@ std::string ValueFor(const Setting& setting) {
   static const std::map<std::string, std::string> by_name = {
       {"listen-address", "10.1.2.3"},
       {"advertise-address", "10.1.2.3"},
+      {"redis-cluster-host", "10.1.2.3"},
       {"backup-s3-endpoint", "https://10.1.2.3:77"},
       {"backup-s3-encryption", "AES256"},
       // Alone, a maximum below the default of what it bounds would be refused.

@@ -186,7 +186,7 @@ class RedisImporter {
   Status WarnOfCluster() {
     const auto info = Ask(source_, import_.source.database.value_or(0), {"INFO", "cluster"});
     if (!info) return Fail(info.error());
-    if (FieldOfInfo(info->text, "cluster_enabled") == "1")
+    if (FieldOfInfo(info->text, "cluster_enabled") == "1" && FieldOfInfo(info->text, "lists_all_keys") != "1")
       Report("dynamoctl: the source is one node of a Redis Cluster, and has only its own keys: import each primary");
     return {};
   }

@@ -9,6 +9,7 @@
 #include "node/core/redis/call.h"
 #include "node/core/redis/glob.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/redis/slot_map.h"
 
 namespace dynamo::redis_command {
 namespace {
@@ -44,16 +45,16 @@ Reply EntryOf(const CommandType& type) {
   return entry;
 }
 
-Reply ForEachCommand(Reply (*item)(const CommandType&)) {
+Reply ForEachCommand(Reply (*item)(const CommandType&), bool with_cluster) {
   Reply all = Reply::Array();
   for (const CommandType& type : redis::CommandTypes()) {
-    if (!type.Has(CommandType::kInternal)) all.Add(item(type));
+    if (redis::TypeOf(type.name, with_cluster) != nullptr) all.Add(item(type));
   }
   return all;
 }
 
-Reply KeysOfCommand(const redis::Command& command) {
-  const CommandType* type = redis::TypeOf(command[0]);
+Reply KeysOfCommand(const redis::Command& command, bool with_cluster) {
+  const CommandType* type = redis::TypeOf(command[0], with_cluster);
   if (type == nullptr) return Reply::Error("ERR Invalid command specified");
   if (!type->Takes(command.size())) return Reply::Error("ERR Invalid number of arguments specified for command");
   auto keys = redis::KeysOf(*type, command);
@@ -133,7 +134,8 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string
                    figures.connections, figures.commands, figures.refused, figures.errors)},
       {"Replication", "role:master\r\nconnected_slaves:0\r\n" + stale_reads},
       {"Commandstats", std::move(calls), /*by_default=*/false},
-      {"Cluster", "cluster_enabled:0\r\n"},
+      // redis-py 4 reads no map without cluster_enabled. The second line is for dynamoctl import.
+      {"Cluster", client.with_cluster() ? "cluster_enabled:1\r\nlists_all_keys:1\r\n" : "cluster_enabled:0\r\n"},
   };
 }
 
@@ -184,6 +186,20 @@ Async<Reply> Info(RedisClient* client, redis::Command command) {
   co_return Reply::Verbatim(text);
 }
 
+Reply Cluster(const RedisClient& client, const redis::Command& command) {
+  const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
+  if (is("keyslot")) {
+    const Status fits = client.keys.CheckName(command[2]);
+    return fits ? Reply::Count(redis::SlotOf(command[2])) : RedisErrorOf(fits.error());
+  }
+  const Result<redis::SlotMap> map = client.env->slot_map();
+  if (!map) return RedisErrorOf(map.error());
+  if (is("slots")) return redis::ClusterSlots(*map);
+  if (is("shards")) return redis::ClusterShards(*map);
+  if (is("nodes")) return redis::ClusterNodes(*map);
+  return is("myid") ? redis::ClusterMyId(*map) : redis::ClusterInfo(*map);
+}
+
 Reply Config(const redis::Command& command) {
   constexpr size_t kPatternBytesMax = 4096;
   size_t bytes = 0;
@@ -197,21 +213,21 @@ Reply Config(const redis::Command& command) {
   return found;
 }
 
-Reply ListCommands(const redis::Command& command) {
+Reply ListCommands(const redis::Command& command, bool with_cluster) {
   const auto is = [&](std::string_view name) { return SameWord(command[1], name); };
-  if (command.size() == 1 || (is("info") && command.size() == 2)) return ForEachCommand(EntryOf);
-  if (is("count")) return Reply::Integer(ForEachCommand(EntryOf).number());
+  if (command.size() == 1 || (is("info") && command.size() == 2)) return ForEachCommand(EntryOf, with_cluster);
+  if (is("count")) return Reply::Integer(ForEachCommand(EntryOf, with_cluster).number());
   if (is("docs")) return Reply::Map();
   if (is("list")) {
     if (command.size() > 2) return Reply::Error("ERR options of COMMAND LIST are not supported here");
-    return ForEachCommand([](const CommandType& type) { return Reply::Bulk(Bytes(type.name)); });
+    return ForEachCommand([](const CommandType& type) { return Reply::Bulk(Bytes(type.name)); }, with_cluster);
   }
-  if (is("getkeys")) return KeysOfCommand({command.begin() + 2, command.end()});
+  if (is("getkeys")) return KeysOfCommand({command.begin() + 2, command.end()}, with_cluster);
   if (command.size() - 2 > kNamesMax)
     return Reply::Error(fmt::format("ERR COMMAND INFO takes {} names at most", kNamesMax));
   Reply entries = Reply::Array();
   for (size_t at = 2; at < command.size(); ++at) {
-    const CommandType* type = redis::TypeOf(command[at]);
+    const CommandType* type = redis::TypeOf(command[at], with_cluster);
     entries.Add(type == nullptr ? Reply::Null() : EntryOf(*type));
   }
   return entries;

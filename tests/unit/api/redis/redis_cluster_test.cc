@@ -1,0 +1,36 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/api/redis/redis_session_fixture.h"
+
+namespace dynamo {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+TEST_F(RedisSessionTest, NothingShowsAClusterWithoutASlotMap) {
+  EXPECT_EQ(Ask("CLUSTER SLOTS\r\n"), "-ERR This instance has cluster support disabled\r\n");
+  EXPECT_THAT(Ask("INFO cluster\r\n"), HasSubstr("cluster_enabled:0"));
+  EXPECT_THAT(Ask("COMMAND\r\nCOMMAND LIST\r\nCOMMAND INFO cluster\r\n"), Not(HasSubstr("cluster")));
+}
+
+TEST_F(RedisSessionTest, SlotMapAddsTheClusterCommandsAndRestrictsNoOthers) {
+  env_.slot_map = [] { return redis::SlotMap{NodeId{1}, 1, {{NodeId{2}, {"other", 7}}}, {{0, 16383, {NodeId{2}}}}}; };
+  EXPECT_THAT(Ask("cluster slots\r\n"), StartsWith("*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n$5\r\nother\r\n:7\r\n"));
+  EXPECT_EQ(Ask("CLUSTER KEYSLOT a{123456789}\r\n"), ":12739\r\n");
+  EXPECT_THAT(Ask("CLUSTER KEYSLOT\r\n"), StartsWith("-ERR wrong number of arguments"));
+  EXPECT_THAT(Ask("CLUSTER FAILOVER\r\n"), StartsWith("-ERR unknown subcommand"));
+  EXPECT_THAT(Ask("INFO cluster\r\n"), HasSubstr("cluster_enabled:1"));
+  EXPECT_THAT(Ask("COMMAND LIST\r\n"), HasSubstr("cluster"));
+  EXPECT_EQ(Ask("ASKING\r\nREADWRITE\r\nREADONLY\r\nSELECT 1\r\nMSET a 1 b 2\r\n"), Repeated("+OK\r\n", 5));
+}
+
+TEST_F(RedisSessionTest, NodeOutsideAClusterReturnsNoSlotMap) {
+  env_.slot_map = []() -> Result<redis::SlotMap> { return Fail(Errc::kUnavailable, "not joined"); };
+  EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("-CLUSTERDOWN"));
+}
+
+}  // namespace
+}  // namespace dynamo
