@@ -129,6 +129,13 @@ json::array Arguments(const RenderInput& input, const RackSpec& rack) {
     if (!IsDecidedSetting(setting) && !decided.contains(VariableName(setting)))
       out.emplace_back(fmt::format("--{}={}", setting, value));
   }
+  // Clients check the certificate against the host in the slot map, and no certificate has the address of a pod.
+  const ClusterSpec& spec = *input.spec;
+  if (spec.tls_clients != ClusterSpec::ClientTls::kDisabled && spec.config.contains("redis-cluster") &&
+      !spec.config.contains("redis-cluster-host")) {
+    out.emplace_back(
+        fmt::format("--redis-cluster-host=$(DYNAMO_NAME).{}.{}.svc", spec.HeadlessName(), spec.namespace_));
+  }
   return out;
 }
 

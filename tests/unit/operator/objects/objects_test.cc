@@ -300,6 +300,24 @@ TEST(Objects, ClientsOfRedisReachTheirPort) {
   EXPECT_THAT(json::serialize(RenderClientService(Zones())), Not(HasSubstr("redis")));
 }
 
+TEST(Objects, SlotMapNamesPodsAsTheCertificateDoes) {
+  const auto arguments = [](const char* tls, const Object& config) {
+    const ClusterSpec spec = SpecOf({{"tls", {{"clients", tls}}}, {"config", config}});
+    return json::serialize(ContainerOf(RenderStatefulSet(InputFor(spec), 0)).at("args"));
+  };
+  Object config;
+  config["redis-port"] = 6379;
+  EXPECT_THAT(arguments("Required", config), Not(HasSubstr("redis-cluster")));
+  config["redis-cluster"] = "true";
+  EXPECT_THAT(arguments("Disabled", config), Not(HasSubstr("redis-cluster-host")));
+  const ClusterSpec spec = SpecOf({{"config", config}});
+  const std::string domain = "." + spec.HeadlessName() + "." + spec.namespace_ + ".svc";
+  EXPECT_THAT(arguments("Required", config), HasSubstr("--redis-cluster-host=$(DYNAMO_NAME)" + domain));
+  EXPECT_THAT(ApiNames(spec), ::testing::Contains("*" + domain));
+  config["redis-cluster-host"] = "$(DYNAMO_NAME).example.com";
+  EXPECT_THAT(arguments("Required", config), Not(HasSubstr(domain)));
+}
+
 TEST(Objects, BindingHasHttpsWhereClientsLogIn) {
   for (const bool login : {false, true}) {
     const ClusterSpec spec = SpecOf({{"tls", {{"clients", "Optional"}}}, {"auth", {{"enabled", login}}}});
