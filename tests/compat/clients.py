@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
+import fcntl
 import hashlib
+import os
 import pathlib
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 
 from nodes import HTTP_PORT, PB_PORT, REDIS_PORT
@@ -147,6 +150,25 @@ class Client:
     steps: tuple[str, ...] = OBJECTS
 
 
+def cache_directory() -> pathlib.Path:
+    base = os.environ.get("XDG_CACHE_HOME") or str(pathlib.Path.home() / ".cache")
+    directory = pathlib.Path(base) / "dynamo"
+    directory.mkdir(parents=True, exist_ok=True)
+    return directory
+
+
+def install_all(clients: list[Client]) -> dict[str, pathlib.Path]:
+    cache = cache_directory()
+    directories = {}
+    with open(cache / "compat.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        for client in clients:
+            started = time.monotonic()
+            directories[client.name] = once(cache, client.folder, client.inputs, client.make)
+            print(f"{client.name}: installed in {time.monotonic() - started:.0f} s", flush=True)
+    return directories
+
+
 def riak_python(protocol: str) -> Command:
     return lambda folder, host, prefix: [
         *(folder / "venv" / "bin" / "python", PYTHON / "riak_client.py", protocol, host),
@@ -159,7 +181,7 @@ def node_script(script: str) -> Command:
 
 
 NODE_INPUTS = [HERE / "node" / name for name in ("package.json", "package-lock.json", "steps.cjs", "basho.js", "no_riak.js")]
-REDIS_NODE_INPUTS = [*(HERE / "node-redis" / name for name in ("package.json", "package-lock.json", "client.js")),
+REDIS_NODE_INPUTS = [*(HERE / "node-redis" / name for name in ("package.json", "package-lock.json", "client.js", "cluster.js")),
                      HERE / "node" / "steps.cjs"]
 
 
@@ -190,9 +212,9 @@ def redis_java(library: str, *steps: str) -> Client:
     )  # fmt: skip
 
 
-REDIS_JAVA_INPUTS = [HERE / "java-redis" / "pom.xml", HERE / "java-redis" / "src" / "main" / "java" / "RedisCompat.java"]
+REDIS_JAVA_INPUTS = [HERE / "java-redis" / "pom.xml", *sorted((HERE / "java-redis" / "src").rglob("*.java"))]
 JAVA_INPUTS = [HERE / "java" / "pom.xml", HERE / "java" / "src" / "main" / "java" / "Compat.java"]
-GO_INPUTS = [HERE / "go-redis" / name for name in ("go.mod", "go.sum", "main.go")]
+GO_INPUTS = [HERE / "go-redis" / name for name in ("go.mod", "go.sum", "main.go", "cluster.go")]
 RUST_INPUTS = [HERE / "rust" / "Cargo.toml", HERE / "rust" / "Cargo.lock", HERE / "rust" / "src" / "main.rs"]
 
 CLIENTS = [
@@ -225,4 +247,18 @@ CLIENTS = [
     redis_java("spring-session", "hash"),
     Client("Go go-redis 9.7.3, Redis", "redis-go", GO_INPUTS, make_go,
            lambda folder, host, prefix: [folder / "client", host, str(REDIS_PORT), prefix], REDIS),
+]
+
+# Those of redis_cluster.py. They share the installations above.
+CLUSTER_CLIENTS = [
+    Client("redis-py", "redis-python", [], make_redis_venv,
+           lambda folder, host, prefix: [folder / "venv" / "bin" / "python", PYTHON / "redis_cluster_client.py", host,
+                                         str(REDIS_PORT), prefix]),
+    Client("ioredis", "redis-node", REDIS_NODE_INPUTS, lambda folder: make_node_modules(folder, REDIS_NODE_INPUTS),
+           lambda folder, host, prefix: ["node", folder / "cluster.js", host, str(REDIS_PORT), prefix]),
+    Client("go-redis", "redis-go", GO_INPUTS, make_go,
+           lambda folder, host, prefix: [folder / "client", "cluster", host, str(REDIS_PORT), prefix]),
+    Client("Lettuce", "redis-java", REDIS_JAVA_INPUTS, lambda folder: make_java(folder, "java-redis"),
+           lambda folder, host, prefix: ["java", "-cp", f"{folder}/target/classes:{folder}/target/dependency/*",
+                                         "ClusterCompat", host, str(REDIS_PORT), prefix]),
 ]

@@ -23,7 +23,7 @@ func equal(found, wanted any) {
 // The value of a command that has to succeed.
 func must[T any](value T, err error) T {
 	if err != nil {
-		panic(err.Error())
+		panic(err)
 	}
 	return value
 }
@@ -40,6 +40,10 @@ func run(name string, step func()) {
 }
 
 func main() {
+	if os.Args[1] == "cluster" {
+		runCluster(os.Args[2]+":"+os.Args[3], os.Args[4])
+		return
+	}
 	ctx := context.Background()
 	client := redis.NewClient(&redis.Options{Addr: os.Args[1] + ":" + os.Args[2]})
 	key := func(name string) string { return os.Args[3] + "-" + name }
