@@ -14,7 +14,7 @@
 namespace dynamo {
 namespace {
 
-class TableReads : public testing::Test {
+class TableReads : public ::testing::Test {
  protected:
   static constexpr int kKeys = 5'000;
   static Bytes KeyOf(int i) { return "k" + std::to_string(100'000 + i); }
