@@ -6,6 +6,7 @@
 
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/values/stored/key_properties.h"
 
@@ -88,6 +89,32 @@ Async<bool> OwnersHave(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
   co_return copy.has_value() && copy->digest == digest;
 }
 
+// Whether the owners that a read has not asked are compared afterwards. Otherwise reads of a single owner would never
+// repair it, and owners that have lost an object would confirm each other's "not found".
+bool ComparesTheRest(LocalShard* shard, const OwnerCopy& copy, size_t owners_asked) {
+  constexpr uint64_t kSingleReadsPerComparison = 16;
+  if (copy.object == nullptr) return true;
+  // No limit of the client's request covers the memory of a later read.
+  return owners_asked == 1 && copy.object->size() <= kCopyBytesMax &&
+         shard->env.random->rng().Below(kSingleReadsPerComparison) == 0;
+}
+
+// A full read repairs the replicas, unless the owners beside `asked` have the digest, too.
+Async<> CompareTheRest(LocalShard* shard, GetPlan plan, std::vector<NodeId> asked, Hash128 digest) {
+  std::vector<NodeId> rest;
+  for (const ReplicaTarget& target : plan.replicas.plan.targets) {
+    const bool answers = !target.fallback_for && shard->Supports(target.node, kCopiesVersion);
+    if (answers && std::ranges::count(asked, target.node) == 0) rest.push_back(target.node);
+  }
+  if (asked.size() + rest.size() == plan.replicas.plan.targets.size()) {
+    if (rest.empty()) co_return;
+    const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan.key, &rest, /*bytes_max=*/0);
+    if (copy && copy->digest == digest) co_return;
+  }
+  shard->metrics->full_reads.Add();
+  static_cast<void>(co_await GetOperation::Execute(shard, std::move(plan)));
+}
+
 // The object, if as many owners as the read needs have the same.
 Async<std::optional<ReadState>> ReadEqualOwners(LocalShard* shard, const GetPlan* plan) {
   const bool at_owner = IsAtOwner(*plan);
@@ -101,9 +128,10 @@ Async<std::optional<ReadState>> ReadEqualOwners(LocalShard* shard, const GetPlan
   const size_t sent_max = limits.bytes_max == 0 ? kCopyBytesMax : std::min(limits.bytes_max, kCopyBytesMax);
   const auto copy = co_await shard->read_batches.Read(plan->key, &*owners, at_owner ? SIZE_MAX : sent_max);
   if (!copy) co_return std::nullopt;
-  // A single owner is compared with no other, so no read would ever bring it an object that it has lost.
-  if (copy->object == nullptr && (!plan->notfound_ok || owners->size() == 1)) co_return std::nullopt;
+  if (copy->object == nullptr && !plan->notfound_ok) co_return std::nullopt;
   if (copy->object != nullptr && limits.unless_large && HasLargeSiblings(*copy->object)) co_return std::nullopt;
+  if (ComparesTheRest(shard, *copy, owners->size()))
+    shard->env.scope->Spawn(CompareTheRest(shard, *plan, *owners, copy->digest));
   co_return ReadState{copy->object == nullptr ? Bytes() : *copy->object, {shard->self, *std::move(owners)}};
 }
 

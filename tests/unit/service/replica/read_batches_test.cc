@@ -148,16 +148,36 @@ TEST(DiskReads, DoNotDelayAReadFromMemoryInTheSameBatch) {
   EXPECT_TRUE(Must(**cold).object.never_written());
 }
 
-TEST(DiskReads, WithROfOneRepairAnOwnerThatLacksTheObject) {
-  TestCluster cluster(WithColdDisks(1ms));
-  Must(cluster.Put(0, kKey, "value", {}, kByAll));
-  const size_t owner = cluster.WalkOf(kKey).front();
-  cluster.LoseObjects(owner);
+TEST(DiskReads, OneReadRepairsROwnersThatHaveLostTheObject) {
+  constexpr int kLostKeys = 20;
+  for (const uint32_t r : {1U, 2U}) {
+    SimClusterConfig config = WithColdDisks(1ms);
+    config.nodes = 3;
+    TestCluster cluster(config);
+    for (int i = 0; i < kLostKeys; ++i) Must(cluster.Put(0, NumberedKey(i), "value", {}, kByAll));
+    for (size_t node = 0; node < r; ++node) cluster.LoseObjects(node);
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitWhole());
+    for (int i = 0; i < kLostKeys; ++i) cluster.Read(0, NumberedKey(i), WithR(QuorumValue::Number(r)));
+    cluster.RunFor(1s);
+    for (int i = 0; i < kLostKeys; ++i) EXPECT_EQ(cluster.Copies(NumberedKey(i)), 3u) << r;
+  }
+}
+
+TEST(DiskReads, ManyReadsOfOneOwnerRepairItsOutdatedCopy) {
+  SimClusterConfig config = WithColdDisks(1ms);
+  config.nodes = 3;
+  config.service.hint_bytes_max = 0;
+  TestCluster cluster(config);
+  Must(cluster.Put(0, kKey, "old", {}, kByAll));
+  cluster.Crash({2});
+  Must(cluster.Replace(0, kKey, "new"));
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitWhole());
-  cluster.Read(owner, kKey, WithR(QuorumValue::One()));
+  ASSERT_THAT(Stored(cluster, 2, kKey), ElementsAre("old"));
+  for (int i = 0; i < 200; ++i) cluster.Read(2, kKey, WithR(QuorumValue::One()));
   cluster.RunFor(1s);
-  EXPECT_THAT(Stored(cluster, owner, kKey), ElementsAre("value"));
+  EXPECT_THAT(Stored(cluster, 2, kKey), ElementsAre("new"));
 }
 
 class MemoryReadsOfABadDisk : public MemoryReads {
