@@ -52,7 +52,7 @@ uint64_t WorkOfMagnitude(long double number) {
   return std::isnormal(number) ? WorkOfDigits(static_cast<uint64_t>(std::abs(std::ilogb(number))) * 3 / 10) : 0;
 }
 
-const CommandType* FetchTopologyIfTypeUnknown(std::string_view name) {
+const CommandType* FindCommandType(std::string_view name) {
   const std::string lower = ToLower(name);
   const std::span<const CommandType> all = CommandTypes();
   const auto found = std::ranges::lower_bound(all, std::string_view(lower), {}, &CommandType::name);
@@ -61,7 +61,7 @@ const CommandType* FetchTopologyIfTypeUnknown(std::string_view name) {
 
 // nullptr: it does not run on a key's state.
 const CommandType* KeyCommandOf(const Command& command) {
-  const CommandType* type = command.empty() ? nullptr : FetchTopologyIfTypeUnknown(command[0]);
+  const CommandType* type = command.empty() ? nullptr : FindCommandType(command[0]);
   return type == nullptr || type->of_session() ? nullptr : type;
 }
 
@@ -80,7 +80,7 @@ std::variant<std::vector<size_t>, Reply> CountedKeysOf(const Command& command) {
 }  // namespace
 
 const CommandType* TypeOf(std::string_view name, bool with_cluster) {
-  const CommandType* type = FetchTopologyIfTypeUnknown(name);
+  const CommandType* type = FindCommandType(name);
   if (type == nullptr || type->Has(CommandType::kInternal)) return nullptr;
   return with_cluster || !type->of_cluster() ? type : nullptr;
 }
