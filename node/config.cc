@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
+#include <cctype>
 #include <utility>
 
 #include "common/base/net.h"
@@ -176,6 +177,20 @@ Status AssignAll(const GivenSettings& source, const Invocation& invocation, Node
   return {};
 }
 
+// No node connects to this host, so no log would show a mistake in it.
+Result<std::string> ParseHostForClients(std::string_view text) {
+  constexpr size_t kNameBytesMax = 253;
+  Result<std::string> host = ParseHost(text);
+  if (!host) return host;
+  boost::system::error_code is_name;
+  const auto address = asio::ip::make_address(*host, is_name);
+  const auto in_name = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_'; };
+  if (is_name ? host->size() <= kNameBytesMax && std::ranges::all_of(*host, in_name) : !address.is_unspecified())
+    return host;
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("\"{}\" is no host name or address that clients can connect to", text));
+}
+
 Status CheckAddresses(NodeConfig& config) {
   const auto refuse = [](std::string why) { return Fail(Errc::kInvalidArgument, std::move(why)); };
   boost::system::error_code error;
@@ -191,7 +206,7 @@ Status CheckAddresses(NodeConfig& config) {
     config.advertise_address = std::move(*advertised);
   }
   if (!config.redis_cluster_host.empty()) {
-    auto host = ParseHost(config.redis_cluster_host);
+    auto host = ParseHostForClients(config.redis_cluster_host);
     if (!host) return refuse("redis-cluster-host: " + host.error().message);
     config.redis_cluster_host = std::move(*host);
   }

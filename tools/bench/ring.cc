@@ -11,11 +11,20 @@ Result<Ring> ReadRing(std::vector<admin::Client> nodes) {
   std::vector<std::string> ids;
   for (admin::Client& node : nodes) {
     const Result<admin::Identity> identity = node.GetIdentity();
-    if (!identity) return Fail(identity.error());
+    if (!identity) {
+      return Fail(identity.error().code,
+                  fmt::format("--route ring cannot read the admin port of endpoint {} (see --admin): {}",
+                              ids.size() + 1, identity.error().message));
+    }
     ids.push_back(identity->node_id);
   }
   const Result<admin::Topology> topology = nodes.front().GetTopology();
   if (!topology) return Fail(topology.error());
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (std::ranges::count(topology->members, ids[i], &admin::Member::id) == 0)
+      return Fail(Errc::kInvalidArgument,
+                  fmt::format("endpoint {} is no member of the first endpoint's cluster", i + 1));
+  }
   Ring ring;
   for (const std::string& owner : topology->owners) {
     const auto found = std::ranges::find(ids, owner);

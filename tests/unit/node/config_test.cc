@@ -269,6 +269,11 @@ TEST(Config, RejectsContradictorySettings) {
               HasSubstr("request-timeout-max-ms"));
 }
 
+TEST(Config, RejectsAHostForTheSlotMapThatNoClientCanReach) {
+  for (const std::string& host : std::vector<std::string>{"0.0.0.0", "::", "$(POD)", std::string(300, 'a')})
+    EXPECT_THAT(FakeInvocation().With({"--redis-cluster-host", host}).ErrorText(), HasSubstr("redis-cluster-host"));
+}
+
 TEST(Config, SeveralPortsCanBeZero) {
   EXPECT_EQ(FakeInvocation().With({"--http-port", "0", "--pb-port", "0"}).Config().pb_port, 0);
 }

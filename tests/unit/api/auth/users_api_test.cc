@@ -125,6 +125,7 @@ class UsersApiTest : public ::testing::Test {
       ApiEnv env = Env();
       env.redis = &redis_;
       env.clock = &clock_;
+      env.slot_map = [] { return redis::SlotMap(); };
       return ServeRedis(std::move(connection), std::move(env), &redis_shard_);
     });
   }
@@ -204,6 +205,12 @@ TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSharedMemory) {
   Expect(*client, "AUTH idle sesame\r\n", "+OK\r\n");
   Expect(*client, "*2\r\n$4\r\nECHO\r\n$70000\r\n" + std::string(70'000, 'x') + "\r\n",
          "-NOPERM a user without grants");
+}
+
+TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSlotMap) {
+  ServeRedisApi();
+  Expect(*Connect(), "AUTH idle sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n-NOPERM");
+  Expect(*Connect(), "AUTH app sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n*0\r\n");
 }
 
 TEST_F(UsersApiTest, ARedisUserWithoutGrantsQueuesNoLargeTransaction) {
