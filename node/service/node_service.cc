@@ -220,6 +220,7 @@ Async<Status> NodeService::State::CatchUpHere(State* state) {
 void NodeService::State::OnRolledBack() {
   if (std::exchange(rolled_back, true)) return;
   admin.OnRolledBack();
+  membership->StopServingClients();
   topology_consensus->Disable();
   OnAllShards([](Shard* shard) { shard->OnRolledBack(); });
   envs.front().scope->Spawn(MarkInBackground(this));

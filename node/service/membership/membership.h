@@ -50,6 +50,9 @@ class Membership {
   // volume is stale (restored from a snapshot).
   void OnRolledBack(std::function<void()> listener) { updates_.OnRolledBack(std::move(listener)); }
 
+  // Other members no longer name this node to clients.
+  void StopServingClients() { context_.serves_clients = false; }
+
   // Loads the stored topology, if there is one, and starts the background loops. kCorrupt, kStorage: it cannot be read.
   // kWrongCluster: this node is not a member of it, or was removed.
   Async<Status> Start();

@@ -22,7 +22,8 @@ void ReportHealth(const MembershipContext& context, Message* message) {
   message->set_disk_full(env.storage->disk_full());
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
-  if (context.config.redis_address.port != 0) message->set_redis_address(ToString(context.config.redis_address));
+  if (context.serves_clients && context.config.redis_address.port != 0)
+    message->set_redis_address(ToString(context.config.redis_address));
 }
 
 void OnRedisAddress(MembershipContext* context, NodeId from, std::string_view text) {

@@ -11,7 +11,7 @@ Result<redis::SlotMap> CurrentSlotMap(ShardContext& shard) {
   if (!shard.has_topology()) {
     return Fail(Errc::kUnavailable, "this node has not joined a cluster: create one, or wait until it has joined");
   }
-  if (shard.removed() || !shard.serving) return Fail(shard.WhyNotServing());
+  if (shard.removed() || !shard.serving) return Fail(shard.WhyNotServing().WithCode(Errc::kUnavailable));
   const ClusterView& view = *shard.view();
   redis::SlotMap map{shard.self, shard.epoch(), {{shard.self, shard.config->membership.redis_address}}, {}};
   // An owner that only other nodes reach still runs its writes, and clients probably reach it as well.

@@ -68,6 +68,19 @@ TEST(SlotOwners, MemberThatAnnouncesNoValidAddressLeavesTheMap) {
   }
 }
 
+TEST(SlotOwners, MemberWithAStaleVolumeLeavesTheMap) {
+  RedisCluster cluster(WithSlotMaps(4));
+  SimNode& stale = cluster.node(1);
+  stale.disk().TakeSnapshot();
+  for (const bool restores : {false, false, true}) {
+    stale.Crash();
+    if (restores) stale.disk().RestoreSnapshot();
+    stale.Start();
+    cluster.RunFor(30s);
+    EXPECT_EQ(Must(SlotMapAt(cluster, 0)).addresses.contains(cluster.IdOf(1)), !restores);
+  }
+}
+
 TEST(SlotOwners, NonMemberHasNoMapAndIsInNone) {
   TestCluster cluster(WithSlotMaps(4, /*spares=*/1));
   cluster.RunFor(15s);
