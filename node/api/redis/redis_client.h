@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/api/api_env.h"
@@ -30,6 +32,12 @@ struct RedisShard {
   RedisKeyCounts key_counts;
   size_t keys_at_once = 0;  // That commands of several keys are running.
   TimePoint started;
+  // The latest replies with the slot map, by subcommand.
+  struct MapReply {
+    redis::Reply reply;
+    TimePoint until;
+  };
+  std::map<std::string_view, MapReply> map_replies;
 };
 
 // The other end of a connection.

@@ -194,12 +194,23 @@ Reply Cluster(const RedisClient& client, const redis::Command& command) {
   }
   // The map costs time and memory, and is of no use without access to a key.
   if (client.RefuseSharedMemory()) return Reply::Error("NOPERM a user without grants may not read the slot map");
+  using Subcommand = std::pair<std::string_view, Reply (*)(const redis::SlotMap&)>;
+  static constexpr Subcommand kOfTheMap[] = {{"slots", redis::ClusterSlots},
+                                             {"shards", redis::ClusterShards},
+                                             {"nodes", redis::ClusterNodes},
+                                             {"myid", redis::ClusterMyId},
+                                             {"info", redis::ClusterInfo}};
+  const auto& [name, encode] = *std::ranges::find_if(kOfTheMap, is, &Subcommand::first);
+  // All clients refresh their maps at once after a failure, and a map of many partitions takes milliseconds.
+  constexpr Duration kReplyKept = std::chrono::milliseconds(100);
+  auto& replies = client.shard->map_replies;
+  const auto kept = replies.find(name);
+  if (kept != replies.end() && client.env->clock->Now() < kept->second.until) return kept->second.reply;
   const Result<redis::SlotMap> map = client.env->slot_map();
   if (!map) return RedisErrorOf(map.error());
-  if (is("slots")) return redis::ClusterSlots(*map);
-  if (is("shards")) return redis::ClusterShards(*map);
-  if (is("nodes")) return redis::ClusterNodes(*map);
-  return is("myid") ? redis::ClusterMyId(*map) : redis::ClusterInfo(*map);
+  Reply reply = encode(*map);
+  replies.insert_or_assign(name, RedisShard::MapReply{reply, client.env->clock->Now() + kReplyKept});
+  return reply;
 }
 
 Reply Config(const redis::Command& command) {

@@ -27,6 +27,16 @@ TEST_F(RedisSessionTest, SlotMapAddsTheClusterCommandsAndRestrictsNoOthers) {
   EXPECT_EQ(Ask("ASKING\r\nREADWRITE\r\nREADONLY\r\nSELECT 1\r\nMSET a 1 b 2\r\n"), Repeated("+OK\r\n", 5));
 }
 
+TEST_F(RedisSessionTest, BurstOfRequestsSharesOneSlotMap) {
+  int computed = 0;
+  env_.slot_map = [&computed] {
+    ++computed;
+    return redis::SlotMap();
+  };
+  EXPECT_EQ(Ask(Repeated("CLUSTER SLOTS\r\n", 100)), Repeated("*0\r\n", 100));
+  EXPECT_LT(computed, 100);
+}
+
 TEST_F(RedisSessionTest, NodeOutsideAClusterReturnsNoSlotMap) {
   env_.slot_map = []() -> Result<redis::SlotMap> { return Fail(Errc::kUnavailable, "not joined"); };
   EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("-CLUSTERDOWN"));
