@@ -108,8 +108,10 @@ Async<> CompareTheRest(LocalShard* shard, GetPlan plan, std::vector<NodeId> aske
   }
   if (asked.size() + rest.size() == plan.replicas.plan.targets.size()) {
     if (rest.empty()) co_return;
+    const TimePoint late = shard->Now() + shard->config->hedge_after_min;
     const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan.key, &rest, /*bytes_max=*/0);
-    if (copy && copy->digest == digest) co_return;
+    // Full reads would pile up behind an owner that hangs, since no client waits for them.
+    if (copy ? copy->digest == digest : shard->Now() >= late) co_return;
   }
   shard->metrics->full_reads.Add();
   static_cast<void>(co_await GetOperation::Execute(shard, std::move(plan)));

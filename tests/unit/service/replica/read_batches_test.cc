@@ -164,6 +164,17 @@ TEST(DiskReads, OneReadRepairsROwnersThatHaveLostTheObject) {
   }
 }
 
+TEST(DiskReads, OfAbsentKeysStartNoFullReadsBesideAnOwnerThatHangs) {
+  TestCluster cluster;
+  cluster.Read(0, kKey);
+  cluster.RunFor(1s);
+  cluster.CutOff({2});
+  const uint64_t before = cluster.Sample("dynamo_full_reads_total");
+  for (int i = 0; i < 20; ++i) EXPECT_THAT(cluster.Read(0, kKey, WithR(QuorumValue::One())), IsEmpty());
+  cluster.RunFor(100ms);
+  EXPECT_EQ(cluster.Sample("dynamo_full_reads_total"), before);
+}
+
 TEST(DiskReads, ManyReadsOfOneOwnerRepairItsOutdatedCopy) {
   SimClusterConfig config = WithColdDisks(1ms);
   config.nodes = 3;
