@@ -176,6 +176,10 @@ admin::Client NodeOfRing(const std::string& id) {
   identity.node_id = id;
   admin::Topology topology;
   topology.owners = {"a", "b", "b", "a"};
+  for (const char* name : {"a", "b"}) {
+    admin::Member& member = topology.members.emplace_back();
+    member.id = member.name = name;
+  }
   return admin::Client([=](const std::string&, const std::string& path, const std::string&) {
     return admin::Client::Reply{
         200, boost::json::serialize(path == "/identity" ? admin::ToJson(identity) : admin::ToJson(topology))};
@@ -186,6 +190,12 @@ TEST(Ring, NamesOwnersByTheOrderOfTheEndpoints) {
   const Result<Ring> ring = ReadRing({NodeOfRing("b"), NodeOfRing("a")});
   ASSERT_TRUE(ring);
   EXPECT_EQ(*ring, (Ring{1, 0, 0, 1}));
+}
+
+TEST(Ring, RejectsAnEndpointOfAnotherCluster) {
+  const Result<Ring> ring = ReadRing({NodeOfRing("a"), NodeOfRing("b"), NodeOfRing("c")});
+  ASSERT_FALSE(ring);
+  EXPECT_EQ(ring.error().message, "endpoint 3 is no member of the first endpoint's cluster");
 }
 
 TEST(Ring, NeedsAnEndpointForEachOwner) {
