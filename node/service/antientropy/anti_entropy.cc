@@ -11,6 +11,8 @@ namespace {
 
 // Corrupt keys that could not be repaired are tried again this often at least.
 constexpr Duration kCorruptRetry{10'000'000};
+// Between the attempts to fetch lost objects. Each wait is twice as long as the one before.
+constexpr Duration kFirstRefetchWait{500'000}, kLastRefetchWait{16'000'000};
 
 }  // namespace
 
@@ -46,6 +48,7 @@ TimePoint AntiEntropy::DrawNext(TimePoint now) {
 }
 
 Async<> AntiEntropy::Run() {
+  if (!shard_->lost_objects.partitions().empty()) shard_->env.scope->Spawn(RefetchLost());
   rescan_ = shard_->Now() + shard_->config->anti_entropy_rescan;
   TimePoint next = DrawNext(shard_->Now());
   for (;;) {
@@ -160,6 +163,29 @@ Async<bool> AntiEntropy::FetchAll(Step step) {
     next = result->next;
   }
   co_return true;
+}
+
+Async<> AntiEntropy::RefetchLost() {
+  LostObjects& lost = shard_->lost_objects;
+  for (Duration wait = kFirstRefetchWait; !lost.partitions().empty(); wait = std::min(2 * wait, kLastRefetchWait)) {
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + wait);
+    if (!shard_->serving) co_return;
+    for (const PartitionId partition : std::set(lost.partitions())) {
+      if (co_await Refetch(partition)) co_await lost.OnRefetched(partition);
+    }
+  }
+  shard_->env.log.Info("lost_objects_fetched shard={}", shard_->env.link->self());
+}
+
+Async<bool> AntiEntropy::Refetch(PartitionId partition) {
+  const TopologyVersion began_at = shard_->topology().version;
+  bool complete = true;
+  for (const ReplicaRange tree : trees_.Owned()) {
+    if (tree.partition != partition) continue;
+    const size_t others = StepsOf(tree, /*all_owners=*/true).size();
+    if (co_await CompareWithOwners(tree) < others) complete = false;
+  }
+  co_return shard_->topology().version == began_at&& complete;
 }
 
 Async<> AntiEntropy::RunRepair(RepairRequest request) {

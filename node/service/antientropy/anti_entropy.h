@@ -66,6 +66,10 @@ class AntiEntropy {
   Async<Result<ExchangeResult>> ExchangeFrom(Step step, LeafIndex first);
   // Until nothing is left. False: this node may still lack objects of the peer.
   Async<bool> FetchAll(Step step);
+  // Fetches what dropped tables have held, also if no exchanges are scheduled. Ends when nothing can be missing.
+  Async<> RefetchLost();
+  // False: an owner may still have objects of the partition that this node lacks.
+  Async<bool> Refetch(PartitionId partition);
   Async<> RunSchedule();
   Async<> RunRepair(RepairRequest request);
   // Reads all objects of the tree, and repairs those that this node cannot read. False: some cannot be read.

@@ -1,5 +1,6 @@
 #include "node/service/membership/node_identity.h"
 
+#include <string>
 #include <utility>
 
 #include "common/base/bytes.h"
@@ -65,12 +66,10 @@ Async<Result<NamesMark>> LoadNamesMark(ShardEnv env) {
 }
 
 // What this start stores. Another release may have run since the mark was written.
-Async<Result<NamesMark>> NextNamesMark(ShardEnv env, uint64_t boot_number) {
+Async<Result<NamesMark>> NextNamesMark(ShardEnv env, uint64_t boot_number, bool tables_dropped) {
   const Result<NamesMark> last = co_await LoadNamesMark(env);
   if (!last) co_return Fail(last.error());
-  const auto dropped = co_await env.storage->Get(ColumnFamily::kMeta, kTablesDroppedKey);
-  if (!dropped) co_return Fail(dropped.error());
-  const bool kept = last->first_boot != 0 && last->last_boot + 1 == boot_number && !*dropped;
+  const bool kept = last->first_boot != 0 && last->last_boot + 1 == boot_number && !tables_dropped;
   co_return NamesMark{boot_number, kept ? last->first_boot : boot_number};
 }
 
@@ -101,12 +100,16 @@ Async<Result<StoredIdentity>> LoadIdentity(ShardEnv env) {
   if (!mark) co_return Fail(std::move(mark.error()));
   identity.rolled_back = mark->has_value();
   ++identity.boot_number;
-  const Result<NamesMark> names = co_await NextNamesMark(env, identity.boot_number);
+  const auto dropped = co_await env.storage->Get(ColumnFamily::kMeta, kTablesDroppedKey);
+  if (!dropped) co_return Fail(dropped.error());
+  const Result<NamesMark> names = co_await NextNamesMark(env, identity.boot_number, dropped->has_value());
   if (!names) co_return Fail(names.error());
   WriteOps ops;
   ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kIdentityKey, Encode(identity)});
   ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kNamesKey, Encode(*names)});
   ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kTablesDroppedKey, {}});
+  if (*dropped)
+    ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kLastLossKey, std::to_string(identity.boot_number)});
   const Status synced = co_await WriteAndSync(env.storage, std::move(ops));
   if (!synced) co_return Fail(synced.error());
   env.log.Info("identity node={} boot={} first_start={}", ToString(identity.node), identity.boot_number,

@@ -10,6 +10,9 @@
 
 namespace dynamo {
 
+// In ColumnFamily::kMeta: the boot number, as text, of the last start that has dropped damaged tables.
+inline constexpr const char* kLastLossKey = "last_loss";
+
 struct StoredIdentity {
   NodeId node;
   uint64_t boot_number = 0;  // Number of process starts. Stored durably before it is used.

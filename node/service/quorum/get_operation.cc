@@ -102,6 +102,7 @@ void GetOperation::AskReplica(NodeId node, Ask ask) {
 void GetOperation::AskSelf() {
   const NodeId self = shard_->self;
   asked_[self].read_only = shard_->store.read_only();
+  asked_[self].may_have_lost = shard_->lost_objects.MayBeIn(plan_.key->partition);
   auto known = shard_->replica.TryRead(*plan_.key);
   if (!known) {
     ++asked_[self].outstanding;
@@ -134,7 +135,10 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
   const bool whole = ask != Ask::kDigest;
   if (ask == Ask::kFetch) --fetching_;
   const peer::ReplicaState* state = response && response->has_replica_state() ? &response->replica_state() : nullptr;
-  if (state != nullptr) asked_[node].read_only = state->read_only();
+  if (state != nullptr) {
+    asked_[node].read_only = state->read_only();
+    asked_[node].may_have_lost = state->may_have_lost();
+  }
   const bool large = plan_.limits.unless_large && state != nullptr && !state->seen().empty();
   const bool withheld = state != nullptr && state->withheld();
   if ((large || withheld) && !decided_.is_set()) withheld_bytes_ = state->object_bytes();
@@ -236,7 +240,7 @@ void GetOperation::Advance() {
   }
   if (!decided_.is_set() && reconciler_.verdict() != Verdict::kUndecided) {
     const bool awaits_damage = outstanding_ > 0 && !out_of_patience_ && MayBeDamagedOnAllOwners();
-    if (awaits_damage || AwaitsWritableOwner() || AwaitsOwnersOfPatchedKey()) {
+    if (awaits_damage || AwaitsWritableOwner() || AwaitsReliableOwners()) {
       ArmPatience();
     } else {
       Decide();
@@ -262,14 +266,16 @@ bool GetOperation::AwaitsWritableOwner() const {
   return !out_of_patience_ && (!writable_owner || !fetches_);
 }
 
-bool GetOperation::AwaitsOwnersOfPatchedKey() const {
+bool GetOperation::AwaitsReliableOwners() const {
   if (outstanding_ == 0 || out_of_patience_ || reconciler_.verdict() != Verdict::kMet) return false;
-  if (!MayBePatched(plan_.key->key)) return false;
+  const auto is_doubtful = [](const Asked& asked) { return asked.has_nothing && asked.may_have_lost; };
+  const bool after_loss = std::ranges::any_of(asked_, is_doubtful, &decltype(asked_)::value_type::second);
+  if (!after_loss && !MayBePatched(plan_.key->key)) return false;
   uint32_t answered = 0;
   bool may_answer = false;
   for (const auto& [node, asked] : asked_) {
     if (asked.fallback_for) continue;
-    answered += asked.answered;
+    answered += asked.answered && !is_doubtful(asked);
     may_answer = may_answer || (!asked.answered && !asked.replaced && asked.outstanding > 0);
   }
   if (answered < std::max(plan_.quorum.r, plan_.owners_awaited) && may_answer) return true;

@@ -62,7 +62,8 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
     bool read_only = false;  // It refuses writes.
     bool damaged = false;    // It cannot read its copy.
     bool has_nothing = false;
-    size_t bytes = 0;  // Size of its object, as reported with the digest.
+    bool may_have_lost = false;  // See LostObjects.
+    size_t bytes = 0;            // Size of its object, as reported with the digest.
   };
 
   void Start();
@@ -80,9 +81,9 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   void Advance();
   // Whether the quorum is met, but an owner that takes writes may still show a later state.
   bool AwaitsWritableOwner() const;
-  // A fallback's hint may be older than what W owners have acknowledged. So it stands for an owner only once that is
-  // late.
-  bool AwaitsOwnersOfPatchedKey() const;
+  // Two answers stand for an owner only once that is late: a fallback's hint of a patched key, which may be older than
+  // what W owners have acknowledged, and the "not found" of an owner that may have lost the object.
+  bool AwaitsReliableOwners() const;
   // Whether an owner has a damaged copy, and no owner is known to have a whole one or has failed for another reason.
   // The answer is final once nothing is outstanding.
   bool MayBeDamagedOnAllOwners() const;

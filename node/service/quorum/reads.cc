@@ -165,7 +165,8 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(LocalShard* shard, cons
     // Two nodes with full disks miss the same writes.
     const bool counts = state && !(state->read_only() && shard->store.read_only());
     if (counts && (asked->missing > 0 || awaits_all) && state->reap_generation() == shard->generations.Of(partition)) {
-      const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
+      const bool has_nothing =
+          state->digest().empty() && state->authoritative() && !state->may_have_lost() && notfound_ok;
       // An object without a vector has to be read, which an empty one brings about.
       if (!state->digest().empty()) asked->seen.push_back(state->seen());
       if (asked->missing > 0 && (!state->digest().empty() || has_nothing)) --asked->missing;

@@ -9,8 +9,8 @@
 namespace dynamo {
 namespace {
 
-OwnerCopy CopyOfStored(Result<ObjectCache::Found> stored, size_t bytes_max) {
-  if (!stored) return {};
+OwnerCopy CopyOfStored(Result<ObjectCache::Found> stored, size_t bytes_max, bool may_be_lost) {
+  if (!stored || (may_be_lost && stored->object == nullptr)) return {};
   if (bytes_max == 0 || stored->object == nullptr) return {OwnerCopy::Kind::kKnown, stored->digest};
   if (stored->object->size() > bytes_max || IsHeadOfRecords(*stored->object)) return {};
   return {OwnerCopy::Kind::kKnown, stored->digest, std::move(stored->object)};
@@ -42,14 +42,15 @@ OwnerCopy CopyServer::TryRead(const PlacedKey& key, const CopyTerms& terms) {
   if (!MayAnswer(key.position, terms)) return {};
   auto stored = shard_->store.TryLoad(key);
   if (!stored) return {OwnerCopy::Kind::kOnDisk};
-  return CopyOfStored(*std::move(stored), terms.bytes_max);
+  return CopyOfStored(*std::move(stored), terms.bytes_max, shard_->lost_objects.MayBeIn(key.partition));
 }
 
 Async<OwnerCopy> CopyServer::ReadDisk(KeyPtr key, CopyTerms terms) {
+  const bool may_be_lost = shard_->lost_objects.MayBeIn(key->partition);
   Result<ObjectCache::Found> stored = co_await shard_->store.LoadSmall(key);
   // The node may have given the key away or reaped it meanwhile.
   if (!MayAnswer(key->position, terms)) co_return OwnerCopy();
-  co_return CopyOfStored(std::move(stored), terms.bytes_max);
+  co_return CopyOfStored(std::move(stored), terms.bytes_max, may_be_lost);
 }
 
 // Sets `placed` if the answer is kOnDisk.
@@ -57,7 +58,7 @@ OwnerCopy CopyServer::AnswerPeer(std::string_view name, const CopyTerms& terms, 
   // With a full disk this node may have missed the same write as the other owners that are asked.
   if (shard_->store.read_only()) return {};
   const Hash128 position = PositionOfName(name, shard_->topology().ring_seed);
-  if (const auto cached = shard_->store.cache().Peek(position)) {
+  if (const auto cached = shard_->store.cache().Peek(position); cached && cached->digest != Hash128{}) {
     if (!MayAnswer(position, terms)) return {};
     if (terms.bytes_max == 0) return {OwnerCopy::Kind::kKnown, cached->digest};
     if (cached->bytes > terms.bytes_max) return {};

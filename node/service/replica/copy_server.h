@@ -1,7 +1,7 @@
 // An owner's side of ReadBatches: says what this node stores under a key, to its own reads and to those of other nodes.
 //
 // A copy is known only if it is the node's whole state of the key, at the topology and the reap generation of the read.
-// It is unknown if the key has hints, cannot be read, or needs a large read of the disk.
+// It is unknown if the key has hints, cannot be read, may have been lost, or needs a large read of the disk.
 #pragma once
 
 #include <vector>

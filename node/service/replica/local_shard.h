@@ -7,6 +7,7 @@
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/hint_writer.h"
 #include "node/service/replica/key_index.h"
+#include "node/service/replica/lost_objects.h"
 #include "node/service/replica/patch_queues.h"
 #include "node/service/replica/read_batches.h"
 #include "node/service/replica/reaping.h"
@@ -26,6 +27,7 @@ class LocalShard : public ShardContext {
     Status loaded = co_await hybrid_clock.Load();
     if (loaded) loaded = co_await hints.Load();
     if (loaded) loaded = co_await key_index.Load();
+    if (loaded) loaded = co_await lost_objects.Load();
     if (loaded) loaded = co_await generations.Load();
     co_return loaded;
   }
@@ -35,6 +37,7 @@ class LocalShard : public ShardContext {
   HintStore hints{this};
   ReapGenerations generations{this, &hints};
   KeyIndex key_index{this};
+  LostObjects lost_objects{this};
   LocalStore store{this};
   Replica replica{this};
   HintWriter hint_writer{this};

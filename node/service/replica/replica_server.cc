@@ -10,19 +10,31 @@
 namespace dynamo {
 namespace {
 
-// `owner`: only an owner's empty state proves that there is no object.
-SharedBytes EncodeDigest(const Result<StateDigest>& state, bool owner, ReapGeneration reap_generation, bool read_only,
-                         bool withheld = false) {
-  if (!state) return EncodeFailure(state.error());
+// What an answer says about this node, as it was before the read.
+peer::Response ResponseOfReplica(LocalShard* shard, const PlacedKey& key) {
   peer::Response response;
   peer::ReplicaState* out = response.mutable_replica_state();
+  // Only an owner's empty state proves that there is no object.
+  out->set_authoritative(shard->IsOwner(shard->self, key));
+  out->set_reap_generation(shard->generations.Of(key.partition));
+  out->set_read_only(shard->store.read_only());
+  out->set_may_have_lost(shard->lost_objects.MayBeIn(key.partition));
+  return response;
+}
+
+void SetDigest(const Hash128& digest, peer::ReplicaState* out) {
+  if (digest == Hash128{}) return;
+  out->set_digest(ToBytes(digest));
+  out->set_may_have_lost(false);
+}
+
+SharedBytes EncodeDigest(const Result<StateDigest>& state, bool withheld, peer::Response response) {
+  if (!state) return EncodeFailure(state.error());
+  peer::ReplicaState* out = response.mutable_replica_state();
   out->set_withheld(withheld);
-  if (state->digest != Hash128{}) out->set_digest(ToBytes(state->digest));
+  SetDigest(state->digest, out);
   out->set_object_bytes(static_cast<uint32_t>(state->bytes));
   out->set_seen(state->seen);
-  out->set_authoritative(owner);
-  out->set_reap_generation(reap_generation);
-  out->set_read_only(read_only);
   return EncodeResponse(response);
 }
 
@@ -33,19 +45,12 @@ bool Exceeds(const Result<Bytes>& state, size_t bytes_max) {
 }
 
 // `bytes_max`: as in ReadLimits.
-SharedBytes EncodeState(Result<Bytes> state, bool digest_only, size_t bytes_max, bool owner,
-                        ReapGeneration reap_generation, bool read_only) {
+SharedBytes EncodeState(Result<Bytes> state, bool digest_only, size_t bytes_max, peer::Response response) {
   if (!state) return EncodeFailure(state.error());
   const bool withheld = !digest_only && Exceeds(state, bytes_max);
-  if (digest_only || withheld) return EncodeDigest(DigestStateOf(*state), owner, reap_generation, read_only, withheld);
-  peer::Response response;
-  peer::ReplicaState* out = response.mutable_replica_state();
-  const Hash128 digest = DigestOf(*state);
-  if (digest != Hash128{}) out->set_digest(ToBytes(digest));
-  out->set_object(std::move(*state));
-  out->set_authoritative(owner);
-  out->set_reap_generation(reap_generation);
-  out->set_read_only(read_only);
+  if (digest_only || withheld) return EncodeDigest(DigestStateOf(*state), withheld, std::move(response));
+  SetDigest(DigestOf(*state), response.mutable_replica_state());
+  response.mutable_replica_state()->set_object(std::move(*state));
   return EncodeResponse(response);
 }
 
@@ -79,14 +84,11 @@ Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoc
 void ReplicaServer::OnGet(const KeyPtr& key, const peer::ReplicaGet& get, Responder respond) {
   const ReadLimits limits{get.unless_large(), get.bytes_max()};
   if (SharedBytes answer = AnswerFromMemory(*key, get.digest_only(), limits)) return respond(std::move(answer));
-  const bool owner = shard_->IsOwner(shard_->self, *key);
-  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), limits, owner, std::move(respond)));
+  shard_->env.scope->Spawn(ReadAndRespond(key, get.digest_only(), limits, std::move(respond)));
 }
 
 SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_only, const ReadLimits& limits) {
-  const bool owner = shard_->IsOwner(shard_->self, key);
-  const ReapGeneration reap_generation = shard_->generations.Of(key.partition);
-  const bool unless_large = owner && limits.unless_large;
+  const bool unless_large = limits.unless_large && shard_->IsOwner(shard_->self, key);
   const bool by_size = !digest_only && (unless_large || limits.bytes_max != 0);
   const std::optional<ObjectSummary> known = by_size ? shard_->replica.CachedHeader(key) : std::nullopt;
   digest_only = digest_only || (unless_large && known && known->large_siblings);
@@ -94,21 +96,22 @@ SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_on
       !digest_only && known && !known->has_records && limits.bytes_max != 0 && known->bytes > limits.bytes_max;
   if (digest_only || withheld) {
     const auto digest = shard_->replica.TryDigest(key);
-    return digest ? EncodeDigest(*digest, owner, reap_generation, shard_->store.read_only(), withheld) : nullptr;
+    return digest ? EncodeDigest(*digest, withheld, ResponseOfReplica(shard_, key)) : nullptr;
   }
   auto state = shard_->replica.TryRead(key);
   if (!state) return nullptr;
   const bool large = unless_large && *state && HasLargeSiblings(**state);
-  return EncodeState(std::move(*state), large, limits.bytes_max, owner, reap_generation, shard_->store.read_only());
+  return EncodeState(std::move(*state), large, limits.bytes_max, ResponseOfReplica(shard_, key));
 }
 
-Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond) {
+Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, Responder respond) {
   // Many requests for the size or digest of one value share a read of it.
   const std::optional<KeyLocks::Guard> alone = disk_reads_.TryAcquire(key->position);
   if (!alone && MayBePatched(key->key) && co_await shard_->replica.ReadHeader(key)) {
     if (SharedBytes answer = AnswerFromMemory(*key, digest_only, limits)) co_return respond(std::move(answer));
   }
-  const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
+  peer::Response response = ResponseOfReplica(shard_, *key);
+  const bool owner = response.replica_state().authoritative();
   const auto in_time = [shard = shard_, until = shard_->Now() + shard_->config->request_timeout] {
     return shard->Now() < until;
   };
@@ -120,8 +123,7 @@ Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits l
     if (!digest_only && !Exceeds(state, limits.bytes_max))
       state = co_await shard_->replica.ReadInTurn(key, /*digest_only=*/false, in_time);
   }
-  respond(
-      EncodeState(std::move(state), digest_only, limits.bytes_max, owner, reap_generation, shard_->store.read_only()));
+  respond(EncodeState(std::move(state), digest_only, limits.bytes_max, std::move(response)));
 }
 
 Status ReplicaServer::CheckPut(const PlacedKey& key, const peer::ReplicaPut& put) {

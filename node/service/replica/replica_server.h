@@ -26,7 +26,7 @@ class ReplicaServer {
  private:
   // nullptr: the disk has to be read.
   SharedBytes AnswerFromMemory(const PlacedKey& key, bool digest_only, const ReadLimits& limits);
-  Async<> ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, bool owner, Responder respond);
+  Async<> ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, Responder respond);
   Async<Result<Replica::Patched>> Store(KeyPtr key, NodeId hint_for, Bytes object, ReapGeneration reap_generation,
                                         bool sync);
   // Whether the topology here sends this write to this node.
