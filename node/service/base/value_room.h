@@ -1,7 +1,8 @@
-// Limits the values that the Redis commands of one shard read and write at the same time. A few bytes can ask for a
-// large value, and each is in memory several times while its command runs.
+// Limits the values that the requests of one shard read and write at the same time. A few bytes can ask for a
+// large value, and each is in memory several times while its request runs.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <list>
 #include <memory>
@@ -25,6 +26,11 @@ class ValueRoom {
   static constexpr size_t kSmallBytes = 128u << 10;
   // Of a shard, however little memory it has.
   static constexpr size_t kBytesMin = 8u << 20;
+  // Values that come from the disk together are handled in a row, and the shard serves no other client meanwhile.
+  static constexpr size_t kBytesMax = 64u << 20;
+
+  // The size of a room in a shard with that object cache.
+  static size_t BytesBeside(size_t cache_bytes) { return std::clamp(cache_bytes, kBytesMin, kBytesMax); }
 
   // Holds its bytes until it is destroyed. It may outlive the room.
   class Share {

@@ -54,6 +54,8 @@ Async<Result<ReadState>> GetOperation::Execute(LocalShard* shard, GetPlan plan) 
 
 void GetOperation::Start() {
   reap_generation_ = shard_->generations.Of(plan_.key->partition);
+  const auto own = plan_.replicas.self ? shard_->store.cache().Peek(plan_.key->position) : std::nullopt;
+  if (own && WithholdsOwn(own->bytes)) return;
   std::vector<NodeId> owners;
   for (const ReplicaTarget& target : plan_.replicas.plan.targets) {
     asked_[target.node].fallback_for = target.fallback_for;
@@ -70,7 +72,7 @@ void GetOperation::Start() {
   if (decided_.is_set() || !data_node_ || asked_[data_node_].answered) return;
   // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
   // neither node has counted its memory.
-  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes) return;
+  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes && !plan_.limits.also_own) return;
   const TimePoint now = shard_->Now();
   ArmHedge(now + std::max(shard_->config->hedge_after_min, shard_->peers.latency().P95(data_node_, now)));
 }
@@ -112,12 +114,19 @@ void GetOperation::AskSelf() {
   }
   fetches_ = true;
   if (!*known) return OnFailure(self, Ask::kWhole, known->error().code);
+  if (WithholdsOwn((*known)->size())) return;
   OnAnswer(self, true, {self, IsPrimary(self), IsPrimary(self), DigestOf(**known), std::move(**known)});
 }
 
 Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
+  // The requests that have no room for a large object yet share one read of it.
+  if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= kLargeBytes) {
+    const std::optional<ObjectSummary> own = co_await op->shard_->replica.ReadHeader(op->plan_.key);
+    if (op->IsAbandoned() || (own && op->WithholdsOwn(own->bytes))) co_return;
+  }
   const auto undecided = [decided = &op->decided_] { return !decided->is_set(); };
   Result<Bytes> state = co_await op->shard_->replica.ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
+  if (op->IsAbandoned() || (state && op->WithholdsOwn(state->size()))) co_return;
   const NodeId self = op->shard_->self;
   --op->asked_[self].outstanding;
   --op->outstanding_;
@@ -131,6 +140,25 @@ Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
   op->Advance();
 }
 
+bool GetOperation::WithholdsOwn(size_t bytes) {
+  if (!plan_.limits.also_own || bytes <= plan_.limits.bytes_max || decided_.is_set()) return false;
+  withheld_bytes_ = bytes;
+  above_limit_ = true;
+  Decide();
+  return true;
+}
+
+bool GetOperation::MakeRoomForRepair(const peer::ReplicaState& withheld) {
+  // The owners of a large hash or set catch up by themselves.
+  if (IsAbandoned() || room_for_repair_ || !withheld.seen().empty()) return false;
+  if (!decided_.is_set() && !plan_.only_repairs) return false;
+  room_for_repair_ = shard_->kept_for_answers.TryTake(withheld.object_bytes());
+  if (!room_for_repair_) return false;
+  plan_.limits.bytes_max = withheld.object_bytes();
+  whole_body_ = nullptr;
+  return true;
+}
+
 void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response) {
   const bool whole = ask != Ask::kDigest;
   if (ask == Ask::kFetch) --fetching_;
@@ -141,6 +169,11 @@ void GetOperation::OnReply(NodeId node, Ask ask, Result<peer::Response> response
   }
   const bool large = plan_.limits.unless_large && state != nullptr && !state->seen().empty();
   const bool withheld = state != nullptr && state->withheld();
+  if (withheld && MakeRoomForRepair(*state)) {
+    --asked_[node].outstanding;
+    --outstanding_;
+    return AskReplica(node, ask);
+  }
   if ((large || withheld) && !decided_.is_set()) withheld_bytes_ = state->object_bytes();
   if (withheld && !decided_.is_set()) {
     above_limit_ = true;
@@ -365,10 +398,14 @@ Result<ReadState> GetOperation::Finish() {
   if (outstanding_ == 0 && MayBeDamagedOnAllOwners()) return Fail(DamagedOnAllOwners(plan_.key->key));
   if (reconciler_.verdict() != Verdict::kMet) {
     const bool late = shard_->Now() >= plan_.deadline;
-    return Fail((late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kUnstated));
+    Error error = (late ? QuorumTimeout : QuorumUnmet)(reconciler_.shortfall(), plan_.key->key, Effect::kUnstated);
+    const auto lacks_it = [](const auto& entry) { return entry.second.has_nothing && !entry.second.fallback_for; };
+    if (!plan_.notfound_ok && std::ranges::any_of(asked_, lacks_it))
+      error.message += " (with notfound_ok=false, the owners that lack the object do not count)";
+    return Fail(std::move(error));
   }
   ReadState state{reconciler_.joined(), {shard_->self, took_part_}};
-  if (outstanding_ > 0) Linger();
+  if (outstanding_ > 0 && !room_for_repair_) Linger();
   return state;
 }
 

@@ -29,6 +29,7 @@ struct GetPlan {
   // Of a key that MayBePatched: so many owners are awaited for a replica's timeout, if that is more than R. Then R
   // decides.
   uint32_t owners_awaited = 0;
+  bool only_repairs = false;  // No client waits, which could repeat the read with a higher limit.
 };
 
 // What the replicas have.
@@ -75,6 +76,10 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   void AskReplica(NodeId node, Ask ask);
   void AskSelf();
   static Async<> ReadSelf(std::shared_ptr<GetOperation> self);
+  // Ends the read if this node's copy of that size is above its limit.
+  bool WithholdsOwn(size_t bytes);
+  // Lifts the limit for an object that only the repair needs, if there is memory for it.
+  bool MakeRoomForRepair(const peer::ReplicaState& withheld);
   void OnReply(NodeId node, Ask ask, Result<peer::Response> response);
   void OnAnswer(NodeId node, bool whole, ReplicaAnswer answer);
   void OnFailure(NodeId node, Ask ask, Errc code);
@@ -121,7 +126,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   TimerId patience_ = 0;
   bool out_of_patience_ = false;
   bool dropped_ = false;  // Its object is gone.
-  std::optional<KeptBytes::Share> lingering_;
+  std::optional<KeptBytes::Share> lingering_, room_for_repair_;
 };
 
 }  // namespace dynamo

@@ -106,13 +106,12 @@ Async<> CompareTheRest(LocalShard* shard, GetPlan plan, std::vector<NodeId> aske
     const bool answers = !target.fallback_for && shard->Supports(target.node, kCopiesVersion);
     if (answers && std::ranges::count(asked, target.node) == 0) rest.push_back(target.node);
   }
-  if (asked.size() + rest.size() == plan.replicas.plan.targets.size()) {
-    if (rest.empty()) co_return;
-    const TimePoint late = shard->Now() + shard->config->hedge_after_min;
-    const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan.key, &rest, /*bytes_max=*/0);
-    // Full reads would pile up behind an owner that hangs, since no client waits for them.
-    if (copy ? copy->digest == digest : shard->Now() >= late) co_return;
-  }
+  if (rest.empty()) co_return;
+  const TimePoint late = shard->Now() + shard->config->hedge_after_min;
+  const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan.key, &rest, /*bytes_max=*/0);
+  // Full reads would pile up behind an owner that hangs, since no client waits for them.
+  if (copy ? copy->digest == digest : shard->Now() >= late) co_return;
+  plan.only_repairs = true;
   shard->metrics->full_reads.Add();
   static_cast<void>(co_await GetOperation::Execute(shard, std::move(plan)));
 }
@@ -128,7 +127,8 @@ Async<std::optional<ReadState>> ReadEqualOwners(LocalShard* shard, const GetPlan
   if (at_owner) owners->push_back(shard->self);
   const ReadLimits& limits = plan->limits;
   const size_t sent_max = limits.bytes_max == 0 ? kCopyBytesMax : std::min(limits.bytes_max, kCopyBytesMax);
-  const auto copy = co_await shard->read_batches.Read(plan->key, &*owners, at_owner ? SIZE_MAX : sent_max);
+  const size_t own_max = limits.also_own ? limits.bytes_max : SIZE_MAX;
+  const auto copy = co_await shard->read_batches.Read(plan->key, &*owners, at_owner ? own_max : sent_max);
   if (!copy) co_return std::nullopt;
   if (copy->object == nullptr && !plan->notfound_ok) co_return std::nullopt;
   if (copy->object != nullptr && limits.unless_large && HasLargeSiblings(*copy->object)) co_return std::nullopt;
@@ -321,8 +321,9 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   if (equal) {
     state = *std::move(equal);
   } else {
-    shard->metrics->full_reads.Add();
     state = co_await GetOperation::Execute(shard, std::move(*plan));
+    // The caller repeats a read whose object was withheld.
+    if (!state || state->withheld_bytes == 0) shard->metrics->full_reads.Add();
   }
   shard->background_admission.RecordClientLatency(shard->Now() - began);
   co_return state;

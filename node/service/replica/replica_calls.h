@@ -22,6 +22,7 @@ ChosenReplicas ChooseReplicas(const ShardContext& shard, const PreferenceList& l
 struct ReadLimits {
   bool unless_large = false;  // It is a large hash or set.
   size_t bytes_max = 0;       // It has more bytes. 0: no limit.
+  bool also_own = false;      // `bytes_max` applies to the coordinator's copy, too.
 };
 
 // Bodies of requests to replicas, encoded once for all the nodes they go to.

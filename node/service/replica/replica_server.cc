@@ -5,7 +5,6 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/protocol/messages.h"
-#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -107,7 +106,7 @@ SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_on
 Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, Responder respond) {
   // Many requests for the size or digest of one value share a read of it.
   const std::optional<KeyLocks::Guard> alone = disk_reads_.TryAcquire(key->position);
-  if (!alone && MayBePatched(key->key) && co_await shard_->replica.ReadHeader(key)) {
+  if (!alone && co_await shard_->replica.ReadHeader(key)) {
     if (SharedBytes answer = AnswerFromMemory(*key, digest_only, limits)) co_return respond(std::move(answer));
   }
   peer::Response response = ResponseOfReplica(shard_, *key);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/core/redis/key_state.h"
@@ -44,14 +45,21 @@ Async<Result<GetReply>> ObjectCoordinator::Read(KeyPtr key, ReadOptions options,
 Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
                                                       TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
-  if (options.bytes_max != 0) {
-    const std::optional<ObjectSummary> own = co_await shard_->replica.ReadHeader(key);
-    if (own && own->bytes > options.bytes_max) co_return Fail(AboveLimitOfRead(own->bytes, options));
-  }
-  const ReadLimits limits{.bytes_max = options.bytes_max};
+  const size_t bytes_max = options.bytes_max == 0 ? SIZE_MAX : options.bytes_max;
+  ReadLimits limits{.bytes_max = std::min(kCopyBytesMax, bytes_max), .also_own = true};
   Result<ReadState> state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
+  Result<ValueRoom::Share> room;
+  while (state && state->withheld_bytes != 0) {
+    const size_t bytes = state->withheld_bytes;
+    if (bytes > bytes_max) co_return Fail(AboveLimitOfRead(bytes, options));
+    *room = {};
+    room = co_await room_.Await(bytes, deadline);
+    if (!room) co_return Fail(std::move(room.error()));
+    // An object that grows a little meanwhile needs no further read.
+    limits.bytes_max = std::min(bytes + bytes / 2, bytes_max);
+    state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
+  }
   if (!state) co_return Fail(std::move(state.error()));
-  if (state->withheld_bytes != 0) co_return Fail(AboveLimitOfRead(state->withheld_bytes, options));
   GetReply reply;
   reply.participants = std::move(state->participants);
   if (state->joined.empty()) co_return reply;

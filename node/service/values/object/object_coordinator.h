@@ -10,7 +10,10 @@ class ObjectCoordinator {
  public:
   // All outlive it.
   ObjectCoordinator(LocalShard* shard, Coordinator* coordinator, const RedisFormat* redis_format)
-      : shard_(shard), coordinator_(coordinator), redis_format_(redis_format) {}
+      : shard_(shard),
+        coordinator_(coordinator),
+        redis_format_(redis_format),
+        room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)) {}
 
   // As RequestHandler.
   Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
@@ -37,6 +40,7 @@ class ObjectCoordinator {
   LocalShard* shard_;
   Coordinator* coordinator_;
   const RedisFormat* redis_format_;
+  ValueRoom room_;  // For the objects above kCopyBytesMax that are being read.
 };
 
 }  // namespace dynamo

@@ -18,9 +18,6 @@
 namespace dynamo {
 namespace {
 
-// Values that come from the disk together are handled in a row, and the shard serves no other client meanwhile.
-constexpr size_t kValueBytesOfAShardMax = 64u << 20;
-
 Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const BucketProperties& properties) {
   if (properties.datatype || !properties.conflicts().follows_policy() ||
       properties.policy != ConflictPolicy::kSiblings) {
@@ -81,8 +78,7 @@ RedisCoordinator::RedisCoordinator(LocalShard* shard, Coordinator* coordinator, 
     : shard_(shard),
       coordinator_(coordinator),
       keys_(shard, format),
-      room_(shard->env.scope, shard->env.clock,
-            std::clamp(shard->config->object_cache_bytes, ValueRoom::kBytesMin, kValueBytesOfAShardMax)),
+      room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)),
       part_of_long_steps_(shard->env.scope, shard->env.clock, room_.bytes_max() / 4),
       answer_room_(shard->env.scope, shard->env.clock, room_.bytes_max()),
       fields_room_(shard->env.scope, shard->env.clock, room_.bytes_max()),

@@ -47,8 +47,8 @@ TEST_F(MemoryReads, AskOneOtherOwnerAndTogether) {
   for (int i = 0; i < 50; ++i) one_by_one += MessagesOf(1);
   // A question and its answer, and a little gossip. Reads that ask both others for digests need four.
   EXPECT_LT(one_by_one, 50u * 3);
-  // Some ask one, some the other.
-  EXPECT_LT(MessagesOf(50), 10u);
+  // All ask the owner that the first one has chosen. The smallest count has no gossip.
+  EXPECT_EQ(std::min({MessagesOf(20), MessagesOf(20), MessagesOf(20)}), 2u);
 }
 
 TEST_F(MemoryReads, RepairAnOwnerThatLacksTheObject) {
@@ -206,6 +206,33 @@ TEST_F(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
   ASSERT_TRUE(cluster_.node(0).disk().SpoilOne());
   EXPECT_THAT(cluster_.Read(0, kKey), ElementsAre("value"));
   EXPECT_TRUE(cluster_.RunUntil([&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); }));
+}
+
+TEST(DiskReads, OfALostLargeObjectRepairItAtAnOwnerAndElsewhere) {
+  for (const size_t place : {0U, 3U}) {
+    TestCluster cluster(WithColdDisks(1ms));
+    const std::vector<size_t> walk = cluster.WalkOf(kKey);
+    Must(cluster.Put(0, kKey, std::string(4 * kCopyBytesMax, 'v'), {}, kByAll));
+    for (const size_t node : {walk[0], walk[1]}) cluster.LoseObjects(node);
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitWhole());
+    cluster.Read(walk[place], kKey, WithR(QuorumValue::One()));
+    cluster.RunFor(1s);
+    EXPECT_EQ(cluster.Copies(kKey), 3u) << place;
+  }
+}
+
+TEST(DiskReads, SayThatOwnersWithoutTheObjectDoNotCount) {
+  TestCluster cluster(WithColdDisks(1ms));
+  Must(cluster.Put(0, kKey, "value", {}, kByAll));
+  for (const size_t place : {0U, 1U}) cluster.LoseObjects(cluster.WalkOf(kKey)[place]);
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  ReadOptions options;
+  options.notfound_ok = false;
+  const auto reply = cluster.Await(cluster.node(0).service().requests(0).Get({kKey, options}));
+  ASSERT_FALSE(reply);
+  EXPECT_THAT(reply.error().message, ::testing::HasSubstr("notfound_ok=false"));
 }
 
 }  // namespace
