@@ -402,7 +402,10 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
   if (auto refusal = co_await RunRedisRequests(&client_, &transaction.requests, std::move(watched))) {
     co_return *std::move(refusal);
   }
+  size_t bytes = 0;
+  for (const RedisRequest& request : transaction.requests) bytes += request.reply->bytes();
   redis::Reply replies = redis::Reply::Array();
+  replies.Reserve(transaction.requests.size(), bytes);
   for (RedisRequest& request : transaction.requests) {
     Count(request, began);
     replies.Add(std::exchange(*request.reply, {}));

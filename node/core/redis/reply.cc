@@ -20,6 +20,11 @@ Reply Reply::Verbatim(std::string_view text, std::string_view format) {
   return {ReplyKind::kVerbatim, 0, std::move(whole)};
 }
 
+void Reply::Reserve(size_t items, size_t bytes) {
+  constexpr size_t kBytesBeforeAnItemMax = 24;
+  text_.reserve(text_.size() + items * kBytesBeforeAnItemMax + bytes);
+}
+
 Reply& Reply::Add(ReplyView item) {
   ByteWriter out(&text_);
   out.U8(static_cast<uint8_t>(item.kind));

@@ -67,6 +67,8 @@ class Reply {
   static Reply Set() { return {ReplyKind::kSet, 0, {}}; }
   static Reply Map() { return {ReplyKind::kMap, 0, {}}; }
 
+  // Allocates the memory for further items with so many bytes() in all. Growing would copy a long reply.
+  void Reserve(size_t items, size_t bytes);
   // Appends an item to an array, set or map.
   Reply& Add(ReplyView item);
   Reply& Add(const Reply& item) { return Add(item.view()); }
