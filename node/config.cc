@@ -177,16 +177,28 @@ Status AssignAll(const GivenSettings& source, const Invocation& invocation, Node
   return {};
 }
 
+// RFC 1123, 2.1, and underscores. Resolvers read a name that ends in a number as an address.
+bool IsHostName(std::string_view name) {
+  constexpr size_t kNameBytesMax = 253, kLabelBytesMax = 63;
+  const auto in_label = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; };
+  if (name.ends_with('.')) name.remove_suffix(1);
+  if (name.size() > kNameBytesMax) return false;
+  for (;;) {
+    const std::string_view label = name.substr(0, name.find('.'));
+    if (label.empty() || label.size() > kLabelBytesMax || !std::ranges::all_of(label, in_label)) return false;
+    if (label.starts_with('-') || label.ends_with('-')) return false;
+    if (label.size() == name.size()) return label.find_first_not_of("0123456789") != std::string_view::npos;
+    name.remove_prefix(label.size() + 1);
+  }
+}
+
 // No node connects to this host, so no log would show a mistake in it.
 Result<std::string> ParseHostForClients(std::string_view text) {
-  constexpr size_t kNameBytesMax = 253;
   Result<std::string> host = ParseHost(text);
   if (!host) return host;
   boost::system::error_code is_name;
   const auto address = asio::ip::make_address(*host, is_name);
-  const auto in_name = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_'; };
-  if (is_name ? host->size() <= kNameBytesMax && std::ranges::all_of(*host, in_name) : !address.is_unspecified())
-    return host;
+  if (is_name ? IsHostName(*host) : !address.is_unspecified()) return host;
   return Fail(Errc::kInvalidArgument,
               fmt::format("\"{}\" is no host name or address that clients can connect to", text));
 }

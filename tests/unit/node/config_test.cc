@@ -270,8 +270,11 @@ TEST(Config, RejectsContradictorySettings) {
 }
 
 TEST(Config, RejectsAHostForTheSlotMapThatNoClientCanReach) {
-  for (const std::string& host : std::vector<std::string>{"0.0.0.0", "::", "$(POD)", std::string(300, 'a')})
+  for (const std::string& host :
+       std::vector<std::string>{"0.0.0.0", "::", "$(POD)", "a..b", "a.-b", "10.0.0.256", "0", std::string(64, 'a')})
     EXPECT_THAT(FakeInvocation().With({"--redis-cluster-host", host}).ErrorText(), HasSubstr("redis-cluster-host"));
+  for (const std::string host : {"node-0.demo.svc.", "my_node", "1st"})
+    EXPECT_EQ(FakeInvocation().With({"--redis-cluster-host", host}).Config().redis_cluster_host, host);
 }
 
 TEST(Config, SeveralPortsCanBeZero) {
