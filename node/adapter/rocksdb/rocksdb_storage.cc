@@ -82,6 +82,7 @@ std::vector<FoundValue> LookUpSmall(RocksdbStore& store, const std::vector<KeyIn
       if (found[i]) continue;
       TableReadLimit limit({.may_wait = waits, .reads_ahead = true, .block_bytes_max = kSmallReadBytes});
       found[i] = Lookup(store, keys[i].family, keys[i].key, limit);
+      if (limit.refusal() == TableReadLimit::Refusal::kLargeBlock) found[i] = NotSmall();
       if (found[i]) bytes += BytesOfAnswer(*found[i]);
     }
   }

@@ -10,6 +10,14 @@
 
 namespace dynamo {
 
+Status ShardContext::CheckServing() const {
+  if (!has_topology()) {
+    return Fail(Errc::kUnavailable, "this node has not joined a cluster: create one, or wait until it has joined");
+  }
+  if (removed() || !serving) return Fail(WhyNotServing());
+  return {};
+}
+
 Error ShardContext::WhyNotServing() const {
   if (removed()) {
     return {Errc::kWrongCluster, "this node was removed from cluster " + ToString(topology().cluster) +

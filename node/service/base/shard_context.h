@@ -41,6 +41,8 @@ class ShardContext {
   // from a snapshot) and may lack acknowledged writes. The node never serves again.
   bool rolled_back = false;
   Error WhyNotServing() const;
+  // Whether this node takes the requests of clients.
+  Status CheckServing() const;
   // Asks other members for a newer topology and adopts it. May be empty.
   std::function<Async<Status>()> catch_up;
   // Whether objects in the key's bucket may have siblings of which reads show only the latest. May be empty.

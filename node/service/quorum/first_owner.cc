@@ -22,6 +22,13 @@ NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan) {
   return first_full ? first_full : first_wrong_clock;
 }
 
+NodeId FirstOwnerInCluster(const ShardContext& shard, const PreferenceList& list) {
+  const auto may_run = [&](NodeId node) {
+    return shard.TakesWrites(node) || shard.view()->reached_by_others.contains(node);
+  };
+  return FirstUsableOwner(shard, PlanReplicas(list, /*sloppy=*/false, may_run));
+}
+
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) {
   for (const NodeId owner : shard.PreferenceListOf(key).owners) {
     if (owner != shard.self && owner != except && shard.TakesWrites(owner)) return owner;

@@ -12,6 +12,8 @@ namespace dynamo {
 // the others: otherwise two nodes would run the writes of one key. A node with a wrong clock can run none, and comes
 // last.
 NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan);
+// Likewise among all owners that take writes, also those that only other nodes reach.
+NodeId FirstOwnerInCluster(const ShardContext& shard, const PreferenceList& list);
 
 // An owner that takes writes, other than this node.
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {});

@@ -56,7 +56,7 @@ std::optional<Result<Bytes>> LocalStore::TryGet(const PlacedKey& key) {
   if (!found) return std::nullopt;
   Result<Bytes> stored = OnRead(key, *std::move(found));
   // The caller finds damage when it decodes the object.
-  if (stored && MergeMethodOf(*stored) != MergeMethod::kByContent)
+  if (stored && !locks_.IsHeld(key.position) && MergeMethodOf(*stored) != MergeMethod::kByContent)
     static_cast<void>(Load(key, *stored, /*may_cache=*/true));
   return stored;
 }

@@ -30,14 +30,6 @@ void AtLeastOne(std::optional<QuorumValue>* quorum) {
 
 }  // namespace
 
-Status ClientRequests::CheckServing() const {
-  if (!shard_->context().has_topology()) {
-    return Fail(Errc::kUnavailable, "this node has not joined a cluster: create one, or wait until it has joined");
-  }
-  if (shard_->context().removed() || !shard_->context().serving) return Fail(shard_->context().WhyNotServing());
-  return {};
-}
-
 Result<TimePoint> ClientRequests::DeadlineOf(const std::optional<Duration>& timeout) const {
   const ShardContext& context = shard_->context();
   const Duration wanted = timeout.value_or(context.config->request_timeout);
@@ -53,7 +45,7 @@ Result<ClientRequests::Routed> ClientRequests::ValidateAndRoute(const ObjectKey&
   if (key.type.size() + key.bucket.size() + key.key.size() > kKeyBytesMax) {
     return Fail(Errc::kInvalidArgument, "type, bucket and key together exceed 65536 bytes");
   }
-  if (Status serving = CheckServing(); !serving) return Fail(std::move(serving.error()));
+  if (Status serving = shard_->context().CheckServing(); !serving) return Fail(std::move(serving.error()));
   const Result<TimePoint> deadline = DeadlineOf(timeout);
   if (!deadline) return Fail(deadline.error());
   const ShardContext& context = shard_->context();
@@ -119,7 +111,7 @@ LongSteps& ClientRequests::long_steps() { return shard_->values().long_steps(); 
 
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (request.type.empty()) co_return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
-  if (Status serving = CheckServing(); !serving) co_return Fail(std::move(serving.error()));
+  if (Status serving = shard_->context().CheckServing(); !serving) co_return Fail(std::move(serving.error()));
   const Result<TimePoint> deadline = DeadlineOf(request.timeout);
   if (!deadline) co_return Fail(deadline.error());
   co_return co_await shard_->listings().List(std::move(request), *deadline);
@@ -141,7 +133,7 @@ Async<Status> ClientRequests::SetTypeProperties(std::string type, BucketProperti
 }
 
 Async<Status> ClientRequests::ChangeProperties(std::string type, std::string bucket, BucketPropertiesChange change) {
-  if (Status serving = CheckServing(); !serving) co_return serving;
+  if (Status serving = shard_->context().CheckServing(); !serving) co_return serving;
   const Result<BucketProperties> now = co_await GetProperties(type, bucket);
   if (!now) co_return Fail(now.error());
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);

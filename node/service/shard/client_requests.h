@@ -46,7 +46,6 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
     Origin origin;
     Shard* key_shard = nullptr;
   };
-  Status CheckServing() const;
   // `timeout`: as the client asks for it. kInvalidArgument: not more than 0.
   Result<TimePoint> DeadlineOf(const std::optional<Duration>& timeout) const;
   Result<Routed> ValidateAndRoute(const ObjectKey& key, const std::optional<Duration>& timeout) const;

@@ -118,9 +118,7 @@ Async<Result<CommandsReply>> RedisCoordinator::Relay(KeyPtr key, CommandsRequest
 std::vector<NodeId> RedisCoordinator::IntermediariesOf(const PlacedKey& key) const {
   const ClusterView& view = *shard_->view();
   if (view.reached_by_others.empty() || shard_->TypeOf(key.key) == nullptr || !MayPassOn()) return {};
-  const auto may_run = [&](NodeId node) { return shard_->TakesWrites(node) || view.reached_by_others.contains(node); };
-  const NodeId runner =
-      FirstUsableOwner(*shard_, PlanReplicas(shard_->PreferenceListOf(key), /*sloppy=*/false, may_run));
+  const NodeId runner = FirstOwnerInCluster(*shard_, shard_->PreferenceListOf(key));
   if (!view.reached_by_others.contains(runner)) return {};
   std::vector<NodeId> nodes;
   std::ranges::copy_if(shard_->PreferenceListOf(key).owners, std::back_inserter(nodes),
