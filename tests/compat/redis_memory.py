@@ -8,6 +8,8 @@ Ends with 1 if the node grows by more than its memory budget meanwhile.
 
 from __future__ import annotations
 
+import contextlib
+import http.client
 import os
 import pathlib
 import random
@@ -18,7 +20,7 @@ import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from nodes import WITH_REDIS, Cluster, Node, wait_until
+from nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
 from redis_server import Client
 
 ADDRESS = "127.0.17.20"
@@ -205,6 +207,26 @@ def read_beside_a_paused_owner(cluster: Cluster) -> int:
     return growth
 
 
+def read_large_objects_at_once(cluster: Cluster) -> int:
+    """Over HTTP, at a node that owns only some of the objects."""
+    node, size, keys = cluster.nodes[0], 5_000_000, 10
+
+    def call(method: str, number: int, body: bytes | None = None) -> int:
+        with contextlib.closing(http.client.HTTPConnection(node.address, HTTP_PORT)) as connection:
+            connection.request(method, f"/buckets/b/keys/{number % keys}", body, {"Content-Type": "text/plain"})
+            return len(connection.getresponse().read())
+
+    for number in range(keys):
+        call("PUT", number, bytes(size))
+    with ThreadPoolExecutor(3 * CLIENTS) as pool:
+        calls = [pool.submit(call, "GET", number) for number in range(3 * CLIENTS)]
+        growth = growth_until(node, lambda: all(one.done() for one in calls))
+    # The memory for responses may run out if the clients are slow.
+    if not any(one.result() == size for one in calls):
+        raise SystemExit("GET: no read has returned its object")
+    return growth
+
+
 def pipe_over_tls(binaries: pathlib.Path) -> None:
     """redis-cli reads its replies, so the node takes in its commands no faster than they run."""
     with tempfile.TemporaryDirectory(prefix="dynamo-tls-") as folder:
@@ -232,6 +254,7 @@ def main() -> int:
         growths[read_beside_a_paused_owner.__name__] = read_beside_a_paused_owner(cluster)
     with Cluster(binaries, [f"127.0.17.{number}" for number in range(20, 25)], partitions=16, options=options) as cluster:
         growths[read_a_large_hash_at_its_last_owner.__name__] = read_a_large_hash_at_its_last_owner(cluster)
+        growths[read_large_objects_at_once.__name__] = read_large_objects_at_once(cluster)
     with Cluster(binaries, [ADDRESS], partitions=16, options=options) as cluster:
         growths[back_up_large_hashes_of_one_partition.__name__] = back_up_large_hashes_of_one_partition(cluster)
     pipe_over_tls(binaries)
