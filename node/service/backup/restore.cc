@@ -292,6 +292,7 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
       held.stamp = std::max(held.stamp, answer->stamp());
     }
     held.wall_us = std::min<WallMicros>(held.wall_us, answer->wall_us());
+    held.clocks_known |= answer->of_all();
     held.renewed = std::max(held.renewed, answer->renewed());
   }
   co_return held;
@@ -319,10 +320,16 @@ Async<> Restore::Begin(peer::RestoreRun* run) {
   if (before.begun) hold.set_wall_us(before.wall_us);
   const Held held = co_await HoldAll(hold);
   // The clocks of members that do not answer may be behind by as much as clocks may differ.
-  const uint64_t behind = before.all && held.all ? 0 : apart;
+  const bool clocks_known = held.clocks_known || (before.all && held.all);
+  const uint64_t behind = clocks_known ? 0 : apart;
   run->set_stamp(stamp - std::min(stamp, behind));
   run->set_wall_us(held.wall_us - std::min<uint64_t>(held.wall_us, behind));
   run->set_renewed(held.renewed);
+  if (!before.all || !held.all) co_return;
+  // A later attempt then needs only one member for the same times.
+  hold.set_wall_us(held.wall_us);
+  hold.set_renewed_by_all(held.renewed);
+  static_cast<void>(co_await HoldAll(hold));
 }
 
 Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over) {

@@ -52,6 +52,7 @@ class Restore {
     WallMicros wall_us = 0;
     uint64_t renewed = 0;
     bool begun = false;                         // The run goes on, and `stamp` is that of its beginning.
+    bool clocks_known = false;                  // All members had answered at that beginning.
     std::optional<peer::RestoreResult> result;  // The run has ended.
   };
   Async<Held> HoldAll(peer::RestoreHold hold);

@@ -117,7 +117,9 @@ Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
   if (hold.end() || (hold.stamp() == 0 && !begun_.contains(hold.run()))) co_return held;
   const WallMicros began = hold.wall_us() == 0 ? held.wall_us() : std::min(hold.wall_us(), held.wall_us());
   const auto [begun, is_new] = begun_.try_emplace(hold.run(), Begun{hold.stamp(), began, held.stamp(), {}});
+  if (hold.renewed_by_all() != 0) begun->second = {hold.stamp(), began, hold.renewed_by_all(), {}, /*of_all=*/true};
   begun->second.until = now + kHeldFor;
+  held.set_of_all(begun->second.of_all);
   held.set_begun(!is_new);
   if (!is_new) held.set_stamp(begun->second.stamp);
   held.set_wall_us(begun->second.wall_us);

@@ -42,6 +42,7 @@ class RestoreServer {
     WallMicros wall_us = 0;
     uint64_t renewed = 0;  // When this node took new actors.
     TimePoint until;       // It is forgotten then.
+    bool of_all = false;   // The times cover the clocks of all members.
   };
 
   template <class Request, class Response>

@@ -185,6 +185,22 @@ TEST_F(RestoreTest, ResumesWhileAMemberRemembersItsBeginning) {
   EXPECT_EQ(Found(), (Counted{{"old", 40}}));
 }
 
+TEST_F(RestoreTest, KeepsItsStartTimeIfItResumesWithoutAMember) {
+  PutAll("old");
+  BackUp(keys_);
+  PutAll("mistake");
+  cluster_.RunFor(std::chrono::seconds(3));
+  BackupJob job = RestoreJob();
+  job.replace = true;
+  Begin(job, 3, "interrupted");
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).trees > 0; }));
+  cluster_.node(3).Crash();
+  cluster_.RunFor(std::chrono::seconds(20));
+  job.resume_only = true;
+  End(Begin(job, 1, "interrupted"), 1);
+  EXPECT_EQ(Found(), (Counted{{"old", 40}}));
+}
+
 TEST_F(RestoreTest, RestoresOneBucketOrKey) {
   keys_.push_back({"lww", "other", "key"});
   PutAll("old");
