@@ -135,7 +135,8 @@ Async<Status> BackupCreation::CheckFolder() {
   if (!folder) co_return Fail(folder.error());
   if (folder->cluster() != manifest_.cluster() && !progress_->job.share) {
     co_return Fail(Errc::kWrongCluster, progress_->job.url +
-                                            " has backups of another cluster: use another folder, or allow clusters to "
+                                            " has backups of another cluster, perhaps unfinished or deleted ones: use "
+                                            "another folder, or allow clusters to "
                                             "share this one (--share)");
   }
   co_return Status{};

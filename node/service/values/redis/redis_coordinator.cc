@@ -23,8 +23,8 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
       properties.policy != ConflictPolicy::kSiblings) {
     return Fail(
         Errc::kInvalidArgument,
-        fmt::format("the bucket type '{}' must have the policy siblings and allow_mult, and so must its bucket {}",
-                    key.type, PercentEncode(key.bucket)));
+        fmt::format("the bucket type '{}' must have the policy siblings and allow_mult, and so must its bucket {}{}",
+                    key.type, PercentEncode(key.bucket), properties.datatype ? "; it must not have a datatype" : ""));
   }
   // Older releases keep these objects as they are.
   return CheckMembersSupport(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
