@@ -481,6 +481,27 @@ test('offers no merge of large siblings, and does not decode them for each frame
   await tab.context().close();
 });
 
+test('limits the metadata of siblings, and does not offer to keep a value that it cannot write', async () => {
+  const headers = Array.from({ length: 600 }, (_, i) => [`X-Riak-Meta-${i}`, 'v']);
+  for (const body of ['small', 'x'.repeat(2 << 20)]) {
+    const url = cluster.store(1, '/types/siblings/buckets/tagged/keys/k?w=3');
+    assert.equal((await fetch(url, { method: 'PUT', headers, body })).status, 204);
+  }
+  const tab = await open(`${kPrefixed}#keys/siblings/tagged/k`);
+  await see(tab, 'The console can keep a value of at most');
+  assert.equal(await tab.getByText('100 metadata fields not shown').count(), 2);
+  assert.equal(await tab.getByRole('button', { name: 'Keep this value' }).count(), 1);
+  await tab.context().close();
+});
+
+test('finds a key in the open bucket, whatever bytes its name has', async () => {
+  const tab = await open(`${kPrefixed}#keys/lww/a%0Ab/one`);
+  await tab.locator('.finder [name=key]').fill('two');
+  await tab.getByRole('button', { name: 'Find' }).click();
+  await tab.waitForURL(/#keys\/lww\/a%0Ab\/two$/);
+  await tab.context().close();
+});
+
 testEachWay('has a page for each member', async (url) => {
   await page.goto(`${url}#overview`);
   await page.getByRole('link', { name: 'node2', exact: true }).click();

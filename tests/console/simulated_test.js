@@ -164,8 +164,8 @@ test('calls no cluster healthy whose members fail, start or shed', async () => {
   const fail = ({ operations: [reads] }) => (reads.failed = reads.requests);
   const ahead = (figures) => (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000));
   for (const [change, text] of [
-    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of reads are failing'],
-    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of reads are failing'],
+    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of reads failed in the last five minutes'],
+    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of reads failed in the last five minutes'],
     [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 are not accepting writes'],
     [(figures) => (figures.state = 'starting'), 'No member is serving yet'],
     [(figures, i) => i === 1 && (figures.unreached = ['node3']), 'cannot reach node3, although other members can'],

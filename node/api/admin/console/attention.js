@@ -65,8 +65,10 @@ function aboutRequests(members) {
   const found = [];
   for (const [name, many] of kOperations) {
     const failed = recentFailures(hour, name);
-    if (failed > 0.01)
-      found.push({ level: 'bad', alert: 'DynamoRequestsFail', text: `${percent(failed)} of ${many} are failing` });
+    if (failed > 0.01) {
+      const text = `${percent(failed)} of ${many} failed in the last five minutes`;
+      found.push({ level: 'bad', alert: 'DynamoRequestsFail', text });
+    }
     const slow = latencyOf(hour, name)
       .slice(-30)
       .filter((us) => us !== null);

@@ -4,7 +4,7 @@ import { h, s, lazily, link } from './dom.js';
 import { known } from './data.js';
 import { byName, forgetUser, get, notOfNode, request, requestKey, setUser, userName } from './api.js';
 import { confirmed } from './dialog.js';
-import { parseMultipart } from './multipart.js';
+import { isMetadata, parseMultipart } from './multipart.js';
 import { mark } from './overview.js';
 import { givenBucket, isDatabase, isLiteral, itemLabel, nextKeys, readRedisKey, redisKeyView } from './redis.js';
 import {
@@ -149,7 +149,6 @@ function open([type, bucket, key], changed) {
 // ---- Changes
 
 const isDeleted = ({ headers }) => headers.has('X-Riak-Deleted');
-const isMetadata = ([name]) => /^x-riak-(meta|index)-/i.test(name);
 const isPassedOn = ([name]) => /^(link|content-encoding)$/i.test(name);
 
 /** A header's value as text. */
@@ -227,7 +226,8 @@ function replaceAll(names, siblings, typed, changed) {
   const before = siblings.map(({ body }) => textOf(body)).join('');
   const body = before.includes('\r\n') && !/(?<!\r)\n/.test(before) ? typed.replaceAll('\n', '\r\n') : typed;
   const all = siblings.flatMap(({ fields }) => fields).filter((field) => isMetadata(field) || isPassedOn(field));
-  const isShared = ([name]) => siblings.every(({ headers }) => headers.get(name) === siblings[0].headers.get(name));
+  const headers = siblings.map(({ fields }) => new Headers(fields));
+  const isShared = ([name]) => headers.every((each) => each.get(name) === headers[0].get(name));
   const lost = [...new Set(all.filter((field) => !isShared(field)).map((field) => metadataText(field)[0]))];
   const question = {
     title: 'Replace all values?',
@@ -433,6 +433,29 @@ function whereView(where) {
   );
 }
 
+const kMetadataMost = 1000; // Entries of all siblings together.
+const kMetadataBytesMost = 64 << 10;
+
+function metadataView(fields, among) {
+  const all = fields.filter(isMetadata);
+  let left = kMetadataBytesMost / among;
+  const fits = ([name, value]) => (left -= name.length + value.length) >= 0;
+  const shown = all.slice(0, Math.ceil(kMetadataMost / among)).filter(fits);
+  const hidden = all.length - shown.length;
+  return [
+    ...shown.map(metadataText).map(([name, value]) => h('p', { class: 'soft' }, `${name}: `, h('bdi', null, value))),
+    hidden > 0 && h('p', { class: 'soft' }, `${plural(hidden, 'metadata field')} not shown`),
+  ];
+}
+
+const kRequestBytesMost = 1 << 20; // Of the admin port.
+
+function keepButton(sibling, names, changed) {
+  return sibling.body.length > kRequestBytesMost
+    ? h('p', { class: 'soft' }, `The console can keep a value of at most ${bytes(kRequestBytesMost)}. Use a client.`)
+    : h('button', { onclick: () => keep(names, sibling, changed) }, 'Keep this value');
+}
+
 function siblingView(sibling, names, among, changed) {
   const several = among > 1;
   const { headers, body } = sibling;
@@ -445,7 +468,6 @@ function siblingView(sibling, names, among, changed) {
     encoding && (sibling.decoded ? 'decoded, perhaps only its beginning' : 'shown without decoding'),
     modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
   ];
-  const metadata = (sibling.fields ?? [...headers]).filter(isMetadata).map(metadataText);
   return h(
     'article',
     { class: 'value', 'data-key': headers.get('ETag') },
@@ -453,8 +475,8 @@ function siblingView(sibling, names, among, changed) {
     isDeleted(sibling)
       ? h('p', null, 'Deleted.')
       : h('pre', { tabindex: 0, dir: 'auto' }, valueText(shown, shown.length, among)),
-    metadata.map(([name, value]) => h('p', { class: 'soft' }, `${name}: `, h('bdi', null, value))),
-    several && !isDeleted(sibling) && h('button', { onclick: () => keep(names, sibling, changed) }, 'Keep this value'),
+    metadataView(sibling.fields ?? [...headers], among),
+    several && !isDeleted(sibling) && keepButton(sibling, names, changed),
   );
 }
 
@@ -542,10 +564,12 @@ function finder(names, changed) {
     const { elements } = event.target;
     const typed = ['type', 'bucket', 'key'].map((name) => elements[name].value);
     readAgain(changed);
-    // The address stays, since the fields cannot hold every name.
+    // An unchanged field keeps its part of the address, since the fields cannot hold every name.
     if (names[0] && typed.every((name, i) => name === shown[i])) return;
-    const parts = typed.map(encode);
+    const parts = typed.map((name, i) => (name === shown[i] && names[i] ? names[i] : encode(name)));
+    if (parts[1] === '') parts.pop();
     if (isLiteral(typed[0], typed[1])) parts[1] = typed[1];
+    else if (isLiteral(type, bucket)) parts[1] = encode(typed[1]);
     location.hash = `keys/${parts.join('/').replace(/\/+$/, '')}`;
   };
   return h(
