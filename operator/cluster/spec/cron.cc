@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <sstream>
@@ -38,8 +37,9 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 7> kCronWord
 
 std::optional<int> NumberIn(std::string_view text, const CronField& field) {
   for (size_t at = 0; at < field.words.size(); at += 3) {
-    if (text == field.words.substr(at, 3)) return field.first + static_cast<int>(at / 3);
+    if (SameWord(text, field.words.substr(at, 3))) return field.first + static_cast<int>(at / 3);
   }
+  if (text.starts_with('+')) text.remove_prefix(1);
   const auto number = IntegerIn<int>(text);
   return number && *number >= field.first && *number <= field.last ? number : std::nullopt;
 }
@@ -93,18 +93,17 @@ std::optional<WallMicros> IntervalIn(std::string_view text) {
 }  // namespace
 
 Result<CronSchedule> CronSchedule::Parse(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   std::vector<std::string> words;
-  std::istringstream in(lower);
+  std::istringstream in{std::string(text)};
   for (std::string word; in >> word;) words.push_back(std::move(word));
-  if (lower.find("tz=") != std::string::npos) return Fail(Errc::kInvalidArgument, "a time zone belongs into timeZone");
+  if (ToLower(text).find("tz=") != std::string::npos)
+    return Fail(Errc::kInvalidArgument, "a time zone belongs into timeZone");
   if (words.empty() || !words[0].starts_with('@')) return ParseFields(words);
   for (const auto& [word, fields] : kCronWords) {
-    if (words.size() == 1 && words[0] == word) return Parse(fields);
+    if (words.size() == 1 && SameWord(words[0], word)) return Parse(fields);
   }
   CronSchedule out;
-  if (words.size() == 2 && words[0] == "@every") out.every_ = IntervalIn(words[1]).value_or(0);
+  if (words.size() == 2 && SameWord(words[0], "@every")) out.every_ = IntervalIn(ToLower(words[1])).value_or(0);
   if (out.every_ != 0) return out;
   return Fail(Errc::kInvalidArgument,
               "expected @hourly, @daily, @weekly, @monthly, @yearly, or @every with whole minutes, as in @every 1h30m");
@@ -120,7 +119,9 @@ Result<CronSchedule> CronSchedule::ParseFields(const std::vector<std::string>& w
     for (std::string_view rest = words[i];;) {
       const size_t comma = rest.find(',');
       const std::string_view part = rest.substr(0, comma);
-      const auto some = BitsOf(part, field);
+      // As in a CronJob, a list may have empty parts.
+      const bool skipped = part.empty() && words[i].find_first_not_of(',') != std::string::npos;
+      const auto some = skipped ? 0 : BitsOf(part, field);
       if (!some) {
         return Fail(Errc::kInvalidArgument,
                     fmt::format("\"{}\" is no {}: expected {} to {}, *, or ranges, lists and steps of them", words[i],

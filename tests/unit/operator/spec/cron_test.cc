@@ -67,5 +67,11 @@ TEST(Cron, FollowsItsTimeZoneAndMakesOneBackupOnTheDaysThatClocksChange) {
     EXPECT_EQ(CronTimeAfter("@daily", "2026-07-01T00:00:00Z", wrong), "refused") << wrong;
 }
 
+TEST(Cron, TakesSignsAndEmptyPartsAndQuotesErrorsAsTyped) {
+  EXPECT_EQ(CronSchedule::Parse("+5,,30, 2 * * *").value().After(0), CronSchedule::Parse("5 2 * * *").value().After(0));
+  EXPECT_FALSE(CronSchedule::Parse(", 2 * * *"));
+  EXPECT_NE(CronSchedule::Parse("0 2 * * SAT-SUN").error().message.find("SAT-SUN"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace dynamo::op
