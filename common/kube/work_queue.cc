@@ -13,6 +13,17 @@ WorkQueue::WorkQueue(Clock* clock, Metrics* metrics, Options options) : clock_(c
   retries_ = &metrics->counter("workqueue_retries_total", "Keys added after a failure.", labels);
 }
 
+void WorkQueue::SetGroup(const std::string& key, const std::string& group) {
+  const std::lock_guard lock(mutex_);
+  groups_.erase(key);
+  if (!group.empty()) groups_.emplace(key, group);
+}
+
+std::string_view WorkQueue::GroupOf(const std::string& key) const {
+  const auto found = groups_.find(key);
+  return found == groups_.end() ? std::string_view() : found->second;
+}
+
 void WorkQueue::Add(const std::string& key) { AddAfter(key, Duration(0)); }
 
 void WorkQueue::AddAfter(const std::string& key, Duration delay) {
@@ -44,6 +55,10 @@ void WorkQueue::Forget(const std::string& key) {
 
 bool WorkQueue::MayBegin(const std::string& key) const {
   if (in_work_.contains(key)) return false;
+  if (const std::string_view group = GroupOf(key); !group.empty() && options_.per_group_max != 0) {
+    const auto in_group = [&](const std::string& other) { return GroupOf(other) == group; };
+    if (std::ranges::count_if(in_work_, in_group) >= options_.per_group_max) return false;
+  }
   const std::string_view namespace_ = std::string_view(key).substr(0, key.find('/') + 1);
   const auto is_neighbour = [namespace_](const std::string& other) { return other.starts_with(namespace_); };
   return options_.per_namespace_max == 0 || std::ranges::count_if(in_work_, is_neighbour) < options_.per_namespace_max;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "common/base/metrics.h"
 #include "common/kube/kube_clock.h"
@@ -21,11 +22,14 @@ class WorkQueue {
     Duration backoff_min = std::chrono::milliseconds(5), backoff_max = std::chrono::seconds(1000);
     // How many keys of one namespace are processed at a time, so that slow ones leave workers to others. 0: any number.
     int per_namespace_max = 0;
+    int per_group_max = 0;  // Likewise, of one group.
   };
 
   // `metrics` may be null.
   WorkQueue(Clock* clock, Metrics* metrics, Options options);
 
+  // Keys of one group are slow for the same reasons. Empty: the key is in none, as at first.
+  void SetGroup(const std::string& key, const std::string& group);
   // Adds a key for immediate processing. A key that is being processed is queued again afterwards.
   void Add(const std::string& key);
   // Adds a key after `delay`, unless it is due earlier.
@@ -44,6 +48,7 @@ class WorkQueue {
 
  private:
   void Schedule(const std::string& key, TimePoint at);
+  std::string_view GroupOf(const std::string& key) const;
   bool MayBegin(const std::string& key) const;
   void Report();
 
@@ -56,6 +61,7 @@ class WorkQueue {
   std::condition_variable wake_;
   std::map<std::string, TimePoint> due_;
   std::set<std::string> in_work_;
+  std::map<std::string, std::string> groups_;
   std::map<std::string, int> failures_;
   bool stopped_ = false;
 };

@@ -27,8 +27,8 @@ namespace {
 
 constexpr char kLeaseName[] = "dynamo-operator";
 constexpr Duration kBackoffMax = std::chrono::minutes(1);
-// A node that does not answer holds up one of them.
-constexpr int kWorkersOfAKind = 8, kWorkersForANamespace = 3;
+// A node or a backup storage that does not answer holds up one of them.
+constexpr int kWorkersOfAKind = 8, kWorkersForANamespace = 3, kWorkersForACluster = 2;
 // Timeouts for requests to the Lease. They must end within the 5 s between the end of this
 // leadership and the beginning of the next one.
 constexpr http::Timeouts kLeaseTimeouts{.connect = std::chrono::milliseconds(1000),
@@ -50,21 +50,26 @@ class Jobs {
  public:
   Jobs(const kube::Resource& resource, const std::string& namespace_, kube::RestClient* client, const Logger& log,
        Metrics* metrics, kube::Clock* clock, std::unique_ptr<kube::Reconciler> reconciler,
-       std::string (*key_of)(const kube::Object&) = kube::KeyOf)
+       std::string (*key_of)(const kube::Object&) = kube::KeyOf, kube::Store::OnChange on_change = {})
       : key_of_(key_of),
         reconciler_(std::move(reconciler)),
-        queue_(std::make_unique<kube::WorkQueue>(clock, metrics,
-                                                 kube::WorkQueue::Options{resource.plural, std::chrono::milliseconds(5),
-                                                                          kBackoffMax, kWorkersForANamespace})),
+        queue_(std::make_unique<kube::WorkQueue>(
+            clock, metrics,
+            kube::WorkQueue::Options{resource.plural, std::chrono::milliseconds(5), kBackoffMax,
+                                     namespace_.empty() ? kWorkersForANamespace : 0, kWorkersForACluster})),
         controller_(std::make_unique<kube::Controller>(reconciler_.get(), queue_.get(), log, metrics,
                                                        kube::Controller::Options{resource.plural, kWorkersOfAKind})),
         informer_(std::make_unique<kube::Informer>(
             client, log,  // With crd.install=false the API server may have the definitions of an older version.
             kube::Reflector::Options{
                 .resource = resource, .namespace_ = namespace_, .list = {}, .may_be_missing = true},
-            [queue = queue_.get(), key_of](const std::string&, const kube::ObjectRef& before,
-                                           const kube::ObjectRef& after) {
-              if (NeedsReconcile(before, after)) queue->Add(key_of(after ? *after : *before));
+            [queue = queue_.get(), key_of, on_change = std::move(on_change)](
+                const std::string& changed, const kube::ObjectRef& before, const kube::ObjectRef& after) {
+              if (on_change) on_change(changed, before, after);
+              if (!NeedsReconcile(before, after)) return;
+              const std::string key = key_of(after ? *after : *before);
+              queue->SetGroup(key, after ? NamedClusterKeyOf(*after) : "");
+              queue->Add(key);
             })) {}
 
   void Wake(const std::string& key) const { queue_->Add(key); }
@@ -106,6 +111,14 @@ bool NeedsReconcile(const kube::ObjectRef& before, const kube::ObjectRef& after)
     return then == nullptr || now == nullptr ? then != now : *then != *now;
   };
   return differs("metadata.generation") || differs("metadata.annotations") || differs("metadata.deletionTimestamp");
+}
+
+std::string ScheduleConcernedBy(const kube::ObjectRef& before, const kube::ObjectRef& after) {
+  if (!before || !after) return "";
+  const Job then = ParseJob(*before), now = ParseJob(*after);
+  const std::string schedule = kube::LabelOf(*after, kScheduleLabel);
+  if (schedule.empty() || !now.HasEnded() || then.Reason() == now.Reason()) return "";
+  return kube::MakeKey(kube::NamespaceOf(*after), schedule);
 }
 
 std::string ClusterDomainIn(const std::string& resolv_conf) {
@@ -152,14 +165,22 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
                         {"dynamocluster", std::chrono::milliseconds(5), kBackoffMax, workers_for_a_namespace});
   kube::Controller controller(&reconciler, &queue, log, &metrics, {"dynamocluster", options.workers});
 
-  const Jobs backups(DynamoBackups(), options.watch_namespace, client->get(), log, &metrics, &clock,
-                     std::make_unique<JobReconciler>(client->get(), &events, log, &DynamoBackups(), cluster.nodes));
   const Jobs restores(DynamoRestores(), options.watch_namespace, client->get(), log, &metrics, &clock,
                       std::make_unique<JobReconciler>(client->get(), &events, log, &DynamoRestores(), cluster.nodes));
   const Jobs schedules(DynamoBackupSchedules(), options.watch_namespace, client->get(), log, &metrics, &clock,
                        std::make_unique<ScheduleReconciler>(client->get(), log, &metrics, cluster.nodes));
+  const auto wake_schedule = [&](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
+    if (const std::string key = ScheduleConcernedBy(before, after); !key.empty()) schedules.Wake(key);
+  };
+  const Jobs backups(DynamoBackups(), options.watch_namespace, client->get(), log, &metrics, &clock,
+                     std::make_unique<JobReconciler>(client->get(), &events, log, &DynamoBackups(), cluster.nodes),
+                     kube::KeyOf, wake_schedule);
+  // Several resources may name one bucket type.
   const Jobs types(DynamoBucketTypes(), options.watch_namespace, client->get(), log, &metrics, &clock,
-                   std::make_unique<BucketTypeReconciler>(client->get(), log, cluster.nodes));
+                   std::make_unique<BucketTypeReconciler>(client->get(), log, cluster.nodes), kube::KeyOf,
+                   [&types](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
+                     if (before && NeedsReconcile(before, after)) types.WakeAllOf(NamedClusterKeyOf(*before));
+                   });
   // All users of a cluster are written together.
   const Jobs users(DynamoUsers(), options.watch_namespace, client->get(), log, &metrics, &clock,
                    std::make_unique<UserReconciler>(client->get(), log, cluster.nodes, RandomUuid), NamedClusterKeyOf);

@@ -31,6 +31,9 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
 // status do not.
 bool NeedsReconcile(const kube::ObjectRef& before, const kube::ObjectRef& after);
 
+// The key of the schedule whose DynamoBackup has ended, or has changed its result since. Empty: there is none.
+std::string ScheduleConcernedBy(const kube::ObjectRef& before, const kube::ObjectRef& after);
+
 // The DNS domain of the Kubernetes cluster, as the resolv.conf of a pod names it (svc.DOMAIN and DOMAIN in its
 // search list); cluster.local if it does not.
 std::string ClusterDomainIn(const std::string& resolv_conf);

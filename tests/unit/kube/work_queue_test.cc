@@ -44,6 +44,20 @@ TEST(WorkQueue, LeavesWorkersToOtherNamespaces) {
   EXPECT_EQ(queue.Get(), "slow/c");
 }
 
+TEST(WorkQueue, LeavesWorkersToOtherGroupsOfANamespace) {
+  ManualClock clock;
+  WorkQueue queue(&clock, nullptr, {.per_group_max = 2});
+  for (const char* key : {"shop/a", "shop/b", "shop/c"}) {
+    queue.SetGroup(key, "hangs");
+    queue.Add(key);
+  }
+  queue.SetGroup("shop/d", "works");
+  queue.AddAfter("shop/d", std::chrono::seconds(1));
+  for (const char* key : {"shop/a", "shop/b", "shop/d"}) EXPECT_EQ(queue.Get(), key);
+  queue.Done("shop/a");
+  EXPECT_EQ(queue.Get(), "shop/c");
+}
+
 TEST(WorkQueue, KeepsEarlierOfTwoDelays) {
   ManualClock clock;
   WorkQueue queue(&clock, nullptr, {});

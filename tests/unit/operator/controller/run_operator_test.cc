@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "common/base/net.h"
+#include "operator/cluster/spec/job.h"
 #include "operator/controller/status_server.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/temporary_directory.h"
@@ -324,6 +325,17 @@ TEST(NeedsReconcile, IgnoresStatusUpdates) {
   EXPECT_TRUE(changed({{"metadata", {{"uid", "another"}}}}));
   EXPECT_TRUE(NeedsReconcile(nullptr, std::make_shared<const kube::Object>(before)));
   EXPECT_TRUE(NeedsReconcile(std::make_shared<const kube::Object>(before), nullptr));
+}
+
+TEST(ScheduleConcernedBy, OnlyAChangedResultOfItsBackup) {
+  const auto backup = [](const char* reason) {
+    const kube::Object ready{{"type", "Ready"}, {"status", "False"}, {"reason", reason}};
+    return std::make_shared<const kube::Object>(
+        kube::Object{{"metadata", {{"namespace", "shop"}, {"labels", {{kScheduleLabel, "daily"}}}}},
+                     {"status", {{"state", "Complete"}, {"conditions", kube::json::array{ready}}}}});
+  };
+  EXPECT_EQ(ScheduleConcernedBy(backup("NotChecked"), backup("BackupsUnreadable")), "shop/daily");
+  EXPECT_EQ(ScheduleConcernedBy(backup("NotChecked"), backup("NotChecked")), "");
 }
 
 }  // namespace
