@@ -61,6 +61,13 @@ bool MayCreate(const Object& cluster, const admin::CreateTypeOperation& wanted) 
          OwnerAllowsAnyReplicas(cluster, wanted.name);
 }
 
+constexpr char kUnfitForRedis[] = "Redis clients need the bucket type redis with the policy siblings and no datatype";
+
+// A type can be neither changed nor deleted.
+bool LocksOutRedis(const admin::CreateTypeOperation& type) {
+  return type.name == "redis" && (type.policy != "siblings" || type.datatype);
+}
+
 // Empty if there are enough members.
 std::string RemarkOnReplicas(const admin::Topology& ring, uint32_t replicas) {
   const auto members = std::ranges::count_if(ring.members, HoldsPlace);
@@ -138,6 +145,9 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     if (StringAt(nodes->cluster, "status.restore.state") == "Pending")
       return NotReady(subject, kClusterRestoring,
                       "the cluster has not restored spec.restoreFrom yet, which brings its types");
+    if (LocksOutRedis(wanted))
+      return NotReady(subject, "SpecInvalid",
+                      fmt::format("{}: correct the resource, or create this type with dynamoctl", kUnfitForRedis));
     if (!MayCreate(nodes->cluster, wanted)) {
       return NotReady(
           subject, "TooFewReplicas",
@@ -161,8 +171,6 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
                      : "; " + full + ", or revert the change with dynamoctl cluster cancel in the pod of a ready node";
     return NotReady(subject, "ReplicasChanging", fmt::format("to {}{}", there->n_next, waits));
   }
-  if (there->n_val == wanted.n_val)
-    return After(subject->Report(true, "Ready", RemarkOnReplicas(ring, wanted.n_val)), kPollReadyType);
   if (!MayChangeReplicas(nodes->cluster, *there, wanted.n_val)) {
     return NotReady(subject, "ChangeNotAllowed",
                     fmt::format("the bucket type {0} has {1} replicas. A built-in type, or fewer replicas than the "
@@ -175,6 +183,10 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
   if (!rival->empty()) {
     return NotReady(subject, "TypeClaimed",
                     fmt::format("the older DynamoBucketType {} sets another number of replicas", *rival));
+  }
+  if (there->n_val == wanted.n_val) {
+    const std::string remark = LocksOutRedis(wanted) ? kUnfitForRedis : RemarkOnReplicas(ring, wanted.n_val);
+    return After(subject->Report(true, "Ready", remark), kPollReadyType);
   }
   if (!paused.empty()) return NotReady(subject, kClusterPaused, paused);
   // The change would wait for a node that is away, and keep it from being replaced.

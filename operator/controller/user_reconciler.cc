@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
-#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -264,15 +264,19 @@ UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const Answ
   }
   if (!ask) return {"", kPollMissing};
   const std::string sample = fmt::format("\n{} ", kUsersFileHashGauge);
-  const auto wanted = static_cast<double>(UsersFileHash(file));
+  const int64_t wanted = UsersFileHash(file);
+  Lag lag{"", kPollMissing};
   for (const NodeView& node : nodes->ready) {
     const auto metrics = nodes_.connect(node, nodes_.timeout).GetMetrics();
     if (!metrics) return {node.name + " does not say which users it has", kPollMissing};
     const size_t at = metrics->find(sample);
-    if (at != std::string::npos && std::strtod(metrics->c_str() + at + sample.size(), nullptr) != wanted)
-      return {node.name + " has not read the changed users yet", kPollNodesForUsers};
+    if (at == std::string::npos) continue;
+    const int64_t loaded = std::llround(std::strtod(metrics->c_str() + at + sample.size(), nullptr));
+    if (loaded == wanted) continue;
+    if (lag.message.empty()) lag = {node.name + " has not read the changed users yet", kPollNodesForUsers};
+    lag.earlier_files.insert(loaded);
   }
-  return {"", kPollMissing};
+  return lag;
 }
 
 NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& name) {
@@ -298,6 +302,8 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     if (!IsRefused(error)) return tl::unexpected(error);
     return tell_all({"UsersNotWritten", error.message}, tl::unexpected(error));
   };
+  const std::string key = kube::MakeKey(namespace_, name);
+  if (cluster->empty() || users.empty()) recent_.Forget(key);
   if (cluster->empty()) return tell_all({"ClusterMissing", NoSuchCluster(name)}, {});
   const std::string elsewhere = WhyUsersAreElsewhere(*cluster);
   const Answer<bool> in_use = elsewhere.empty() ? Answer<bool>(true) : AreUsersMounted(*cluster);
@@ -323,7 +329,11 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   const auto is_new = [&](size_t i) {
     return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));
   };
-  const bool any_new = std::ranges::any_of(std::views::iota(size_t{0}, users.size()), is_new);
+  std::vector<const UserEntry*> awaited;
+  for (size_t i = 0; i < users.size(); ++i) {
+    if (is_new(i)) awaited.push_back(table.Find(kube::NameOf(users[i])));
+  }
+  recent_.Note(key, UsersFileHash(table.File()), awaited);
   Lag lag{"", kPollMissing};
   Result<admin::Topology> ring = Fail(Errc::kUnavailable, "no node was asked");
   if (!elsewhere.empty()) {
@@ -331,7 +341,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
            "UsersElsewhere"};
   } else if (!users.empty()) {
     const auto nodes = FindJobNodes(reader, namespace_, name);
-    lag = LagOfNodes(*cluster, nodes, table.File(), any_new);
+    lag = LagOfNodes(*cluster, nodes, table.File(), !awaited.empty());
     if (nodes && !nodes->ready.empty()) ring = nodes_.connect(NodeToAsk(nodes_, *nodes), nodes_.timeout).GetTopology();
   }
 
@@ -346,7 +356,9 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
       continue;
     }
     Verdict verdict = verdicts[i] ? *verdicts[i] : Verdict{"SecretMissing", verdicts[i].error().message};
-    if (!lag.message.empty() && (is_new(i) || (lag.of_all && verdict.reason == "Ready")))
+    const auto has_user = [&](int64_t file) { return recent_.Has(key, file, *table.Find(kube::NameOf(users[i]))); };
+    const bool waits = is_new(i) && (lag.earlier_files.empty() || !std::ranges::all_of(lag.earlier_files, has_user));
+    if (!lag.message.empty() && (waits || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
     if (verdict.reason == "Ready") {
       for (const std::string& doubt : DoubtsAbout(kube::ArrayAt(users[i], "spec.grants"), ring ? &*ring : nullptr))

@@ -1,16 +1,18 @@
 // Writes the users of a cluster from its DynamoUsers, and for each user a Secret to log in with.
 //
 // A user leaves the nodes' file only when its resource is deleted. After any fault it keeps what it had, and no fault
-// of one user holds up another. A new or changed user is Ready once the nodes have read the file, and no user is
+// of one user holds up another. A new or changed user is Ready once the nodes have read a file with it, and no user is
 // Ready while no node runs or one runs without that file. The file is kept up to date as long as a pod mounts it,
 // whatever the spec says.
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "common/users/password.h"
+#include "operator/cluster/recent_user_files.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/node_requests.h"
@@ -45,6 +47,7 @@ class UserReconciler final : public kube::Reconciler {
     Duration poll;
     bool of_all = false;  // Also of the users that were Ready and have not changed.
     const char* reason = "NodesPending";
+    std::set<int64_t> earlier_files = {};  // Not empty: the only reason is that nodes have these files.
   };
 
   struct Binding {
@@ -79,6 +82,7 @@ class UserReconciler final : public kube::Reconciler {
   const GeneratePassword generate_password_;
   const uint32_t hash_iterations_;
   const Hash hash_;
+  RecentUserFiles recent_;
 };
 
 }  // namespace dynamo::op

@@ -519,5 +519,38 @@ TEST_F(AccessTest, BucketTypeTakesNoReplicasFromOthers) {
   EXPECT_THAT(SettledType("rival"), StartsWith("False TypeClaimed: the older DynamoBucketType carts"));
 }
 
+TEST_F(AccessTest, UserIsReadyOnceAnEarlierFileHasItAsItIs) {
+  PassUsers();
+  users_in_pods = SecretField("demo-users", "users.yaml");
+  for (const char* name : {"kept", "regranted"}) AddUser(name);
+  Pass("users", "demo", [&] {
+    EXPECT_THAT(Said("users", "kept"), StartsWith("False NodesPending"));
+    users_in_pods = SecretField("demo-users", "users.yaml");
+    Patch("users", "regranted", {{"spec", {{"grants", Grants("riak_kv.put")}}}});
+    AddUser("later");
+  });
+  EXPECT_EQ(Said("users", "kept"), "True Ready: ");
+  for (const char* name : {"regranted", "later"}) EXPECT_THAT(Said("users", name), StartsWith("False NodesPending"));
+}
+
+TEST_F(AccessTest, BucketTypeDoesNotLockOutRedisClients) {
+  Add("buckettypes", "counting", {{"typeName", "redis"}, {"datatype", "counter"}});
+  Add("buckettypes", "latest", {{"typeName", "redis"}, {"policy", "lww"}});
+  for (const char* name : {"counting", "latest"}) EXPECT_THAT(SettledType(name), StartsWith("False SpecInvalid"));
+  EXPECT_THAT(Asked(), ElementsAre());
+  ring.types.push_back({"redis", "lww", "sync"});
+  ring.types.back().n_val = 3;
+  EXPECT_THAT(SettledType("latest"), StartsWith("True Ready: Redis clients need"));
+}
+
+TEST_F(AccessTest, BucketTypeIsClaimedAsSoonAsAnOlderResourceDiffers) {
+  for (const char* name : {"older", "younger"}) {
+    Add("buckettypes", name, {{"typeName", "carts"}});
+    EXPECT_EQ(SettledType(name), "True Ready: ");
+  }
+  Patch("buckettypes", "older", {{"spec", {{"replicas", 5}}}});
+  EXPECT_THAT(SettledType("younger"), StartsWith("False TypeClaimed"));
+}
+
 }  // namespace
 }  // namespace dynamo::op
