@@ -83,6 +83,12 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
                     fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
   }
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
+  const std::string began_at = job.run && job.attempts > 0 && !job.restores ? job.run->cluster_id : "";
+  const std::string cluster_id = kube::StringAt(cluster, "status.clusterID");
+  if (!began_at.empty() && !cluster_id.empty() && began_at != cluster_id) {
+    return JobState{"Failed", "JobFailed",
+                    fmt::format("the cluster {} was created again while this backup ran", job.cluster)};
+  }
   if (job.attempts == 0 && !nodes.storage_pending.empty())
     return JobState{"Pending", "NodesBusy", nodes.storage_pending};
   if (const Status allowed = CheckUrlAllowed(cluster, job.asks.url, job.restores && job.of_operator);
@@ -291,6 +297,7 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
   }
   const auto backup = ChooseBackup(job, nodes);
   if (!backup) return ReportNoChoice(subject, backup.error());
+  job.backup = *backup;
   // The choice holds while the restore waits.
   const Object choice{{"backup", *backup}, {"clusterID", kube::StringAt(nodes.cluster, "status.clusterID")}};
   if (const auto chosen = subject->WriteStatus(choice); !chosen) return tl::unexpected(chosen.error());

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <utility>
+#include <vector>
 
 #include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 namespace {
 
-// About 400 KiB with the longest names. Beyond it the oldest entry goes.
+// About 500 KiB with the longest names. Beyond it the oldest entry goes.
 constexpr size_t kRestoresLoggedMax = 1000;
 
 std::string RestoreLogName(const std::string& cluster) { return cluster + "-restores"; }
@@ -27,6 +28,20 @@ std::string LogKeyOf(const Job& job) { return job.of_operator ? kFirstRestoreKey
 
 kube::Object EntryOf(const kube::Object& log, const Job& job) {
   return EntryIn(kube::Find(log, "data." + LogKeyOf(job)));
+}
+
+// The restore's own entry, then those with its name whose spec says the same in other words.
+std::vector<kube::Object> EntriesLike(const kube::Object& log, const Job& job) {
+  std::vector<kube::Object> entries{EntryOf(log, job)};
+  const kube::json::value* all = kube::Find(log, "data");
+  if (all == nullptr || !all->is_object()) return entries;
+  const std::string asked = job.FingerprintWith(job.asks.backup), chosen = job.FingerprintWith(job.ChosenBackup());
+  for (const auto& item : all->get_object()) {
+    kube::Object entry = EntryIn(&item.value());
+    if (kube::StringAt(entry, "asked") == asked || kube::StringAt(entry, "chosen") == chosen)
+      entries.push_back(std::move(entry));
+  }
+  return entries;
 }
 
 std::optional<RestoreLog::Source> FirstSourceIn(const kube::Object& log, const std::string& cluster_id) {
@@ -65,11 +80,11 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
   const auto log = Read();
   if (!log) return tl::unexpected(log.error());
   const std::string data_id = kube::StringAt(cluster_, "status.clusterID");
-  const kube::Object known = EntryOf(*log, job);
   // Only the log tells it to a cluster that has adopted the volumes.
   const bool inherits = kube::Find(cluster_, "spec.restoreFrom") != nullptr ||
                         kube::Find(cluster_, "status.restore") != nullptr || FirstSourceIn(*log, data_id);
-  if (!known.empty() && (inherits || kube::StringAt(known, "clusterID") == data_id)) {
+  for (const kube::Object& known : EntriesLike(*log, job)) {
+    if (known.empty() || (!inherits && kube::StringAt(known, "clusterID") != data_id)) continue;
     if (kube::StringAt(known, "uid") == job.id) return std::nullopt;
     return kube::StringAt(known, "at");
   }
@@ -81,8 +96,12 @@ kube::Answer<std::optional<std::string>> RestoreLog::Claim(const Job& job) {
     };
     data[std::ranges::min_element(all->get_object(), {}, time_of)->key()] = nullptr;
   }
-  const kube::Object entry{
-      {"name", job.name}, {"uid", job.id}, {"clusterID", data_id}, {"at", kube::Time(client_->clock()->Wall())}};
+  const kube::Object entry{{"name", job.name},
+                           {"uid", job.id},
+                           {"clusterID", data_id},
+                           {"at", kube::Time(client_->clock()->Wall())},
+                           {"asked", job.FingerprintWith(job.asks.backup)},
+                           {"chosen", job.FingerprintWith(job.ChosenBackup())}};
   data[job.Fingerprint()] = kube::json::serialize(entry);
   if (const auto written = Write(*log, std::move(data)); !written) return tl::unexpected(written.error());
   return std::nullopt;

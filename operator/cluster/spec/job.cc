@@ -180,6 +180,13 @@ std::string Job::Fingerprint() const {
   return ToHex(HashOf(kube::json::serialize(all)));
 }
 
+std::string Job::FingerprintWith(const std::string& backup_id) const {
+  Job alike = *this;
+  alike.asks.url = WithoutEndSlashes(asks.url);
+  alike.asks.backup = backup_id;
+  return alike.Fingerprint();
+}
+
 std::string EncodeRun(const Job& job, const JobRun& run) {
   kube::Object out{{"of", job.Fingerprint()}, {"uid", run.uid}, {"backup", run.backup}, {"at", run.at}};
   if (!run.cluster_id.empty()) out["clusterID"] = run.cluster_id;
@@ -273,7 +280,10 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
     return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
   if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress, job.asks.replace)};
-  return {"Partial", "Incomplete", fmt::format("objects may be missing: {}", progress.gaps.front())};
+  std::string message = "objects may be missing: " + progress.gaps.front();
+  if (progress.gaps.size() > 1) message += fmt::format(", and {} more in status.gaps", progress.gaps.size() - 1);
+  if (job.restores) message += "; " + StatisticsOf(progress, job.asks.replace);
+  return {"Partial", "Incomplete", std::move(message)};
 }
 
 kube::Object ReportJob(const Job& job, const JobState& state, const std::optional<admin::Backup>& progress,

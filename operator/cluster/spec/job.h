@@ -91,6 +91,8 @@ struct Job {
   bool WasOnlyTurnedAway() const;
   // Of its name and its spec.
   std::string Fingerprint() const;
+  // As if the spec named that backup, and equal for all spellings of its folder.
+  std::string FingerprintWith(const std::string& backup_id) const;
 };
 
 Job ParseJob(const kube::Object& object);

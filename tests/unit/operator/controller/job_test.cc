@@ -97,7 +97,9 @@ TEST_F(JobTest, KeepsAListingUnlessItIsTooLarge) {
 TEST_F(JobTest, ReportsGapsAndFailures) {
   for (const auto& [state, gaps, expected] :
        std::vector<std::tuple<const char*, std::vector<std::string>, const char*>>{
-           {"done", {"partition 5"}, "True Incomplete: objects may be missing: partition 5"},
+           {"done",
+            {"partition 5", "partition 6"},
+            "True Incomplete: objects may be missing: partition 5, and 1 more in status.gaps"},
            {"failed", {}, "True JobFailed: disk full"}}) {
     Add("backups", state);
     Pass("backups", state), EndJobs(state, gaps), Pass("backups", state);
@@ -767,6 +769,30 @@ TEST_F(JobTest, JobFailsIfTheApiServerRefusesTheResultInItsAnnotation) {
   Backup();
   EXPECT_EQ(Said("backups", "monday", "Stalled"),
             "True JobFailed: the annotation dynamo.internal/run has no valid result");
+}
+
+TEST_F(JobTest, RestoreDoesNotRunAgainWithItsSourceInOtherWords) {
+  StoreBackup("good");
+  Add("restores", "back");
+  RunFor({});
+  StoreBackup("later");
+  for (const Object& spec : {Object{{"url", std::string(kUrl) + "/"}}, Object{{"backup", "good"}}}) {
+    Delete("restores", "back");
+    Add("restores", "back", spec);
+    RunFor({});
+    EXPECT_THAT(Said("restores", "back"), StartsWith("False RanBefore"));
+  }
+  EXPECT_EQ(begun.size(), 1u);
+}
+
+TEST_F(JobTest, InterruptedBackupDoesNotGoOnWithOtherData) {
+  Add("backups", "monday");
+  Backup();
+  RestartNodes();
+  SetClusterStatus({{"clusterID", "other"}});
+  RunFor({});
+  EXPECT_THAT(Said("backups", "monday"), HasSubstr("was created again"));
+  EXPECT_EQ(begun.size(), 1u);
 }
 
 }  // namespace
