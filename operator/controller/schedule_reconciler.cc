@@ -41,6 +41,21 @@ std::string DeletionIdOf(const Job& newest, const std::string& backup) {
   return fmt::format("{}-{}", newest.id, ToHex(HashOf(backup)).substr(0, 12));
 }
 
+// The ids of the backups that restores of the namespace use, or that new clusters will restore.
+kube::Answer<std::set<std::string>> BackupsInUse(const kube::LiveReader& reader, const std::string& namespace_) {
+  std::set<std::string> ids;
+  const auto clusters = reader.List(DynamoClusters(), namespace_, "");
+  if (!clusters) return tl::unexpected(clusters.error());
+  for (const Object& cluster : clusters->items) {
+    if (StringAt(cluster, "status.clusterID").empty() || StringAt(cluster, "status.restore.state") == "Pending")
+      ids.insert(StringAt(cluster, "spec.restoreFrom.backup"));
+  }
+  const auto restores = UnendedRestores(reader, namespace_);
+  if (!restores) return tl::unexpected(restores.error());
+  for (const Job& restore : *restores) ids.insert(restore.ChosenBackup());
+  return ids;
+}
+
 // The condition Ready of the last pass, if it has this reason.
 std::optional<JobState> EarlierTrouble(const Object& schedule, const char* reason) {
   const auto conditions = kube::Conditions::FromStatus(schedule);
@@ -138,13 +153,13 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   admin::Client node = nodes_.connect(chosen, nodes_.operation_timeout);
   const auto stored = ListBackups(nodes_, chosen, newest.asks.url);
   if (!stored) return Deletion{.error = stored.error().message};
-  const auto restores = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(object));
-  if (!restores) return tl::unexpected(restores.error());
+  const auto in_use = BackupsInUse(kube::LiveReader(client()), kube::NamespaceOf(object));
+  if (!in_use) return tl::unexpected(in_use.error());
   // Each is deleted by its id, since others may add backups to the folder at any time.
   const std::set<std::string> expired = schedule.Expired(stored->backups, newest, nodes->cluster);
   for (const std::string& id : expired) {
     // Nodes protect only the backup of a restore that runs. This one stays until the next backup.
-    if (std::ranges::count(*restores, id, &Job::ChosenBackup) > 0) continue;
+    if (in_use->contains(id)) continue;
     admin::BackupOperation asks;
     asks.url = newest.asks.url;
     asks.backup = id;
@@ -179,12 +194,14 @@ kube::Answer<ScheduleReconciler::Deletion> ScheduleReconciler::DeleteOld(const O
   return all;
 }
 
-kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object& schedule) {
+kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object& schedule,
+                                                                    std::optional<admin::Backups>* listing) {
   const auto nodes =
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
   if (!nodes->unavailable.empty() || !nodes->storage_pending.empty()) return EarlierTroubleOfFolder(schedule);
   const auto stored = ListBackups(nodes_, NodeToAsk(nodes_, *nodes), StringAt(schedule, "spec.url"));
+  if (stored) *listing = *stored;
   if (stored && stored->of_other_cluster && !kube::BoolAt(schedule, "spec.share")) {
     return JobState{"", kFolderTaken,
                     "spec.url has backups of another cluster, or of this one from before it was "
@@ -216,6 +233,17 @@ NextPass ScheduleReconciler::Pass(Subject* subject) {
   SetReadyGauge(kube::KeyOf(subject->object()),
                 !refused && kube::Conditions::FromStatus(subject->object()).IsTrue("Ready"));
   return next;
+}
+
+NextPass ScheduleReconciler::OnRefused(Subject* subject, const BackupSchedule& schedule,
+                                       const kube::ApiError& refusal) {
+  // The API server has no other sign for this refusal than its text.
+  const bool by_quota = refusal.message.find("exceeded quota") != std::string::npos;
+  const Job* dispensable = by_quota ? schedule.Dispensable() : nullptr;
+  if (dispensable == nullptr) return tl::unexpected(refusal);
+  auto done = subject->WriteStatus({{"lastFailed", NameOrNull(schedule.LastFailed())}});
+  if (done) done = DeleteResource(subject->object(), *dispensable);
+  return tl::unexpected(done ? refusal : done.error());
 }
 
 NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
@@ -284,13 +312,16 @@ NextPass ScheduleReconciler::Run(Subject* subject, const CronSchedule& cron) {
     }
   }
   // Only now, since the deletions may make room in a quota.
-  if (!created) return After(created, std::nullopt);
+  if (!created) return OnRefused(subject, schedule, created.error());
   Duration poll = active ? kPollBackup : kPollNextMax;
   // A wrong url or missing credentials would otherwise show only with the first backup, which may be days away.
   if (!trouble && !schedule.suspended() && !has_used_folder) {
-    const auto tried = schedule.busy() ? EarlierTroubleOfFolder(object) : TryFolder(object);
+    std::optional<admin::Backups> listing;
+    const auto tried = schedule.busy() ? EarlierTroubleOfFolder(object) : TryFolder(object, &listing);
     if (!tried) return tl::unexpected(tried.error());
     trouble = *tried;
+    if (listing && schedule.LastComplete().empty())
+      status["lastCompleteTime"] = TimeOrNull(schedule.LastCompleteTimeIn(*listing, *cluster));
     poll = std::min(poll, kPollFolder);
   }
   if (next) poll = std::min(poll, Duration(*next - now));

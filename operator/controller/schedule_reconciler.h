@@ -27,6 +27,8 @@ class ScheduleReconciler final : public ResourceReconciler {
   NextPass Pass(Subject* subject) override;
   void OnGone(const std::string& key) override;
   NextPass Run(Subject* subject, const CronSchedule& cron);
+  // The DynamoBackup that is due cannot be created. Makes room for the next try, and returns an error.
+  NextPass OnRefused(Subject* subject, const BackupSchedule& schedule, const kube::ApiError& refusal);
 
   kube::Answer<std::vector<Job>> BackupsOf(const kube::Object& schedule);
   kube::Answer<void> Make(const kube::Object& schedule, const std::string& name);
@@ -34,7 +36,7 @@ class ScheduleReconciler final : public ResourceReconciler {
   // Asks a node to delete the expired backups, then deletes their resources.
   kube::Answer<Deletion> DeleteOld(const kube::Object& object, const BackupSchedule& schedule, const Job& newest);
   // Why the nodes cannot list the schedule's folder; nullopt: they can, or none has been able to try.
-  kube::Answer<std::optional<JobState>> TryFolder(const kube::Object& schedule);
+  kube::Answer<std::optional<JobState>> TryFolder(const kube::Object& schedule, std::optional<admin::Backups>* listing);
 
   void SetReadyGauge(const std::string& key, bool ready);
   void SetTimeGauges(const std::string& key, std::optional<WallMicros> complete, std::optional<WallMicros> due);

@@ -136,7 +136,8 @@ std::string BackupSchedule::LastFailed() const {
 std::optional<JobState> BackupSchedule::Trouble() const {
   if (const std::string failed = LastFailed(); !failed.empty()) {
     const Job* backup = Named(failed);
-    return JobState{"", "BackupFailed",
+    const bool unreadable = backup != nullptr && backup->Reason() == kBackupsUnreadable;
+    return JobState{"", unreadable ? kBackupsUnreadable : "BackupFailed",
                     backup != nullptr
                         ? ReadyMessageOf(*backup)
                         : failed + " was not complete when its DynamoBackup was last seen, and no later backup is"};
@@ -154,10 +155,21 @@ std::optional<JobState> BackupSchedule::Trouble() const {
 }
 
 std::optional<WallMicros> BackupSchedule::LastCompleteTime() const {
-  if (LastComplete().empty()) return std::nullopt;
+  // A time without a name is that of a backup which was found in the folder.
+  if (LastComplete().empty() && !kube::StringAt(object_, "status.lastComplete").empty()) return std::nullopt;
   const Job* newest = NewestComplete();
   const bool is_last = newest != nullptr && newest->name == LastComplete();
   return kube::ParseTime(is_last ? newest->ended_at : kube::StringAt(object_, "status.lastCompleteTime"));
+}
+
+std::optional<WallMicros> BackupSchedule::LastCompleteTimeIn(const admin::Backups& stored,
+                                                             const kube::Object& cluster) const {
+  const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), kube::StringAt(cluster, "status.clusterID"));
+  for (const admin::Backups::Summary& backup : std::views::reverse(stored.backups)) {
+    if (backup.complete && backup.unreadable.empty() && backup.id.ends_with(suffix))
+      return std::min<WallMicros>(backup.ended_ms * 1000, now_);
+  }
+  return std::nullopt;
 }
 
 std::optional<WallMicros> BackupSchedule::DueSinceComplete() const {
@@ -204,6 +216,15 @@ std::vector<const Job*> BackupSchedule::Surplus() const {
       surplus.push_back(&backup);
   }
   return surplus;
+}
+
+const Job* BackupSchedule::Dispensable() const {
+  const std::string suffix = ScheduledBackupSuffix(kube::NameOf(object_), "");
+  const auto found = std::ranges::find_if(backups_, [&suffix](const Job& backup) {
+    const bool names_schedule = backup.backup.find(suffix) != std::string::npos;
+    return !backup.being_deleted && (backup.state == "Failed" || (backup.state == "Partial" && names_schedule));
+  });
+  return found == backups_.end() ? nullptr : &*found;
 }
 
 }  // namespace dynamo::op

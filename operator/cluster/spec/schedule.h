@@ -38,6 +38,8 @@ class BackupSchedule {
   std::string LastFailed() const;
   // When its last complete backup ended; nullopt: it has none.
   std::optional<WallMicros> LastCompleteTime() const;
+  // The same by its folder, which also has the backups from before it was created again.
+  std::optional<WallMicros> LastCompleteTimeIn(const admin::Backups& stored, const kube::Object& cluster) const;
   // The first time at which a backup is due since then, or since its creation.
   std::optional<WallMicros> DueSinceComplete() const;
 
@@ -47,6 +49,8 @@ class BackupSchedule {
   // Resources that are to go without their files: of failed backups but for the latest few, and the oldest of very
   // many.
   std::vector<const Job*> Surplus() const;
+  // The resource that makes room in a full quota: the oldest of a backup that has failed or is partial. Null: none.
+  const Job* Dispensable() const;
 
  private:
   bool IsOwn(const Job& backup) const;

@@ -283,6 +283,7 @@ void ResourceWorld::StoreBackup(const std::string& id, bool complete) {
   for (admin::Backups::Summary& backup : folder_.backups) backup.latest = false;
   admin::Backups::Summary& added = folder_.backups.emplace_back();
   added.id = id;
+  added.ended_ms = clock.Wall() / 1000;
   added.complete = complete;
   added.latest = true;
 }

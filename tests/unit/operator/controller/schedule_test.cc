@@ -391,5 +391,54 @@ TEST_F(ScheduleTest, ScheduleWaitsNeitherForABackupOfAnEarlierOneNorForOneThatOt
   EXPECT_EQ(count_after_an_hour(), 3u);
 }
 
+TEST_F(ScheduleTest, RecreatedScheduleFindsTheTimeOfItsLastCompleteBackup) {
+  StoreBackup("1_hourly_0123abcd");
+  const auto made = static_cast<int64_t>(clock.Wall() / 1'000'000);
+  clock.Advance(std::chrono::hours(5));
+  StoreBackup("2_hourly_0123abcd", /*complete=*/false);
+  StoreBackup("3_daily_0123abcd");
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  PassAll(), PassAll();
+  EXPECT_EQ(ScheduleGauge("last_complete_timestamp_seconds"), made);
+  EXPECT_LE(ScheduleGauge("due_timestamp_seconds"), made + 3600);
+}
+
+TEST_F(ScheduleTest, ScheduleSaysThatItsLastBackupIsUnreadable) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}});
+  RunFor(std::chrono::hours(1));
+  folder_is_gone = true;
+  RunFor(std::chrono::minutes(3));
+  EXPECT_THAT(Said("backupschedules", "hourly"), StartsWith("False BackupsUnreadable"));
+}
+
+TEST_F(ScheduleTest, FailedBackupsMakeRoomInAFullQuota) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  const std::vector<std::string> complete = Names("backups");
+  clock.Advance(std::chrono::hours(1));
+  PassAll(), PassAll(), EndJobs("failed"), PassAll();
+  ASSERT_EQ(Names("backups").size(), 2u);
+  api.set_intercept([](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (request.method != "POST" || !request.path.ends_with("/dynamobackups")) return std::nullopt;
+    return testing::FakeReply{403, R"({"kind": "Status", "reason": "Forbidden", "message": "exceeded quota: q"})", {}};
+  });
+  RunFor(std::chrono::hours(1));
+  EXPECT_EQ(Names("backups"), complete);
+  EXPECT_NE(StringAt(Get("backupschedules", "hourly"), "status.lastFailed"), "");
+}
+
+TEST_F(ScheduleTest, ScheduleKeepsTheBackupThatANewClusterWillRestore) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  const std::string wanted = StoredIds().at(0);
+  const Object source{{"url", kUrl}, {"backup", wanted}};
+  api.Do("POST", PathOf("clusters"), {{"metadata", {{"name", "copy"}}}, {"spec", {{"restoreFrom", source}}}});
+  RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre(wanted, HasSubstr("_hourly_")));
+  api.Do("PATCH", PathOf("clusters", "copy") + "/status", {{"status", {{"clusterID", "filled"}}}});
+  RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre(::testing::Ne(wanted)));
+}
+
 }  // namespace
 }  // namespace dynamo::op
