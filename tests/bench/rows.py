@@ -98,7 +98,7 @@ def measure(name: str, store: Store, mix: str, connections: int, seconds: float,
         p999_us=latency["p999_us"],
         cpu_us=outcome["server_cpu_us_per_operation"],
         memory_mib=outcome["server_memory_bytes"] / (1 << 20),
-        errors=outcome["errors"],
+        errors=outcome["errors"] + outcome["misses"],  # All keys were loaded.
         thread_switches=outcome["server_thread_switches_per_operation"],
         disk_reads=outcome.get("disk_reads_per_operation", 0),
         disk_read_bytes=read_bytes,

@@ -146,11 +146,13 @@ struct Driver::State {
 
   void Finish(Client& client, size_t size) {
     const uint64_t us = MicrosBetween(client.request->due, Clock::now());
-    if (auto error = protocol->ErrorIn(std::string_view(client.in).substr(0, size))) {
+    const std::string_view response = std::string_view(client.in).substr(0, size);
+    if (auto error = protocol->ErrorIn(response)) {
       ++tally.errors;
       if (tally.first_error.empty()) tally.first_error = std::move(*error);
     } else {
       (client.request->read ? tally.reads : tally.writes).Record(us);
+      if (client.request->read && protocol->IsMiss(response)) ++tally.misses;
     }
     client.in.erase(0, size);
     client.request.reset();

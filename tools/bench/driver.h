@@ -21,6 +21,7 @@ namespace dynamo::bench {
 struct Tally {
   LatencyHistogram reads, writes;
   uint64_t errors = 0;
+  uint64_t misses = 0;  // Of the reads: those that found no value.
   std::string first_error;
   double seconds = 0;
 

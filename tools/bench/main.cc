@@ -210,6 +210,7 @@ void PrintText(const Tally& tally, const Costs& costs) {
   std::cout << fmt::format("throughput  {:.0f} operations/s over {:.1f} s, {} errors{}\n", operations / tally.seconds,
                            tally.seconds, tally.errors,
                            tally.first_error.empty() ? "" : " (first: " + tally.first_error + ")");
+  if (tally.misses > 0) std::cout << fmt::format("misses      {} reads found no value\n", tally.misses);
   for (const auto& [name, histogram] : {std::pair("reads", &tally.reads), std::pair("writes", &tally.writes)}) {
     if (histogram->count() == 0) continue;
     std::cout << fmt::format("{:11} {} at p50 {} p90 {} p99 {} p99.9 {} max {} us\n", name, histogram->count(),
@@ -231,6 +232,7 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs, u
                    {"seconds", tally.seconds},
                    {"operations_per_second", static_cast<double>(tally.operations()) / tally.seconds},
                    {"errors", tally.errors},
+                   {"misses", tally.misses},
                    {"reads", LatencyJson(tally.reads)},
                    {"writes", LatencyJson(tally.writes)},
                    {"unmeasured_writes", unmeasured_writes},

@@ -57,6 +57,7 @@ class Riak : public Protocol {
     fields.U8();  // The message is the first field.
     return std::string(fields.String());
   }
+  bool IsMiss(std::string_view response) const override { return response.size() == kLengthBytes + 1; }
   std::string Locate(std::string_view key) const override {
     std::string body;
     Field(&body, 1, bucket_);
@@ -134,6 +135,7 @@ class Http : public Protocol {
     if (status == "404" && body == "not found") return std::nullopt;
     return fmt::format("{} {}", status, body);
   }
+  bool IsMiss(std::string_view response) const override { return response.starts_with("HTTP/1.1 404"); }
   std::string Locate(std::string_view key) const override { return Get(fmt::format("{}/preflist", key)); }
   std::optional<uint32_t> PartitionOf(std::string_view /*key*/, std::string_view response,
                                       uint32_t /*partitions*/) const override {
@@ -172,6 +174,7 @@ class Redis : public Protocol {
     if (response.front() != '-') return std::nullopt;
     return std::string(response.substr(1, response.find('\r') - 1));
   }
+  bool IsMiss(std::string_view response) const override { return response == "$-1\r\n"; }
   // The key's slot decides, whatever the seed is.
   std::optional<uint32_t> PartitionOf(std::string_view key, std::string_view /*response*/,
                                       uint32_t partitions) const override {
@@ -241,6 +244,10 @@ class Cassandra : public Protocol {
     constexpr size_t kCodeAndLength = 6;
     if (response[4] != kError) return std::nullopt;
     return std::string(response.substr(kHeaderBytes + kCodeAndLength));
+  }
+  // The type of the only column, blob, and then the number of rows.
+  bool IsMiss(std::string_view response) const override {
+    return response.ends_with(std::string_view("\0\3\0\0\0\0", 6));
   }
 
  private:

@@ -34,6 +34,8 @@ class Protocol {
   virtual size_t ResponseSize(std::string_view in, bool read) const = 0;
   // nullopt: the request succeeded.
   virtual std::optional<std::string> ErrorIn(std::string_view response) const = 0;
+  // Whether a read that succeeded has found no value.
+  virtual bool IsMiss(std::string_view response) const = 0;
 
   // The request for the key's preference list. Clients cannot compute the position of an object, since the nodes keep
   // the seed of the hash secret. Empty: the protocol needs no request.

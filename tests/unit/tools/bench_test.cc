@@ -138,6 +138,15 @@ TEST(Protocol, SpeaksHttp) {
   EXPECT_EQ(http->ErrorIn("HTTP/1.1 404 Not Found\r\n\r\nno such type\n"), "404 no such type");
 }
 
+TEST(Protocol, TellsAMissFromAnEmptyValue) {
+  EXPECT_TRUE(RiakProtocol("t", "b")->IsMiss({"\0\0\0\1\12", 5}));
+  EXPECT_FALSE(RiakProtocol("t", "b")->IsMiss({"\0\0\0\5\12\12\2\12\0", 9}));
+  EXPECT_TRUE(HttpProtocol("t", "b")->IsMiss("HTTP/1.1 404 Not Found\r\n\r\nnot found\n"));
+  EXPECT_FALSE(HttpProtocol("t", "b")->IsMiss("HTTP/1.1 200 OK\r\n\r\n"));
+  EXPECT_TRUE(RedisProtocol(/*waits=*/false)->IsMiss("$-1\r\n"));
+  EXPECT_FALSE(RedisProtocol(/*waits=*/false)->IsMiss("$0\r\n\r\n"));
+}
+
 TEST(Protocol, ReportsARefusedUser) {
   std::string asked;
   const Status greeted = RedisProtocol(/*waits=*/false, {"ann", "no"})->Greet([&](const std::string& request) {
