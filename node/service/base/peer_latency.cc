@@ -17,6 +17,8 @@ void PeerLatency::Record(NodeId peer, Duration latency, TimePoint now) {
   // Stochastic quantile estimation: the steps balance when one sample in twenty lies above.
   const double step_us = std::max(1.0, estimate.p95_us / 16);
   estimate.p95_us += sample_us > estimate.p95_us ? step_us * 0.95 : -step_us * 0.05;
+  // Markov's inequality. The small steps down would take thousands of samples to forget a pause.
+  estimate.p95_us = std::min(estimate.p95_us, 20 * estimate.average_us);
 }
 
 const PeerLatency::Estimate* PeerLatency::Find(NodeId peer, TimePoint now) const {

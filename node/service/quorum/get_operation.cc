@@ -120,7 +120,7 @@ void GetOperation::AskSelf() {
 
 Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
   // The requests that have no room for a large object yet share one read of it.
-  if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= kLargeBytes) {
+  if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= ValueRoom::kSmallBytes) {
     const std::optional<ObjectSummary> own = co_await op->shard_->replica.ReadHeader(op->plan_.key);
     if (op->IsAbandoned() || (own && op->WithholdsOwn(own->bytes))) co_return;
   }
@@ -256,7 +256,9 @@ void GetOperation::OnFailure(NodeId node, Ask ask, Errc code) {
   fallbacks.erase(fallbacks.begin());
   asked_[next].fallback_for = IsPrimary(node) ? node : asked.fallback_for;
   reconciler_.OnAsked(next, /*primary=*/false);
-  reconciler_.OnFailed(node);
+  // The fallback probably has nothing, so the only owner keeps its time.
+  const auto owners = std::ranges::count(plan_.replicas.plan.targets, NodeId{}, &ReplicaTarget::fallback_for);
+  if (asked.outstanding == 0 || owners > 1 || !IsPrimary(node)) reconciler_.OnFailed(node);
   if (next == shard_->self) return AskSelf();
   AskReplica(next, Ask::kWhole);
 }

@@ -40,6 +40,9 @@ bool CopyServer::MayAnswer(const Hash128& position, const CopyTerms& terms) cons
 
 OwnerCopy CopyServer::TryRead(const PlacedKey& key, const CopyTerms& terms) {
   if (!MayAnswer(key.position, terms)) return {};
+  // A large object that compresses well would pass for a small read.
+  const auto cached = shard_->store.cache().Peek(key.position);
+  if (cached && terms.bytes_max != 0 && cached->bytes > terms.bytes_max) return {};
   auto stored = shard_->store.TryLoad(key);
   if (!stored) return {OwnerCopy::Kind::kOnDisk};
   return CopyOfStored(*std::move(stored), terms.bytes_max, shard_->lost_objects.MayBeIn(key.partition));
@@ -58,11 +61,9 @@ OwnerCopy CopyServer::AnswerPeer(std::string_view name, const CopyTerms& terms, 
   // With a full disk this node may have missed the same write as the other owners that are asked.
   if (shard_->store.read_only()) return {};
   const Hash128 position = PositionOfName(name, shard_->topology().ring_seed);
-  if (const auto cached = shard_->store.cache().Peek(position); cached && cached->digest != Hash128{}) {
-    if (!MayAnswer(position, terms)) return {};
-    if (terms.bytes_max == 0) return {OwnerCopy::Kind::kKnown, cached->digest};
-    if (cached->bytes > terms.bytes_max) return {};
-  }
+  const auto cached = terms.bytes_max == 0 ? shard_->store.cache().Peek(position) : std::nullopt;
+  if (cached && cached->digest != Hash128{})
+    return MayAnswer(position, terms) ? OwnerCopy{OwnerCopy::Kind::kKnown, cached->digest} : OwnerCopy();
   Result<KeyPtr> key = PlaceStorageKey(ToBytes(position).append(name), shard_->topology());
   if (!key) return {};
   *placed = *std::move(key);

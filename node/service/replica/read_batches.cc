@@ -21,7 +21,11 @@ std::optional<std::vector<NodeId>> ReadBatches::Choose(const std::vector<Replica
   const TimePoint now = shard_->Now();
   const PeerLatency& latency = shard_->peers.latency();
   const Duration longest = latency.Average(latency.Fastest(others, now), now) + shard_->config->hedge_after_min;
-  std::erase_if(others, [&](NodeId node) { return latency.Average(node, now) > longest; });
+  const auto is_slow = [&](NodeId node) { return latency.Average(node, now) > longest; };
+  for (const NodeId node : others) {
+    if (is_slow(node)) Measure(node);
+  }
+  std::erase_if(others, is_slow);
   if (others.size() < count) return std::nullopt;
   for (size_t i = 0; i < count; ++i) {
     std::swap(others[i], others[i + shard_->env.random->rng().Below(others.size() - i)]);
@@ -33,6 +37,16 @@ std::optional<std::vector<NodeId>> ReadBatches::Choose(const std::vector<Replica
   }
   others.resize(count);
   return others;
+}
+
+void ReadBatches::Measure(NodeId owner) {
+  constexpr Duration kMeasureEvery{100'000};
+  TimePoint& next = measure_at_[owner];
+  if (shard_->Now() < next) return;
+  next = shard_->Now() + kMeasureEvery;
+  peer::Request request;
+  request.mutable_copies_get()->mutable_range();
+  shard_->peers.Call(owner, EncodeRequest(request), shard_->ReplicaDeadline(), [](const Result<peer::Response>&) {});
 }
 
 void ReadBatches::Comparison::Add(OwnerCopy copy) {

@@ -54,10 +54,13 @@ class ReadBatches {
   Async<> ReadOwnDisk(Question question);
   void Ask(const Address& to, Question question);
   Async<> SendSoon();
+  // Sends an empty batch to an owner that reads avoid, whose latency would otherwise never be seen to recover.
+  void Measure(NodeId owner);
   void Send(const Address& to, std::vector<Question> questions);
   void OnAnswer(const Address& from, const std::vector<Question>& questions, const Result<peer::Copies>& answer);
 
   LocalShard* shard_;
+  std::map<NodeId, TimePoint> measure_at_;
   std::map<Address, std::vector<Question>> batches_;
 };
 

@@ -46,9 +46,9 @@ Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperti
                                                       TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
   const size_t bytes_max = options.bytes_max == 0 ? SIZE_MAX : options.bytes_max;
-  ReadLimits limits{.bytes_max = std::min(kCopyBytesMax, bytes_max), .also_own = true};
+  Result<ValueRoom::Share> room = room_.TakeGuess();
+  ReadLimits limits{.bytes_max = std::min(room->bytes(), bytes_max), .also_own = true};
   Result<ReadState> state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
-  Result<ValueRoom::Share> room;
   while (state && state->withheld_bytes != 0) {
     const size_t bytes = state->withheld_bytes;
     if (bytes > bytes_max) co_return Fail(AboveLimitOfRead(bytes, options));

@@ -40,7 +40,7 @@ class ObjectCoordinator {
   LocalShard* shard_;
   Coordinator* coordinator_;
   const RedisFormat* redis_format_;
-  ValueRoom room_;  // For the objects above kCopyBytesMax that are being read.
+  ValueRoom room_;  // For the objects that are being read.
 };
 
 }  // namespace dynamo

@@ -43,5 +43,14 @@ TEST(PeerLatency, P95FollowsTheSlowTail) {
   EXPECT_LT(latency.P95(peer, {}), Duration(150));
 }
 
+TEST(PeerLatency, P95ForgetsAPauseAsSoonAsTheAverage) {
+  PeerLatency latency;
+  const NodeId peer{1};
+  for (const Duration sample : {Duration(200), Duration(1'000'000), Duration(200)}) {
+    for (int i = 0; i < 100; ++i) latency.Record(peer, sample, {});
+  }
+  EXPECT_LT(latency.P95(peer, {}), Duration(5000));
+}
+
 }  // namespace
 }  // namespace dynamo

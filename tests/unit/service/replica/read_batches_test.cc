@@ -72,6 +72,28 @@ TEST_F(MemoryReads, DoNotWaitForASlowOwner) {
   }
 }
 
+TEST_F(MemoryReads, AskAnOwnerAgainOnceItHasRecovered) {
+  const std::vector<ReplicaTarget> others{{cluster_.IdOf(1), {}}, {cluster_.IdOf(2), {}}};
+  for (const Duration lag : {Duration(200ms), Duration(0)}) {
+    cluster_.node(2).SetLag(lag);
+    for (int i = 0; i < 100; ++i) {
+      cluster_.Read(0, kKey);
+      cluster_.RunFor(50ms);
+    }
+    EXPECT_EQ(ShardAt(0).read_batches.Choose(others, 2).has_value(), lag == Duration(0));
+  }
+}
+
+TEST(ReadsOfOneCopy, WaitForItsOwnerUntilTheDeadline) {
+  SimClusterConfig config = Nodes(4);
+  config.n_val = 1;
+  TestCluster cluster(config);
+  const std::vector<size_t> walk = cluster.WalkOf(kKey);
+  Must(cluster.Put(0, kKey, "value"));
+  cluster.node(walk[0]).SetLag(1500ms);
+  EXPECT_THAT(cluster.Read(walk[2], kKey), ElementsAre("value"));
+}
+
 TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
   const ReadObject object{Placed(), *cluster_.StoredAt(0, kKey)};
   const auto removed = cluster_.Begin(ShardAt(0).store.RemoveAll({object}, [](const PlacedKey&) { return true; }));
