@@ -140,5 +140,15 @@ TEST(RedisCutLink, AReadSeesTheLastWriteWhileTwoOwnersAnswer) {
   EXPECT_FALSE(SeesAWriteThatTheFallbackHasLast("redis-hint-before-owner"));
 }
 
+TEST(RedisCutLink, AFirstOwnerThatReachesNoOtherOwnerServesThroughAMember) {
+  CutKey key(5, 0, kNoBug);
+  for (const size_t place : {1U, 2U, 4U}) key.CutLink(key.at(0), key.at(place));
+  EXPECT_EQ(key.Do(0, {"get", ""}).text(), "0");
+  for (int number = 1; number <= 20; ++number) {
+    EXPECT_EQ(key.Do(number % 2 == 0 ? 3 : 0, {"incr", ""}).number(), number);
+    EXPECT_EQ(key.Do(0, {"get", ""}).text(), std::to_string(number));
+  }
+}
+
 }  // namespace
 }  // namespace dynamo::sim

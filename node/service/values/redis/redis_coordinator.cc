@@ -86,24 +86,32 @@ RedisCoordinator::RedisCoordinator(LocalShard* shard, Coordinator* coordinator, 
 
 Async<Result<CommandsReply>> RedisCoordinator::Execute(KeyPtr key, CommandsRequest request, Origin origin) {
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
-  if (reads) return coordinator_->Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), origin));
-  const ClusterViewPtr& view = shard_->view();
   const bool relayed = origin.purpose == peer::ForwardCommands::RELAY;
-  if ((!origin.forwarded || relayed) && view != nullptr && !view->reached_by_others.empty()) {
+  const bool has_broken_links = shard_->view() != nullptr && !shard_->view()->reached_by_others.empty();
+  const Origin taken_as = relayed ? Origin{origin.deadline} : origin;
+  if (reads && has_broken_links && !origin.forwarded)
+    return coordinator_->Serve(Operation::kGet, key, origin, ReadOrRelay(key, std::move(request), origin));
+  if (reads)
+    return coordinator_->Serve(Operation::kGet, key, origin, ReadForCommands(key, std::move(request), taken_as));
+  if ((!origin.forwarded || relayed) && has_broken_links) {
     return coordinator_->Serve(Operation::kPut, key, origin, Relay(key, std::move(request), origin));
   }
-  const Origin taken_as = relayed ? Origin{origin.deadline} : origin;
   return coordinator_->Serve(Operation::kPut, key, origin,
                              coordinator_->Write<Result<CommandsReply>>(this, key, std::move(request), taken_as));
 }
 
 Async<Result<CommandsReply>> RedisCoordinator::Relay(KeyPtr key, CommandsRequest request, Origin origin) {
   std::vector<NodeId> intermediaries = IntermediariesOf(*key);
+  std::optional<Error> refused_here;
   if (origin.forwarded) {
     if (!intermediaries.empty()) co_return Fail(Errc::kUnavailable, "this node does not reach the first owner either");
     origin = Origin{origin.deadline};
-  } else if (intermediaries.empty() && MayPassOn() && IsCutOffFromOwners(*shard_, *key) &&
-             (co_await OwnState(shard_, key)).is_large_key()) {
+  } else if (intermediaries.empty() && MayPassOn() && IsCutOffFromOwners(*shard_, *key)) {
+    if (!(co_await OwnState(shard_, key)).is_large_key()) {
+      auto reply = co_await coordinator_->Write<Result<CommandsReply>>(this, key, request, origin);
+      if (reply || !MayTryAnother(reply.error())) co_return reply;
+      refused_here = std::move(reply.error());
+    }
     intermediaries = MembersBesideOwners(*shard_, *key);
   }
   for (const NodeId intermediary : intermediaries) {
@@ -112,7 +120,20 @@ Async<Result<CommandsReply>> RedisCoordinator::Relay(KeyPtr key, CommandsRequest
     if (response) co_return DecodeForwardReply(request, std::move(*response));
     if (!MayTryAnother(response.error())) co_return Fail(OfForwardedWrite(response.error()));
   }
+  if (refused_here) co_return Fail(*std::move(refused_here));
   co_return co_await coordinator_->Write<Result<CommandsReply>>(this, std::move(key), std::move(request), origin);
+}
+
+Async<Result<CommandsReply>> RedisCoordinator::ReadOrRelay(KeyPtr key, CommandsRequest request, Origin origin) {
+  Result<CommandsReply> here = co_await ReadForCommands(key, request, origin);
+  if (here || here.error().code != Errc::kQuorumUnmet) co_return here;
+  std::vector<NodeId> intermediaries = MembersBesideOwners(*shard_, *key);
+  intermediaries.insert(intermediaries.begin(), AnotherOwnerOf(*shard_, *key));
+  for (const NodeId node : intermediaries) {
+    if (auto reply = co_await PassRead(node, request, /*key_bytes=*/0, origin.deadline, peer::ForwardCommands::RELAY))
+      co_return *std::move(reply);
+  }
+  co_return here;
 }
 
 std::vector<NodeId> RedisCoordinator::IntermediariesOf(const PlacedKey& key) const {
@@ -320,6 +341,7 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::PassRead(NodeId ow
   // To read all fields here would take no less time.
   const bool whole = !redis::FieldsNeededBy(request.commands);
   const TimePoint until = whole ? deadline : shard_->Now() + (deadline - shard_->Now()) / 2;
+  const bool others_follow = !whole && purpose == peer::ForwardCommands::READ_IF_CURRENT;
   const size_t room_of_client = request.reply_bytes_max;
   // The owner sends only a reply that this node has room for, so that replies do not pile up at either node.
   for (size_t expected = whole ? kDecodedFieldsFactor * key_bytes : 0;;) {
@@ -327,8 +349,9 @@ Async<std::optional<Result<CommandsReply>>> RedisCoordinator::PassRead(NodeId ow
     if (expected != 0) room = co_await answer_room_.Await(expected, until);
     if (!room) co_return Fail(std::move(room.error()));
     request.reply_bytes_max = room->bytes() + room->bytes() / 2;
+    const TimePoint late = others_follow ? std::min(until, shard_->ReplicaDeadline(expected)) : until;
     Result<peer::Response> response =
-        co_await shard_->peers.Ask(owner, EncodeForward(request, {.purpose = purpose}), until);
+        co_await shard_->peers.Ask(owner, EncodeForward(request, {.purpose = purpose}), late);
     if (!response) {
       // Reading all fields would add to the load, or meet the same limit.
       const Errc code = response.error().code;

@@ -29,6 +29,8 @@ class RedisCoordinator {
  private:
   // ---- Reads
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
+  // The same, but through another node if broken links leave this one without a quorum.
+  Async<Result<CommandsReply>> ReadOrRelay(KeyPtr key, CommandsRequest request, Origin origin);
   // Reads only the `needed` fields of this owner's copy, or passes the read to another owner. nullopt: the key is to be
   // read whole. `request` outlives the call.
   Async<std::optional<Result<CommandsReply>>> ReadLargeCopy(KeyPtr key, BucketProperties properties,
