@@ -79,6 +79,8 @@ int main(int argc, char** argv) {
     log.Warn("settings_empty variables={} doing=\"ignored; an empty variable counts as not set\"",
              fmt::format("{}", fmt::join(loaded->empty_variables, ",")));
   }
+  if (loaded->config.redis_cluster && loaded->config.redis_port == 0)
+    log.Warn("setting_unused setting=redis-cluster doing=\"ignored; set redis-port as well\"");
   auto node = Node::Start(std::move(loaded->config), log);
   if (!node) return Refuse(node.error());
   const std::string service_manager = Environment("NOTIFY_SOCKET").value_or("");

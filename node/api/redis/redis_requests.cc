@@ -246,15 +246,19 @@ bool HasFailed(const redis::Reply& reply) {
          !is(redis::InvalidCursor()) && !is(redis::SyntaxError()) && !is(redis::NotAnInteger());
 }
 
-Async<> RunAlone(RedisClient* client, RedisRequest* request) {
+// The reply, or an error if there is no memory for it.
+redis::Reply Budgeted(RedisClient* client, redis::Reply reply) {
   constexpr size_t kLongReplyBytes = 256;
-  redis::Reply reply = co_await RunInSession(client, request->type, std::move(request->words));
   if (reply.bytes() > kLongReplyBytes &&
       client->replies.bytes() + reply.bytes() > BodyReservation::kUncountedBytesMax) {
-    if (auto refusal = client->RefuseSharedMemory()) reply = *std::move(refusal);
+    if (auto refusal = client->RefuseSharedMemory()) return *std::move(refusal);
   }
   const Status room = reply.bytes() > kLongReplyBytes ? client->replies.Take(reply.bytes()) : Status();
-  request->reply = room ? std::move(reply) : RedisErrorOf(room.error());
+  return room ? std::move(reply) : RedisErrorOf(room.error());
+}
+
+Async<> RunAlone(RedisClient* client, RedisRequest* request) {
+  request->reply = Budgeted(client, co_await RunInSession(client, request->type, std::move(request->words)));
   // A transaction can have many of them.
   co_await client->env->scope->Yield();
 }
@@ -318,6 +322,9 @@ std::optional<redis::Reply> RefuseRedisRequest(const RedisClient& client, const 
   for (int other = 0; type.Is(SessionCommand::kFlushAll) && other < redis::kDatabases && !refusal; ++other) {
     refusal = client.Refuse(needed, other);
   }
+  // The map costs time and memory, and is of no use without access to a key.
+  if (type.Is(SessionCommand::kCluster) && !SameWord(request.words[1], "keyslot") && client.RefuseSharedMemory())
+    return redis::Reply::Error("NOPERM a user without grants may not read the slot map");
   if (refusal || !type.Is(SessionCommand::kCopy)) return refusal;
   const auto options = redis_command::OptionsOfCopy(request.words, request.database);
   const auto* copy = std::get_if<redis_command::CopyOptions>(&options);

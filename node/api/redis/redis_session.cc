@@ -218,6 +218,11 @@ Async<Bytes> RedisSession::Answer() {
       request = Next(&interrupted);
     }
     if (!request) break;
+    // Cluster clients read a new map after a broken connection, but not after an error.
+    if (client_.with_cluster() && !request->keys.empty() && !client_.env->redis->CheckNotRemoved()) {
+      client_.ended = true;
+      break;
+    }
     if (transaction_ || !idle()) client_.close.Begin();
     if (alone) {
       postponed_.pop_front();
@@ -260,7 +265,7 @@ Async<Bytes> RedisSession::Answer() {
     awaited_bytes_ = 0;
   }
   Reserve();
-  if (out.empty() && !postponed_.empty()) co_return co_await Answer();
+  if (out.empty() && !postponed_.empty() && !ended()) co_return co_await Answer();
   co_return out;
 }
 

@@ -63,23 +63,13 @@ std::vector<SlotRange> SlotRangesOf(const std::vector<PartitionOwners>& ring,
   DYNAMO_CHECK(IsValidPartitionCount(partitions) && !addresses.empty());
   const uint32_t width = kSlots / partitions;
   auto substitute = addresses.begin();
-  std::vector<std::vector<NodeId>> lists;
-  std::map<NodeId, size_t> shortest;  // By primary.
-  for (const PartitionOwners& owners : ring) {
-    std::vector<NodeId>& nodes = lists.emplace_back(OwnersWithAddress(owners, addresses));
+  std::vector<SlotRange> ranges;
+  for (PartitionId partition = 0; partition < partitions; ++partition) {
+    std::vector<NodeId> nodes = OwnersWithAddress(ring[partition], addresses);
     if (nodes.empty()) {
       nodes.push_back(substitute->first);
       if (++substitute == addresses.end()) substitute = addresses.begin();
     }
-    size_t& length = shortest.try_emplace(nodes.front(), nodes.size()).first->second;
-    length = std::min(length, nodes.size());
-  }
-  std::vector<SlotRange> ranges;
-  for (PartitionId partition = 0; partition < partitions; ++partition) {
-    std::vector<NodeId>& nodes = lists[partition];
-    // All ranges of a primary have equally many nodes: redis-py reads from replicas in turn by one index for each
-    // primary, and fails on a shorter list.
-    nodes.resize(shortest.at(nodes.front()));
     if (!ranges.empty() && ranges.back().nodes == nodes) {
       ranges.back().last += width;
     } else {
@@ -96,11 +86,12 @@ Reply ClusterSlots(const SlotMap& map) {
     entry.AddBulk(address.host).Add(Reply::Count(address.port)).AddBulk(ClusterIdOf(node));
   }
   Reply all = Reply::Array();
-  for (const SlotRange& range : map.ranges) {
-    Reply one = Reply::Array();
-    one.Add(Reply::Count(range.first)).Add(Reply::Count(range.last));
-    for (const NodeId node : range.nodes) one.Add(entries.at(node));
-    all.Add(one);
+  for (auto begin = map.ranges.begin(); begin != map.ranges.end();) {
+    const NodeId primary = begin->nodes.front();
+    const auto end =
+        std::find_if(begin, map.ranges.end(), [&](const SlotRange& next) { return next.nodes.front() != primary; });
+    all.Add(Reply::Array().Add(Reply::Count(begin->first)).Add(Reply::Count((end - 1)->last)).Add(entries.at(primary)));
+    begin = end;
   }
   return all;
 }

@@ -44,9 +44,9 @@ std::vector<SlotRange> SlotRangesOf(const std::vector<PartitionOwners>& ring,
 
 // ---- The replies to the subcommands of CLUSTER
 //
-// In Redis a node is either a primary or a replica of one primary. Here each node is both, for different slots, and
-// only SLOTS can express that fully.
+// In Redis a node is either a primary or a replica of one primary. Here each node is both, for different slots.
 
+// Names only primaries: radix, GLIDE and redis-rb keep one role for each address, and would lose primaries.
 Reply ClusterSlots(const SlotMap& map);
 // One entry for each primary, since clients index the entries by it. Its replicas own all of its slots.
 Reply ClusterShards(const SlotMap& map);

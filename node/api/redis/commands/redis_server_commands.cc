@@ -192,8 +192,6 @@ Reply Cluster(const RedisClient& client, const redis::Command& command) {
     const Status fits = client.keys.CheckName(command[2]);
     return fits ? Reply::Count(redis::SlotOf(command[2])) : RedisErrorOf(fits.error());
   }
-  // The map costs time and memory, and is of no use without access to a key.
-  if (client.RefuseSharedMemory()) return Reply::Error("NOPERM a user without grants may not read the slot map");
   using Subcommand = std::pair<std::string_view, Reply (*)(const redis::SlotMap&)>;
   static constexpr Subcommand kOfTheMap[] = {{"slots", redis::ClusterSlots},
                                              {"shards", redis::ClusterShards},

@@ -1,5 +1,6 @@
 #include "node/service/values/redis/slot_owners.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "node/core/redis/key_name.h"
@@ -10,6 +11,11 @@ namespace dynamo {
 Result<redis::SlotMap> CurrentSlotMap(ShardContext& shard) {
   if (const Status serving = shard.CheckServing(); !serving) return Fail(serving.error().WithCode(Errc::kUnavailable));
   const ClusterView& view = *shard.view();
+  // Clients forget the nodes that a map omits, and would never leave the small side of a network partition.
+  const std::vector<NodeId> members = shard.topology().MemberIds();
+  const auto reached = std::ranges::count_if(members, [&](NodeId node) { return view.IsUp(node); });
+  if (2 * reached < std::ssize(members))
+    return Fail(Errc::kUnavailable, "this node reaches fewer than half of the members: ask another node for the map");
   redis::SlotMap map{shard.self, shard.epoch(), {{shard.self, shard.config->membership.redis_address}}, {}};
   // An owner that only other nodes reach still runs its writes, and clients probably reach it as well.
   for (const auto& [node, address] : view.redis_addresses) {

@@ -8,7 +8,7 @@
 namespace dynamo {
 
 // Names this node, which must have MembershipConfig::redis_address, and the members that are up and have announced
-// theirs. Fails as requests do while this node is no member or does not serve.
+// theirs. kUnavailable: this node is no member, does not serve, or reaches fewer than half of the members.
 Result<redis::SlotMap> CurrentSlotMap(ShardContext& shard);
 
 }  // namespace dynamo

@@ -210,6 +210,7 @@ TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSharedMemory) {
 TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSlotMap) {
   ServeRedisApi();
   Expect(*Connect(), "AUTH idle sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n-NOPERM");
+  Expect(*Connect(), "AUTH idle sesame\r\nMULTI\r\nCLUSTER SLOTS\r\n", "+OK\r\n+OK\r\n-NOPERM");
   Expect(*Connect(), "AUTH app sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n*0\r\n");
 }
 

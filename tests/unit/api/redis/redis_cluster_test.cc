@@ -42,5 +42,12 @@ TEST_F(RedisSessionTest, NodeOutsideAClusterReturnsNoSlotMap) {
   EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("-CLUSTERDOWN"));
 }
 
+TEST_F(RedisSessionTest, RemovedNodeWithASlotMapEndsTheConnectionAtAKey) {
+  env_.slot_map = [] { return redis::SlotMap(); };
+  redis_.membership = Fail(Errc::kWrongCluster, "removed");
+  EXPECT_EQ(Ask("PING\r\nGET key\r\nPING\r\n"), "-ERR removed\r\n");
+  EXPECT_TRUE(session_->ended());
+}
+
 }  // namespace
 }  // namespace dynamo

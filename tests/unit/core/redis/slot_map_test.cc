@@ -54,13 +54,6 @@ TEST(SlotMap, OtherNodesShareTheSlotsWithoutOwner) {
   EXPECT_EQ(primaries, (std::set{kNodeA, kNodeB, kNodeC}));
 }
 
-TEST(SlotMap, RangesOfOnePrimaryHaveEquallyManyNodes) {
-  std::vector ring(8, PartitionOwners{kNodeA, {kNodeA, kNodeB, kNodeC}});
-  ring.back().all = {kNodeA, kWithoutAddress, kNodeC};
-  EXPECT_EQ(SlotRangesOf(ring, MapOfThreeNodes().addresses),
-            (std::vector<SlotRange>{{0, 14335, {kNodeA, kNodeB}}, {14336, 16383, {kNodeA, kNodeC}}}));
-}
-
 RC_GTEST_PROP(SlotMap, HasEachSlotOnceAndLeadsKeysToTheirFirstOwner,
               (const std::vector<std::string>& keys, uint64_t seed)) {
   Rng rng(seed);
@@ -80,14 +73,11 @@ RC_GTEST_PROP(SlotMap, HasEachSlotOnceAndLeadsKeysToTheirFirstOwner,
   }
 
   std::vector<std::vector<NodeId>> by_slot;
-  std::map<NodeId, size_t> lengths;
   for (const SlotRange& range : SlotRangesOf(ring, addresses)) {
     RC_ASSERT(range.first == by_slot.size() && range.last >= range.first && !range.nodes.empty());
     const bool repeats = !by_slot.empty() && by_slot.back() == range.nodes;
     RC_ASSERT(!repeats);
     for (const NodeId node : range.nodes) RC_ASSERT(addresses.contains(node));
-    const size_t length = lengths.try_emplace(range.nodes.front(), range.nodes.size()).first->second;
-    RC_ASSERT(range.nodes.size() == length);
     by_slot.resize(range.last + 1, range.nodes);
   }
   RC_ASSERT(by_slot.size() == kSlots);
@@ -99,11 +89,9 @@ RC_GTEST_PROP(SlotMap, HasEachSlotOnceAndLeadsKeysToTheirFirstOwner,
   }
 }
 
-TEST(SlotMap, SlotsNameAllOwners) {
+TEST(SlotMap, SlotsGiveEachNodeOneRole) {
   EXPECT_EQ(OutlineOfReply(ClusterSlots(MapOfThreeNodes()).view()),
-            "[[0 99 [10.0.0.1 6379 a] [fd00::2 6380 b] [c.example 6381 c]] "
-            "[100 199 [10.0.0.1 6379 a] [c.example 6381 c]] [200 299 [fd00::2 6380 b]] "
-            "[300 16383 [10.0.0.1 6379 a] [c.example 6381 c]]]");
+            "[[0 199 [10.0.0.1 6379 a]] [200 299 [fd00::2 6380 b]] [300 16383 [10.0.0.1 6379 a]]]");
 }
 
 TEST(SlotMap, ShardsNameEachPrimaryOnceWithTheOwnersOfAllItsSlots) {

@@ -88,5 +88,13 @@ TEST(SlotOwners, NonMemberHasNoMapAndIsInNone) {
   EXPECT_FALSE(SlotMapAt(cluster, 3).has_value());
 }
 
+TEST(SlotOwners, OnlyTheLargeSideOfAPartitionGivesAMap) {
+  RedisCluster cluster(WithSlotMaps(5));
+  cluster.RunFor(15s);
+  cluster.CutOff({3, 4});
+  cluster.RunFor(30s);
+  for (size_t node = 0; node < 5; ++node) EXPECT_EQ(SlotMapAt(cluster, node).has_value(), node < 3);
+}
+
 }  // namespace
 }  // namespace dynamo::sim
