@@ -295,13 +295,23 @@ void Node::AwaitMembers() {
   most_are_up->get_future().wait_for(kMembersUpTimeout);
 }
 
+// Several clients of Redis Cluster read a new map only if a node refuses their connection.
+Listener::Deliver Node::UntilRemoved(Listener* listener, Listener::Deliver deliver) {
+  return [this, listener, deliver = std::move(deliver)](int descriptor, bool ipv6) {
+    deliver(descriptor, ipv6);
+    if (!service_->redis_requests(0).CheckNotRemoved()) shards_.front()->loop().Post([listener] { listener->Stop(); });
+  };
+}
+
 void Node::AcceptClients() {
   const std::vector<ShardLoop*> loops = Loops();
   loops.front()->Call([this, loops] {
     for (const auto& [protocol, listener] : client_listeners_) {
-      listener->Start(InTurn(loops, [this, protocol](size_t shard, int descriptor, bool ipv6) {
+      Listener::Deliver deliver = InTurn(loops, [this, protocol](size_t shard, int descriptor, bool ipv6) {
         api_servers_[shard]->Adopt(protocol, descriptor, ipv6);
-      }));
+      });
+      const bool is_in_slot_map = config_.redis_cluster && ClientProtocols()[protocol].port == &NodeConfig::redis_port;
+      listener->Start(is_in_slot_map ? UntilRemoved(listener.get(), std::move(deliver)) : std::move(deliver));
     }
   });
 }

@@ -61,6 +61,7 @@ class Node {
   void AcceptPeers();
   void AwaitMembers();
   void AcceptClients();
+  Listener::Deliver UntilRemoved(Listener* listener, Listener::Deliver deliver);
   // Calls `begin` on every shard thread and waits until each shard has called `done`. False: the
   // deadline passed first.
   using Begin = std::function<void(size_t shard, std::function<void()> done)>;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the cluster clients of four Redis libraries on five nodes, through a join and a kill.
+"""Tests the cluster clients of four Redis libraries on five nodes, through a join, a leave and a kill.
 
 usage: tests/compat/redis_cluster.py BINARIES
 
@@ -18,12 +18,13 @@ import contextlib
 import itertools
 import pathlib
 import select
+import socket
 import subprocess
 import sys
 import time
 
 from clients import CLUSTER_CLIENTS, install_all
-from nodes import WITH_REDIS, Cluster, Node, wait_until
+from nodes import REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
 from redis_server import Client
 
 *ADDRESSES, JOINING_ADDRESS = [f"127.0.41.{number}" for number in range(1, 7)]
@@ -102,6 +103,11 @@ def expect_any_node_takes_any_key(nodes: list[Node]) -> None:
     print(f"without the map: {forwarded:.0f} of {len(replies)} writes forwarded", flush=True)
 
 
+def refuses_connections(node: Node) -> bool:
+    with socket.socket() as connection:
+        return connection.connect_ex((node.address, REDIS_PORT)) != 0
+
+
 def join_beside_writes(cluster: Cluster, libraries: Libraries) -> None:
     cluster.add_node(JOINING_ADDRESS)
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -127,10 +133,17 @@ def main(binaries: pathlib.Path) -> None:
         libraries.run("everywhere")  # Some maps still lack the new node.
         expect_rest("after a join", libraries, cluster.nodes)
 
+        leaving = cluster.nodes[-1]
+        cluster.administer("cluster", "leave", f"node-{leaving.address}", "--wait")
+        wait_until(lambda: refuses_connections(leaving))
+        members = cluster.nodes[:-1]
+        await_maps(members)
+        expect_rest("after a leave", libraries, members)
+
         # The clients were configured with this node alone.
         cluster.nodes[0].kill()
-        expect_rest("after a kill", libraries, cluster.nodes[1:])
-        await_maps(cluster.nodes[1:])
+        expect_rest("after a kill", libraries, members[1:])
+        await_maps(members[1:])
         libraries.run("everywhere")
 
 
