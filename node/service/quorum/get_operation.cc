@@ -70,9 +70,9 @@ void GetOperation::Start() {
   if (plan_.replicas.self) AskSelf();
   Advance();
   if (decided_.is_set() || !data_node_ || asked_[data_node_].answered) return;
-  // The commands that have room for such a value have read this disk before. A second copy would come no sooner, and
+  // The requests that have room for such a value have read this disk before. A second copy would come no sooner, and
   // neither node has counted its memory.
-  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes && !plan_.limits.also_own) return;
+  if (data_node_ == self && plan_.limits.bytes_max > kUnhedgedBytes) return;
   const TimePoint now = shard_->Now();
   ArmHedge(now + std::max(shard_->config->hedge_after_min, shard_->peers.latency().P95(data_node_, now)));
 }

@@ -46,7 +46,12 @@ void ReadBatches::Measure(NodeId owner) {
   next = shard_->Now() + kMeasureEvery;
   peer::Request request;
   request.mutable_copies_get()->mutable_range();
-  shard_->peers.Call(owner, EncodeRequest(request), shard_->ReplicaDeadline(), [](const Result<peer::Response>&) {});
+  // The average needs dozens of quick answers to forget a pause.
+  const TimePoint late = shard_->Now() + shard_->config->hedge_after_min;
+  const auto repeat_if_quick = [this, owner, late](const Result<peer::Response>& answer) {
+    if (answer && shard_->Now() < late) measure_at_.erase(owner);
+  };
+  shard_->peers.Call(owner, EncodeRequest(request), shard_->ReplicaDeadline(), repeat_if_quick);
 }
 
 void ReadBatches::Comparison::Add(OwnerCopy copy) {

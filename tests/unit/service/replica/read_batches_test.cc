@@ -78,7 +78,7 @@ TEST_F(MemoryReads, AskAnOwnerAgainOnceItHasRecovered) {
     cluster_.node(2).SetLag(lag);
     for (int i = 0; i < 100; ++i) {
       cluster_.Read(0, kKey);
-      cluster_.RunFor(50ms);
+      cluster_.RunFor(10ms);
     }
     EXPECT_EQ(ShardAt(0).read_batches.Choose(others, 2).has_value(), lag == Duration(0));
   }
