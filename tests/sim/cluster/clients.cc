@@ -1,5 +1,8 @@
 #include "tests/sim/cluster/clients.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace dynamo::sim {
 
 void OperationCounts::Add(const OperationCounts& other) {
@@ -72,16 +75,31 @@ QuorumValue AllWithDisks(SimCluster& cluster) {
   return lost == 0 ? QuorumValue::All() : QuorumValue::Number(n > lost ? n - lost : 1);
 }
 
-Async<Result<GetReply>> ReadOwners(SimCluster* cluster, size_t node, ObjectKey key) {
-  constexpr int kTries = 5;
+namespace {
+
+Async<Result<GetReply>> ReadOnce(SimCluster* cluster, size_t node, ObjectKey key, QuorumValue r) {
   GetRequest request;
   request.key = std::move(key);
-  request.options.r = AllWithDisks(*cluster);
+  request.options.r = r;
   request.options.timeout = std::chrono::seconds(10);
-  Result<GetReply> reply = Fail(Errc::kTimeout, "not tried");
-  for (int i = 0; i < kTries && !reply; ++i) {
-    reply = co_await cluster->Get(node, request, std::chrono::seconds(11));
+  return cluster->Get(node, std::move(request), std::chrono::seconds(11));
+}
+
+// A read compares only R owners. The lost disks may be those of other keys, so this one takes the highest R it can get.
+Async<> CompareOwners(SimCluster* cluster, size_t node, ObjectKey key) {
+  const uint32_t n = cluster->config().n_val;
+  for (uint32_t missing = 0; missing < std::min(DisksLost(*cluster), n - 1); ++missing) {
+    if (co_await ReadOnce(cluster, node, key, QuorumValue::Number(n - missing))) co_return;
   }
+  static_cast<void>(co_await ReadOwners(cluster, node, key));
+}
+
+}  // namespace
+
+Async<Result<GetReply>> ReadOwners(SimCluster* cluster, size_t node, ObjectKey key) {
+  constexpr int kTries = 5;
+  Result<GetReply> reply = Fail(Errc::kTimeout, "not tried");
+  for (int i = 0; i < kTries && !reply; ++i) reply = co_await ReadOnce(cluster, node, key, AllWithDisks(*cluster));
   co_return reply;
 }
 
@@ -92,7 +110,7 @@ Async<> RepairOwners(SimCluster* cluster, std::vector<ObjectKey> keys) {
   for (int round = 0; round < 2; ++round) {
     for (const ObjectKey& key : keys) {
       for (size_t node = 0; node < cluster->size(); ++node) {
-        if (!cluster->IsOut(node)) static_cast<void>(co_await ReadOwners(cluster, node, key));
+        if (!cluster->IsOut(node)) co_await CompareOwners(cluster, node, key);
       }
     }
     // Read repair follows the last response.
