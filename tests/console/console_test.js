@@ -59,6 +59,11 @@ async function write(number, key, value, context, more = {}) {
   assert.equal(response.status, 204, await response.text());
 }
 
+/** For large values, which the slow transfers of the later join would otherwise have to move. */
+function deleteAfter(context, path) {
+  context.after(async () => assert((await fetch(cluster.store(1, `${path}?w=3`), { method: 'DELETE' })).ok));
+}
+
 before(async () => {
   await Promise.all([startBrowser(), cluster.create(3, '--redis-port', '6379', ...kSlowly)]);
   stopNginx = await startNginx(programCalled('nginx'), cluster.admin);
@@ -321,7 +326,8 @@ test('shows a long text as text, wherever it is cut', async () => {
   await see(page, 'x\u00e4\u00e4');
 });
 
-test('shows a part of each of many siblings', async () => {
+test('shows a part of each of many siblings', async (context) => {
+  deleteAfter(context, `${bucket}many`);
   for (let i = 0; i < 8; ++i) await write(1, 'many', String(i).repeat(33 << 10));
   await page.goto(`${kPrefixed}#keys/siblings/carts/many`);
   await see(page, '8 values, written concurrently');
@@ -460,7 +466,8 @@ test('tells names apart that differ only in spaces', async () => {
   }
 });
 
-test('offers no merge of large siblings, and does not decode them for each frame', async () => {
+test('offers no merge of large siblings, and does not decode them for each frame', async (context) => {
+  deleteAfter(context, `${bucket}heavy`);
   for (const letter of 'ab') await write(1, 'heavy', `${letter.repeat(79)}\n`.repeat(2000));
   const tab = await open(`${kPrefixed}#keys/siblings/carts/heavy`);
   await see(tab, 'The values total 313 KiB, but the console can merge at most 256 KiB.');
@@ -481,11 +488,12 @@ test('offers no merge of large siblings, and does not decode them for each frame
   await tab.context().close();
 });
 
-test('limits the metadata of siblings, and does not offer to keep a value that it cannot write', async () => {
+test('limits the metadata of siblings, and does not offer to keep a value that it cannot write', async (context) => {
+  const path = '/types/siblings/buckets/tagged/keys/k';
+  deleteAfter(context, path);
   const headers = Array.from({ length: 600 }, (_, i) => [`X-Riak-Meta-${i}`, 'v']);
   for (const body of ['small', 'x'.repeat(2 << 20)]) {
-    const url = cluster.store(1, '/types/siblings/buckets/tagged/keys/k?w=3');
-    assert.equal((await fetch(url, { method: 'PUT', headers, body })).status, 204);
+    assert.equal((await fetch(cluster.store(1, `${path}?w=3`), { method: 'PUT', headers, body })).status, 204);
   }
   const tab = await open(`${kPrefixed}#keys/siblings/tagged/k`);
   await see(tab, 'The console can keep a value of at most');
