@@ -84,6 +84,11 @@ Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) 
               fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
 }
 
+bool IsCostlyOpenPage(std::string_view target) {
+  const std::string_view path = target.substr(0, target.find('?'));
+  return path == "/metrics" || IsConsolePath(path);
+}
+
 bool ReadsOnly(http::verb method) { return method == http::verb::get || method == http::verb::head; }
 
 // A member's answer within a larger document.
@@ -140,6 +145,7 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Adm
   if (for_client && sources_.clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), std::move(request));
   }
+  if (IsCostlyOpenPage(request.target())) co_await open_pages_.AwaitTurn(connection->stream().get_executor());
   HttpResponse response = co_await Answer(std::move(request));
   // A shared cache would show an old state, and does not know that Admin-Authorization is a credential.
   if (response.count(http::field::cache_control) == 0) response.set(http::field::cache_control, "private, no-cache");

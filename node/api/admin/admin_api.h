@@ -14,6 +14,7 @@
 #include "node/api/admin/admin_auth.h"
 #include "node/api/admin/statistics_history.h"
 #include "node/api/http/http_server.h"
+#include "node/api/net/pacer.h"
 #include "node/api/riak/http/http_api.h"
 #include "node/api/riak/http/http_route.h"
 #include "node/env/async/async.h"
@@ -82,6 +83,8 @@ class AdminApi {
   AdminHandler* const handler_;
   BackupHandler* const backups_;
   const Sources sources_;
+  // The metrics and a compressed file of the console take up to 2 ms each, and need no credentials.
+  Pacer open_pages_{std::chrono::milliseconds(10)};
   bool stopping_ = false;
   std::deque<admin::Operation> operations_;  // The last kOperationsMax operations, oldest first.
   static constexpr size_t kOperationsMax = 100;

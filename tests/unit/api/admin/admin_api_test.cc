@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <boost/json/serialize.hpp>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "node/core/redis/key_name.h"
 #include "tests/unit/api/fake_backups.h"
 #include "tests/unit/api/fake_handler.h"
+#include "tests/unit/api/socket_fixture.h"
 
 namespace dynamo {
 namespace {
@@ -510,6 +512,31 @@ TEST_F(AdminApiTest, TopologyIsSentAgainOnlyAfterAChange) {
   --next->version.epoch;
   next->cluster = {};
   EXPECT_EQ(RunNow(api_.Answer(again)).result_int(), 200u) << "another cluster at the same address";
+}
+
+class AdminPortTest : public SocketTest {
+ protected:
+  ~AdminPortTest() override { StopServing(); }
+
+  FakeAdmin admin_;
+  Metrics shown_;
+  AdminApi admin_api_{AdminApi::Sources{.handler = &admin_, .metrics = &shown_}};
+};
+
+TEST_F(AdminPortTest, SpacesOutTheCostlyPagesThatNeedNoCredentials) {
+  const uint16_t port = Serve([this](std::shared_ptr<Connection> connection) {
+    return ServeHttp(connection, {}, [this, connection](HttpRequest request) {
+      return admin_api_.AnswerOn(connection, /*auth=*/nullptr, std::move(request));
+    });
+  });
+  for (const std::string path : {"/metrics", "/console/icon.svg"}) {
+    std::string requests;
+    for (int i = 0; i < 10; ++i) requests += "GET " + path + " HTTP/1.1\r\nHost: h\r\n\r\n";
+    const auto began = std::chrono::steady_clock::now();
+    const std::string answers = HttpAnswerTo(port, requests + "GET /healthz HTTP/1.0\r\n\r\n");
+    EXPECT_TRUE(answers.ends_with("ok\n")) << answers;
+    EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(90)) << path;
+  }
 }
 
 }  // namespace
