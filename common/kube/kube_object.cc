@@ -5,6 +5,7 @@
 
 #include <boost/json/parse.hpp>
 #include <ctime>
+#include <utility>
 
 #include "common/base/text.h"
 
@@ -13,13 +14,25 @@ namespace {
 
 constexpr size_t kDepthMax = 64;
 
-// The API server stores fields without a schema at any depth, and one such object must not make a whole list or watch
-// unreadable. No valid field lies so deep.
-std::string WithoutDeepValues(std::string_view text) {
+// After a backslash. The API server itself writes such characters as UTF-8.
+bool IsSurrogateEscape(std::string_view text) {
+  return text.size() >= 5 && text[0] == 'u' && (text[1] == 'd' || text[1] == 'D') && text[2] >= '8';
+}
+
+// The API server stores fields without a schema at any depth, and managedFields with any bytes and escapes. One such
+// object must not make a whole list or watch unreadable. No field that matters has any of these.
+std::string MadeReadable(std::string_view text) {
   std::string out;
   size_t depth = 0;
   bool in_string = false, escaped = false;
-  for (const char c : text) {
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (escaped && depth <= kDepthMax && IsSurrogateEscape(text.substr(i))) {
+      out += "ufffd";
+      i += 4;
+      escaped = false;
+      continue;
+    }
     const bool opens = !in_string && (c == '[' || c == '{'), closes = !in_string && (c == ']' || c == '}');
     if (opens && ++depth == kDepthMax + 1) out += R"("nested too deeply")";
     if (depth <= kDepthMax) out += c;
@@ -27,7 +40,7 @@ std::string WithoutDeepValues(std::string_view text) {
     if (c == '"' && !escaped) in_string = !in_string;
     escaped = in_string && c == '\\' && !escaped;
   }
-  return out;
+  return ReplaceInvalidUtf8(std::move(out));
 }
 
 Resource Core(std::string kind, std::string plural) { return {"", "v1", std::move(kind), std::move(plural)}; }
@@ -85,7 +98,7 @@ Result<Object> ParseObject(std::string_view text) {
   json::parse_options options;
   options.max_depth = kDepthMax;
   json::value parsed = json::parse(text, error, {}, options);
-  if (error == json::error::too_deep) parsed = json::parse(WithoutDeepValues(text), error, {}, options);
+  if (error) parsed = json::parse(MadeReadable(text), error, {}, options);
   if (error) return Fail(Errc::kInvalidArgument, "malformed JSON: " + error.message());
   if (!parsed.is_object()) return Fail(Errc::kInvalidArgument, "not a JSON object");
   return std::move(parsed.get_object());

@@ -85,5 +85,14 @@ TEST(EventRecorder, RecordsEventAgainAfterRestart) {
 
 TEST(Quoted, SurvivesRoundTrip) { EXPECT_EQ(Quoted(R"(services "demo" of C:\x)"), R"("services \"demo\" of C:\\x")"); }
 
+TEST(KubeObject, ReadsWhatLiesBesideTextThatIsNoUnicode) {
+  for (const std::string key : {"caf\xe9", R"(\ud800)", R"(\uDC00x)"}) {
+    const Result<Object> parsed = ParseObject(R"({"fieldsV1": {")" + key + R"(": {}}, "name": "\\ud800 \ud7ff"})");
+    ASSERT_TRUE(parsed) << key;
+    EXPECT_EQ(StringAt(*parsed, "name"), "\\ud800 \xed\x9f\xbf");
+  }
+  EXPECT_FALSE(ParseObject(R"({"name": "\ud8)"));
+}
+
 }  // namespace
 }  // namespace dynamo::kube
