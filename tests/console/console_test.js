@@ -488,6 +488,16 @@ test('offers no merge of large siblings, and does not decode them for each frame
   await tab.context().close();
 });
 
+test('limits the lines and the content types of siblings', async (context) => {
+  deleteAfter(context, `${bucket}lines`);
+  const type = { 'Content-Type': `text/${'a'.repeat(2000)}` };
+  for (const letter of 'ab') await write(1, 'lines', letter + '\n'.repeat(60_000), null, type);
+  const tab = await open(cluster.admin(1, '/console#keys/siblings/carts/lines'));
+  await see(tab, 'The console can merge at most 5,000 lines.');
+  for (const text of await tab.locator('.value').allTextContents()) assert(text.length < 2500, `${text.length} long`);
+  await tab.context().close();
+});
+
 test('limits the metadata of siblings, and does not offer to keep a value that it cannot write', async (context) => {
   const path = '/types/siblings/buckets/tagged/keys/k';
   deleteAfter(context, path);

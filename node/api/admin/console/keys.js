@@ -154,6 +154,9 @@ const isPassedOn = ([name]) => /^(link|content-encoding)$/i.test(name);
 /** A header's value as text. */
 const headerText = (value) => visible(encodeBytes(value));
 
+const kFactMost = 200;
+const shortHeaderText = (value) => headerText(value.slice(0, kFactMost)) + (value.length > kFactMost ? '…' : '');
+
 /**
  * [name, value] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'.
  * Names are in lower case, since a browser tells no other for a single value.
@@ -233,7 +236,7 @@ function replaceAll(names, siblings, typed, changed) {
     title: 'Replace all values?',
     action: 'Replace all values',
     text: [
-      `Your text replaces the ${plural(seen.object.siblings.length, 'value')} that you see, as ${headerText(contentType)}.`,
+      `Your text replaces the ${plural(seen.object.siblings.length, 'value')} that you see, as ${shortHeaderText(contentType)}.`,
       lost.length > 0 && `They differ in ${list(lost)}, which the new value will not have.`,
       kMeanwhile,
     ]
@@ -463,8 +466,8 @@ function siblingView(sibling, names, among, changed) {
   const encoding = headers.get('Content-Encoding');
   const shown = sibling.decoded ?? body;
   const facts = [
-    headerText(headers.get('Content-Type') ?? ''),
-    encoding ? `stored as ${headerText(encoding)} in ${bytes(body.length)}` : bytes(body.length),
+    shortHeaderText(headers.get('Content-Type') ?? ''),
+    encoding ? `stored as ${shortHeaderText(encoding)} in ${bytes(body.length)}` : bytes(body.length),
     encoding && (sibling.decoded ? 'decoded, perhaps only its beginning' : 'shown without decoding'),
     modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
   ];
@@ -481,6 +484,7 @@ function siblingView(sibling, names, among, changed) {
 }
 
 const kMergeBytesMost = 256 << 10; // Browsers take seconds to lay out a text area with more.
+const kMergeLinesMost = 5000;
 
 function merge(names, all, changed) {
   const siblings = all.filter((sibling) => !isDeleted(sibling));
@@ -495,6 +499,14 @@ function merge(names, all, changed) {
   const texts = siblings.map(({ body }) => readableTextOf(body));
   const isOtherCharset = ({ headers }) => /charset=(?!"?(utf-?8|us-ascii))/i.test(headers.get('Content-Type') ?? '');
   if (siblings.length === 0 || texts.includes(null) || siblings.some(isOtherCharset)) return null;
+  const text = [...new Set(texts)].join('\n');
+  if (text.split('\n', kMergeLinesMost + 1).length > kMergeLinesMost) {
+    return h(
+      'p',
+      { class: 'soft' },
+      `The console can merge at most ${whole(kMergeLinesMost)} lines. Keep one value, or merge them with a client.`,
+    );
+  }
   const onsubmit = (event) => {
     event.preventDefault();
     replaceAll(names, siblings, event.target.elements.merged.value, changed);
@@ -502,12 +514,7 @@ function merge(names, all, changed) {
   return h(
     'form',
     { class: 'merge', onsubmit, 'data-key': seen.object.context },
-    h(
-      'label',
-      null,
-      'Or enter a merged value',
-      h('textarea', { name: 'merged', rows: 4, dir: 'auto' }, [...new Set(texts)].join('\n')),
-    ),
+    h('label', null, 'Or enter a merged value', h('textarea', { name: 'merged', rows: 4, dir: 'auto' }, text)),
     h('button', { class: 'main' }, 'Replace all values'),
   );
 }

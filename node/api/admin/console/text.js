@@ -133,9 +133,20 @@ export function readableTextOf(data, stream = false) {
   return data.some(isBinary) ? null : textOf(data, stream);
 }
 
+// Browsers take longer for many short lines than for a few long ones.
+const kLinesMost = 2000;
+
+/** The number of bytes in the first `count` lines. */
+function bytesOfLines(data, count) {
+  let end = 0;
+  for (let line = 0; line < count && end < data.length; ++line) end = data.indexOf(0x0a, end) + 1 || data.length;
+  return end;
+}
+
 /** A value as text, or as a dump if it is none. `among`: how many values the page shows. */
 export function valueText(body, length = body.length, among = 1) {
-  const most = Math.ceil(kTextMost * Math.min(1, 4 / among));
+  const share = Math.min(1, 4 / among);
+  const most = Math.min(Math.ceil(kTextMost * share), bytesOfLines(body, kLinesMost * share));
   const text = readableTextOf(body.slice(0, most), body.length > most);
   const rest = length - (text === null ? kDumpMost : most);
   return (text ?? dump(body.slice(0, kDumpMost))) + (rest > 0 ? `\n… ${bytes(rest)} more` : '');
