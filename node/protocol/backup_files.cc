@@ -267,23 +267,24 @@ std::vector<std::string> FilesOfThisFolder(std::vector<std::string> listed) {
   return listed;
 }
 
+void FilesInUse::Add(const peer::BackupManifest& manifest) {
+  backups.insert(manifest.id());
+  for (const peer::BackedUpTree& tree : manifest.trees()) {
+    files.insert(tree.index());
+    for (const peer::BackupPack& pack : tree.packs()) files.insert(pack.name());
+  }
+}
+
 std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,
                                        const std::map<std::string, peer::BackupRunning>& running,
-                                       const std::vector<peer::BackupManifest>& manifests) {
-  std::set<std::string> backups{""}, used;
-  for (const peer::BackupManifest& manifest : manifests) {
-    backups.insert(manifest.id());
-    for (const peer::BackedUpTree& tree : manifest.trees()) {
-      used.insert(tree.index());
-      for (const peer::BackupPack& pack : tree.packs()) used.insert(pack.name());
-    }
-  }
+                                       const FilesInUse& used) {
   for (const auto& [id, backup] : running) {
-    if (!backups.contains(backup.parent())) return {};
+    if (!backup.parent().empty() && !used.backups.contains(backup.parent())) return {};
   }
   std::vector<std::string> unused;
-  std::copy_if(files.begin(), files.end(), std::back_inserter(unused),
-               [&](const std::string& file) { return !used.contains(file) && !running.contains(BackupOf(file)); });
+  std::copy_if(files.begin(), files.end(), std::back_inserter(unused), [&](const std::string& file) {
+    return !used.files.contains(file) && !running.contains(BackupOf(file));
+  });
   return unused;
 }
 

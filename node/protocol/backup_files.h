@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -102,15 +103,22 @@ Result<std::vector<std::vector<uint32_t>>> EntriesByBlock(const peer::BackupInde
 Result<std::vector<peer::BackupRecord>> RecordsOf(std::string_view stored, const peer::BackupIndex& index,
                                                   const std::vector<uint32_t>& entries);
 
+// What some manifests name. Backups share most of their packs, so this is much smaller than the manifests.
+struct FilesInUse {
+  void Add(const peer::BackupManifest& manifest);
+
+  std::set<std::string> backups, files;
+};
+
 // The files that no backup needs and no running one writes or uses.
 //
 // Take the lists in this order, so that a backup that begins or ends meanwhile loses nothing: `files`, all below packs/
-// and indexes/; `running`, by id, without those that have died; `manifests`, all of them. If a manifest cannot be read,
+// and indexes/; `running`, by id, without those that have died; `used`, by all manifests. If a manifest cannot be read,
 // delete nothing. Nothing is returned while a backup runs whose parent has been deleted: only the parent's manifest
 // named the packs that it uses.
 std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,
                                        const std::map<std::string, peer::BackupRunning>& running,
-                                       const std::vector<peer::BackupManifest>& manifests);
+                                       const FilesInUse& used);
 
 // The listed names that have the form above. Another backup folder may be inside this one, also as "packs" or
 // "indexes". Only their content tells whether "manifests/folder" and "running/folder" belong to a backup with the id

@@ -6,7 +6,7 @@ dynamo_layer(cluster_harness EXCLUDE "(_test|/other_release|/load_main)\\.cc$"
 file(GLOB cluster_test_sources CONFIGURE_DEPENDS "*_test.cc")
 list(FILTER cluster_test_sources EXCLUDE REGEX "/kill_test\\.cc$")
 add_executable(cluster_test ${cluster_test_sources})
-target_link_libraries(cluster_test PRIVATE dynamo_cluster_harness dynamo_users dynamo_test_tls GTest::gtest_main GTest::gmock)
+target_link_libraries(cluster_test PRIVATE dynamo_cluster_harness dynamo_protocol dynamo_users dynamo_test_tls GTest::gtest_main GTest::gmock)
 target_compile_definitions(dynamo_cluster_harness PUBLIC DYNAMO_NODE_BINARY="$<TARGET_FILE:dynamo-node>")
 target_compile_definitions(cluster_test PRIVATE DYNAMO_OPERATIONS_PAGE="${PROJECT_SOURCE_DIR}/docs/operations.md")
 add_dependencies(cluster_test dynamo-node)

@@ -5,10 +5,12 @@
 #include <httplib.h>
 
 #include <filesystem>
+#include <fstream>
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include "node/protocol/backup_files.h"
 #include "tests/cluster/real_cluster.h"
 #include "tools/dynamoctl/commands.h"
 
@@ -18,6 +20,16 @@ namespace {
 using ::testing::HasSubstr;
 
 constexpr int kObjects = 200;
+
+uint64_t PeakMebibytesOf(const NodeProcess& node) {
+  std::ifstream status(fmt::format("/proc/{}/status", node.pid()));
+  std::string word;
+  while (status >> word && word != "VmHWM:") {
+  }
+  uint64_t kibibytes = 0;
+  EXPECT_TRUE(status >> kibibytes);
+  return kibibytes >> 10;
+}
 
 class BackupTest : public testing::Test {
  protected:
@@ -66,6 +78,23 @@ TEST_F(BackupTest, BringsDeletedObjectsBack) {
   EXPECT_EQ(Found(), 0);
   EXPECT_EQ(Backup(2, {"restore"}), 0) << output_;
   EXPECT_EQ(Found(), kObjects);
+}
+
+TEST_F(BackupTest, ListsMoreManifestsThanFitInMemory) {
+  peer::BackupManifest manifest;
+  for (int partition = 0; partition < 256; ++partition) {
+    peer::BackedUpTree* tree = manifest.add_trees();
+    for (int pack = 0; pack < 12; ++pack)
+      tree->add_packs()->set_name(fmt::format("packs/20270101T000000Z-{:04}/{}-3-1-1", pack, partition));
+  }
+  const std::string folder = cluster_.directory() + "/backups/manifests/";
+  std::filesystem::create_directory(folder);
+  std::ofstream(folder + "0", std::ios::binary) << EncodeBackupBlock(manifest);
+  for (int i = 1; i < 1000; ++i) std::filesystem::create_hard_link(folder + "0", folder + std::to_string(i));
+  const uint64_t before = PeakMebibytesOf(cluster_.node(0));
+  ASSERT_EQ(Backup(0, {"list"}), 0) << output_;
+  EXPECT_THAT(output_, HasSubstr("999"));
+  EXPECT_LT(PeakMebibytesOf(cluster_.node(0)) - before, 128u);
 }
 
 }  // namespace

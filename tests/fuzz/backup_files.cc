@@ -37,7 +37,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     peer::BackupManifest again;
     DYNAMO_CHECK(DecodeBackupBlock(EncodeBackupBlock(manifest), &again).has_value());
     DYNAMO_CHECK(again.SerializeAsString() == manifest.SerializeAsString());
-    static_cast<void>(FilesToDelete({"packs/a/1", "packs"}, {}, {manifest}));
+    FilesInUse used;
+    used.Add(manifest);
+    static_cast<void>(FilesToDelete({"packs/a/1", "packs"}, {}, used));
   }
   peer::BackupIndex index;
   if (index.ParseFromArray(data, static_cast<int>(size))) Use(index);

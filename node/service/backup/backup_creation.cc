@@ -151,10 +151,9 @@ Async<Result<std::string>> BackupCreation::ChooseParent() {
     if (backup.id == id) co_return Fail(Errc::kAlreadyExists, "there is a backup " + id + " already");
     if (!backup.manifest || progress_->job.full) continue;
     // In another ring the objects have other positions.
-    const peer::BackupManifest& manifest = *backup.manifest;
-    const bool same_ring = manifest.cluster() == manifest_.cluster() &&
-                           manifest.partitions() == manifest_.partitions() &&
-                           manifest.ring_seed() == manifest_.ring_seed();
+    const ManifestOutline& manifest = *backup.manifest;
+    const bool same_ring = manifest.cluster == manifest_.cluster() && manifest.partitions == manifest_.partitions() &&
+                           manifest.ring_seed == manifest_.ring_seed();
     if (same_ring) parent = backup.id;
   }
   const Result<Bytes> running = co_await storage_->Get(RunningOf(id));

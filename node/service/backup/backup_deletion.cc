@@ -34,27 +34,35 @@ Async<Status> DeleteAll(BackupStoragePtr storage, std::vector<std::string> files
   co_return Status{};
 }
 
+Async<Status> AddFilesInUse(BackupStoragePtr storage, FilesInUse* used) {
+  const auto backups = co_await ReadBackups(std::move(storage), used);
+  if (!backups) co_return Fail(backups.error());
+  for (const StoredBackup& backup : *backups) {
+    if (backup.manifest) continue;
+    co_return Fail(Errc::kCorrupt, "files of deleted backups stay, because it is unknown which of them backup " +
+                                       backup.id + " uses: " + backup.manifest.error().message);
+  }
+  co_return Status{};
+}
+
 // The order of the steps is that of FilesToDelete.
-Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, std::vector<StoredBackup> kept,
-                           BackupProgressPtr progress) {
+Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress) {
+  // Also of backups that someone else deletes meanwhile: a new backup may have begun to use their packs.
+  FilesInUse used;
+  const Status kept = co_await AddFilesInUse(storage, &used);
+  if (!kept) co_return kept;
+  const TimePoint seen = shard->Now() + (progress->job.url.starts_with("file:") ? kFoldersCached : Duration(0));
+  while (shard->Now() < seen && !progress->cancelled) {
+    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookEvery);
+  }
+  if (progress->cancelled) co_return Fail(Errc::kUnavailable, "cancelled");
   auto files = co_await FilesOf(storage);
   if (!files) co_return Fail(std::move(files.error()));
   const auto running = co_await ReadRunning(storage, shard->env.clock->WallNow());
   if (!running) co_return Fail(running.error());
-  auto backups = co_await ReadBackups(storage);
-  if (!backups) co_return Fail(std::move(backups.error()));
-  // Also those that someone else has deleted meanwhile: a new backup may have begun to use their packs.
-  std::ranges::move(kept, std::back_inserter(*backups));
-  std::vector<peer::BackupManifest> manifests;
-  for (StoredBackup& backup : *backups) {
-    if (!backup.manifest) {
-      co_return Fail(Errc::kCorrupt, "files of deleted backups stay, because it is unknown which of them backup " +
-                                         backup.id + " uses: " + backup.manifest.error().message);
-    }
-    manifests.push_back(std::move(*backup.manifest));
-  }
-  const Status deleted =
-      co_await DeleteAll(storage, FilesToDelete(*files, running->alive, manifests), std::move(progress));
+  const Status known = co_await AddFilesInUse(storage, &used);
+  if (!known) co_return known;
+  const Status deleted = co_await DeleteAll(storage, FilesToDelete(*files, running->alive, used), std::move(progress));
   if (!deleted) co_return deleted;
   for (const std::string& id : running->dead) {
     const Status forgotten = co_await storage->Delete(RunningOf(id));
@@ -74,9 +82,9 @@ std::set<std::string> BackupsToDelete(const std::vector<StoredBackup>& backups, 
       if (backup->id == job.backup) ids.insert(backup->id);
       continue;
     }
-    if (!backup->manifest || backup->manifest->cluster() != cluster) continue;
+    if (!backup->manifest || backup->manifest->cluster != cluster) continue;
     if (complete >= job.keep && std::ranges::count(job.except, backup->id) == 0) ids.insert(backup->id);
-    if (backup->manifest->gaps().empty()) ++complete;
+    if (backup->manifest->complete) ++complete;
   }
   return ids;
 }
@@ -107,13 +115,7 @@ Async<Status> DeleteBackups(const ShardContext* shard, BackupStoragePtr storage,
     progress->deleted.push_back(id);
     shard->env.log.Info("backup_deleted backup={}", id);
   }
-  std::erase_if(*backups, [&ids](const StoredBackup& backup) { return ids.contains(backup.id); });
-  const TimePoint seen = shard->Now() + (job.url.starts_with("file:") ? kFoldersCached : Duration(0));
-  while (shard->Now() < seen && !progress->cancelled) {
-    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookEvery);
-  }
-  if (progress->cancelled) co_return Fail(Errc::kUnavailable, "cancelled");
-  const Status cleaned = co_await DeleteUnused(shard, storage, std::move(*backups), progress);
+  const Status cleaned = co_await DeleteUnused(shard, storage, progress);
   if (cleaned && ids.empty() && !job.backup.empty()) {
     co_return Fail(Errc::kNotFound, "there is no backup " + job.backup + " in " + job.url);
   }

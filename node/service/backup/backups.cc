@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/hash.h"
 #include "common/base/text.h"
 #include "node/env/async/await_unless.h"
 #include "node/service/backup/backup_creation.h"
@@ -23,14 +24,12 @@ BackupSummary SummaryOf(const StoredBackup& backup) {
     summary.unreadable = backup.manifest.error().message;
     return summary;
   }
-  summary.began_us = backup.manifest->began_us();
-  summary.ended_us = backup.manifest->ended_us();
-  summary.complete = backup.manifest->gaps().empty();
-  for (const peer::BackedUpTree& tree : backup.manifest->trees()) {
-    summary.objects += tree.objects();
-    summary.bytes += tree.bytes();
-    summary.bytes_written += tree.bytes_written();
-  }
+  summary.began_us = backup.manifest->began_us;
+  summary.ended_us = backup.manifest->ended_us;
+  summary.complete = backup.manifest->complete;
+  summary.objects = backup.manifest->objects;
+  summary.bytes = backup.manifest->bytes;
+  summary.bytes_written = backup.manifest->bytes_written;
   return summary;
 }
 
@@ -41,12 +40,12 @@ const StoredBackup& LatestOf(const std::vector<StoredBackup>& backups, const Sha
   const StoredBackup* latest = nullptr;
   for (const StoredBackup& backup : backups) {
     if (!backup.manifest) continue;
-    const bool own = backup.manifest->cluster() == cluster;
-    if (latest == nullptr || own || latest->manifest->cluster() != cluster) latest = &backup;
+    const bool own = backup.manifest->cluster == cluster;
+    if (latest == nullptr || own || latest->manifest->cluster != cluster) latest = &backup;
   }
   if (latest == nullptr) return backups.back();
   const auto may_be_later = [latest](const StoredBackup& backup) {
-    return !backup.manifest && IsBackupId(backup.id) && !IsIdFromBefore(backup.id, latest->manifest->began_us());
+    return !backup.manifest && IsBackupId(backup.id) && !IsIdFromBefore(backup.id, latest->manifest->began_us);
   };
   const auto unreadable = std::ranges::find_if(backups, may_be_later);
   return unreadable == backups.end() ? *latest : *unreadable;
@@ -63,6 +62,13 @@ Async<Result<std::string>> LatestBackup(BackupStoragePtr storage, const ShardCon
     co_return Fail(error.code, error.message + "; this backup may be the latest: name another one, or delete it");
   }
   co_return latest.id;
+}
+
+// The same at every node, so that a resumed job takes over the mark that its interrupted attempt has left.
+std::string ReaderIdOf(const ShardContext& shard, const BackupProgress& progress) {
+  const std::string job =
+      fmt::format("{}/{}/{}", ToString(shard.topology().cluster), progress.job.backup, progress.operation_id);
+  return fmt::format("reader-{:016x}", Checksum64(job));
 }
 
 // The id of the backup may have been chosen since `known` was asked for.
@@ -112,10 +118,17 @@ Result<BackupProgress> Backups::StartJob(std::string operation_id, BackupJob job
   const auto progress = std::make_shared<BackupProgress>();
   progress->operation_id = std::move(operation_id);
   progress->job = std::move(job);
-  if (jobs_.size() >= kJobsKept) jobs_.pop_front();
+  if (jobs_.size() >= kJobsKept) ForgetAJob();
   jobs_.push_back(progress);
   env.scope->Spawn(Run(this, std::move(*storage), progress));
   return *progress;
+}
+
+// Failures can come in floods, and a client that repeats a failed job does less harm than one that repeats another.
+void Backups::ForgetAJob() {
+  const auto listed = jobs_.end() - kJobsListed;
+  const auto failed = std::ranges::find(jobs_.begin(), listed, BackupProgress::State::kFailed, &BackupProgress::state);
+  jobs_.erase(failed == listed ? jobs_.begin() : failed);
 }
 
 Result<BackupProgress> Backups::CancelJob() {
@@ -133,8 +146,7 @@ std::optional<BackupProgress> Backups::Job(const std::string& operation_id) cons
 
 std::vector<BackupProgress> Backups::Jobs() const {
   std::vector<BackupProgress> all;
-  all.reserve(jobs_.size());
-  for (const BackupProgressPtr& job : jobs_) all.push_back(*job);
+  for (size_t i = jobs_.size() - std::min(jobs_.size(), kJobsListed); i < jobs_.size(); ++i) all.push_back(*jobs_[i]);
   return all;
 }
 
@@ -169,7 +181,7 @@ Async<Status> Backups::RunJob(BackupStoragePtr storage, BackupProgressPtr progre
     progress->job.backup = *latest;
   }
   const ShardEnv& env = node_.shard->env;
-  RunningMark mark(&env, storage, fmt::format("reader-{:016x}", env.random->Secret()));
+  RunningMark mark(&env, storage, ReaderIdOf(*node_.shard, *progress));
   const Status marked = co_await mark.Begin(progress->job.backup, /*reads=*/true);
   // The folder may be one that this node can only read.
   if (!marked) env.log.Warn("backup_not_protected_from_deletion error={}", Quoted(marked.error().message));

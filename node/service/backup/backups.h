@@ -25,10 +25,12 @@ class Backups : public BackupHandler {
   std::vector<BackupProgress> Jobs() const override;
   Async<Result<BackupListing>> List(std::string url) override;
 
-  static constexpr size_t kJobsKept = 100;
+  // Jobs() returns the latest ones. Job() knows more, since the client that began one may be slow to ask for its end.
+  static constexpr size_t kJobsListed = 100, kJobsKept = 1000;
 
  private:
   bool IsRunning() const { return !jobs_.empty() && jobs_.back()->state == BackupProgress::State::kRunning; }
+  void ForgetAJob();
   Status Check(const BackupJob& job) const;
   static Async<> Run(Backups* self, BackupStoragePtr storage, BackupProgressPtr progress);
   Async<Status> RunJob(BackupStoragePtr storage, BackupProgressPtr progress);

@@ -18,6 +18,7 @@ namespace {
 
 constexpr Duration kHoldTimeout = std::chrono::seconds(15);
 constexpr Duration kHoldAgain = std::chrono::minutes(1);
+constexpr Duration kLookForCancelling = std::chrono::seconds(1);
 constexpr Duration kPieceTimeout = std::chrono::minutes(3);
 constexpr Duration kTryTreeFor = std::chrono::minutes(10);   // Since its last progress.
 constexpr Duration kReportAfter = std::chrono::seconds(10);  // Without progress of any.
@@ -154,7 +155,7 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   hold.set_stamp(run.stamp());
   hold.set_wall_us(run.wall_us());
   const auto over = std::make_shared<bool>(false);
-  shard_->env.scope->Spawn(KeepHolding(this, hold, over));
+  shard_->env.scope->Spawn(KeepHolding(this, hold, progress, over));
 
   const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, shard_->Now());
   progress->trees = trees->left.size();
@@ -332,12 +333,16 @@ Async<> Restore::Begin(peer::RestoreRun* run) {
   static_cast<void>(co_await HoldAll(hold));
 }
 
-Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over) {
+Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, BackupProgressPtr progress,
+                             std::shared_ptr<const bool> over) {
   const ShardContext& shard = *restore->shard_;
-  for (;;) {
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kHoldAgain);
+  for (TimePoint next = shard.Now() + kHoldAgain;;) {
+    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kLookForCancelling);
     if (*over) co_return;
+    if (shard.Now() < next && hold.cancelled() == progress->cancelled) continue;
+    hold.set_cancelled(progress->cancelled);
     static_cast<void>(co_await restore->HoldAll(hold));
+    next = shard.Now() + kHoldAgain;
   }
 }
 

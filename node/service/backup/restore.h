@@ -60,7 +60,8 @@ class Restore {
   Async<Held> Recall(uint64_t run);
   // Sets the times of the run.
   Async<> Begin(peer::RestoreRun* run);
-  static Async<> KeepHolding(Restore* restore, peer::RestoreHold hold, std::shared_ptr<const bool> over);
+  static Async<> KeepHolding(Restore* restore, peer::RestoreHold hold, BackupProgressPtr progress,
+                             std::shared_ptr<const bool> over);
 
   static Async<> RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees);
   Async<> RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> trees);

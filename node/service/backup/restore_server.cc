@@ -44,6 +44,7 @@ void Count(RestoreOutcome outcome, uint64_t bytes, peer::RestoreCounts* counts) 
 
 // The objects of one message whose keys belong to the same shard.
 struct RestoreServer::Batch {
+  uint64_t run = 0;
   RestoreTerms terms;
   bool dry_run = false;
   std::shared_ptr<std::vector<BackedUpObject>> items = std::make_shared<std::vector<BackedUpObject>>();
@@ -134,6 +135,9 @@ Async<Result<uint64_t>> RestoreServer::HoldHere(peer::RestoreHold hold, bool beg
     generations.Release(hold.run());
   } else {
     generations.Hold(hold.run(), shard_->Now() + kHeldFor);
+    std::erase(cancelled_, hold.run());
+    if (hold.cancelled()) cancelled_.push_back(hold.run());
+    if (cancelled_.size() > kResultsKept) cancelled_.erase(cancelled_.begin());
   }
   const Status observed = co_await shard_->hybrid_clock.ObserveDurably(hold.stamp() + 1);
   // With a clock that is so far behind, this node assigns no timestamps.
@@ -155,7 +159,8 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
   for (peer::BackupRecord& record : *objects.mutable_records()) {
     KeyPtr key = PlaceOnRing({record.type(), record.bucket(), record.key()}, shard_->topology());
     std::shared_ptr<Batch>& batch = batches[shard_->ShardOf(key->partition)];
-    if (batch == nullptr) batch = std::make_shared<Batch>(TermsOf(objects.run()), objects.run().dry_run());
+    if (batch == nullptr)
+      batch = std::make_shared<Batch>(objects.run().id(), TermsOf(objects.run()), objects.run().dry_run());
     batch->items->push_back({std::move(key), std::move(*record.mutable_object())});
   }
   // Keys of another cluster have other positions here. Owners look for them, and write them, in order.
@@ -175,7 +180,13 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
   co_return counts;
 }
 
+bool RestoreServer::MayGoOn(Batch* batch) const {
+  if (std::ranges::count(cancelled_, batch->run) > 0) batch->again = Error{Errc::kUnavailable, "cancelled"};
+  return !batch->again;
+}
+
 Async<Result<peer::RestoreCounts>> RestoreServer::RestoreHere(RestoreServer* server, std::shared_ptr<Batch> batch) {
+  if (!server->MayGoOn(batch.get())) co_return Fail(*batch->again);
   batch->done = co_await server->keys_.RestoreAbsent(batch->items, batch->terms, batch->dry_run);
   uint64_t bytes = 0;
   for (size_t i = 0; i < batch->items->size(); ++i) {
@@ -192,7 +203,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::RestoreHere(RestoreServer* ser
 }
 
 Async<> RestoreServer::RestoreNext(RestoreServer* server, std::shared_ptr<Batch> batch) {
-  while (batch->next < batch->items->size() && !batch->again) {
+  while (batch->next < batch->items->size() && server->MayGoOn(batch.get())) {
     const size_t index = batch->next++;
     if (batch->done[index]) continue;
     BackedUpObject item = std::move((*batch->items)[index]);

@@ -55,6 +55,8 @@ class RestoreServer {
   // ---- On each shard.
   // Returns the latest time that the shard knows. `begins`: it takes new actors.
   Async<Result<uint64_t>> HoldHere(peer::RestoreHold hold, bool begins);
+  // Returns false, and fails the batch, if its restore is cancelled.
+  bool MayGoOn(Batch* batch) const;
   static Async<Result<peer::RestoreCounts>> RestoreHere(RestoreServer* server, std::shared_ptr<Batch> batch);
   static Async<> RestoreNext(RestoreServer* server, std::shared_ptr<Batch> batch);
 
@@ -63,6 +65,7 @@ class RestoreServer {
   RestoredKeys keys_;
   Throttle throttle_;
   OfShard of_shard_;
+  std::vector<uint64_t> cancelled_;       // Restores, the oldest first.
   std::map<uint64_t, Begun> begun_;       // By restore; on shard 0.
   std::vector<peer::RestoreHold> ended_;  // With their results, the oldest first; on shard 0.
 };

@@ -21,7 +21,22 @@ std::string BaseName(const std::string& name) { return name.substr(name.rfind('/
 bool IsUnreadable(const Error& error) { return error.code == Errc::kCorrupt || error.code == Errc::kUnsupported; }
 
 std::pair<uint64_t, std::string> AgeOf(const StoredBackup& backup) {
-  return {backup.manifest ? backup.manifest->began_us() : 0, backup.id};
+  return {backup.manifest ? backup.manifest->began_us : 0, backup.id};
+}
+
+ManifestOutline OutlineOf(const peer::BackupManifest& manifest) {
+  ManifestOutline outline{.cluster = manifest.cluster(),
+                          .partitions = manifest.partitions(),
+                          .ring_seed = manifest.ring_seed(),
+                          .began_us = manifest.began_us(),
+                          .ended_us = manifest.ended_us(),
+                          .complete = manifest.gaps().empty()};
+  for (const peer::BackedUpTree& tree : manifest.trees()) {
+    outline.objects += tree.objects();
+    outline.bytes += tree.bytes();
+    outline.bytes_written += tree.bytes_written();
+  }
+  return outline;
 }
 
 }  // namespace
@@ -52,7 +67,7 @@ Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std:
   co_return FilesOfThisFolder(std::move(*names));
 }
 
-Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
+Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage, FilesInUse* used) {
   const auto names = co_await ListFiles(storage, "manifests");
   if (!names) co_return Fail(names.error());
   std::vector<StoredBackup> backups;
@@ -61,7 +76,8 @@ Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage) {
     if (!manifest && manifest.error().code == Errc::kNotFound) continue;  // It has just been deleted.
     if (!manifest && !IsUnreadable(manifest.error())) co_return Fail(std::move(manifest.error()));
     if (name == ManifestOf("folder") && (!manifest || manifest->id() != "folder")) continue;
-    backups.push_back(StoredBackup{BaseName(name), std::move(manifest)});
+    if (manifest && used != nullptr) used->Add(*manifest);
+    backups.push_back(StoredBackup{BaseName(name), manifest.map(OutlineOf)});
   }
   std::ranges::sort(backups, {}, AgeOf);
   co_return backups;

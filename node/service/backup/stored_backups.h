@@ -39,12 +39,23 @@ std::string NewBackupId(WallMicros now, uint64_t random);
 // Whether the id begins with a time, as those of NewBackupId do, and that is in a second before `time`.
 bool IsIdFromBefore(std::string_view id, WallMicros time);
 
+// A manifest without its lists, which take hundreds of kilobytes.
+struct ManifestOutline {
+  Bytes cluster;
+  uint32_t partitions = 0;
+  uint64_t ring_seed = 0;
+  WallMicros began_us = 0, ended_us = 0;
+  uint64_t objects = 0, bytes = 0, bytes_written = 0;
+  bool complete = false;
+};
+
 struct StoredBackup {
   std::string id;
-  Result<peer::BackupManifest> manifest;  // kCorrupt, kUnsupported: it cannot be read.
+  Result<ManifestOutline> manifest;  // kCorrupt, kUnsupported: it cannot be read.
 };
-// Oldest first; those that cannot be read come before.
-Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage);
+// Oldest first; those that cannot be read come before. One whole manifest is in memory at a time, and is added to
+// `used` unless that is null.
+Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage, FilesInUse* used = nullptr);
 
 struct RunningBackups {
   std::map<std::string, peer::BackupRunning> alive;  // By id.

@@ -402,6 +402,49 @@ TEST(Backup, IsListedBeforeThereIsACluster) {
   EXPECT_TRUE(listed[0].latest);
 }
 
+TEST(Backup, NoMemberWritesObjectsOfACancelledRestoreAfterItsEnd) {
+  constexpr int kManyKeys = 1000;
+  SimClusterConfig config = SlowlyMoving(4);
+  config.partitions = 8;
+  config.service.backup_bytes_per_second = 200;
+  TestCluster cluster(config);
+  PutBase(cluster, kManyKeys);
+  BackupJob restore = JobOf(BackupJob::Kind::kRestore, CreateBackup(cluster).job.backup);
+  restore.replace = true;
+  PutBase(cluster, kManyKeys);
+  const auto restored = [&] {
+    int count = 0;
+    for (int i = 0; i < kManyKeys; ++i) count += Must(cluster.Get(0, BaseKey(i))).object.siblings.size() == 1 ? 1 : 0;
+    return count;
+  };
+  const std::string operation = StartJob(cluster, 0, restore);
+  cluster.RunFor(std::chrono::seconds(3));
+  Must(cluster.node(0).service().backups().CancelJob());
+  EXPECT_EQ(AwaitJob(cluster, 0, operation).error, "cancelled");
+  const int at_end = restored();
+  cluster.RunFor(std::chrono::minutes(3));
+  EXPECT_GT(at_end, 0);
+  EXPECT_EQ(restored(), at_end);
+  EXPECT_EQ(RunJob(cluster, 1, restore).error, "");
+  EXPECT_EQ(restored(), kManyKeys);
+}
+
+TEST(Backup, CanBeDeletedOnceAnotherNodeHasFinishedItsInterruptedRestore) {
+  SimClusterConfig config = SlowlyMoving(4);
+  config.service.backup_bytes_per_second = 50;
+  TestCluster cluster(config);
+  PutBase(cluster, kKeys);
+  const BackupJob restore = JobOf(BackupJob::Kind::kRestore, CreateBackup(cluster).job.backup);
+  DeleteBase(cluster);
+  const std::string operation = StartJob(cluster, 0, restore);
+  ASSERT_TRUE(cluster.RunUntil([&] { return FilesOf(cluster).lower_bound("running/") != FilesOf(cluster).end(); }));
+  cluster.Crash({0});
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  EXPECT_EQ(AwaitJob(cluster, 1, StartJob(cluster, 1, restore, operation)).error, "");
+  EXPECT_EQ(RunJob(cluster, 1, JobOf(BackupJob::Kind::kDelete, restore.backup)).error, "");
+}
+
 TEST(Backup, StaysWhileItIsRestoredOrVerified) {
   SimClusterConfig config = SlowlyMoving(4);
   config.service.backup_bytes_per_second = 50;

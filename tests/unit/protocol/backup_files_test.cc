@@ -389,11 +389,11 @@ class BackupHistory {
   void DeleteUnused() {
     std::vector<std::string> names;
     for (const auto& [name, content] : files_) names.push_back(name);
-    std::vector<peer::BackupManifest> manifests;
-    for (const auto& [id, manifest] : manifests_) manifests.push_back(manifest);
+    FilesInUse used;
+    for (const auto& [id, manifest] : manifests_) used.Add(manifest);
     std::map<std::string, peer::BackupRunning> running;
     if (running_) running[running_->id] = running_->said;
-    for (const std::string& name : FilesToDelete(names, running, manifests)) files_.erase(name);
+    for (const std::string& name : FilesToDelete(names, running, used)) files_.erase(name);
   }
 
   Rng rng_;

@@ -1,5 +1,6 @@
 #include "node/service/backup/backup_creation.h"
 
+#include "node/service/backup/backups.h"
 #include "tests/unit/service/service_testing.h"
 
 namespace dynamo::sim {
@@ -86,6 +87,23 @@ TEST(BackupCreation, TakesThePartitionsOfAFullDiskFromOtherOwners) {
 TEST(BackupCreation, IsIncompleteIfOnlyAFullDiskHasAPartition) {
   EXPECT_THAT(BackupBesideAFullDisk(1).gaps, ElementsAre(HasSubstr("has not got its hints")));
   EXPECT_THAT(BackupBesideAFullDisk(2, /*crashed=*/{2}).gaps, ElementsAre(HasSubstr("has not got its hints")));
+}
+
+TEST(BackupJobs, RememberAFinishedBackupThroughAFloodOfFailures) {
+  TestCluster cluster;
+  BackupHandler& backups = cluster.node(0).service().backups();
+  BackupJob job;
+  job.url = "file:///backups";
+  job.backup = "monday";  // All but the first fail, since that backup exists.
+  for (size_t i = 0; i < Backups::kJobsKept + 50; ++i) {
+    const std::string id = std::to_string(i);
+    Must(backups.StartJob(id, job));
+    ASSERT_TRUE(cluster.RunUntil([&] { return backups.Job(id).value().state != BackupProgress::State::kRunning; }));
+  }
+  ASSERT_TRUE(backups.Job("0"));
+  EXPECT_EQ(backups.Job("0").value().state, BackupProgress::State::kDone);
+  EXPECT_FALSE(backups.Job("1"));
+  EXPECT_EQ(backups.Jobs().size(), Backups::kJobsListed);
 }
 
 }  // namespace

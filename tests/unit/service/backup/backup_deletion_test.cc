@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace dynamo {
@@ -14,11 +13,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
 StoredBackup BackupNamed(const std::string& id, const std::string& cluster, bool complete) {
-  peer::BackupManifest manifest;
-  manifest.set_id(id);
-  manifest.set_cluster(cluster);
-  if (!complete) manifest.add_gaps("partition 3");
-  return {id, std::move(manifest)};
+  return {id, ManifestOutline{.cluster = cluster, .complete = complete}};
 }
 
 std::vector<StoredBackup> SevenBackups() {
