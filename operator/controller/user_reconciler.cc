@@ -29,6 +29,8 @@ constexpr Duration kPollNodesForUsers = std::chrono::seconds(3);
 // The file is written after this much hashing, so that many new users do not delay the withdrawal of access.
 constexpr Duration kHashTimeOfAPass = std::chrono::seconds(10);
 constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
+// Of a user's Secret. Operator 0.1.2 does not write it.
+constexpr char kSourceAnnotation[] = "dynamo.internal/password-source";
 // A node takes 64 KiB before a login, and HTTP sends the password in base64.
 constexpr size_t kPasswordBytesMax = size_t{32} << 10;
 
@@ -101,7 +103,8 @@ Answer<UserReconciler::Binding> UserReconciler::BindingOf(const Object& cluster)
 }
 
 // The password is copied to a Secret that the author of the DynamoUser can read. So a Secret must allow that.
-Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, std::string current) {
+Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, const Object& login) {
+  std::string current = Held(login, "password");
   const std::string name = StringAt(user, "spec.passwordSecret.name");
   if (name.empty()) return Password{current.empty() ? generate_password_() : std::move(current)};
   const auto found = kube::LiveReader(client_).Get(kube::Secrets(), kube::NamespaceOf(user), name);
@@ -114,12 +117,14 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
   std::string wanted = Held(secret, key.c_str());
   // `echo` and editors end a file with a line end. A password that is in use keeps it.
   if (wanted != current) wanted.erase(wanted.find_last_not_of("\r\n") + 1);
+  const std::string source = name + "/" + key, earlier_source = kube::AnnotationOf(login, kSourceAnnotation);
   if (kube::LabelOf(secret, kPasswordLabel) != "true") {
     const std::string advice =
         fmt::format("the Secret {0} needs a label: kubectl label secret {0} {1}=true --namespace {2}", name,
                     kPasswordLabel, kube::NamespaceOf(user));
-    // An earlier release has copied it.
-    if (!current.empty() && wanted == current) return Password{current, {"Ready", "before its next change " + advice}};
+    // It was copied without the label. A comparison with a password from elsewhere would confirm guesses.
+    const bool copied = !current.empty() && (earlier_source.empty() || earlier_source == source) && wanted == current;
+    if (copied) return Password{current, {"Ready", "before its next change " + advice}};
     return Password{current, {"SecretNotAllowed", advice + stays}};
   }
   if (wanted.size() > kPasswordBytesMax && wanted != current) {
@@ -127,13 +132,13 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
                     {"PasswordTooLong", fmt::format("{} of the Secret {} has {} bytes, and a password may have {}{}",
                                                     key, name, wanted.size(), kPasswordBytesMax, stays)}};
   }
-  if (!wanted.empty()) return Password{std::move(wanted)};
+  if (!wanted.empty()) return Password{std::move(wanted), {}, source};
   return Password{current, {"SecretMissing", fmt::format("the Secret {} has no password in {}{}", name, key, stays)}};
 }
 
 Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& before, const Object& binding,
-                                          const std::string& password) {
-  Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password)}};
+                                          const Password& password) {
+  Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password.text)}};
   // A cluster has no binding until its ring is formed. The earlier address stays for so long.
   const Object& address = binding.empty() ? before : binding;
   for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt"}) {
@@ -141,8 +146,11 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
   }
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
-  return client_->Apply(kube::Secrets(), SecretOf(user, DynamoUsers(), LoginSecretName(kube::NameOf(user)),
-                                                  "servicebinding.io/dynamo", std::move(data)));
+  Object login =
+      SecretOf(user, DynamoUsers(), LoginSecretName(kube::NameOf(user)), "servicebinding.io/dynamo", std::move(data));
+  const std::string source = password.source.empty() ? kube::AnnotationOf(before, kSourceAnnotation) : password.source;
+  if (!source.empty()) login["metadata"].get_object()["annotations"] = Object{{kSourceAnnotation, source}};
+  return client_->Apply(kube::Secrets(), login);
 }
 
 Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table,
@@ -159,13 +167,13 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   }
   const auto before = OwnSecret(user, LoginSecretName(name), "username");
   if (!before) return tl::unexpected(before.error());
-  const auto password = PasswordOf(user, Held(*before, "password"));
+  const auto password = PasswordOf(user, *before);
   if (!password) return tl::unexpected(password.error());
   if (password->text.empty()) {
     const char* stays = table->Find(name) == nullptr ? "" : "; the earlier password stays";
     return Verdict{password->verdict.reason, password->verdict.message + stays};
   }
-  const auto login = WriteLogin(user, *before, binding, password->text);
+  const auto login = WriteLogin(user, *before, binding, *password);
   if (!login) return tl::unexpected(login.error());
 
   const UserEntry* known = table->Find(name);
@@ -238,7 +246,7 @@ Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const O
     if (!before || before->empty()) continue;
     any = true;
     if (binding->secret.empty()) continue;
-    const auto written = WriteLogin(user, *before, binding->secret, Held(*before, "password"));
+    const auto written = WriteLogin(user, *before, binding->secret, {Held(*before, "password")});
     if (!written && !IsRefused(written.error())) return tl::unexpected(written.error());
   }
   return any;

@@ -40,6 +40,7 @@ class UserReconciler final : public kube::Reconciler {
   struct Password {
     std::string text;  // Empty: the user has none yet.
     Verdict verdict = {};
+    std::string source = {};  // The Secret and the key that a new password is from.
   };
   // Why the nodes may lack the users, and when to ask again.
   struct Lag {
@@ -59,11 +60,11 @@ class UserReconciler final : public kube::Reconciler {
   // Puts the user into the table, as far as that is possible. Hashing a password is charged to `hash_time_left`.
   kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table,
                               Duration* hash_time_left);
-  // `current`: the one in the user's Secret, which stays if the wanted one cannot be had.
-  kube::Answer<Password> PasswordOf(const kube::Object& user, std::string current);
+  // `login`: the user's Secret, whose password stays if the wanted one cannot be had.
+  kube::Answer<Password> PasswordOf(const kube::Object& user, const kube::Object& login);
   // The Secret that the user's application mounts; created or brought up to date.
   kube::Answer<kube::Object> WriteLogin(const kube::Object& user, const kube::Object& before,
-                                        const kube::Object& binding, const std::string& password);
+                                        const kube::Object& binding, const Password& password);
   kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table);
   // The Secret, or an empty object. kInvalid: it is not the owner's.
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);

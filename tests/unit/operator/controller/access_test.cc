@@ -552,5 +552,15 @@ TEST_F(AccessTest, BucketTypeIsClaimedAsSoonAsAnOlderResourceDiffers) {
   EXPECT_THAT(SettledType("younger"), StartsWith("False TypeClaimed"));
 }
 
+TEST_F(AccessTest, UserConfirmsNoGuessAtASecretWithoutTheLabel) {
+  AddPasswordSecret("guess", "4711");
+  AddPasswordSecret("private", "4711", /*labelled=*/false);
+  AddUser("shop", {{"passwordSecret", {{"name", "guess"}}}});
+  PassUsers();
+  Patch("users", "shop", {{"spec", {{"passwordSecret", {{"name", "private"}}}}}});
+  PassUsers();
+  EXPECT_THAT(Said("users", "shop"), StartsWith("False SecretNotAllowed"));
+}
+
 }  // namespace
 }  // namespace dynamo::op
