@@ -250,9 +250,13 @@ std::string CreateFailureOf(const std::string& pod, const std::string& set_uid, 
   return trouble;
 }
 
+// In one pass, for the reason why they do not start. Many pods mostly have the same reason.
+constexpr int kPodsLookedUpMax = 10;
+
 // Kubernetes reports only in events why a pod is not created. Without permission to read them the
 // reason stays unknown.
 void ReadCreateFailures(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed) {
+  int lookups = 0;
   for (const RackView& rack : observed->racks) {
     std::vector<NodeView*> missing;
     for (NodeView& node : observed->nodes) {
@@ -264,6 +268,7 @@ void ReadCreateFailures(const kube::LiveReader& reader, const ClusterSpec& spec,
         reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=StatefulSet,involvedObject.name=" + set);
     for (NodeView* node : missing) {
       node->trouble = events ? CreateFailureOf(node->name, rack.uid, events->items) : "";
+      if (++lookups > kPodsLookedUpMax) continue;
       const Object pod =
           reader.Get(kube::Pods(), spec.namespace_, node->name).value_or(std::nullopt).value_or(Object{});
       if (!pod.empty() && !HasLabelsOfNode(pod, spec))
@@ -284,8 +289,10 @@ std::string FaultOfBackupSecret(const std::string& name, const Object& secret) {
 // The kubelet reports only in events why it creates no container. Failures that pass by themselves end within a minute.
 void ReadStartFailures(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed) {
   constexpr WallMicros kMayPassFor = 60'000'000;
+  int lookups = 0;
   for (NodeView& node : observed->nodes) {
     if (!node.pod_pending || node.pod_deleting || node.pod_kube_node.empty() || !node.trouble.empty()) continue;
+    if (++lookups > kPodsLookedUpMax) return;
     const auto events =
         reader.List(kube::Events(), spec.namespace_, "", "involvedObject.kind=Pod,involvedObject.name=" + node.name);
     if (!events) continue;

@@ -438,5 +438,12 @@ TEST_F(ObserverTest, ObjectsAreCurrentIfAppliedUnchanged) {
   EXPECT_FALSE(Look()->objects_current);
 }
 
+TEST_F(ObserverTest, SendsNoRequestForEachOfManyMissingPods) {
+  AddSet("demo-a", 1000);
+  const size_t before = api_.requests().size();
+  ASSERT_EQ(Look()->nodes.size(), 1000u);
+  EXPECT_LT(api_.requests().size() - before, 50u);
+}
+
 }  // namespace
 }  // namespace dynamo::op
