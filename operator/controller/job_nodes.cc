@@ -53,7 +53,9 @@ kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, c
   for (const kube::Object& object : all->items) {
     Job job = ParseJob(object);
     const bool ended = job.HasEnded() || (job.run && !job.run->state.empty());
-    if (!ended && !job.being_deleted) restores.push_back(std::move(job));
+    const kube::json::array& finalizers = kube::ArrayAt(object, "metadata.finalizers");
+    const bool is_being_cancelled = job.attempts > 0 && std::ranges::count(finalizers, kCancelFinalizer) > 0;
+    if (!ended && (!job.being_deleted || is_being_cancelled)) restores.push_back(std::move(job));
   }
   return restores;
 }

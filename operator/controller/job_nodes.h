@@ -30,7 +30,7 @@ inline constexpr char kClusterPaused[] = "ClusterPaused";
 // Its message; empty: the DynamoCluster is not paused.
 std::string WhyPaused(const kube::Object& cluster);
 
-// The DynamoRestores of all clusters of the namespace that wait or run.
+// The DynamoRestores of all clusters of the namespace that wait or run, also deleted ones until they are cancelled.
 kube::Answer<std::vector<Job>> UnendedRestores(const kube::LiveReader& reader, const std::string& namespace_);
 
 kube::Answer<JobNodes> FindJobNodes(const kube::LiveReader& reader, const std::string& namespace_,

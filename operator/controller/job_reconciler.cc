@@ -127,7 +127,8 @@ bool IsOverdue(const Job& restore, const Job& backup, WallMicros now) {
 
 // Whether a restore with its name and spec may run later.
 bool MayBeCreatedAgain(const Job& job) {
-  return job.Reason() != kOlderThanData && (job.HasChangedNothing() || job.WasOnlyTurnedAway());
+  const bool never_launched = !job.HasEnded() && !job.run && job.attempts == 0 && job.node.empty();
+  return job.Reason() != kOlderThanData && (never_launched || job.HasChangedNothing() || job.WasOnlyTurnedAway());
 }
 
 JobState OtherBackup(const Job& job, const RestoreLog::Source& source) {
@@ -339,6 +340,9 @@ NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, co
     return Report(subject, {"Pending", "NodesBusy",
                             fmt::format("the restore {} writes another backup to the same objects", other.name)});
   }
+  // Only with the finalizer is the entry in the log released when the resource is deleted.
+  if (const auto held = subject->WriteMetadata(WithFinalizer(subject->object(), /*present=*/true)); !held)
+    return tl::unexpected(held.error());
   // The status of its cluster says whether the first restore has run.
   if (!job.of_operator) {
     const auto earlier = restores.Claim(job);
@@ -483,7 +487,9 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   const Job job = JobOf(*subject);
   const auto cluster = FindCluster(kube::LiveReader(client()), kube::NamespaceOf(subject->object()), job.cluster);
   if (!cluster) return tl::unexpected(cluster.error());
-  const JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
+  JobState state = job.restores ? StateForData(job, run, *cluster) : JobState{run.state, run.reason, run.message};
+  if (!job.restores && run.state == "Complete")
+    state = {run.state, kNotChecked, "it was complete, and its files have not been checked yet"};
   // Anyone who may change the resource can write the annotation. So the result is no node's word, and is not younger
   // than now.
   const bool in_future = kube::ParseTime(run.at).value_or(0) > Now();

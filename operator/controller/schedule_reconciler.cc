@@ -8,6 +8,7 @@
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "operator/controller/resource_metrics.h"
+#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 namespace {
@@ -47,8 +48,13 @@ kube::Answer<std::set<std::string>> BackupsInUse(const kube::LiveReader& reader,
   const auto clusters = reader.List(DynamoClusters(), namespace_, "");
   if (!clusters) return tl::unexpected(clusters.error());
   for (const Object& cluster : clusters->items) {
-    if (StringAt(cluster, "status.clusterID").empty() || StringAt(cluster, "status.restore.state") == "Pending")
-      ids.insert(StringAt(cluster, "spec.restoreFrom.backup"));
+    const std::string id = StringAt(cluster, "status.clusterID");
+    if (!id.empty() && StringAt(cluster, "status.restore.state") != "Pending") continue;
+    ids.insert(StringAt(cluster, "spec.restoreFrom.backup"));
+    // After a failed attempt, no other backup is accepted.
+    const auto begun = ReadFirstSource(reader, namespace_, kube::NameOf(cluster), id);
+    if (!begun) return tl::unexpected(begun.error());
+    if (const std::optional<RestoreLog::Source>& source = *begun) ids.insert(source->backup);
   }
   const auto restores = UnendedRestores(reader, namespace_);
   if (!restores) return tl::unexpected(restores.error());
@@ -67,6 +73,15 @@ std::optional<JobState> EarlierTrouble(const Object& schedule, const char* reaso
 std::optional<JobState> EarlierTroubleOfFolder(const Object& schedule) {
   const auto taken = EarlierTrouble(schedule, kFolderTaken);
   return taken && !kube::BoolAt(schedule, "spec.share") ? taken : EarlierTrouble(schedule, kBackupsUnreadable);
+}
+
+// If the nodes do not tell now. A folder counts as good only if they have listed it for this spec.
+std::optional<JobState> TroubleOfUntriedFolder(const Object& schedule, const std::string& why) {
+  if (auto earlier = EarlierTroubleOfFolder(schedule)) return earlier;
+  const bool same_spec =
+      kube::IntAt(schedule, "status.observedGeneration") == kube::IntAt(schedule, "metadata.generation");
+  if (same_spec && EarlierTrouble(schedule, "Scheduled")) return std::nullopt;
+  return JobState{"", "ClusterUnavailable", "spec.url cannot be checked: " + why};
 }
 
 // What keeps every backup of the schedule from being made.
@@ -199,7 +214,8 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
   const auto nodes =
       FindJobNodes(kube::LiveReader(client()), kube::NamespaceOf(schedule), StringAt(schedule, "spec.cluster"));
   if (!nodes) return tl::unexpected(nodes.error());
-  if (!nodes->unavailable.empty() || !nodes->storage_pending.empty()) return EarlierTroubleOfFolder(schedule);
+  if (!nodes->unavailable.empty()) return TroubleOfUntriedFolder(schedule, nodes->unavailable);
+  if (!nodes->storage_pending.empty()) return TroubleOfUntriedFolder(schedule, nodes->storage_pending);
   const auto stored = ListBackups(nodes_, NodeToAsk(nodes_, *nodes), StringAt(schedule, "spec.url"));
   if (stored) *listing = *stored;
   if (stored && stored->of_other_cluster && !kube::BoolAt(schedule, "spec.share")) {
@@ -208,7 +224,7 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
                     "created again: use another url, or set spec.share: true"};
   }
   if (stored) return std::nullopt;
-  if (stored.error().code == Errc::kTimeout) return EarlierTroubleOfFolder(schedule);
+  if (stored.error().code == Errc::kTimeout) return TroubleOfUntriedFolder(schedule, stored.error().message);
   return JobState{"", kBackupsUnreadable, "spec.url: " + stored.error().message};
 }
 

@@ -795,5 +795,44 @@ TEST_F(JobTest, InterruptedBackupDoesNotGoOnWithOtherData) {
   EXPECT_EQ(begun.size(), 1u);
 }
 
+TEST_F(JobTest, RestoreWhoseAnnotationIsRefusedMayBeCreatedAgain) {
+  StoreBackup("good");
+  Add("restores", "back");
+  api.set_intercept([](const testing::FakeRequest& request) -> std::optional<testing::FakeReply> {
+    if (request.body.find(kRunAnnotation) == std::string::npos) return std::nullopt;
+    return testing::FakeReply{422, R"({"kind": "Status", "reason": "Invalid", "message": "Too long"})", {}};
+  });
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False ObjectRefused"));
+  Delete("restores", "back");
+  Restore();
+  api.set_intercept(nullptr);
+  Add("restores", "back");
+  RunFor({});
+  EXPECT_EQ(Said("restores", "back"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, BackupWithoutItsStatusIsReadyOnlyOnceItsFilesAreChecked) {
+  Add("backups", "monday");
+  RunFor({});
+  LoseStatus("backups", "monday");
+  Backup();
+  EXPECT_THAT(Said("backups", "monday"), StartsWith("Unknown NotChecked"));
+  Backup();
+  EXPECT_EQ(Said("backups", "monday"), "True Complete: 7 objects");
+}
+
+TEST_F(JobTest, RestoreWaitsUntilADeletedOneOfAnotherBackupIsCancelled) {
+  StoreBackup("old"), StoreBackup("new");
+  Add("restores", "first", {{"backup", "old"}});
+  PassAll();
+  Delete("restores", "first");
+  Add("restores", "back", {{"backup", "new"}});
+  Restore();
+  EXPECT_THAT(Said("restores", "back"), StartsWith("False NodesBusy: the restore first"));
+  RunFor({});
+  EXPECT_THAT(State("restores", "back"), StartsWith("Complete"));
+}
+
 }  // namespace
 }  // namespace dynamo::op

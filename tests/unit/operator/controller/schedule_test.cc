@@ -440,5 +440,32 @@ TEST_F(ScheduleTest, ScheduleKeepsTheBackupThatANewClusterWillRestore) {
   EXPECT_THAT(StoredIds(), ElementsAre(::testing::Ne(wanted)));
 }
 
+TEST_F(ScheduleTest, IsNotReadyUntilNodesHaveListedItsFolder) {
+  SetAvailable(false);
+  Add("backupschedules", "yearly", {{"schedule", "@yearly"}});
+  PassAll();
+  EXPECT_THAT(Said("backupschedules", "yearly"), StartsWith("False ClusterUnavailable"));
+  SetAvailable(true), PassAll();
+  SetAvailable(false), PassAll();
+  EXPECT_EQ(Said("backupschedules", "yearly"), "True Scheduled: ");
+  Patch("backupschedules", "yearly", {{"spec", {{"url", "s3://b/dmeo"}}}});
+  PassAll();
+  EXPECT_THAT(Said("backupschedules", "yearly"), StartsWith("False ClusterUnavailable"));
+}
+
+TEST_F(ScheduleTest, KeepsTheBackupWithWhichAFailedFirstRestoreHasBegun) {
+  Add("backupschedules", "hourly", {{"schedule", "@hourly"}, {"keep", 1}});
+  RunFor(std::chrono::hours(1));
+  const std::string begun = StoredIds().at(0);
+  api.Do("POST", PathOf("clusters"), {{"metadata", {{"name", "copy"}}}, {"spec", {{"restoreFrom", {{"url", kUrl}}}}}});
+  const Object status{{"clusterID", "new"}, {"restore", {{"state", "Pending"}}}};
+  api.Do("PATCH", PathOf("clusters", "copy") + "/status", {{"status", status}});
+  Object log{{"metadata", {{"name", "copy-restores"}, {"labels", {{kManagedByLabel, kOperatorName}}}}}};
+  log["data"].emplace_object()["first"] = R"({"clusterID": "new", "backup": ")" + begun + R"("})";
+  api.Do("POST", PathOf("configmaps"), log);
+  RunFor(std::chrono::hours(1)), RunFor({});
+  EXPECT_THAT(StoredIds(), ElementsAre(begun, HasSubstr("_hourly_")));
+}
+
 }  // namespace
 }  // namespace dynamo::op
