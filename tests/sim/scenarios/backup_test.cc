@@ -402,9 +402,9 @@ TEST(Backup, IsListedBeforeThereIsACluster) {
   EXPECT_TRUE(listed[0].latest);
 }
 
-TEST(Backup, NoMemberWritesObjectsOfACancelledRestoreAfterItsEnd) {
+int RestoredAfterTheEndOfACancelledJob(std::string_view planted) {
   constexpr int kManyKeys = 1000;
-  SimClusterConfig config = SlowlyMoving(4);
+  SimClusterConfig config = SlowlyMoving(4, 0, planted);
   config.partitions = 8;
   config.service.backup_bytes_per_second = 200;
   TestCluster cluster(config);
@@ -424,9 +424,15 @@ TEST(Backup, NoMemberWritesObjectsOfACancelledRestoreAfterItsEnd) {
   const int at_end = restored();
   cluster.RunFor(std::chrono::minutes(3));
   EXPECT_GT(at_end, 0);
-  EXPECT_EQ(restored(), at_end);
+  const int late = restored() - at_end;
   EXPECT_EQ(RunJob(cluster, 1, restore).error, "");
   EXPECT_EQ(restored(), kManyKeys);
+  return late;
+}
+
+TEST(Backup, NoMemberWritesObjectsOfACancelledRestoreAfterItsEnd) {
+  EXPECT_EQ(RestoredAfterTheEndOfACancelledJob(kNoBug), 0);
+  EXPECT_GT(RestoredAfterTheEndOfACancelledJob("restore-goes-on-when-cancelled"), 0);
 }
 
 TEST(Backup, CanBeDeletedOnceAnotherNodeHasFinishedItsInterruptedRestore) {
