@@ -189,6 +189,7 @@ class ChaosRun {
     }
     std::cout << fmt::format("all faults ended; comparing the replicas of {} keys", report_.keys) << std::endl;
     report_.differing_first = load_->CountDiffering();
+    static_cast<void>(load_->RepairAll());  // Judge reports the keys that cannot be read.
     report_.differing_second = load_->CountDiffering();
     report_.equal_seconds = SecondsSince(healed);
     if (report_.differing_second > 0) report_.violations.push_back("P6: replicas differ after read repair");

@@ -62,7 +62,7 @@ class Load {
   // number of failed reads.
   uint64_t RepairAll();
   // The number of keys for which reads with R = 1 differ between nodes, which usually means that replicas differ.
-  // These reads also repair the replicas.
+  // These reads seldom repair a replica.
   uint64_t CountDiffering();
 
   // Can be called while the load runs.
