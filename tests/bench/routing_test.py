@@ -1,19 +1,23 @@
 #!/usr/bin/env python3
-"""Checks with real nodes that no request of `dynamo-bench --route ring` is forwarded.
+"""Checks with real nodes that no request of `dynamo-bench --route ring` is forwarded, and how the tool meets obstacles.
 
 usage: tests/bench/routing_test.py BINARIES
 """
 
 from __future__ import annotations
 
+import http.server
 import pathlib
+import socket
+import subprocess
 import sys
+import threading
 
 import large_data
 import stores
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import WITH_REDIS, Cluster, wait_until  # noqa: E402
+from nodes import ADMIN_PORT, REDIS_PORT, WITH_REDIS, Cluster, wait_until  # noqa: E402
 
 ADDRESSES = [f"127.0.43.{number}" for number in range(1, 4)]
 
@@ -22,6 +26,52 @@ def forwards(store: stores.Store, *arguments: str) -> float:
     before = sum(node.metric("dynamo_forwards_total") for node in store.nodes)
     assert store.run(50, "--seconds", "0.1", "--warm-up", "0", "--connections", "6", *arguments)["errors"] == 0
     return sum(node.metric("dynamo_forwards_total") for node in store.nodes) - before
+
+
+def bench(binaries: pathlib.Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """With a soft limit of fewer open files than connections."""
+    command = ["prlimit", "--nofile=16:", str(binaries / "dynamo-bench"), "--connections", "20", "--keys", "300"]
+    return subprocess.run([*command, "--seconds", "0.1", "--warm-up", "0", *arguments], capture_output=True, text=True, timeout=120)
+
+
+def at_port(port: int, hosts: list[str]) -> str:
+    return ",".join(f"{host}:{port}" for host in hosts)
+
+
+class ClosingProxy(http.server.BaseHTTPRequestHandler):
+    """Ends each connection after 50 responses, and waits for the client to close it, as nginx does after 1,000."""
+
+    protocol_version, responses = "HTTP/1.1", 0
+
+    def do_GET(self) -> None:
+        self.responses += 1
+        last = self.responses == 50
+        self.wfile.write(b'HTTP/1.1 200 OK\r\n%sContent-Length: 15\r\n\r\n{"partition":0}' % (b"Connection: close\r\n" if last else b""))
+        if last:
+            self.connection.shutdown(socket.SHUT_WR)
+            self.rfile.read()
+
+
+def check_obstacles(binaries: pathlib.Path) -> None:
+    redis = ["--protocol", "redis", "--endpoints", at_port(REDIS_PORT, ADDRESSES), *stores.ROUTED]
+    for admins in (ADDRESSES, ADDRESSES[::-1]):
+        done = bench(binaries, *redis, "--admin", at_port(ADMIN_PORT, admins))
+        assert done.returncode == 0 and ("have forwarded" in done.stderr) == (admins != ADDRESSES), done.stderr
+
+    def over_http(port: int, *arguments: str) -> subprocess.CompletedProcess[str]:
+        endpoints = ["--endpoints", at_port(port, [ADDRESSES[0]] * 3), "--admin", at_port(ADMIN_PORT, ADDRESSES)]
+        return bench(binaries, "--protocol", "http", "--no-load", "--reads", "100", *endpoints, *arguments)
+
+    with http.server.ThreadingHTTPServer((ADDRESSES[0], 0), ClosingProxy) as proxy:
+        proxy.socket.listen(100)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        done = over_http(proxy.server_port, *stores.ROUTED)
+        proxy.shutdown()
+    assert done.returncode == 0, done.stderr
+    with socket.create_server((ADDRESSES[0], 0)) as silent:
+        for route in ("any", "ring"):
+            done = over_http(silent.getsockname()[1], "--timeout", "1", "--route", route)
+            assert done.returncode == 1 and "does not respond" in done.stderr, done.stderr
 
 
 def main() -> None:
@@ -35,6 +85,7 @@ def main() -> None:
             store.bucket_type = "single"
             assert forwards(store) > 0, protocol
             assert forwards(store, *stores.ROUTED) == 0, protocol
+        check_obstacles(binaries)
 
 
 if __name__ == "__main__":

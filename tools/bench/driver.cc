@@ -32,6 +32,7 @@ struct Client {
   size_t endpoint = 0;
   std::string in;
   std::optional<Request> request;
+  Clock::time_point sent = {};
 };
 
 }  // namespace
@@ -42,6 +43,7 @@ struct Driver::State {
   std::vector<Client> clients;
   std::vector<Endpoint> endpoints;
   SSL_CTX* tls = nullptr;
+  std::chrono::milliseconds timeout{0};
   std::vector<size_t> idle;
   size_t in_progress_max = 0;
   std::vector<uint16_t> endpoint_of_key;  // Empty: any endpoint takes any key.
@@ -57,6 +59,7 @@ struct Driver::State {
   Status Send(size_t index, Request request) {
     Client& client = clients[index];
     client.request = std::move(request);
+    client.sent = Clock::now();
     return client.stream.Send(client.request->frame);
   }
 
@@ -70,19 +73,33 @@ struct Driver::State {
     return response;
   }
 
-  // Adds an idle connection.
-  Status Open(size_t endpoint) {
-    Result<Stream> stream = Stream::Connect(endpoints[endpoint]);
+  // For the client with this index.
+  Result<Stream> Dial(size_t endpoint, size_t index) const {
+    Result<Stream> stream = Stream::Connect(endpoints[endpoint], timeout);
     if (!stream) return Fail(stream.error());
     const auto ask = [&](const std::string& request) { return Ask(*stream, request); };
     Status ready = tls == nullptr ? Status{} : protocol->AskForTls(ask);
     if (ready && tls != nullptr) ready = stream->Secure(tls, endpoints[endpoint]);
     if (ready) ready = protocol->Greet(ask);
-    if (!ready) return ready;
+    if (!ready) return Fail(ready.error());
     epoll_event event{};
     event.events = EPOLLIN;
-    event.data.u64 = clients.size();
+    event.data.u64 = index;
     ::epoll_ctl(epoll, EPOLL_CTL_ADD, stream->socket(), &event);
+    return stream;
+  }
+
+  Status Reconnect(size_t index) {
+    Result<Stream> stream = Dial(clients[index].endpoint, index);
+    if (!stream) return Fail(stream.error());
+    clients[index].stream = *std::move(stream);
+    return {};
+  }
+
+  // Adds an idle connection.
+  Status Open(size_t endpoint) {
+    Result<Stream> stream = Dial(endpoint, clients.size());
+    if (!stream) return Fail(stream.error());
     idle.push_back(clients.size());
     clients.push_back({std::move(*stream), endpoint, {}, std::nullopt});
     return {};
@@ -114,7 +131,7 @@ struct Driver::State {
     return response;
   }
 
-  // Appends the endpoints of the keys from `first` to before `end`.
+  // Appends the endpoints of the keys from `first` to before `end`, or fewer if the connection ends.
   Status Locate(const Ring& ring, uint64_t first, uint64_t end) {
     Client& client = clients.front();
     std::string requests;
@@ -129,6 +146,7 @@ struct Driver::State {
                     fmt::format("the preference list of {} names no partition of the ring", KeyName(key)));
       }
       endpoint_of_key.push_back(ring[*partition]);
+      if (protocol->IsLast(*response)) return Reconnect(0);
     }
     return {};
   }
@@ -139,9 +157,10 @@ struct Driver::State {
     if (!client.request) return {};
     const size_t size = protocol->ResponseSize(client.in, client.request->read);
     if (size == 0) return {};
+    const bool last = protocol->IsLast(client.in);
     Finish(client, size);
     idle.push_back(index);
-    return {};
+    return last ? Reconnect(index) : Status{};
   }
 
   void Finish(Client& client, size_t size) {
@@ -177,9 +196,18 @@ struct Driver::State {
     const std::optional<Clock::time_point> due = std::exchange(next_due, std::nullopt);
     if (!due) return ::epoll_wait(epoll, events, count, 100);
     const int64_t ns = std::clamp<int64_t>(std::chrono::nanoseconds(*due - Clock::now()).count(), 0, 100'000'000);
-    const timespec timeout{0, ns};
+    const timespec until_due{0, ns};
     pollfd any{epoll, POLLIN, 0};
-    return ::ppoll(&any, 1, &timeout, nullptr) > 0 ? ::epoll_wait(epoll, events, count, 0) : 0;
+    return ::ppoll(&any, 1, &until_due, nullptr) > 0 ? ::epoll_wait(epoll, events, count, 0) : 0;
+  }
+
+  Status CheckTimeouts() const {
+    for (const Client& client : clients) {
+      if (!client.request || Clock::now() < client.sent + timeout) continue;
+      const Endpoint& silent = endpoints[client.endpoint];
+      return Fail(Errc::kUnavailable, fmt::format("{}:{} does not respond within --timeout", silent.host, silent.port));
+    }
+    return {};
   }
 
   // Runs until `done` returns true and no request is in progress.
@@ -198,6 +226,7 @@ struct Driver::State {
         if (auto read = OnReadable(events[i].data.u64); !read) return Fail(read.error());
       }
       if (Clock::now() >= next_report) {
+        if (Status in_time = CheckTimeouts(); !in_time) return Fail(std::move(in_time.error()));
         const uint64_t total = tally.operations();
         progress(total, total - reported);
         reported = total;
@@ -213,12 +242,14 @@ Driver::Driver(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Driver::~Driver() = default;
 
 Result<std::unique_ptr<Driver>> Driver::Connect(std::unique_ptr<Protocol> protocol,
-                                                const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls) {
+                                                const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls,
+                                                std::chrono::milliseconds timeout) {
   auto state = std::make_unique<State>();
   state->protocol = std::move(protocol);
   state->epoll = ::epoll_create1(EPOLL_CLOEXEC);
   state->endpoints = endpoints;
   state->tls = tls;
+  state->timeout = timeout;
   state->in_progress_max = static_cast<size_t>(connections);
   for (size_t i = 0; i < state->in_progress_max; ++i) {
     if (Status opened = state->Open(i % endpoints.size()); !opened) return Fail(std::move(opened.error()));
@@ -230,7 +261,7 @@ Status Driver::RouteBy(const Ring& ring, uint64_t keys) {
   // So many requests fit into the socket's buffers, so sending does not wait for responses to be read.
   constexpr uint64_t kPipelinedMax = 128;
   state_->endpoint_of_key.clear();
-  for (uint64_t first = 0; first < keys; first += kPipelinedMax) {
+  for (uint64_t first = 0; first < keys; first = state_->endpoint_of_key.size()) {
     if (Status located = state_->Locate(ring, first, std::min(keys, first + kPipelinedMax)); !located) return located;
   }
   return {};

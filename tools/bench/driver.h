@@ -3,6 +3,7 @@
 // rate, and latency is measured from the time at which a request was due.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -33,7 +34,8 @@ class Driver {
   // Distributes the connections over the endpoints in turn. kUnavailable: an endpoint cannot be
   // reached; the message names it. `tls` is nullptr or outlives the driver.
   static Result<std::unique_ptr<Driver>> Connect(std::unique_ptr<Protocol> protocol,
-                                                 const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls);
+                                                 const std::vector<Endpoint>& endpoints, int connections, SSL_CTX* tls,
+                                                 std::chrono::milliseconds timeout);
   ~Driver();
 
   // From now on each request goes to its key's first owner. The number of requests in progress stays the same, so the
@@ -46,7 +48,7 @@ class Driver {
 
   // Writes every key once.
   Result<Tally> Load(Workload& workload, const Progress& progress);
-  // `rate_per_second` 0: closed loop. kUnavailable: a connection was lost.
+  // `rate_per_second` 0: closed loop. kUnavailable: a connection was lost, or a response takes longer than the timeout.
   Result<Tally> Run(Workload& workload, double seconds, double rate_per_second, const Progress& progress);
 
  private:

@@ -1,5 +1,6 @@
 // dynamo-bench: generates load on a cluster and reports throughput and latencies.
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include <CLI/CLI.hpp>
 #include <boost/json/object.hpp>
@@ -34,6 +35,7 @@ struct Options {
   std::string ca_file, user, password_file;
   std::string route = "any", admin_token_file;
   std::vector<std::string> admin_urls;
+  int timeout_seconds = 120;
   double reads_percent = 50;
   bool no_load = false, quiet = false;
   std::vector<pid_t> server_pids;
@@ -61,6 +63,9 @@ void Declare(CLI::App& app, Options* options) {
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   DeclareRouting(app, options);
+  app.add_option("--timeout", options->timeout_seconds, "Seconds after which a missing response ends the run")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
   app.add_option("--seconds", options->seconds, "Duration of the measurement, in seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
@@ -139,7 +144,9 @@ Result<std::vector<Endpoint>> ParseEndpoints(const std::vector<std::string>& tex
   return out;
 }
 
-Result<Ring> RingOf(const Options& options, const std::vector<Endpoint>& endpoints) {
+// Empty without --route ring.
+Result<std::vector<admin::Client>> AdminPortsOf(const Options& options, const std::vector<Endpoint>& endpoints) {
+  if (options.route != "ring") return {};
   if (options.protocol == "cassandra" || options.protocol == "redis-wait") {
     return Fail(Errc::kInvalidArgument, "--route ring needs the protocol riak, http or redis");
   }
@@ -154,17 +161,17 @@ Result<Ring> RingOf(const Options& options, const std::vector<Endpoint>& endpoin
     credentials.ca_file = url.starts_with("https://") ? options.ca_file : "";
     nodes.emplace_back(admin::Endpoint(url, credentials));
   }
-  return ReadRing(std::move(nodes));
+  return nodes;
 }
 
-Result<std::unique_ptr<Driver>> MakeDriver(const Options& options, SSL_CTX* tls) {
-  const auto endpoints = ParseEndpoints(options.endpoints);
-  if (!endpoints) return Fail(endpoints.error());
+Result<std::unique_ptr<Driver>> MakeDriver(const Options& options, const std::vector<Endpoint>& endpoints,
+                                           const std::vector<admin::Client>& admins, SSL_CTX* tls) {
   auto protocol = MakeProtocol(options);
   if (!protocol) return Fail(protocol.error());
-  const Result<Ring> ring = options.route == "ring" ? RingOf(options, *endpoints) : Ring();
+  const Result<Ring> ring = admins.empty() ? Ring() : ReadRing(admins);
   if (!ring) return Fail(ring.error());
-  auto driver = Driver::Connect(std::move(*protocol), *endpoints, options.connections, tls);
+  auto driver = Driver::Connect(std::move(*protocol), endpoints, options.connections, tls,
+                                std::chrono::seconds(options.timeout_seconds));
   if (!driver || ring->empty()) return driver;
   if (Status routed = (*driver)->RouteBy(*ring, options.workload.keys); !routed) return Fail(std::move(routed.error()));
   return driver;
@@ -248,11 +255,32 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs, u
   std::cout << json::serialize(out) << '\n';
 }
 
+void WarnOfForwards(const Result<double>& before, const Result<double>& after) {
+  if (!before || !after || *after <= *before) return;
+  std::cerr << fmt::format(
+      "dynamo-bench: warning: the nodes have forwarded {:.0f} requests despite --route ring; check the order of "
+      "--admin, the health of the nodes, and whether other clients run\n",
+      *after - *before);
+}
+
+// With --route ring, each request in progress may need a connection to each endpoint.
+void RaiseLimitOfOpenFiles() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 Status Bench(const Options& options) {
   const Result<TlsSettings> tls = options.ca_file.empty() ? TlsSettings() : Trusting(options.ca_file);
   if (!tls) return Fail(tls.error());
-  auto driver = MakeDriver(options, tls->get());
+  const auto endpoints = ParseEndpoints(options.endpoints);
+  if (!endpoints) return Fail(endpoints.error());
+  const auto admins = AdminPortsOf(options, *endpoints);
+  if (!admins) return Fail(admins.error());
+  auto driver = MakeDriver(options, *endpoints, *admins, tls->get());
   if (!driver) return Fail(driver.error());
+  const Result<double> forwards_before = CountForwards(*admins);
   Workload workload(options.workload);
   uint64_t unmeasured_writes = 0;
   if (!options.no_load) {
@@ -275,6 +303,7 @@ Status Bench(const Options& options) {
   const auto server_after = UsageOf(options.server_pids);
   if (!server_after) return Fail(server_after.error());
   if (!options.quiet) std::fputc('\n', stderr);
+  WarnOfForwards(forwards_before, CountForwards(*admins));
   if (tally->operations() == 0) return Fail(Errc::kUnavailable, "no operation succeeded: " + tally->first_error);
 
   const auto operations = static_cast<double>(tally->operations());
@@ -307,6 +336,7 @@ int main(int argc, char** argv) {
   options.workload.read_fraction = options.reads_percent / 100;
   options.workload.zipfian = options.distribution == "zipfian";
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
+  dynamo::bench::RaiseLimitOfOpenFiles();
   const dynamo::Status done = dynamo::bench::Bench(options);
   if (done) return 0;
   std::cerr << "dynamo-bench: " << done.error().message << '\n';

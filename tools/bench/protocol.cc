@@ -136,6 +136,10 @@ class Http : public Protocol {
     return fmt::format("{} {}", status, body);
   }
   bool IsMiss(std::string_view response) const override { return response.starts_with("HTTP/1.1 404"); }
+  bool IsLast(std::string_view response) const override {
+    // Both the name and its lower-case form end so.
+    return response.substr(0, response.find(kHeadEnd)).find("onnection: close") != std::string_view::npos;
+  }
   std::string Locate(std::string_view key) const override { return Get(fmt::format("{}/preflist", key)); }
   std::optional<uint32_t> PartitionOf(std::string_view /*key*/, std::string_view response,
                                       uint32_t /*partitions*/) const override {
@@ -309,6 +313,7 @@ class Cassandra : public Protocol {
 
 Status Protocol::AskForTls(const Ask& /*ask*/) { return {}; }
 Status Protocol::Greet(const Ask& /*ask*/) { return {}; }
+bool Protocol::IsLast(std::string_view /*response*/) const { return false; }
 std::string Protocol::Locate(std::string_view /*key*/) const { return {}; }
 std::optional<uint32_t> Protocol::PartitionOf(std::string_view /*key*/, std::string_view /*response*/,
                                               uint32_t /*partitions*/) const {

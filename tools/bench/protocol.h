@@ -36,6 +36,8 @@ class Protocol {
   virtual std::optional<std::string> ErrorIn(std::string_view response) const = 0;
   // Whether a read that succeeded has found no value.
   virtual bool IsMiss(std::string_view response) const = 0;
+  // Whether the server closes the connection after this response, as proxies do after some requests.
+  virtual bool IsLast(std::string_view response) const;
 
   // The request for the key's preference list. Clients cannot compute the position of an object, since the nodes keep
   // the seed of the hash secret. Empty: the protocol needs no request.

@@ -38,4 +38,16 @@ Result<Ring> ReadRing(std::vector<admin::Client> nodes) {
   return ring;
 }
 
+Result<double> CountForwards(std::vector<admin::Client> nodes) {
+  constexpr std::string_view kSample = "\ndynamo_forwards_total ";
+  double forwards = 0;
+  for (admin::Client& node : nodes) {
+    const Result<std::string> metrics = node.GetMetrics();
+    if (!metrics) return Fail(metrics.error());
+    const size_t at = metrics->find(kSample);
+    if (at != std::string::npos) forwards += std::strtod(metrics->c_str() + at + kSample.size(), nullptr);
+  }
+  return forwards;
+}
+
 }  // namespace dynamo::bench

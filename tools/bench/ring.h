@@ -16,4 +16,7 @@ using Ring = std::vector<uint16_t>;
 // kInvalidArgument: an owner is not among the nodes (the message names it).
 Result<Ring> ReadRing(std::vector<admin::Client> nodes);
 
+// The requests that the nodes have passed on to other nodes since they started. Errors are those of admin::Client.
+Result<double> CountForwards(std::vector<admin::Client> nodes);
+
 }  // namespace dynamo::bench

@@ -23,7 +23,7 @@ Result<TlsSettings> Trusting(const std::string& ca_file) {
   return settings;
 }
 
-Result<Stream> Stream::Connect(const Endpoint& endpoint) {
+Result<Stream> Stream::Connect(const Endpoint& endpoint, std::chrono::milliseconds timeout) {
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(endpoint.port);
@@ -31,7 +31,12 @@ Result<Stream> Stream::Connect(const Endpoint& endpoint) {
     return Fail(Errc::kInvalidArgument, fmt::format("'{}' is not a numeric IPv4 address", endpoint.host));
   }
   Stream stream(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (stream.socket_ < 0 || ::connect(stream.socket_, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
+  const timeval limit{timeout.count() / 1000, timeout.count() % 1000 * 1000};
+  const auto limits = [&](int option) {
+    return ::setsockopt(stream.socket_, SOL_SOCKET, option, &limit, sizeof limit) == 0;
+  };
+  if (stream.socket_ < 0 || !limits(SO_RCVTIMEO) || !limits(SO_SNDTIMEO) ||
+      ::connect(stream.socket_, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
     return Fail(Errc::kUnavailable,
                 fmt::format("cannot connect to {}:{}: {}", endpoint.host, endpoint.port, std::strerror(errno)));
   }
@@ -71,11 +76,14 @@ Status Stream::Send(std::string_view bytes) {
 
 Status Stream::Receive(std::string* in) {
   char chunk[65536];  // Larger than a record of TLS, so that nothing stays behind where epoll does not see it.
+  errno = 0;
   const ssize_t got = tls_ ? SSL_read(tls_.get(), chunk, sizeof chunk) : ::recv(socket_, chunk, sizeof chunk, 0);
   if (got > 0) {
     in->append(chunk, static_cast<size_t>(got));
+  } else if (errno == EAGAIN) {
+    return Fail(Errc::kUnavailable, "a server does not respond within --timeout");
   } else if (!tls_ || SSL_get_error(tls_.get(), static_cast<int>(got)) != SSL_ERROR_WANT_READ) {
-    return Fail(Errc::kUnavailable, "the server closed a connection");
+    if (errno != EINTR) return Fail(Errc::kUnavailable, "the server closed a connection");
   }
   return {};
 }

@@ -3,6 +3,7 @@
 
 #include <openssl/ssl.h>
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -25,9 +26,14 @@ Result<TlsSettings> Trusting(const std::string& ca_file);
 // kUnavailable: the connection was lost or could not be made.
 class Stream {
  public:
-  static Result<Stream> Connect(const Endpoint& endpoint);
+  // Each call fails after it has waited for `timeout`.
+  static Result<Stream> Connect(const Endpoint& endpoint, std::chrono::milliseconds timeout);
   Stream(Stream&& other) noexcept : socket_(std::exchange(other.socket_, -1)), tls_(std::move(other.tls_)) {}
-  Stream& operator=(Stream&&) = delete;
+  Stream& operator=(Stream&& other) noexcept {
+    std::swap(socket_, other.socket_);
+    std::swap(tls_, other.tls_);
+    return *this;
+  }
   ~Stream();
 
   int socket() const { return socket_; }
