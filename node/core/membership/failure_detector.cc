@@ -58,6 +58,7 @@ void FailureDetector::OnAck(uint64_t sequence, NodeId from, TimePoint now) {
   peer->heard = now;
   AdjustAwareness(-1);
   SetAckedIndirectly(peer, from != target);
+  if (from != target) peer->last_intermediary = from;
   if (from != target) return;  // The target is alive, but only a direct ack proves that this node can reach it.
   peer->misses = 0;
   SetFailing(peer, false);
@@ -260,6 +261,9 @@ std::vector<NodeId> FailureDetector::Intermediaries(NodeId target) {
     if (node != target && IsUp(node)) nodes.push_back(node);
   }
   rng_.Shuffle(&nodes);
+  // If few nodes reach the target, a random choice would often miss them all.
+  const auto proven = std::ranges::find(nodes, peers_.at(target).last_intermediary);
+  if (proven != nodes.end()) std::iter_swap(nodes.begin(), proven);
   nodes.resize(std::min(nodes.size(), static_cast<size_t>(config_.indirect_probes)));
   return nodes;
 }

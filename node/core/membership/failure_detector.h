@@ -103,6 +103,7 @@ class FailureDetector {
     uint64_t probe = 0;  // Sequence of the pending probe; 0: none.
     std::optional<TimePoint> heard;
     bool acked_indirectly = false;  // Its last probe.
+    NodeId last_intermediary = {};  // That has acked a probe.
   };
   struct Probe {
     NodeId target;

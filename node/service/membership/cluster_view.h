@@ -29,7 +29,7 @@ struct ClusterView {
   std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.
   ClockRange clocks;                // Of the other members.
-  // The other nodes that serve clients of Redis Cluster, as their last probe has said.
+  // Where the other members serve clients of Redis Cluster, as their last probe has said. Port 0: nowhere.
   std::map<NodeId, HostPort> redis_addresses;
 
   bool IsUp(NodeId node) const { return up.contains(node); }
@@ -49,9 +49,9 @@ Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::strin
 Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version,
                     std::string_view feature, UnknownRelease unknown = UnknownRelease::kOlder);
 
-// Call it before the view's topology is replaced by `next`. With the first bucket type of counters or sets all members
-// must be able to read it, then each new member. Likewise, new members must read the Redis keys that the others
-// write. kConflict: as CheckMembersSupport.
+// Call it before the view's topology is replaced by `next`. With the first consistent type, or type of counters or
+// sets, all members must be able to read it, then each new member. Likewise, new members must read the Redis keys that
+// the others write. kConflict: as CheckMembersSupport.
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next);
 
 }  // namespace dynamo

@@ -27,17 +27,17 @@ void ReportHealth(const MembershipContext& context, Message* message) {
 }
 
 void OnRedisAddress(MembershipContext* context, NodeId from, std::string_view text) {
-  context->redis_addresses.erase(from);
-  if (text.empty() || !context->IsMember(from)) return;
-  Result<HostPort> address = ParseHostPort(text);
-  if (!address) return context->CountDropped("malformed");
-  context->redis_addresses.emplace(from, *std::move(address));
+  if (!context->IsMember(from) || context->config.redis_address.port == 0) return;
+  const Result<HostPort> address = text.empty() ? HostPort() : ParseHostPort(text);
+  if (!address) context->CountDropped("malformed");
+  context->redis_addresses[from] = address.value_or(HostPort());
 }
 
 // A member that has not noticed a restart of this node announces nothing to it. Its Ack has its address, though.
 void OnAnnounced(MembershipContext* context, NodeId member, const Result<Bytes>& reply) {
   const auto answer = ParseReply(reply);
-  if (!answer || answer->ack().redis_address().empty()) return;
+  if (!answer || !answer->has_ack() || context->config.redis_address.port == 0) return;
+  if (answer->ack().redis_address().empty() && context->redis_addresses.contains(member)) return;
   OnRedisAddress(context, member, answer->ack().redis_address());
   context->Refresh();
 }

@@ -56,6 +56,26 @@ TEST(SlotOwners, NodeKnowsAllAddressesRightAfterAQuickRestart) {
   EXPECT_EQ(Must(SlotMapAt(cluster, 0)).addresses.size(), 12u);
 }
 
+TEST(SlotOwners, RestartedNodeNeverGivesAMapOfAMinority) {
+  RedisCluster cluster(WithSlotMaps(9));
+  cluster.RunFor(15s);
+  cluster.node(0).Crash();
+  cluster.node(0).Start();
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.node(0).started() && SlotMapAt(cluster, 0).has_value(); }));
+  EXPECT_GE(Must(SlotMapAt(cluster, 0)).addresses.size(), 5u);
+}
+
+TEST(SlotOwners, MemberThatFewOthersReachStaysInTheMap) {
+  RedisCluster cluster(WithSlotMaps(9));
+  cluster.RunFor(15s);
+  for (size_t node = 0; node < 6; ++node) cluster.CutLink(node, 8);
+  cluster.RunFor(30s);
+  for (size_t look = 0; look < 120; ++look) {
+    cluster.RunFor(250ms);
+    ASSERT_TRUE(Must(SlotMapAt(cluster, look % 6)).addresses.contains(cluster.IdOf(8))) << look;
+  }
+}
+
 TEST(SlotOwners, MemberThatAnnouncesNoValidAddressLeavesTheMap) {
   RedisCluster cluster(WithSlotMaps(3));
   for (const char* address : {"", "two words:1"}) {
