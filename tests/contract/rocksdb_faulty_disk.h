@@ -42,6 +42,8 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
   std::atomic<int> space_checks{0};
   // Number of file syncs, including failed ones.
   std::atomic<int> syncs{0};
+  // Number of successful reads of tables that have overlapped with another one, both of more than a megabyte.
+  std::atomic<int> overlapping_large_reads{0};
 
   // From now on the disk cannot read the sector of this file that has the byte at `offset`.
   void SpoilSector(const std::string& path, uint64_t offset) {
@@ -153,6 +155,8 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
 
   static constexpr uint64_t kSectorBytes = 4096;
 
+  std::atomic<int> large_reads_{0};  // That have succeeded.
+
   bool HasBadSector(const std::string& path, uint64_t offset, size_t size) {
     std::lock_guard lock(mutex_);
     const auto sectors = bad_sectors_.find(path);
@@ -222,7 +226,10 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
                   char* scratch, rocksdb::IODebugContext* debug) const override {
       if (disk_->fail_reads) return IOStatus::IOError("injected read failure");
       if (disk_->HasBadSector(path_, offset, size)) return Unreadable("While pread offset", path_);
-      return target()->Read(offset, size, options, result, scratch, debug);
+      const int before = disk_->large_reads_;
+      IOStatus read = target()->Read(offset, size, options, result, scratch, debug);
+      if (read.ok() && size > (1u << 20) && disk_->large_reads_++ != before) ++disk_->overlapping_large_reads;
+      return read;
     }
     // By Read, one after the other. The wrapper would ask the real file.
     IOStatus MultiRead(rocksdb::FSReadRequest* requests, size_t count, const rocksdb::IOOptions& options,

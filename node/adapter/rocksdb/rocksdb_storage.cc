@@ -25,6 +25,8 @@ constexpr size_t kReadAheadBytesMax = 8u << 20;
 FoundValue NotSmall() { return Fail(Errc::kTooLarge, "the value is in a large block"); }
 
 size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
+bool IsLargeValue(const FoundValue& found) { return BytesOfAnswer(found) > kReadAheadBytesMax / 8; }
+
 size_t BytesOfAnswer(const Result<std::vector<FoundValue>>& all) {
   size_t bytes = 0;
   for (const FoundValue& found : *all) bytes += BytesOfAnswer(found);
@@ -228,7 +230,10 @@ rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandl
 }  // namespace
 
 RocksdbStorage::RocksdbStorage(Scope* scope, RocksdbStore* store)
-    : scope_(scope), store_(store), mailbox_(std::make_shared<ShardMailbox>(scope->executor())) {}
+    : scope_(scope),
+      store_(store),
+      mailbox_(std::make_shared<ShardMailbox>(scope->executor())),
+      large_values_(store->readers().get_executor()) {}
 
 RocksdbStorage::~RocksdbStorage() { mailbox_->Close(); }
 
@@ -241,25 +246,26 @@ std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Byte
   std::optional<FoundValue> found = Lookup(*store_, family, key, limit);
   // A small block may hold a large value that compresses well.
   if (limit.bytes() != 0) read_bytes_ += std::max(limit.bytes(), found ? BytesOfAnswer(*found) : 0);
+  if (limit.bytes() != 0 && found && IsLargeValue(*found)) lane_of_misses_ = Lane::kLargeValues;
   if (!found) refused_.emplace(HashOfKey(family, key), limit.refusal());
   return found;
 }
 
 // Runs read(store) on a reader thread and resumes with what it returns.
 template <class T, class Read>
-Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
+Async<Result<T>> RocksdbStorage::OnReaders(Read read, Lane lane) {
   // Shared, because the coroutine's frame may be destroyed while the reader runs.
   auto answer = std::make_shared<Result<T>>();
   co_await scope_->Suspend([&](Scope::Ticket ticket) {
     mailbox_->KeepLoopAliveUntilPost();
-    asio::post(store_->readers(),
-               [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
-                 UseArenaOfReaders();
-                 mailbox->AwaitShard(kReadAheadBytesMax);
-                 *answer = read(*store);
-                 const size_t bytes = BytesOfAnswer(*answer);
-                 mailbox->Post([this, ticket] { scope_->Resume(ticket); }, bytes);
-               });
+    auto work = [this, ticket, answer, read = std::move(read), store = store_, mailbox = mailbox_]() mutable {
+      UseArenaOfReaders();
+      mailbox->AwaitShard(kReadAheadBytesMax);
+      *answer = read(*store);
+      const size_t bytes = BytesOfAnswer(*answer);
+      mailbox->Post([this, ticket] { scope_->Resume(ticket); }, bytes);
+    };
+    lane == Lane::kAny ? asio::post(store_->readers(), std::move(work)) : asio::post(large_values_, std::move(work));
   });
   co_return std::move(*answer);
 }
@@ -267,10 +273,21 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read) {
 Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
   FoundValue small = co_await GetSmall(family, key);
   if (small || small.error().code != Errc::kTooLarge) co_return small;
-  co_return co_await OnReaders<std::optional<Bytes>>([family, key = std::move(key)](RocksdbStore& store) {
+  // The disk works on all values that wait for their turn.
+  if (++large_reads_ > 1) {
+    asio::post(store_->readers(), [store = store_, family, key] {
+      UseArenaOfReaders();
+      TableReadLimit only_ahead({.reads_ahead = true, .block_bytes_max = 0});
+      Lookup(*store, family, key, only_ahead);
+    });
+  }
+  const auto read = [family, key = std::move(key)](RocksdbStore& store) {
     TableReadLimit none({});
     return *Lookup(store, family, key, none);
-  });
+  };
+  FoundValue large = co_await OnReaders<std::optional<Bytes>>(read, Lane::kLargeValues);
+  --large_reads_;
+  co_return large;
 }
 
 // The keys that TryGet could not read, which share one change of threads.
@@ -299,7 +316,8 @@ Async<> RocksdbStorage::ReadTogether(std::shared_ptr<Misses> misses) {
   co_await scope_->Yield();
   if (misses_ == misses) misses_ = nullptr;
   misses->found = *co_await OnReaders<std::vector<FoundValue>>(
-      [keys = std::move(misses->keys)](RocksdbStore& store) { return LookUpSmall(store, keys); });
+      [keys = std::move(misses->keys)](RocksdbStore& store) { return LookUpSmall(store, keys); }, lane_of_misses_);
+  lane_of_misses_ = std::ranges::any_of(misses->found, IsLargeValue) ? Lane::kLargeValues : Lane::kAny;
   for (const Scope::Ticket ticket : misses->waiters) scope_->Resume(ticket);
 }
 

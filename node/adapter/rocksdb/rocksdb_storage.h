@@ -3,6 +3,7 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <boost/asio/strand.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,6 +51,7 @@ class RocksdbStorage final : public Storage {
  private:
   class Bulk;
   struct Misses;
+  enum class Lane : uint8_t { kAny, kLargeValues };
   // All writes of one wake-up succeed or fail together.
   struct Batch {
     std::vector<Scope::Ticket> waiters;
@@ -61,7 +63,7 @@ class RocksdbStorage final : public Storage {
   };
 
   template <class T, class Read>
-  Async<Result<T>> OnReaders(Read read);
+  Async<Result<T>> OnReaders(Read read, Lane lane = Lane::kAny);
   Async<> ReadTogether(std::shared_ptr<Misses> misses);
   size_t HeldBytesMax() const;
   bool HasSpaceFor(const WriteOps& ops) const;
@@ -75,6 +77,10 @@ class RocksdbStorage final : public Storage {
   Scope* const scope_;
   RocksdbStore* const store_;
   std::shared_ptr<ShardMailbox> mailbox_;
+  // The size of a value is known only once it is read, so the readers take this shard's large values one at a time.
+  asio::strand<asio::thread_pool::executor_type> large_values_;
+  size_t large_reads_ = 0;            // That have begun and not ended.
+  Lane lane_of_misses_ = Lane::kAny;  // kLargeValues while small blocks turn out to hold large values.
 
   // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
   size_t read_bytes_ = 0;

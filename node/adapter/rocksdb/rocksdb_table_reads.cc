@@ -52,7 +52,10 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
       return rocksdb::IOStatus::Busy();
     };
     if (limit->refusal_ != Refusal::kNone) return refuse(limit->refusal_);
-    if (size > limit->terms_.block_bytes_max) return refuse(Refusal::kLargeBlock);
+    if (size > limit->terms_.block_bytes_max) {
+      if (limit->terms_.reads_ahead) Advise(offset, size, POSIX_FADV_WILLNEED);
+      return refuse(Refusal::kLargeBlock);
+    }
     if (size > limit->terms_.bytes_max - limit->bytes_) return refuse(Refusal::kNotNow);
     limit->bytes_ += size;
     if (limit->terms_.may_wait) return ReadWaiting(offset, size, result, scratch);

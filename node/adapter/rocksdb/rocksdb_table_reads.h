@@ -14,7 +14,7 @@ class TableReadLimit {
  public:
   struct Terms {
     bool may_wait = true;               // False: only from the page cache, and not at all without RWF_NOWAIT.
-    bool reads_ahead = false;           // Makes the kernel fetch a block that the page cache lacks. That may take time.
+    bool reads_ahead = false;           // Makes the kernel fetch a block that is refused. That may take time.
     size_t block_bytes_max = SIZE_MAX;  // As stored, that is, compressed.
     size_t bytes_max = SIZE_MAX;        // Of all blocks together.
   };

@@ -9,6 +9,7 @@
 
 #include "common/base/rng.h"
 #include "node/env/async/task_group.h"
+#include "tests/contract/rocksdb_faulty_disk.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
 namespace dynamo {
@@ -105,6 +106,22 @@ TEST_F(TableReads, MissesThatAreReadTogetherGetTheirOwnValues) {
   for (const auto& [key, value] : expected) reads.push_back(storage().Get(ColumnFamily::kObjects, key));
   const auto found = fixture_.shard().Run(AwaitAll(&fixture_.shard().scope(), std::move(reads)));
   for (size_t i = 0; i < expected.size(); ++i) EXPECT_EQ(Text(found[i]), expected[i].second);
+}
+
+TEST_F(TableReads, LargeValuesOfAShardEnterMemoryOneAtATime) {
+  const auto disk = std::make_shared<FaultyDisk>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(disk);
+  StoreFixture watched(env.get());
+  watched.settings().memory.block_cache_bytes = 0;
+  ASSERT_TRUE(watched.Open());
+  const Bytes value = Incompressible(2'000'000);
+  ASSERT_TRUE(watched.shard().Put(ColumnFamily::kObjects, "large", value));
+  watched.Flush();
+  std::vector<Async<Result<std::optional<Bytes>>>> reads;
+  while (reads.size() < 32) reads.push_back(watched.shard().storage().Get(ColumnFamily::kObjects, "large"));
+  for (const auto& found : watched.shard().Run(AwaitAll(&watched.shard().scope(), std::move(reads))))
+    EXPECT_TRUE(Text(found) == value);
+  EXPECT_EQ(disk->overlapping_large_reads, 0);
 }
 
 TEST_F(TableReads, OnlyAReaderTakesAShortReadForDamage) {
