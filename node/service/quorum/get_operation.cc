@@ -123,6 +123,10 @@ Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
   if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= ValueRoom::kSmallBytes) {
     const std::optional<ObjectSummary> own = co_await op->shard_->replica.ReadHeader(op->plan_.key);
     if (op->IsAbandoned() || (own && op->WithholdsOwn(own->bytes))) co_return;
+    if (MergesByContent(*op->shard_, op->plan_.key->key)) {
+      const Result<Bytes> head = co_await op->shard_->replica.ReadForDigest(op->plan_.key);
+      if (op->IsAbandoned() || (head && op->WithholdsOwn(DigestStateOf(*head).bytes))) co_return;
+    }
   }
   const auto undecided = [decided = &op->decided_] { return !decided->is_set(); };
   Result<Bytes> state = co_await op->shard_->replica.ReadInTurn(op->plan_.key, /*digest_only=*/false, undecided);
@@ -149,12 +153,14 @@ bool GetOperation::WithholdsOwn(size_t bytes) {
 }
 
 bool GetOperation::MakeRoomForRepair(const peer::ReplicaState& withheld) {
-  // The owners of a large hash or set catch up by themselves.
-  if (IsAbandoned() || room_for_repair_ || !withheld.seen().empty()) return false;
+  const bool by_content = MergesByContent(*shard_, plan_.key->key);
+  // The owners of a large value that is patched catch up by themselves.
+  if (IsAbandoned() || room_for_repair_ || (!by_content && !withheld.seen().empty())) return false;
   if (!decided_.is_set() && !plan_.only_repairs) return false;
   room_for_repair_ = shard_->kept_for_answers.TryTake(withheld.object_bytes());
   if (!room_for_repair_) return false;
-  plan_.limits.bytes_max = withheld.object_bytes();
+  // The size that a head gives leaves out the dots of its elements.
+  plan_.limits.bytes_max = by_content ? 0 : withheld.object_bytes();
   whole_body_ = nullptr;
   return true;
 }

@@ -329,4 +329,25 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   co_return state;
 }
 
+Async<Result<ReadState>> ReadInRoom(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
+                                    TimePoint deadline, ValueRoom* room, ValueRoom::Share* share) {
+  const size_t bytes_max = options.bytes_max == 0 ? SIZE_MAX : options.bytes_max;
+  const size_t factor = MergesByContent(properties) ? kDecodedFieldsFactor : 1;
+  *share = room->TakeGuess();
+  ReadLimits limits{.bytes_max = std::min(share->bytes() / factor, bytes_max), .also_own = true};
+  for (;;) {
+    Result<ReadState> state = co_await ReadReplicas(shard, key, properties, options, deadline, limits);
+    if (!state || state->withheld_bytes == 0) co_return state;
+    const size_t bytes = state->withheld_bytes;
+    if (bytes > bytes_max)
+      co_return Fail(Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, bytes_max));
+    *share = {};
+    Result<ValueRoom::Share> larger = co_await room->Await(factor * bytes, deadline);
+    if (!larger) co_return Fail(std::move(larger.error()));
+    *share = *std::move(larger);
+    // A value that grows a little meanwhile needs no further read.
+    limits.bytes_max = std::min(factor * bytes + bytes / 2, bytes_max);
+  }
+}
+
 }  // namespace dynamo

@@ -27,6 +27,11 @@ Result<uint32_t> NForRead(const ReadOptions& options, const BucketProperties& pr
 Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
                                       TimePoint deadline, ReadLimits limits = {});
 
+// The same once `room` has space for the value, which `share` then holds. Both outlive the call. kOverloaded: there was
+// no space in time. kTooLarge: the value exceeds the limit in `options`.
+Async<Result<ReadState>> ReadInRoom(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
+                                    TimePoint deadline, ValueRoom* room, ValueRoom::Share* share);
+
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
 Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline);
 enum class CaughtUp : uint8_t { kNo, kWasCurrent, kMerged };

@@ -111,7 +111,8 @@ Async<Result<FetchReply>> CrdtCoordinator::ReadValue(KeyPtr key, ReadOptions opt
   const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status fits = CheckHoldsDatatype(key->key, *properties); !fits) co_return Fail(std::move(fits.error()));
-  Result<ReadState> found = co_await ReadReplicas(shard_, key, *properties, options, deadline);
+  ValueRoom::Share share;
+  Result<ReadState> found = co_await ReadInRoom(shard_, key, *properties, options, deadline, &room_, &share);
   if (!found) co_return Fail(std::move(found.error()));
   FetchReply reply{*properties->datatype, std::nullopt, {}, std::move(found->participants)};
   if (found->joined.empty()) co_return reply;

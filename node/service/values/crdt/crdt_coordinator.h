@@ -9,7 +9,10 @@ namespace dynamo {
 class CrdtCoordinator {
  public:
   // Both outlive it.
-  CrdtCoordinator(LocalShard* shard, Coordinator* coordinator) : shard_(shard), coordinator_(coordinator) {}
+  CrdtCoordinator(LocalShard* shard, Coordinator* coordinator)
+      : shard_(shard),
+        coordinator_(coordinator),
+        room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)) {}
 
   // As CrdtHandler.
   Async<Result<FetchReply>> Fetch(KeyPtr key, FetchRequest request, Origin origin);
@@ -26,6 +29,7 @@ class CrdtCoordinator {
 
   LocalShard* shard_;
   Coordinator* coordinator_;
+  ValueRoom room_;  // For the sets that are being read.
 };
 
 // `there`: what the owners have, joined. See core/crdt/restored_crdt.h.

@@ -145,6 +145,24 @@ TEST_F(DataUpdatesWithoutHints, CoverWhatAReadFindsAlthoughTheCoordinatorLacksIt
   EXPECT_EQ(Update(0, tags, OfSet({"new"}))->elements, std::vector<Bytes>{"new"});
 }
 
+TEST_F(DataUpdates, ReadsOfALargeSetWaitForRoom) {
+  constexpr size_t kElements = 400, kElementBytes = 2000, kReads = 100;
+  std::vector<Bytes> elements;
+  while (elements.size() < kElements) elements.push_back(std::to_string(elements.size()) + Bytes(kElementBytes, '.'));
+  Update(0, kSet, OfSet(elements));
+  cluster_.RunFor(1s);
+  const size_t owner = cluster_.WalkOf(kSet).front();
+  uint64_t& scanned = cluster_.node(owner).disk().scanned_bytes(ColumnFamily::kElements);
+  scanned = 0;
+  std::vector<Answer<Result<FetchReply>>> reads;
+  while (reads.size() < kReads) reads.push_back(cluster_.Begin(cluster_.Fetch(owner, {kSet, {}}, 10s)));
+  const auto has_ended = [](const auto& read) { return read->has_value(); };
+  ASSERT_TRUE(cluster_.RunUntil([&] { return std::ranges::any_of(reads, has_ended); }));
+  EXPECT_LT(scanned, kReads / 4 * kElements * kElementBytes);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return std::ranges::all_of(reads, has_ended); }));
+  for (const auto& read : reads) EXPECT_TRUE(Must(**read).value);
+}
+
 class DataUpdatesOfASlowDisk : public DataUpdates {
  protected:
   static constexpr Duration kRead = 1ms;
