@@ -38,6 +38,12 @@ struct RedisShard {
     TimePoint until;
   };
   std::map<std::string_view, MapReply> map_replies;
+  // The latest of these replies as a client got it, by the version of RESP and by whether the items are maps.
+  struct WrittenMap {
+    redis::Reply reply;
+    Bytes resp;
+  };
+  std::map<std::pair<int, redis::ReplyKind>, WrittenMap> written_maps;
 };
 
 // The other end of a connection.

@@ -84,6 +84,21 @@ size_t BytesOfRequest(const RedisRequest& request) {
 
 bool HasManyItems(redis::ReplyView reply) { return reply.has_items() && reply.text.size() > kItemBytesAtATime; }
 
+bool ReturnsSlotMap(const RedisRequest& request, redis::ReplyView reply) {
+  return reply.has_items() && reply.number > 0 && request.type != nullptr &&
+         request.type->Is(redis::SessionCommand::kCluster);
+}
+
+// To encode a map of many partitions takes milliseconds, and all clients ask for it at once after a failure.
+void WriteSlotMap(const RedisClient& client, const redis::Reply& map, Bytes* out) {
+  RedisShard::WrittenMap& last = client.shard->written_maps[{client.protocol, map.view().TakeItem().kind}];
+  if (last.reply != map) {
+    last = {map, {}};
+    redis::WriteResp(map.view(), client.protocol, &last.resp);
+  }
+  out->append(last.resp);
+}
+
 // As WriteResp. The reply and `out` outlive the call.
 Async<> WriteInTurns(Scope* scope, redis::ReplyView reply, int version, Bytes* out) {
   redis::WriteRespHead(reply, version, out);
@@ -292,7 +307,11 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
   for (RedisRequest& request : requests) {
     Count(request, began);
     const redis::Reply reply = std::exchange(*request.reply, {});
-    if (HasManyItems(reply.view())) {
+    if (ReturnsSlotMap(request, reply.view())) {
+      WriteSlotMap(client_, reply, out);
+    } else if (HasManyItems(reply.view())) {
+      // Growing would copy the text. Pages that stay unused take no memory.
+      out->reserve(out->size() + 2 * reply.bytes());
       co_await WriteInTurns(client_.env->scope, reply.view(), client_.protocol, out);
     } else {
       redis::WriteResp(reply.view(), client_.protocol, out);

@@ -37,6 +37,14 @@ TEST_F(RedisSessionTest, BurstOfRequestsSharesOneSlotMap) {
   EXPECT_LT(computed, 100);
 }
 
+TEST_F(RedisSessionTest, SharedSlotMapHasTheProtocolOfEachClient) {
+  env_.slot_map = [] { return redis::SlotMap{NodeId{1}, 1, {{NodeId{2}, {"other", 7}}}, {{0, 16383, {NodeId{2}}}}}; };
+  EXPECT_THAT(Ask("CLUSTER SHARDS\r\n"), StartsWith("*1\r\n*4\r\n"));
+  Ask("HELLO 3\r\n");
+  EXPECT_THAT(Ask("CLUSTER SHARDS\r\n"), StartsWith("*1\r\n%2\r\n"));
+  EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("*1\r\n*3\r\n"));
+}
+
 TEST_F(RedisSessionTest, NodeOutsideAClusterReturnsNoSlotMap) {
   env_.slot_map = []() -> Result<redis::SlotMap> { return Fail(Errc::kUnavailable, "not joined"); };
   EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("-CLUSTERDOWN"));
