@@ -321,8 +321,10 @@ void Node::Drain() {
   shards_.front()->loop().Call([this] {
     for (const auto& [protocol, listener] : client_listeners_) listener->Stop();
   });
-  // Clients are drained first, since their requests may need peers.
-  bool complete = AwaitAll(deadline, [this](size_t i, auto done) { api_servers_[i]->Drain(std::move(done)); });
+  bool complete = AwaitAll(
+      deadline, [this](size_t i, auto done) { service_->HandOver(static_cast<ShardIndex>(i), std::move(done)); });
+  // Clients are drained before peers, since their requests may need peers.
+  complete &= AwaitAll(deadline, [this](size_t i, auto done) { api_servers_[i]->Drain(std::move(done)); });
   complete &= AwaitAll(deadline, [this](size_t i, auto done) { shards_[i]->transport().Drain(std::move(done)); });
   if (complete) {
     // Peers learn that unanswered requests will not be processed, and close their connections.

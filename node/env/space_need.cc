@@ -7,7 +7,7 @@ namespace dynamo {
 SpaceNeed SpaceNeedOf(const WriteOps& ops) {
   SpaceNeed need = SpaceNeed::kNone;
   for (const WriteOp& op : ops) {
-    if (op.kind == WriteOp::Kind::kDelete || op.family == ColumnFamily::kMeta) continue;
+    if (op.kind == WriteOp::Kind::kDelete || op.family == ColumnFamily::kMeta || op.uses_reserve) continue;
     if (op.family == ColumnFamily::kNames || HasValue(op.value)) return SpaceNeed::kNewData;
     need = SpaceNeed::kTombstones;
   }

@@ -27,6 +27,7 @@ struct WriteOp {
   ColumnFamily family = ColumnFamily::kObjects;
   Bytes key;
   Bytes value;
+  bool uses_reserve = false;  // A nearly full disk accepts it; see space_need.h.
 };
 // Applied as a whole or not at all.
 using WriteOps = std::vector<WriteOp>;

@@ -40,6 +40,9 @@ inline constexpr uint8_t kRedisLivesVersion = 4;
 
 // The first version whose releases answer CopiesGet.
 inline constexpr uint8_t kCopiesVersion = 5;
+// The first version whose releases offer consistent bucket types. Only the nodes of tests speak it; see
+// docs/dev/consistent.md.
+inline constexpr uint8_t kConsistentVersion = 6;
 
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);

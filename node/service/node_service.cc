@@ -320,6 +320,14 @@ SlotMapSource NodeService::slot_map(ShardIndex shard) {
   return [context = &state_->shards[shard]->context()] { return CurrentSlotMap(*context); };
 }
 
+void NodeService::HandOver(ShardIndex shard, std::function<void()> done) {
+  const auto hand_over = [](Shard* from, std::function<void()> then) -> Async<> {
+    co_await from->groups().HandOver();
+    then();
+  };
+  state_->envs[shard].scope->Spawn(hand_over(state_->shards[shard].get(), std::move(done)));
+}
+
 AdminHandler& NodeService::admin() { return state_->admin; }
 
 BackupHandler& NodeService::backups() { return state_->backups; }

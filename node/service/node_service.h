@@ -39,6 +39,8 @@ class NodeService {
   ListingHandler& listings(ShardIndex shard);
   // nullptr without MembershipConfig::redis_address.
   SlotMapSource slot_map(ShardIndex shard);
+  // Call on the shard's thread before the node stops. Calls `done` once other nodes can lead its consistent partitions.
+  void HandOver(ShardIndex shard, std::function<void()> done);
   // Call on shard 0, like the functions below.
   AdminHandler& admin();
   BackupHandler& backups();

@@ -7,11 +7,13 @@ add_executable(sim_test ${sim_test_sources})
 target_link_libraries(sim_test PRIVATE dynamo_sim GTest::gtest_main GTest::gmock)
 dynamo_register_tests(sim_test unit)
 
-# The service with the bugs of planted_bugs.txt, of which each simulated cluster chooses one. The value of a Redis key is
-# in the core, but what it promises shows only among nodes.
+# The service with the bugs of planted_bugs.txt, of which each simulated cluster chooses one. The value of a Redis key
+# and the steps of consistent types are in the core, but what they promise shows only among nodes.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
+file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
+list(APPEND service_sources ${consistent_sources})
 set(service_bugs "${CMAKE_CURRENT_BINARY_DIR}/service_bugs")
 set(source_names)
 set(planted_sources "${service_bugs}/planted_bugs.cc")
@@ -84,6 +86,8 @@ if(DYNAMO_SANITIZE)
 endif()
 dynamo_program_test(sim_seeds_n sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..150 --every ${every} --jobs 2 --only ring=always --only n=changes)
+dynamo_program_test(sim_storms sim PROPERTIES PROCESSORS 2
+  COMMAND simulate --seeds 1..1000 --every ${every} --jobs 2 --only consistent=storm)
 
 # What failed once does not fail again. And tests that cannot fail prove nothing: each
 # planted bug has to be found. Sanitizers would add nothing but time to either.
@@ -96,6 +100,9 @@ if(NOT DYNAMO_SANITIZE)
   foreach(bug IN ITEMS ack-before-w merge-drops-concurrent)
     dynamo_program_test(sim_short_finds_${bug} sim-short COMMAND simulate_bugs --seeds 1..500 --plant ${bug} --expect-violation)
   endforeach()
+  dynamo_program_test(sim_short_storms sim-short COMMAND simulate_bugs --seeds 1..100 --only consistent=storm)
+  dynamo_program_test(sim_short_finds_no-fetch sim-short
+    COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   # The next seeds, as many as CI has time for.
   dynamo_program_test(sim_short_seeds sim-short NEEDS simulate_bugs PROPERTIES PROCESSORS 2
     COMMAND simulate_bugs --seeds 51..350 --jobs 2)

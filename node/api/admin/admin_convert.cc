@@ -9,6 +9,11 @@
 namespace dynamo {
 namespace {
 
+std::string NameOf(ConflictPolicy policy) {
+  if (policy == ConflictPolicy::kConsistent) return "consistent";
+  return policy == ConflictPolicy::kSiblings ? "siblings" : "lww";
+}
+
 std::string NameOf(MemberState state) {
   switch (state) {
     case MemberState::kNormal: return "normal";
@@ -95,8 +100,7 @@ admin::Topology ToAdmin(const Topology& topology) {
   out.to_move = progress.to_move;
   out.cancelling = topology.cancelling;
   for (const auto& [name, type] : topology.types) {
-    out.types.push_back({name, type.policy == ConflictPolicy::kSiblings ? "siblings" : "lww", NameOf(type.durability),
-                         type.n_val, type.n_next});
+    out.types.push_back({name, NameOf(type.policy), NameOf(type.durability), type.n_val, type.n_next});
     if (type.datatype) out.types.back().datatype = CrdtTypeName(*type.datatype);
   }
   out.losses = LossesOf(topology);
@@ -210,6 +214,8 @@ Result<TopologyChange> FromAdmin(const admin::CreateTypeOperation& operation, co
   wanted.type.n_val = operation.n_val;
   if (operation.policy == "lww") {
     wanted.type.policy = ConflictPolicy::kLastWriterWins;
+  } else if (operation.policy == "consistent") {
+    wanted.type.policy = ConflictPolicy::kConsistent;
   } else if (operation.policy != "siblings") {
     return Fail(Errc::kInvalidArgument, "policy '" + operation.policy + "': must be siblings or lww");
   }

@@ -69,7 +69,8 @@ struct RedisRequest {
 // The key that a client watches, and its version then.
 struct WatchedKey {
   RedisKeyspace::Key key;
-  Bytes version;  // Empty: the client has read another one since.
+  Bytes version;                             // Empty: the client has read another one since.
+  std::map<std::string, Bytes> others = {};  // Further consistent keys of the same slot, with their versions.
 };
 
 struct RedisClient {

@@ -11,6 +11,7 @@
 #include "node/api/redis/commands/redis_commands.h"
 #include "node/api/redis/redis_batch.h"
 #include "node/api/redis/redis_held_parts.h"
+#include "node/api/redis/redis_slot_step.h"
 #include "node/api/redis/redis_subcommands.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
@@ -35,7 +36,8 @@ std::optional<redis::Reply> CheckWords(const RedisClient& client, RedisRequest* 
   request->fails_alone = std::holds_alternative<redis::Reply>(keys);
   if (request->fails_alone) return std::move(std::get<redis::Reply>(keys));
   request->keys = std::move(std::get<std::vector<size_t>>(keys));
-  if (request->keys.size() > 1 && type->Has(redis::CommandType::kOneKeyHere)) {
+  if (request->keys.size() > 1 && type->Has(redis::CommandType::kOneKeyHere) &&
+      !client.env->redis->HasConsistentKeys()) {
     const std::string_view what = type->of_session() ? "a script" : type->name;
     return redis::Reply::Error(fmt::format("ERR {} can have one key at most here, see docs/redis.md", what));
   }
@@ -116,6 +118,7 @@ Async<std::optional<redis::Reply>> ResolveScript(RedisClient* client, ScriptsAhe
   } else if (const std::optional<std::string> sha = RedisScripts::ShaOf(words[1])) {
     ahead->loaded[*sha] = &request->script_to_remember.emplace(words[1]);
   }
+  if (request->keys.size() > 1) co_return std::nullopt;
   // From EVAL TEXT COUNT [KEY] ARGUMENTS to NAME KEY TEXT ARGUMENTS.
   const bool has_key = !request->keys.empty();
   words[0] = !has_key                  ? redis::kKeylessScriptCommand
@@ -167,14 +170,17 @@ size_t MemoryOfKeys(const std::vector<RedisRequest>& requests) {
   return bytes;
 }
 
-// Gives the reply to all requests.
-redis::Reply RefuseKeys(size_t bytes, size_t bytes_max, std::vector<RedisRequest>* requests) {
-  redis::Reply refusal = RedisErrorOf(
+redis::Reply NoMemoryForKeys(size_t bytes, size_t bytes_max) {
+  return RedisErrorOf(
       bytes <= bytes_max
           ? Error{Errc::kOverloaded, kTooManyBodies}
           : Error{Errc::kTooLarge, fmt::format("the keys need more memory than the limit of {} bytes, which follows "
                                                "from memory-budget-bytes, and none has changed: name fewer at a time",
                                                bytes_max)});
+}
+
+// Gives the reply to all requests.
+redis::Reply RefuseAll(redis::Reply refusal, std::vector<RedisRequest>* requests) {
   for (RedisRequest& request : *requests) request.reply = refusal;
   return refusal;
 }
@@ -242,7 +248,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
 bool HasFailed(const redis::Reply& reply) {
   namespace command = redis_command;
   const auto is = [&reply](const redis::Reply& error) { return reply == error; };
-  return reply.is_error() && !is(command::NoSuchKey()) && !is(command::SameKeys()) && !is(command::NoSuchDatabase()) &&
+  return reply.is_error() && !is(redis::NoSuchKey()) && !is(redis::SameKeys()) && !is(command::NoSuchDatabase()) &&
          !is(redis::InvalidCursor()) && !is(redis::SyntaxError()) && !is(redis::NotAnInteger());
 }
 
@@ -340,15 +346,23 @@ bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request
 
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
                                                     std::optional<WatchedKey> watched) {
-  if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
+  RedisSlotStep slot_step(client, requests, watched ? &*watched : nullptr);
+  if (!slot_step.applies()) {
+    if (slot_step.is_required()) co_return RefuseAll(CrossSlotError(), requests);
+    if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
+  }
   BodyBudget* const budget = client->env->limits.redis_key_memory;
   BodyReservation room(budget);
   if (const size_t bytes = MemoryOfKeys(*requests); budget != nullptr && bytes > BodyReservation::kUncountedBytesMax) {
     const bool fits = co_await room.Await(client->env->scope->executor(), bytes);
-    if (!fits) co_return RefuseKeys(bytes, budget->bytes_max(), requests);
+    if (!fits) co_return RefuseAll(NoMemoryForKeys(bytes, budget->bytes_max()), requests);
   }
   RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
   if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
+  if (slot_step.applies()) {
+    if (auto refusal = co_await slot_step.Run()) co_return refusal;
+    watched.reset();
+  }
   bool failed = false;
   size_t begin = 0;
   for (HeldPart& part : HeldPartsOf(*requests, watched)) {

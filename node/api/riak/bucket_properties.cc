@@ -89,6 +89,8 @@ bool IsNone(std::string_view name, const json::value& value) {
 Status CheckOther(const std::string& name, const json::value& value, const BucketProperties& today, bool allow_mult) {
   const auto is_one_of = [&name](const auto& names) { return std::ranges::find(names, name) != std::end(names); };
   if (is_one_of(kNames)) return {};
+  if (name == "consistent" && today.policy == ConflictPolicy::kConsistent)
+    return Invalid(name, "is fixed by the bucket type");
   if (is_one_of(kNotOffered)) {
     if (IsNone(name, value)) return {};
     return Invalid(name, "is not supported by this version");
@@ -121,6 +123,7 @@ json::object PropertiesOf(const BucketProperties& properties, const ObjectKey& k
   props["bucket_type"] = key.type;
   props["n_val"] = properties.n_val;
   props["allow_mult"] = properties.allow_mult;
+  if (properties.policy == ConflictPolicy::kConsistent) props["consistent"] = true;
   if (properties.datatype) props["datatype"] = std::string(CrdtTypeName(*properties.datatype));
   // False for the type "default" as in Riak, although the last of concurrent writes wins there, too.
   props["last_write_wins"] = lww && key.type != "default";

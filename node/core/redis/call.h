@@ -17,6 +17,8 @@ namespace dynamo::redis {
 inline Reply NotAnInteger() { return Reply::Error("ERR value is not an integer or out of range"); }
 inline Reply NotAFloat() { return Reply::Error("ERR value is not a valid float"); }
 inline Reply SyntaxError() { return Reply::Error("ERR syntax error"); }
+inline Reply NoSuchKey() { return Reply::Error("ERR no such key"); }
+inline Reply SameKeys() { return Reply::Error("ERR source and destination objects are the same"); }
 inline Reply InvalidCursor() { return Reply::Error("ERR invalid cursor"); }
 inline Reply WouldOverflow() { return Reply::Error("ERR increment or decrement would overflow"); }
 inline Reply NotFinite() { return Reply::Error("ERR increment would produce NaN or Infinity"); }
@@ -29,8 +31,10 @@ inline constexpr uint64_t kReplyBytesOfAWorkUnit = 32;
 // What the commands of one step share.
 struct Step {
   const ExecContext& context;
-  KeyState& key;
-  uint64_t work = 0;  // In the units of kScriptWorkMax, beyond what the size of the request explains.
+  KeyState* key;               // Of the running command.
+  NamedKeys* keys = nullptr;   // nullptr: the step has one key, whose name the commands may leave out.
+  uint64_t bytes_of_keys = 0;  // That the named keys have gained or returned.
+  uint64_t work = 0;           // In the units of kScriptWorkMax, beyond what the size of the request explains.
   std::vector<std::string> unknown = {};
   size_t draws_used = 0;      // Of SomeFields::drawn.
   bool has_read_all = false;  // So that all fields are written again.
@@ -73,6 +77,16 @@ struct Call {
 // Runs a command of the table whose number of words is right, and counts its work. That includes its reply, so a
 // command must find its errors before it copies a value.
 Reply RunOne(const CommandType& type, const Command& command, const ExecContext& context, Step* step);
+
+// The same in a step with named keys, for a command that RunsOnNamedKeys.
+Reply RunOnItsKeys(const CommandType& type, const Command& command, const ExecContext& context, Step* step);
+
+struct ScriptWords {
+  std::string_view text;
+  std::span<const Bytes> keys, arguments;
+  bool read_only = false;
+};
+Reply RunScriptOn(const ScriptWords& words, const ExecContext& context, Step* step);
 
 // Of commands with Needs::kPage and kRandom. nullopt and 0 also if their arguments are wrong.
 std::optional<FieldsNeeded::Page> PageNeededBy(const Command& command);

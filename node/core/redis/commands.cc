@@ -151,8 +151,8 @@ Reply Call::InvalidExpiry() const {
 bool Step::MayAdd(uint64_t fields, uint64_t bytes) {
   added_fields += fields;
   added_bytes += bytes;
-  const uint64_t needed = has_read_all ? kMemoryOfAFieldRewritten * (key.field_count() + fields) +
-                                             kMemoryOfAByte * (key.field_bytes() + bytes)
+  const uint64_t needed = has_read_all ? kMemoryOfAFieldRewritten * (key->field_count() + fields) +
+                                             kMemoryOfAByte * (key->field_bytes() + bytes)
                                        : kMemoryOfAFieldWritten * added_fields + kMemoryOfAByte * added_bytes;
   memory_bytes = std::max(memory_bytes, needed);
   return memory_bytes <= context.memory_bytes_max;
@@ -167,17 +167,28 @@ bool Step::MayReply(uint64_t bytes) {
 Reply RunOne(const CommandType& type, const Command& command, const ExecContext& context, Step* step) {
   using Needs = CommandType::Needs;
   step->has_read_all |= type.needs == Needs::kAll;
-  const bool searches = (type.needs == Needs::kRandom && !step->key.is_part()) || type.needs == Needs::kPage;
+  const bool searches = (type.needs == Needs::kRandom && !step->key->is_part()) || type.needs == Needs::kPage;
   const bool walks = searches || (type.needs == Needs::kAll && !type.Has(CommandType::kInternal));
-  if (walks) step->work += kWorkOfAField * step->key.fields().size();
-  Call call{command, context, step->key, *step};
+  if (walks) step->work += kWorkOfAField * step->key->fields().size();
+  Call call{command, context, *step->key, *step};
   Reply reply = std::get<Reply (*)(Call&)>(type.run)(call);
   step->work += reply.bytes() / kReplyBytesOfAWorkUnit;
   return reply;
 }
 
-Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, KeyState* key) {
-  Step step{context, *key};
+namespace {
+
+// nullptr: the step cannot run it.
+const CommandType* CommandOfStep(const Step& step, const Command& command) {
+  if (step.keys == nullptr || command.empty()) return KeyCommandOf(command);
+  const CommandType* type = FindCommandType(command[0]);
+  return type != nullptr && RunsOnNamedKeys(*type, command) ? type : nullptr;
+}
+
+Result<Results> RunStep(const std::vector<Command>& commands, Step step) {
+  const ExecContext& context = step.context;
+  const KeyState* const key = step.key;
+  const auto run = step.keys == nullptr ? RunOne : RunOnItsKeys;
   std::vector<Reply> replies;
   replies.reserve(commands.size());
   const size_t string_bytes = key->value().size();
@@ -194,11 +205,11 @@ Result<Results> Run(const std::vector<Command>& commands, const ExecContext& con
                               "nothing: send fewer in one transaction",
                               kStepWorkMax));
     }
-    const CommandType* type = KeyCommandOf(command);
-    step.in_script = type != nullptr && type->Has(CommandType::kRunsScript);
+    const CommandType* type = CommandOfStep(step, command);
+    step.in_script = type != nullptr && (type->Has(CommandType::kRunsScript) || type->Is(SessionCommand::kEval));
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
-                                                     : RunOne(*type, command, context, &step));
+                                                     : run(*type, command, context, &step));
     // A script can catch the error of a command.
     const bool at_limit = std::exchange(step.at_limit, false) && replies.back().is_error();
     any_at_limit |= at_limit;
@@ -223,6 +234,20 @@ Result<Results> Run(const std::vector<Command>& commands, const ExecContext& con
   }
   replies.resize(commands.size());
   return Results{std::move(replies), std::move(step.unknown), step.reply_bytes, any_at_limit};
+}
+
+}  // namespace
+
+Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, KeyState* key) {
+  return RunStep(commands, {context, key});
+}
+
+Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, NamedKeys* keys) {
+  KeyState none({}, context.now);
+  Result<Results> results = RunStep(commands, {context, &none, keys});
+  if (!results || !results->at_limit) return results;
+  // A command may have changed only some of its keys.
+  return Fail(Errc::kTooLarge, "the commands of these keys exceed a limit of memory or work, and have changed nothing");
 }
 
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -91,7 +92,7 @@ struct CommandType {
     kBeforeAuth = 1 << 1,     // A client may send it before it has logged in.
     kNotQueued = 1 << 2,      // It runs at once between MULTI and EXEC.
     kReadsWithGet = 1 << 3,   // With the option GET it returns the stored value.
-    kOneKeyHere = 1 << 4,     // Its keys would have to change in one step, so only one is allowed.
+    kOneKeyHere = 1 << 4,     // Its keys would have to change in one step, as only consistent ones can.
     kBySha = 1 << 5,          // It names its script by the SHA-1.
     kInternal = 1 << 6,       // The API makes it of other commands; clients cannot send it.
     kRepeats = 1 << 7,        // Its reply can have one field many times.
@@ -178,6 +179,16 @@ struct Results {
 // Runs the commands of one key in order, as one step. Returns the reply to each. kTooLarge: together they ask for too
 // much memory or work; the key must not be written.
 Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, KeyState* key);
+
+// The same for several keys, which the commands name as clients do.
+struct NamedKey {
+  KeyState state;
+  const Object* object = nullptr;  // As in ExecContext.
+};
+using NamedKeys = std::map<Bytes, NamedKey>;
+Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, NamedKeys* keys);
+// Such a step also runs RENAME, COPY within a database, and EVAL. EVALSHA has its text in place of the SHA-1.
+bool RunsOnNamedKeys(const CommandType& type, const Command& command);
 
 // nullopt: all.
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands);

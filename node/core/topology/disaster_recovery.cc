@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
+#include "node/core/topology/majorities.h"
 #include "node/core/topology/member_change.h"
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
@@ -158,6 +159,10 @@ std::set<NodeId> NotWaitedFor(const Topology& topology, PartitionId partition) {
   return nodes;
 }
 
+std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition) {
+  return GivenUp(topology, partition).empty() ? std::set<NodeId>() : NotWaitedFor(topology, partition);
+}
+
 std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function<bool(NodeId)>& is_up) {
   std::vector<PartitionWait> waits;
   if (topology.pending.empty()) return waits;
@@ -175,6 +180,14 @@ std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function
         const std::vector<NodeId> owners = WaitsFor(change, receiver, is_up, NotWaitedFor(topology, partition));
         wait.owners.insert(owners.begin(), owners.end());
       }
+    }
+    for (const auto& [name, type] : topology.types) {
+      if (!type.consistent()) continue;
+      const consistent::Majorities majorities =
+          consistent::MajoritiesOf(now.For(partition, PlacedBy(type)).owners,
+                                   target.For(partition, PlacedBy(type)).owners, LostToMajorities(topology, partition));
+      if (majorities.AreReached(is_up) || std::ranges::is_permutation(majorities.present, majorities.future)) continue;
+      std::ranges::remove_copy_if(majorities.present, std::inserter(wait.owners, wait.owners.end()), is_up);
     }
     if (!wait.owners.empty() || !wait.receivers.empty()) waits.push_back(std::move(wait));
   }

@@ -50,6 +50,8 @@ uint64_t FingerprintOf(const AcceptLoss& change);
 std::set<NodeId> GivenUp(const Topology& topology, PartitionId partition);
 // Those nodes, and members replaced because their disks are lost: receivers do not wait for their data.
 std::set<NodeId> NotWaitedFor(const Topology& topology, PartitionId partition);
+// The same for consistent types, which go on without a majority only if an administrator has accepted that.
+std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition);
 
 // Why the ownership change of a partition cannot complete, judged by the nodes that are up.
 struct PartitionWait {

@@ -101,6 +101,10 @@ uint32_t Topology::LargestN() const {
   return n_val;
 }
 
+bool Topology::HasConsistentTypes() const {
+  return std::ranges::any_of(types, [](const auto& entry) { return entry.second.consistent(); });
+}
+
 std::vector<uint32_t> PartitionsWithOtherOwners(const Topology& before, const Topology& after) {
   const auto stay = [&](bool moved_before, bool moved_after) {
     const TokenMap& was = moved_before ? before.pending : before.current;

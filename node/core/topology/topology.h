@@ -38,6 +38,7 @@ struct BucketType {
   // The type holds counters or sets instead of objects. Fixed when it is created.
   std::optional<CrdtType> datatype = {};
 
+  bool consistent() const { return policy == ConflictPolicy::kConsistent; }
   // The N of a partition that has or has not moved in the change in progress.
   uint32_t NWhere(bool moved) const { return moved && n_next != 0 ? n_next : n_val; }
 
@@ -125,6 +126,7 @@ struct Topology {
   const TokenMap& MapOf(uint32_t partition) const { return HasMoved(partition) ? pending : current; }
   // The largest N of any bucket type, now or after the change in progress. Placement and moves use it.
   uint32_t LargestN() const;
+  bool HasConsistentTypes() const;
 
   friend bool operator==(const Topology&, const Topology&) = default;
 };
@@ -155,7 +157,7 @@ std::vector<uint32_t> PartitionsWithOtherOwners(const Topology& before, const To
 
 // The encoding is canonical: a version byte, 8 bytes XXH3-64 of everything after them, then the fields in order; a map
 // is one member index per token. The version is 1, or 2 with operations, 3 while members change or after a cancelled
-// operation, 4 after any loss, 5 once any N has changed, 6 with a type of counters or sets.
+// operation, 4 after any loss, 5 once any N has changed, 6 with a type of counters or sets, 7 with a consistent type.
 Bytes EncodeTopology(const Topology& topology);
 // kCorrupt: malformed, or a violated invariant.
 Result<Topology> DecodeTopology(std::string_view encoded);

@@ -70,6 +70,7 @@ Result<ChangedTopology> ApplyChange(const Topology& current, const TopologyChang
   auto applied = std::visit([&next](const auto& what) { return Apply(next, what); }, change.what);
   if (!applied) return Fail(std::move(applied.error()));
   if (*applied == Applied::kUnchanged) return changed;
+  if (Status fits = CheckConsistentTypes(next); !fits) return Fail(std::move(fits.error()));
   changed.epoch = ++next.version.epoch;
   if (!IsOfNodes(change)) Remember(next, {change.operation_id, fingerprint, changed.epoch});
   Sign(next, change.operation_id);

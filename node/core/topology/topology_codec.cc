@@ -16,6 +16,7 @@ constexpr uint8_t kWithChange = 3;
 constexpr uint8_t kWithLosses = 4;
 constexpr uint8_t kWithChangedN = 5;
 constexpr uint8_t kWithDataTypes = 6;
+constexpr uint8_t kWithConsistentTypes = 7;
 constexpr size_t kHeaderBytes = 1 + 8;
 
 void WriteMap(ByteWriter& out, const Topology& topology, const TokenMap& map) {
@@ -64,6 +65,7 @@ void WriteOperations(ByteWriter& out, const std::vector<TopologyOperation>& oper
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.HasConsistentTypes()) return kWithConsistentTypes;
   const auto has_datatype = [](const auto& entry) { return entry.second.datatype.has_value(); };
   if (std::ranges::any_of(topology.types, has_datatype)) return kWithDataTypes;
   const auto changed = [](const auto& entry) { return entry.second.n_next != 0 || entry.second.n_since != 0; };
@@ -194,7 +196,7 @@ std::map<std::string, BucketType> ReadTypes(ByteReader& in) {
   for (size_t left = in.Count(1 + 1 + 1 + 1); left > 0 && in.ok(); --left) {
     std::string name(in.String());
     BucketType type;
-    type.policy = ReadEnum(in, ConflictPolicy::kLastWriterWins);
+    type.policy = ReadEnum(in, ConflictPolicy::kConsistent);
     type.n_val = ReadVarint32(in, 1);
     type.durability = ReadEnum(in, BucketType::Durability::kMemory);
     if (!types.empty() && name <= types.rbegin()->first) in.Invalidate();
@@ -358,9 +360,9 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   const uint8_t version = in.U8();
   const uint64_t checksum = in.U64();
   if (!in.ok()) return Fail(Errc::kCorrupt, "the topology is truncated");
-  if (version < kWithoutOperations || version > kWithDataTypes) {
+  if (version < kWithoutOperations || version > kWithConsistentTypes) {
     return Fail(Errc::kCorrupt, fmt::format("the topology has format {}, but this version reads {} to {}", version,
-                                            kWithoutOperations, kWithDataTypes));
+                                            kWithoutOperations, kWithConsistentTypes));
   }
   if (checksum != Checksum64(encoded.substr(kHeaderBytes)))
     return Fail(Errc::kCorrupt, "the topology's checksum is wrong");

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <set>
 #include <utility>
 
 #include "common/base/bytes.h"
@@ -93,6 +94,25 @@ Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
   // The owners for both values of N are the first nodes of the same walk, so the map can stay.
   BeginChange(next, next.current);
   return Applied::kChanged;
+}
+
+Status CheckConsistentTypes(const Topology& topology) {
+  constexpr uint32_t kConsistentNMax = 7;
+  for (const auto& [name, type] : topology.types) {
+    if (!type.consistent()) continue;
+    const auto needs = [&name](std::string_view what) {
+      return Fail(Errc::kInvalidArgument, fmt::format("the consistent bucket type {} needs {}", name, what));
+    };
+    if (type.durability != BucketType::Durability::kSync) return needs("the durability sync");
+    for (const bool moved : {false, true}) {
+      const uint32_t n_val = type.NWhere(moved);
+      if (n_val % 2 == 0 || n_val > kConsistentNMax) return needs("an N of 1, 3, 5 or 7");
+      const auto& tokens = (moved ? topology.pending : topology.current).owners();
+      if (!tokens.empty() && std::set(tokens.begin(), tokens.end()).size() < n_val)
+        return needs(fmt::format("at least {} members, as many as its N", n_val));
+    }
+  }
+  return {};
 }
 
 uint64_t FingerprintOf(const CreateBucketType& wanted) {

@@ -34,6 +34,10 @@ struct ChangeBucketType {
 Result<Applied> Apply(Topology& next, const CreateBucketType& wanted);
 Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted);
 
+// kInvalidArgument: a consistent type has an N other than 1, 3, 5 or 7, another durability than sync, or fewer owners
+// than its N, now or after the change in progress.
+Status CheckConsistentTypes(const Topology& topology);
+
 // Equal requests have equal fingerprints.
 uint64_t FingerprintOf(const CreateBucketType& wanted);
 uint64_t FingerprintOf(const ChangeBucketType& wanted);

@@ -25,6 +25,7 @@ namespace dynamo {
 enum class ConflictPolicy : uint8_t {
   kSiblings = 1,        // All concurrent values are kept until a client resolves them.
   kLastWriterWins = 2,  // Only the value with the highest (timestamp, dot) is kept.
+  kConsistent = 3,      // There are none: a majority of the owners puts all writes in one order (core/consistent).
 };
 
 // The client's data: a value and its metadata. All strings are stored unchanged.

@@ -24,6 +24,8 @@ struct CommandsRequest {
   redis::Rights denied = 0;  // To the commands of scripts.
   // The commands change nothing, and have no replies, if these would have more bytes together. 0: no limit.
   size_t reply_bytes_max = 0;
+  // Only with consistent keys: the commands name their keys, which are these objects in the bucket and slot of `key`.
+  std::vector<Bytes> named_keys = {};
 };
 
 struct CommandsReply {
@@ -46,6 +48,8 @@ class RedisHandler {
   // The key's first owner that is up runs what may write, so that a key behaves as in one Redis while the nodes agree
   // on who is up. The errors are those of RequestHandler; kQuorumUnmet and kTimeout: a write may still take effect.
   virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
+  // Whether the bucket type of the keys is consistent. The leader of a key then runs all commands.
+  virtual bool HasConsistentKeys() const = 0;
   // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
   virtual WallMicros CorrectedWallTime() const = 0;
   // The error that all commands of keys get, if this node was removed from its cluster.

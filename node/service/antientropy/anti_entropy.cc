@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/core/replication/local_state.h"
+#include "node/core/topology/ns_in_use.h"
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo {
@@ -179,7 +180,10 @@ Async<> AntiEntropy::RefetchLost() {
 
 Async<bool> AntiEntropy::Refetch(PartitionId partition) {
   const TopologyVersion began_at = shard_->topology().version;
-  bool complete = true;
+  // The tables may have held a copy that this node has reported as complete.
+  bool complete = std::ranges::none_of(NsInUse(shard_->topology()), [&](uint32_t n_val) {
+    return trees_.MayHold({partition, n_val}) && !trees_.Owns({partition, n_val});
+  });
   for (const ReplicaRange tree : trees_.Owned()) {
     if (tree.partition != partition) continue;
     const size_t others = StepsOf(tree, /*all_owners=*/true).size();
@@ -246,6 +250,7 @@ Async<uint64_t> AntiEntropy::RepairCorrupt() {
 Async<bool> AntiEntropy::RepairCorruptKey(KeyPtr key) {
   const Result<Bytes> own = co_await shard_->replica.Read(key);
   if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
+  if (repairing_) repairing_(*key);
   const bool last_copy = shard_->PreferenceListOf(*key).owners == std::vector{shard_->self};
   if (co_await shard_->replica.RepairRecords(key, last_copy)) co_return true;
   ReapGeneration reap_generation = shard_->generations.Of(key->partition);

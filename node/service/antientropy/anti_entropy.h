@@ -48,6 +48,10 @@ class AntiEntropy {
   // Compares the tree with all other owners that are up, at once, and repairs differences. Returns with how many it
   // worked: this node now has all objects that they had when they were asked.
   Async<uint32_t> CompareWithOwners(ReplicaRange tree);
+  // The same with one owner.
+  Async<bool> FetchAllOf(ReplicaRange tree, NodeId owner) { return FetchAll({tree, owner}); }
+  // Called before the other owners are asked for an object that is damaged here.
+  void OnRepairing(std::function<void(const PlacedKey&)> listener) { repairing_ = std::move(listener); }
 
   // The up-to-date roots of the partition's trees that this node owns.
   Async<Result<std::vector<TreeRoot>>> Roots(PartitionId partition);
@@ -91,6 +95,7 @@ class AntiEntropy {
   std::map<std::pair<ReplicaRange, NodeId>, LeafIndex> continue_at_;
   TimePoint rescan_{};
   std::function<void(const RepairProgress&)> progress_;
+  std::function<void(const PlacedKey&)> repairing_;
 };
 
 // Whether `self` starts the scheduled exchanges with `peer`: each does for half of the partitions.

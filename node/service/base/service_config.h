@@ -42,6 +42,8 @@ struct ServiceConfig {
   // no effect: this many per shard, for this long.
   uint32_t request_ids_max = 1u << 16;
   Duration request_id_retention{10'000'000};
+  // The leader of a consistent partition compares its Merkle tree with the other owners after so many fetches.
+  uint32_t fetches_before_catch_up = 16;
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.
 
   // Whether background work is slowed down to protect client latency. Its own limits below

@@ -41,6 +41,11 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
     Status reads = CheckSupport(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
+  if (next.HasConsistentTypes()) {
+    Status votes = CheckSupport(view, view.topology->HasConsistentTypes() ? newcomers : next.members,
+                                kConsistentVersion, "a consistent bucket type");
+    if (!votes) return votes;
+  }
   if (!HasCrdts(next)) return {};
   return CheckSupport(view, HasCrdts(*view.topology) ? newcomers : next.members, kCrdtVersion,
                       "a bucket type of counters or sets");

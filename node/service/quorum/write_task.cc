@@ -23,6 +23,8 @@ Result<WriteQuorum> ResolveWrite(const WriteOptions& options, const BucketProper
 
 Result<WriteTask> MakeWriteTask(ShardContext& shard, const KeyPtr& key, const BucketProperties& properties,
                                 const WriteOptions& options, TimePoint deadline) {
+  if (shard.TypeOf(key->key)->consistent())
+    return Fail(Errc::kInvalidArgument, "only the leader of a partition writes to a consistent bucket type");
   const auto effective_n = static_cast<uint32_t>(shard.PreferenceListOf(*key).owners.size());
   const Result<WriteQuorum> quorum = ResolveWrite(options, properties, effective_n);
   if (!quorum) return Fail(quorum.error());

@@ -8,8 +8,9 @@
 
 namespace dynamo {
 
-ReapParticipant::ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHandlers* handlers)
-    : shard_(shard), throttle_(throttle) {
+ReapParticipant::ReapParticipant(LocalShard* shard, consistent::Groups* groups, Throttle* throttle,
+                                 PeerHandlers* handlers)
+    : shard_(shard), groups_(groups), throttle_(throttle) {
   handlers->Add(this, &ReapParticipant::OnCheck);
   handlers->Add(this, &ReapParticipant::OnRaise);
   handlers->Add(this, &ReapParticipant::OnRemove);
@@ -104,7 +105,9 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
   for (const LeafEntry& object : items.objects) {
     const Result<KeyPtr> key = PlaceStorageKey(object.storage_key, shard_->topology());
     const auto known = key ? shard_->replica.TryDigest(**key) : std::nullopt;
-    if (!known || !*known || (*known)->digest != object.digest) {
+    if (key && groups_->Has((*key)->key.type) && !co_await groups_->MayReap(*key)) {
+      differing.push_back(index);
+    } else if (!known || !*known || (*known)->digest != object.digest) {
       const auto stored = co_await storage->Get(ColumnFamily::kObjects, object.storage_key);
       const std::string_view encoded = stored && *stored ? std::string_view(**stored) : std::string_view();
       if (!stored || DigestOf(encoded) != object.digest) differing.push_back(index);

@@ -9,6 +9,7 @@
 #include "node/service/background/throttle.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/base/typed_call.h"
+#include "node/service/consistent/groups.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
@@ -25,7 +26,7 @@ struct ReapRequest {
 class ReapParticipant {
  public:
   // All outlive it. `throttle` is shared with the Reaper.
-  ReapParticipant(LocalShard* shard, Throttle* throttle, PeerHandlers* handlers);
+  ReapParticipant(LocalShard* shard, consistent::Groups* groups, Throttle* throttle, PeerHandlers* handlers);
 
   // The leader calls this for its own node. kUnavailable: this node's state changed meanwhile.
   Async<Result<ReapAnswer>> Answer(ReapRequest request);
@@ -45,6 +46,7 @@ class ReapParticipant {
   Async<Result<std::vector<uint32_t>>> FindDiffering(const ReapItems& items);
 
   LocalShard* shard_;
+  consistent::Groups* groups_;
   Throttle* throttle_;
 };
 

@@ -35,10 +35,11 @@ Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std
 
 }  // namespace
 
-Reaper::Reaper(LocalShard* shard, PeerHandlers* handlers)
+Reaper::Reaper(LocalShard* shard, consistent::Groups* groups, PeerHandlers* handlers)
     : shard_(shard),
+      groups_(groups),
       throttle_(&shard->env, &shard->background_admission, Urgency::kScheduled, shard->config->reap_bytes_per_second),
-      participant_(shard, &throttle_, handlers) {}
+      participant_(shard, groups, &throttle_, handlers) {}
 
 // ---- Start on a new volume
 
@@ -145,6 +146,8 @@ Async<> Reaper::ReapTree(ReplicaRange tree) {
     all = all && !found->young;
     more = found->next.has_value();
     if (more) begin = std::move(*found->next);
+    // Two steps push the tombstones out of the slots. Otherwise the owners keep these tombstones.
+    if (found->consistent && co_await groups_->Settle(tree)) static_cast<void>(co_await groups_->Settle(tree));
     if (found->items.empty() || co_await RunRound(tree, std::move(found->items))) continue;
     // The obstacle may persist: the next search continues after this page.
     if (more) go_on_[tree] = begin;
@@ -170,7 +173,7 @@ Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
     if (!page) co_return Fail(page.error());
     for (const KeyValue& item : *page) {
       const Result<ObjectKey> key = ParseStorageKey(item.key);
-      if (!key || shard_->NOf(*key) != tree.n_val) continue;
+      if (!key || shard_->NOf(*key) != tree.n_val || groups_->IsNeededReceipt(*key)) continue;
       // Corrupt objects are left to anti-entropy.
       if (MergeMethodOf(item.value) == MergeMethod::kByContent) {
         if (!HasValue(item.value)) found.items.objects.push_back({item.key, DigestOf(item.value), false});
@@ -182,6 +185,7 @@ Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
         found.young = true;
         continue;
       }
+      found.consistent |= groups_->Has(key->type);
       to_reap += item.key.size() + item.value.size();
       if (!object->deleted()) {
         found.items.vectors.push_back({item.key, DeadEntriesOf(*object)});

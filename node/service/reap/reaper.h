@@ -19,8 +19,8 @@ namespace dynamo {
 // One for each shard. Its own search runs one round at a time; expired keys are removed by several.
 class Reaper {
  public:
-  // Both outlive it.
-  Reaper(LocalShard* shard, PeerHandlers* handlers);
+  // All outlive it.
+  Reaper(LocalShard* shard, consistent::Groups* groups, PeerHandlers* handlers);
 
   // Called before this shard serves: asks other members for the reap generations that a new volume lacks.
   Async<Status> LearnGenerations();
@@ -44,6 +44,7 @@ class Reaper {
     ReapItems items;
     std::optional<Bytes> next;  // Where the search continues; nullopt: at the end.
     bool young = false;         // Some are too young and left for later.
+    bool consistent = false;    // Some are of a consistent type.
   };
   Async<Result<Found>> Find(ReplicaRange tree, Bytes begin);
   Async<Result<ReapAnswer>> Ask(NodeId node, ReapRequest request);
@@ -51,6 +52,7 @@ class Reaper {
   Async<Result<ReapGeneration>> AskGeneration(PartitionId partition, NodeId* answered);
 
   LocalShard* shard_;
+  consistent::Groups* groups_;
   Throttle throttle_;
   ReapParticipant participant_;
   // Trees that have nothing to reap and were not written to since.

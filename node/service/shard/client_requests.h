@@ -28,6 +28,7 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
   Async<Result<FetchReply>> Fetch(FetchRequest request) override;
   Async<Result<UpdateReply>> Update(UpdateRequest request) override;
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override;
+  bool HasConsistentKeys() const override { return shard_->values().HasConsistentRedisKeys(); }
   WallMicros CorrectedWallTime() const override;
   Status CheckNotRemoved() const override;
   LongSteps& long_steps() override;

@@ -11,6 +11,7 @@ namespace {
 
 // 0: the request is not a forwarded write.
 uint64_t NumberOf(const peer::Request& request) {
+  if (request.has_group()) return request.group().call().request_id();
   if (request.has_forward_put()) return request.forward_put().request_id();
   if (request.has_forward_delete()) return request.forward_delete().request_id();
   if (request.has_forward_update()) return request.forward_update().request_id();

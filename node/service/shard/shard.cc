@@ -16,14 +16,15 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
     : context_(std::move(env), config, metrics),
       object_batches_(&context_, &context_.peer_handlers),
       coordinator_(&context_),
-      values_(&context_, &coordinator_, &reaper_),
-      handoff_(&context_),
       anti_entropy_(&context_, &context_.peer_handlers),
-      transfer_(&context_, &anti_entropy_.trees(), &context_.peer_handlers),
+      groups_(&context_, &anti_entropy_),
+      values_(&context_, &coordinator_, &groups_, &reaper_),
+      handoff_(&context_),
+      transfer_(&context_, &anti_entropy_.trees(), &groups_, &context_.peer_handlers),
       unowned_(&context_, &transfer_.source()),
       unowned_proofs_(&context_, &anti_entropy_.trees(), &context_.peer_handlers),
       backup_source_(&context_, &anti_entropy_, &context_.peer_handlers),
-      reaper_(&context_, &context_.peer_handlers),
+      reaper_(&context_, &groups_, &context_.peer_handlers),
       names_server_(&context_, &context_.peer_handlers,
                     [shards](ShardIndex index) { return &(*shards)[index]->names_server(); }),
       listings_(&context_, &names_server_),
@@ -115,6 +116,7 @@ void Shard::UseAddresses(const ClusterView& view) {
 
 void Shard::OnTopology(const Topology& topology, const Topology* before) {
   context_.env.transport->SetCluster(topology.cluster);
+  groups_.OnTopology();
   anti_entropy_.OnTopology();
   transfer_.OnTopology();
   unowned_.OnTopology();
@@ -133,6 +135,7 @@ void Shard::OnRolledBack() {
 Async<Status> Shard::Load(Shard* shard) {
   Status loaded = co_await shard->context_.Load();
   if (loaded) loaded = co_await shard->values_.Load();
+  if (loaded) loaded = co_await shard->groups_.Load();
   if (!loaded) co_return loaded;
   // Peers may be unreachable for long. That must not delay the start.
   if (!shard->generations().Unknown().empty()) shard->loaded_.Set();

@@ -49,6 +49,7 @@ class Shard {
   // For classes outside of the shard that answer peers.
   PeerHandlers& peer_handlers() { return context_.peer_handlers; }
   AntiEntropy& anti_entropy() { return anti_entropy_; }
+  consistent::Groups& groups() { return groups_; }
   Transfer& transfer() { return transfer_; }
   OwnershipCleanup& unowned() { return unowned_; }
   BackupSource& backup_source() { return backup_source_; }
@@ -73,9 +74,10 @@ class Shard {
   LocalShard context_;
   ObjectBatches object_batches_;
   Coordinator coordinator_;
+  AntiEntropy anti_entropy_;
+  consistent::Groups groups_;
   Values values_;
   HintedHandoff handoff_;
-  AntiEntropy anti_entropy_;
   Transfer transfer_;
   OwnershipCleanup unowned_;
   UnownedProofs unowned_proofs_;

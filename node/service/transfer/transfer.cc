@@ -44,9 +44,10 @@ std::vector<LeafRun> RunsOf(const std::vector<LeafIndex>& leaves) {
 
 }  // namespace
 
-Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers)
+Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* groups, PeerHandlers* handlers)
     : shard_(shard),
       trees_(trees),
+      groups_(groups),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
       turns_(shard->env.scope),
       source_(shard, &throttle_, handlers),
@@ -101,10 +102,15 @@ bool Transfer::IsReady(PartitionId partition) {
   return std::all_of(n_vals.begin(), n_vals.end(), [&](uint32_t n_val) { return Covers({partition, n_val}); });
 }
 
+bool Transfer::IsSettled(ReplicaRange range) {
+  return !groups_->HasGroupsIn(range) || receiving_[range.partition].settled.contains(range.n_val);
+}
+
 bool Transfer::Covers(ReplicaRange range) {
   // A node whose storage has failed cannot adopt the change, so that it never confirms it.
   const auto is_up = [this](NodeId node) { return shard_->TakesWrites(node); };
-  return !IsReceiver(range) ||
+  if (!IsReceiver(range)) return true;
+  return IsSettled(range) &&
          IsEveryLeafCovered(ChangeOf(range), shard_->self, receiving_[range.partition].compared[range.n_val], is_up,
                             NotWaitedFor(shard_->topology(), range.partition));
 }
@@ -266,6 +272,12 @@ Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
   const auto is_up = [this](NodeId node) { return shard_->IsUp(node); };
   const auto goes_on = [&] { return round == round_ && receiving_.contains(range.partition); };
   if (!goes_on() || !IsReceiver(range)) co_return true;
+  if (!IsSettled(range)) {
+    const Status settled = co_await groups_->Settle(range);
+    if (!settled) OnFailed(range, ChangeOf(range).current.front(), settled.error().message);
+    if (!settled || !goes_on()) co_return false;
+    receiving_[range.partition].settled.insert(range.n_val);
+  }
   for (const NodeId donor : DonorsOf(ChangeOf(range), shard_->self, is_up)) {
     // The owner that this node replaces is enough, if it can read everything.
     if (Covers(range)) co_return true;
@@ -273,7 +285,7 @@ Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {
     const auto before = compared.find(donor);
     // An owner may have repaired unreadable leaves since.
     if (before != compared.end() && before->second.empty()) continue;
-    auto unreadable = co_await ReceiveFrom(range, donor, round);
+    auto unreadable = co_await ReceiveChecked(range, donor, round);
     if (!goes_on()) co_return false;
     if (unreadable) {
       if (unreadable->empty()) failures_.Worked(shard_->env.log);
@@ -316,6 +328,15 @@ Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(ReplicaRange range, Nod
     if (*copied) co_return std::move(**copied);
   }
   co_return co_await Compare(range, donor);
+}
+
+Async<Result<std::set<LeafIndex>>> Transfer::ReceiveChecked(ReplicaRange range, NodeId donor, Round round) {
+  const Result<uint64_t> boot = co_await groups_->CheckDonor(range, donor);
+  if (!boot) co_return Fail(boot.error());
+  auto unreadable = co_await ReceiveFrom(range, donor, round);
+  if (unreadable && co_await groups_->CheckDonor(range, donor) != boot)
+    co_return Fail(Errc::kUnavailable, "the owner may have restarted during the copy");
+  co_return unreadable;
 }
 
 Async<Status> Transfer::Confirm(ReplicaRange range, NodeId owner) {

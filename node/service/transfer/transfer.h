@@ -19,6 +19,7 @@
 #include "node/core/transfer/coverage.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
+#include "node/service/consistent/groups.h"
 #include "node/service/transfer/range_copy.h"
 #include "node/service/transfer/transfer_source.h"
 
@@ -28,7 +29,7 @@ namespace dynamo {
 class Transfer {
  public:
   // All outlive it.
-  Transfer(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers);
+  Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* groups, PeerHandlers* handlers);
 
   // Ends with the shard's scope. Needs a topology, as all below.
   Async<> Run();
@@ -51,6 +52,7 @@ class Transfer {
   struct Receiving {
     bool running = false;
     TimePoint retry_at{};
+    std::set<uint32_t> settled;                   // N of the ranges for which Groups::Settle has succeeded.
     std::set<uint32_t> copied;                    // N of the ranges that one owner has sent as a whole.
     std::map<uint32_t, LeafIndex> copied_to;      // By N: where an interrupted copy continues.
     std::map<uint32_t, ComparedOwners> compared;  // By N: the owners whose data is here, since they adopted the change.
@@ -65,6 +67,7 @@ class Transfer {
   bool IsReceiver(ReplicaRange range);
   // Whether this node has all the data that it needs to own the partition.
   bool IsReady(PartitionId partition);
+  bool IsSettled(ReplicaRange range);
   bool Covers(ReplicaRange range);
   std::set<NodeId> OtherReceiversOf(PartitionId partition);
   bool Leads(PartitionId partition);
@@ -82,6 +85,8 @@ class Transfer {
   // Afterwards everything that the donor has stored since it adopted the change is on this node's stable storage,
   // except under the returned leaves, which the donor cannot read.
   Async<Result<std::set<LeafIndex>>> ReceiveFrom(ReplicaRange range, NodeId donor, Round round);
+  // The same, but fails if the range has consistent types and the donor's store may lack objects.
+  Async<Result<std::set<LeafIndex>>> ReceiveChecked(ReplicaRange range, NodeId donor, Round round);
   // Afterwards the owner rejects writes that were sent before the change: all others reach this node, too.
   Async<Status> Confirm(ReplicaRange range, NodeId owner);
   // What the donor could not read. nullopt: the copy may lack more, so that a comparison must follow.
@@ -98,6 +103,7 @@ class Transfer {
 
   LocalShard* shard_;
   MerkleTrees* trees_;
+  consistent::Groups* groups_;
   Throttle throttle_;
   BulkTurns turns_;
   TransferSource source_;

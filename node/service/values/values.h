@@ -10,12 +10,12 @@ namespace dynamo {
 class Values {
  public:
   // All outlive it.
-  Values(LocalShard* shard, Coordinator* coordinator, Reaper* reaper)
+  Values(LocalShard* shard, Coordinator* coordinator, consistent::Groups* groups, Reaper* reaper)
       : shard_(shard),
         redis_format_(shard),
-        objects_(shard, coordinator, &redis_format_),
+        objects_(shard, coordinator, groups, &redis_format_),
         crdts_(shard, coordinator),
-        redis_(shard, coordinator, &redis_format_),
+        redis_(shard, coordinator, groups, &redis_format_),
         expirer_(shard, &redis_, reaper) {}
 
   // These need a topology. Run ends with the shard's scope.
@@ -37,6 +37,7 @@ class Values {
   auto Serve(KeyPtr key, CommandsRequest request, Origin origin) {
     return redis_.Execute(std::move(key), std::move(request), origin);
   }
+  bool HasConsistentRedisKeys() const { return redis_.HasConsistentKeys(); }
   LongSteps& long_steps() { return redis_.long_steps(); }
 
   // `there`: what the owners have, joined. kInvalidArgument: the bucket holds another kind of value than the backup.

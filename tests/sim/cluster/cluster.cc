@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/protocol/protocol_versions.h"
+#include "node/service/shard/shard.h"
 
 namespace dynamo::sim {
 namespace {
@@ -38,6 +39,15 @@ Async<Result<CommandsReply>> Handle(RedisHandler* handler, CommandsRequest reque
 }
 Async<Result<NamePage>> Handle(ListingHandler* handler, ListRequest request) {
   co_return co_await handler->List(std::move(request));
+}
+struct TimedCall {
+  consistent::Call call;
+  Duration timeout;
+};
+Async<Result<Bytes>> Handle(Shard* shard, TimedCall timed) {
+  if (Status serving = shard->context().CheckServing(); !serving) co_return Fail(serving.error());
+  if (!shard->groups().Has(timed.call.group.type)) co_return Fail(Errc::kNotFound, "no such type");
+  co_return co_await shard->groups().Run(std::move(timed.call), shard->context().Now() + timed.timeout);
 }
 Async<Result<uint64_t>> Handle(AdminHandler* handler, TopologyChange change) {
   co_return co_await handler->Change(std::move(change));
@@ -231,6 +241,7 @@ Async<Result<Reply>> SimCluster::Call(size_t node, Handler handler, Request requ
   ShardIndex shard = 0;
   constexpr bool kAdministrates = std::is_same_v<Request, TopologyChange> || std::is_same_v<Request, BackupsCall>;
   if constexpr (!kAdministrates) shard = static_cast<ShardIndex>(rng_.Below(config_.shards));
+  if constexpr (std::is_same_v<Request, TimedCall>) shard = request.call.group.partition % config_.shards;
   const Duration delay(rng_.Between(20, 500));
   // As an event of the node, which waits while the node is paused and ends with it.
   world_->At(target.process(), world_->now() + delay, [&target, shard, state, handler, moved = std::move(request)] {
@@ -275,6 +286,11 @@ Async<Status> SimCluster::SetProperties(size_t node, BucketChange change, Durati
 Async<Result<NamePage>> SimCluster::List(size_t node, ListRequest request, Duration limit) {
   return Call<NamePage>(node, ListingsOf, std::move(request), limit);
 }
+Async<Result<Bytes>> SimCluster::RunInGroup(size_t node, consistent::Call call, Duration timeout, Duration limit) {
+  const auto shard_of = [](SimNode& target, ShardIndex shard) { return &target.service().shard(shard); };
+  return Call<Bytes>(node, shard_of, TimedCall{std::move(call), timeout}, limit);
+}
+
 Async<Result<uint64_t>> SimCluster::Change(size_t node, TopologyChange change, Duration limit) {
   return Call<uint64_t>(node, AdminOf, std::move(change), limit);
 }

@@ -17,6 +17,10 @@
 #include "tests/sim/cluster/node.h"
 #include "tests/sim/planted_bug.h"
 
+namespace dynamo::consistent {
+struct Call;
+}
+
 namespace dynamo::sim {
 
 struct SimClusterConfig {
@@ -98,6 +102,9 @@ class SimCluster {
   };
   Async<Status> SetProperties(size_t node, BucketChange change, Duration limit);
   Async<Result<NamePage>> List(size_t node, ListRequest request, Duration limit);
+  // To the shard of the call's partition.
+  Async<Result<Bytes>> RunInGroup(size_t node, consistent::Call call, Duration timeout, Duration limit);
+
   // ---- Calls of administrators.
 
   Async<Result<uint64_t>> Change(size_t node, TopologyChange change, Duration limit);

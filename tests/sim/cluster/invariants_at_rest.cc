@@ -3,6 +3,7 @@
 
 #include <limits>
 
+#include "node/core/consistent/receipt.h"
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
 #include "node/core/redis/key_name.h"
@@ -48,6 +49,9 @@ std::string Invariants::LeftByReaping(bool counted) {
       }
       const Result<Object> object = redis::DecodeStored(stored);
       if (!object) continue;
+      const ObjectKey name = ParseStorageKey(storage_key).value();
+      if (owners_of_->StatusOf(consistent::SenderOfReceipt({name.bucket, name.key})) == MembershipStatus::kMember)
+        continue;
       // A tombstone with a timestamp in the future stays until then: the next write would have a lower timestamp.
       if (object->timestamp > now) continue;
       if (redis::IsRedisKey(ParseStorageKey(storage_key).value()) && redis::KeyState(*object, now).latest() > now)

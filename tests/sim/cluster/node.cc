@@ -89,6 +89,7 @@ void SimNode::Start() {
     envs.push_back(env);
   }
   run_->service = std::make_unique<NodeService>(config_.service, envs, run_->seeds.get());
+  if (on_start_) on_start_(*run_->service);
   run_->shards[0]->scope.Spawn(StartService(run_->service.get(), &run_->outcome));
   world_->Settle();
 }

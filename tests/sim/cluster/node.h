@@ -46,6 +46,9 @@ class SimNode {
   void Pause();
   void Resume();
 
+  // Called at each later start, before the service runs.
+  void OnStart(std::function<void(NodeService&)> listener) { on_start_ = std::move(listener); }
+
   bool running() const { return run_ != nullptr; }
   bool paused() const { return paused_; }
   // A sync has failed, so the process has stopped; until the next Start.
@@ -123,6 +126,7 @@ class SimNode {
   bool paused_ = false;
   bool stopped_itself_ = false;
   uint64_t starts_ = 0;
+  std::function<void(NodeService&)> on_start_;
   std::unique_ptr<Run> run_;
 };
 

@@ -246,6 +246,23 @@ void DrawBackups(Rng rng, bool always, Plan* plan) {
   plan->backups.between_max = Seconds(rng, 10, 60);
 }
 
+void DrawConsistent(Rng rng, bool always, Plan* plan) {
+  // There are no hints and no read repair, so only anti-entropy makes the owners equal.
+  ServiceConfig& service = plan->cluster.service;
+  const bool repairs = service.anti_entropy_interval > Duration(0);
+  if (!(rng.Chance(2.0 / 3) && repairs) && !always) return;
+  if (!repairs) service.anti_entropy_interval = std::chrono::seconds(20);
+  plan->cluster.protocol_version = kConsistentVersion;
+  service.fetches_before_catch_up = rng.Chance(0.5) ? 1 : UINT32_MAX;
+  ConsistentPlan& consistent = plan->consistent;
+  consistent.clients = static_cast<int>(rng.Between(3, 8));
+  consistent.n_val = plan->cluster.n_val % 2 == 0 ? 3 : plan->cluster.n_val;
+  consistent.disturbances = rng.Chance(0.5) ? 0 : 0.03;
+  // Administrators may make N 3, and a disk that forgets its votes unnoticed can break any majority.
+  plan->chaos.disks_hurt_max = std::min(plan->chaos.disks_hurt_max, 1u);
+  plan->chaos.enabled[static_cast<int>(FaultKind::kRollback)] = false;
+}
+
 std::string Describe(const Plan& plan) {
   std::string faults;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -253,7 +270,7 @@ std::string Describe(const Plan& plan) {
     faults += faults.empty() ? "" : ",";
     faults += Name(static_cast<FaultKind>(kind));
   }
-  return fmt::format("{} nodes ({} spare) x {} shards, N{} R{} W{} {}, Q{}, {} clients on {} keys, {}{}{}{}{}{}{}{}",
+  return fmt::format("{} nodes ({} spare) x {} shards, N{} R{} W{} {}, Q{}, {} clients on {} keys, {}{}{}{}{}{}{}{}{}",
                      plan.cluster.nodes, plan.cluster.spares, plan.cluster.shards, plan.cluster.n_val, plan.workload.r,
                      plan.workload.w, plan.workload.sloppy.value_or(true) ? "sloppy" : "strict",
                      plan.cluster.partitions, plan.workload.clients, plan.workload.keys, faults,
@@ -264,7 +281,7 @@ std::string Describe(const Plan& plan) {
                      : plan.data.beat == Duration(0) ? ", counters and sets"
                                                      : ", crowded counters and sets",
                      plan.redis.clients > 0 ? ", Redis commands" : "", plan.listings.clients > 0 ? ", listings" : "",
-                     plan.backups.made ? ", backups" : "");
+                     plan.backups.made ? ", backups" : "", plan.consistent.clients > 0 ? ", a consistent type" : "");
 }
 
 }  // namespace dynamo::sim

@@ -60,6 +60,18 @@ struct ListingPlan {
   bool switches = false;  // The bucket whose keys are listed gets another allow_mult again and again.
 };
 
+// Calls in a consistent bucket type.
+struct ConsistentPlan {
+  static constexpr const char* kType = "consistent";
+
+  int clients = 0;  // 0: there is no such type.
+  uint32_t n_val = 3;
+  uint32_t partitions = 2;  // The first ones are used.
+  Duration think_max{1'000'000}, timeout_max{5'000'000};
+  // Shares of the operations.
+  double reads = 0.4, disturbances = 0;
+};
+
 // Backups.
 struct BackupPlan {
   bool made = false;
@@ -98,6 +110,7 @@ struct Plan {
   DataPlan data;
   RedisPlan redis;
   ListingPlan listings;
+  ConsistentPlan consistent;
   BackupPlan backups;
   ChaosPlan chaos;
   size_t spares = 0;  // Nodes that belong to no cluster yet, if the ring changes.
@@ -126,6 +139,10 @@ void DrawListings(Rng rng, bool always, Plan* plan);
 void DrawSwitches(Rng rng, Plan* plan);
 // Draws backups, for a quarter of the seeds. `always`: for every seed; plans that have them stay the same.
 void DrawBackups(Rng rng, bool always, Plan* plan);
+// Draws a consistent bucket type, for a third of the seeds. `always`: for every seed; plans that have one stay the
+// same.
+void DrawConsistent(Rng rng, bool always, Plan* plan);
+
 // One line, for people.
 std::string Describe(const Plan& plan);
 

@@ -36,6 +36,7 @@ struct ServedClient : RedisHandler {
   }
   WallMicros CorrectedWallTime() const override { return store->CorrectedWallTime(); }
   Status CheckNotRemoved() const override { return store->CheckNotRemoved(); }
+  bool HasConsistentKeys() const override { return store->HasConsistentKeys(); }
   LongSteps& long_steps() override { return store->long_steps(); }
 
   RedisHandler* store;

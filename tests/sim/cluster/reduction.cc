@@ -10,6 +10,28 @@
 namespace dynamo::sim {
 namespace {
 
+constexpr std::pair<std::string_view, bool Reduction::*> kFlagWords[] = {
+    {"ring=always", &Reduction::ring_always},
+    {"n=changes", &Reduction::n_changes},
+    {"sizes=usual", &Reduction::usual_sizes},
+    {"quick=other", &Reduction::other_paths},
+    {"rare=none", &Reduction::no_rare_faults},
+    {"durability=sync", &Reduction::always_synced},
+    {"deletes=blind", &Reduction::blind_deletes},
+    {"data=always", &Reduction::data_always},
+    {"data=none", &Reduction::no_data},
+    {"crowd=none", &Reduction::no_crowd},
+    {"redis=always", &Reduction::redis_always},
+    {"redis=none", &Reduction::no_redis},
+    {"listings=always", &Reduction::listings_always},
+    {"listings=none", &Reduction::no_listings},
+    {"backups=always", &Reduction::backups_always},
+    {"backups=none", &Reduction::no_backups},
+    {"consistent=always", &Reduction::consistent_always},
+    {"consistent=none", &Reduction::no_consistent},
+    {"consistent=storm", &Reduction::storm},
+};
+
 std::vector<std::string> Split(std::string_view list) {
   std::vector<std::string> items;
   while (!list.empty()) {
@@ -79,22 +101,9 @@ std::string Reduction::ToString() const {
   if (nodes) add(fmt::format("nodes={}", *nodes));
   if (shards) add(fmt::format("shards={}", *shards));
   if (chaos_ms) add(fmt::format("chaos_ms={}", *chaos_ms));
-  if (ring_always) add("ring=always");
-  if (n_changes) add("n=changes");
-  if (usual_sizes) add("sizes=usual");
-  if (other_paths) add("quick=other");
-  if (no_rare_faults) add("rare=none");
-  if (always_synced) add("durability=sync");
-  if (blind_deletes) add("deletes=blind");
-  if (data_always) add("data=always");
-  if (no_data) add("data=none");
-  if (no_crowd) add("crowd=none");
-  if (redis_always) add("redis=always");
-  if (no_redis) add("redis=none");
-  if (listings_always) add("listings=always");
-  if (no_listings) add("listings=none");
-  if (backups_always) add("backups=always");
-  if (no_backups) add("backups=none");
+  for (const auto& [word, flag] : kFlagWords) {
+    if (this->*flag) add(word);
+  }
   if (!off.empty()) add(fmt::format("off={}", fmt::join(off, ",")));
   if (faults) add(fmt::format("faults={}", fmt::join(*faults, ",")));
   if (operations) add(fmt::format("operations={}", fmt::join(*operations, ",")));
@@ -116,22 +125,9 @@ Status Reduction::Read(std::string_view word) {
     *numbers = Numbers(value);
     read = numbers->has_value();
   }
-  if (word == "ring=always") read = ring_always = true;
-  if (word == "n=changes") read = n_changes = true;
-  if (word == "sizes=usual") read = usual_sizes = true;
-  if (word == "quick=other") read = other_paths = true;
-  if (word == "rare=none") read = no_rare_faults = true;
-  if (word == "durability=sync") read = always_synced = true;
-  if (word == "deletes=blind") read = blind_deletes = true;
-  if (word == "data=always") read = data_always = true;
-  if (word == "data=none") read = no_data = true;
-  if (word == "crowd=none") read = no_crowd = true;
-  if (word == "redis=always") read = redis_always = true;
-  if (word == "redis=none") read = no_redis = true;
-  if (word == "listings=always") read = listings_always = true;
-  if (word == "listings=none") read = no_listings = true;
-  if (word == "backups=always") read = backups_always = true;
-  if (word == "backups=none") read = no_backups = true;
+  for (const auto& [known, flag] : kFlagWords) {
+    if (word == known) read = this->*flag = true;
+  }
   if (name == "off") {
     for (std::string& kind : Split(value)) off.insert(std::move(kind));
     read = true;

@@ -42,6 +42,10 @@ struct Reduction {
   bool listings_always = false, no_listings = false;
   // "backups=always", "backups=none": the same for backups, which a quarter of the seeds has.
   bool backups_always = false, no_backups = false;
+  // "consistent=always", "consistent=none": the same for a consistent bucket type, which a third of the seeds has.
+  bool consistent_always = false, no_consistent = false;
+  // "consistent=storm": the seed draws a storm (storm.h) instead.
+  bool storm = false;
 
   void ApplyTo(Plan* plan) const;
   std::string ToString() const;

@@ -12,6 +12,7 @@
 #include "tests/oracle/sessions.h"
 #include "tests/sim/cluster/availability.h"
 #include "tests/sim/cluster/backup_jobs.h"
+#include "tests/sim/cluster/consistent_workload.h"
 #include "tests/sim/cluster/convergence.h"
 #include "tests/sim/cluster/data_workload.h"
 #include "tests/sim/cluster/elements.h"
@@ -20,6 +21,7 @@
 #include "tests/sim/cluster/listing_workload.h"
 #include "tests/sim/cluster/redis_workload.h"
 #include "tests/sim/cluster/ring_watch.h"
+#include "tests/sim/cluster/storm.h"
 #include "tests/sim/cluster/trees.h"
 
 namespace dynamo::sim {
@@ -66,21 +68,14 @@ class Run {
     if (!options.reduction.no_backups) {
       DrawBackups(world_.MakeRng("backups"), options.reduction.backups_always, &plan_);
     }
+    if (!options.reduction.no_consistent) {
+      DrawConsistent(world_.MakeRng("consistent"), options.reduction.consistent_always, &plan_);
+    }
     options_.reduction.ApplyTo(&plan_);
     plan_.AddSpares();
     result_.seed = seed;
     result_.plan = plan_;
-    if (options_.say) {
-      say_ = [this](const std::string& line) {
-        options_.say(
-            fmt::format("{:12.6f} {}", static_cast<double>(world_.now().time_since_epoch().count()) / 1e6, line));
-      };
-      plan_.cluster.log = [this](size_t node, LogLevel, std::string_view line) {
-        say_(fmt::format("    node {}: {}", node, line));
-      };
-    }
-    plan_.cluster.bug = options_.plant.in_port;
-    plan_.cluster.planted = options_.plant.in_service;
+    say_ = Instrument(options_, &world_, &plan_.cluster);
   }
 
   RunResult Go() {
@@ -92,6 +87,8 @@ class Run {
     Status created = Workload::CreateTypes(&cluster, plan_.workload);
     if (created) created = DataWorkload::CreateTypes(&cluster, plan_);
     if (created) created = RedisWorkload::CreateBucketType(&cluster, plan_);
+    ConsistentWorkload consistent(&cluster, plan_.consistent, say_);
+    if (created) created = consistent.Create();
     if (!created) {
       Report({"P15", "", "a bucket type is not created: " + created.error().message});
       return Finish(cluster);
@@ -114,6 +111,7 @@ class Run {
     data.Start(&clients);
     commands.Start(&clients);
     listings.Start(&clients);
+    consistent.Start(&clients);
     backups.Start();
     chaos.Start();
     if (plan_.chaos.ChangesRing()) LookAtRing(&invariants);
@@ -127,11 +125,13 @@ class Run {
       backups.Stop();
       Settle(cluster, clients, chaos, backups, &invariants);
     }
+    if (!broken()) JudgeConsistent(cluster, consistent);
     if (!broken()) Judge(cluster, workload, data, commands, listings, backups, invariants);
     result_.operations = workload.counts();
     result_.operations.Add(data.counts());
     result_.operations.Add(commands.counts());
     result_.operations.Add(listings.counts());
+    result_.operations.Add(consistent.counts());
     result_.faults = chaos.counts();
     result_.begun = clients.begun();
     result_.struck = chaos.struck();
@@ -240,9 +240,13 @@ class Run {
     // comparison. The removal of a Redis key that has just expired may be on its way.
     const ServiceConfig& service = plan_.cluster.service;
     const bool reaps = service.reap_interval > Duration(0);
-    const bool changes = reaps || plan_.redis.clients > 0;
+    const bool changes = reaps || plan_.redis.clients > 0 || plan_.consistent.clients > 0;
     std::vector<std::string> wrong;
-    PollTo(world_.now() + (changes ? std::chrono::seconds(10) + 2 * service.anti_entropy_interval : Duration(0)), [&] {
+    TimePoint until =
+        world_.now() + (changes ? std::chrono::seconds(10) + 2 * service.anti_entropy_interval : Duration(0));
+    // Neither hints nor reads repair the owners of a consistent type.
+    if (plan_.consistent.clients > 0) until = std::max(until, healed_ + kHealMax);
+    PollTo(until, [&] {
       wrong = CompareTrees(cluster);
       return wrong.empty();
     });
@@ -287,6 +291,12 @@ class Run {
       return wrong.empty();
     });
     for (const std::string& what : wrong) Report({"P6", "", "before any read " + what});
+  }
+
+  void JudgeConsistent(SimCluster& cluster, ConsistentWorkload& consistent) {
+    if (plan_.consistent.clients == 0) return;
+    for (oracle::Violation& violation : world_.Await(cluster.clients(), consistent.Check()))
+      Report(std::move(violation));
   }
 
   void JudgeData(SimCluster& cluster, DataWorkload& data) {
@@ -371,10 +381,7 @@ class Run {
   }
 
   RunResult Finish(SimCluster& cluster) {
-    result_.network = cluster.network().counts();
-    result_.trace_hash = world_.trace_hash();
-    result_.events = world_.events();
-    result_.simulated = world_.now() - TimePoint{};
+    CountEvents(cluster, &result_);
     return std::move(result_);
   }
 
@@ -403,6 +410,29 @@ std::string WhyNotCounted(const RunResult& result) {
   return {};
 }
 
-RunResult RunSeed(uint64_t seed, const RunOptions& options) { return Run(seed, options).Go(); }
+std::function<void(const std::string&)> Instrument(const RunOptions& options, const SimWorld* world,
+                                                   SimClusterConfig* cluster) {
+  cluster->bug = options.plant.in_port;
+  cluster->planted = options.plant.in_service;
+  if (!options.say) return nullptr;
+  const auto say = [say_line = options.say, world](const std::string& line) {
+    say_line(fmt::format("{:12.6f} {}", static_cast<double>(world->now().time_since_epoch().count()) / 1e6, line));
+  };
+  cluster->log = [say](size_t node, LogLevel, std::string_view line) {
+    say(fmt::format("    node {}: {}", node, line));
+  };
+  return say;
+}
+
+void CountEvents(SimCluster& cluster, RunResult* result) {
+  result->network = cluster.network().counts();
+  result->trace_hash = cluster.world().trace_hash();
+  result->events = cluster.world().events();
+  result->simulated = cluster.world().now() - TimePoint{};
+}
+
+RunResult RunSeed(uint64_t seed, const RunOptions& options) {
+  return options.reduction.storm ? RunStorm(seed, options) : Run(seed, options).Go();
+}
 
 }  // namespace dynamo::sim

@@ -61,4 +61,10 @@ std::string WhyNotCounted(const RunResult& result);
 
 RunResult RunSeed(uint64_t seed, const RunOptions& options);
 
+// ---- For both kinds of run
+// Plants the bug and connects the logs. Returns what prints a line with its time; empty if the run prints nothing.
+std::function<void(const std::string&)> Instrument(const RunOptions& options, const SimWorld* world,
+                                                   SimClusterConfig* cluster);
+void CountEvents(SimCluster& cluster, RunResult* result);
+
 }  // namespace dynamo::sim

@@ -14,8 +14,6 @@ namespace dynamo::redis_command {
 inline constexpr std::string_view kRedisVersionText = "7.2.0";
 
 // Errors that Redis gives, too.
-inline redis::Reply NoSuchKey() { return redis::Reply::Error("ERR no such key"); }
-inline redis::Reply SameKeys() { return redis::Reply::Error("ERR source and destination objects are the same"); }
 inline redis::Reply NoSuchDatabase() { return redis::Reply::Error("ERR DB index is out of range"); }
 
 // The number of a database, or the error reply.

@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 
 #include "common/base/text.h"
 #include "node/api/redis/commands/redis_commands.h"
+#include "node/api/redis/redis_slot_step.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
 
@@ -126,17 +128,31 @@ Reply Wait(const RedisClient& client, const redis::Command& command) {
 }
 
 Async<Reply> Watch(RedisClient* client, redis::Command command) {
-  const RedisKeyspace::Key key{client->database, command[1]};
-  const auto is_other = [&](const std::string& name) { return name != key.name; };
-  if (std::any_of(command.begin() + 2, command.end(), is_other) || (client->watched && client->watched->key != key)) {
-    client->failed_watch = Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md");
-    co_return *client->failed_watch;
+  constexpr size_t kOtherKeysMax = 255;
+  std::optional<WatchedKey>& watched = client->watched;
+  const auto fail = [client](Reply error) { return client->failed_watch.emplace(std::move(error)); };
+  const std::span names = std::span(command).subspan(1);
+  const RedisKeyspace::Key first = watched ? watched->key : RedisKeyspace::Key{client->database, names.front()};
+  for (const std::string& name : names) {
+    const RedisKeyspace::Key key{client->database, name};
+    if (key == first) continue;
+    if (!client->env->redis->HasConsistentKeys())
+      co_return fail(Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md"));
+    if (!ShareASlot(first, key)) co_return fail(CrossSlotError());
   }
-  if (client->watched) co_return Reply::Ok();
-  Reply version = co_await client->keys.RunOne(key, {std::string(redis::kVersionCommand), ""});
-  client->failed_watch = version.is_error() ? std::optional(version) : std::nullopt;
-  if (version.is_error()) co_return version;
-  client->watched = {key, std::move(version).TakeText()};
+  for (const std::string& name : names) {
+    if (watched && (name == first.name || watched->others.contains(name))) continue;
+    if (watched && watched->others.size() == kOtherKeysMax)
+      co_return fail(Reply::Error(fmt::format("ERR at most {} keys can be watched", kOtherKeysMax + 1)));
+    Reply version = co_await client->keys.RunOne({first.database, name}, {std::string(redis::kVersionCommand), ""});
+    if (version.is_error()) co_return fail(std::move(version));
+    if (watched) {
+      watched->others[name] = std::move(version).TakeText();
+    } else {
+      watched = {first, std::move(version).TakeText()};
+      client->failed_watch.reset();
+    }
+  }
   co_return Reply::Ok();
 }
 

@@ -98,7 +98,7 @@ Async<Reply> MoveKey(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace
   BodyReservation room(client->env->limits.response_memory);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
-  if (!source->dump) co_return NoSuchKey();
+  if (!source->dump) co_return redis::NoSuchKey();
   const Reply copied = co_await WriteCopy(client, to, &*source, replace);
   if (copied != Reply::Flag(true)) co_return copied;
   Reply done =
@@ -132,7 +132,7 @@ Async<Reply> Copy(RedisClient* client, redis::Command command) {
   if (auto* error = std::get_if<Reply>(&options)) co_return std::move(*error);
   const auto [to_database, replace] = std::get<CopyOptions>(options);
   const RedisKeyspace::Key from{client->database, command[1]}, to{to_database, command[2]};
-  if (from == to) co_return SameKeys();
+  if (from == to) co_return redis::SameKeys();
   BodyReservation room(client->env->limits.response_memory);
   Result<Snapshot> source = co_await CountedSnapshotOf(client, from, &room);
   if (!source) co_return RedisErrorOfRead(source.error());
@@ -146,7 +146,7 @@ Async<Reply> Rename(RedisClient* client, redis::Command command) {
   Reply moved;
   if (from == to) {
     const Reply exists = co_await client->keys.RunOne(from, {"exists", ""});
-    moved = exists.is_error() ? exists : exists.number() == 0 ? NoSuchKey() : Reply::Flag(false);
+    moved = exists.is_error() ? exists : exists.number() == 0 ? redis::NoSuchKey() : Reply::Flag(false);
   } else {
     moved = co_await MoveKey(client, from, to, replace);
   }

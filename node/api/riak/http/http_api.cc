@@ -17,6 +17,7 @@
 #include "node/api/riak/http/http_redis.h"
 #include "node/api/riak/http/http_stats.h"
 #include "node/api/riak/riak_values.h"
+#include "node/core/replication/error_details.h"
 
 namespace dynamo {
 namespace {
@@ -245,9 +246,9 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   BodyReservation indexes(env_.limits.request_memory);
   if (!indexes.Add(index_bytes)) co_return ErrorResponse({Errc::kOverloaded, kTooManyBodies});
 
-  // Failed conditions are 412 for those of HTTP, and 409 for Riak's own.
-  const auto refusal = [by_http = conditions->any()](const Error& error) {
-    return error.code == Errc::kConflict && by_http ? PreconditionFailed(error) : ErrorResponse(error);
+  // Failed conditions are 412, except that X-Riak-If-Not-Modified alone gets 409.
+  const auto refusal = [by_http = conditions->any() || unmodified->empty()](const Error& error) {
+    return error.As<FailedCondition>() != nullptr && by_http ? PreconditionFailed(error) : ErrorResponse(error);
   };
   auto condition = co_await ConditionOf(route.key, *conditions, std::move(*unmodified));
   if (!condition) co_return refusal(condition.error());
@@ -301,6 +302,7 @@ Async<HttpResponse> HttpApi::Delete(HttpRoute route, HttpRequest request) {
     if (erase.context.empty()) erase.context = found->context;
   }
   const Status done = co_await DeleteAny(&env_, std::move(erase));
+  if (!done && done.error().As<FailedCondition>() != nullptr) co_return PreconditionFailed(done.error());
   if (!done) co_return ErrorResponse(done.error());
   co_return HttpResponse(HttpStatus::no_content, kHttp11);
 }

@@ -24,10 +24,6 @@ Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& propertie
                           key.type, CrdtTypeName(*properties.datatype)));
 }
 
-Error AboveLimitOfRead(size_t bytes, const ReadOptions& options) {
-  return {Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, options.bytes_max)};
-}
-
 }  // namespace
 
 Async<Result<GetReply>> ObjectCoordinator::Get(KeyPtr key, GetRequest request, Origin origin) {
@@ -37,7 +33,9 @@ Async<Result<GetReply>> ObjectCoordinator::Get(KeyPtr key, GetRequest request, O
 Async<Result<GetReply>> ObjectCoordinator::Read(KeyPtr key, ReadOptions options, Origin origin) {
   const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
-  Result<GetReply> reply = co_await ReadObject(key, *properties, options, origin.deadline);
+  Result<GetReply> reply = co_await (properties->policy == ConflictPolicy::kConsistent
+                                         ? consistent_.Get(key, options, origin.deadline)
+                                         : ReadObject(key, *properties, options, origin.deadline));
   if (reply && !origin.forwarded) reply->object = ForClient(*key, *properties, std::move(reply->object));
   co_return reply;
 }
@@ -45,20 +43,8 @@ Async<Result<GetReply>> ObjectCoordinator::Read(KeyPtr key, ReadOptions options,
 Async<Result<GetReply>> ObjectCoordinator::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
                                                       TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
-  const size_t bytes_max = options.bytes_max == 0 ? SIZE_MAX : options.bytes_max;
-  Result<ValueRoom::Share> room = room_.TakeGuess();
-  ReadLimits limits{.bytes_max = std::min(room->bytes(), bytes_max), .also_own = true};
-  Result<ReadState> state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
-  while (state && state->withheld_bytes != 0) {
-    const size_t bytes = state->withheld_bytes;
-    if (bytes > bytes_max) co_return Fail(AboveLimitOfRead(bytes, options));
-    *room = {};
-    room = co_await room_.Await(bytes, deadline);
-    if (!room) co_return Fail(std::move(room.error()));
-    // An object that grows a little meanwhile needs no further read.
-    limits.bytes_max = std::min(bytes + bytes / 2, bytes_max);
-    state = co_await ReadReplicas(shard_, key, properties, options, deadline, limits);
-  }
+  ValueRoom::Share share;
+  Result<ReadState> state = co_await ReadInRoom(shard_, key, properties, options, deadline, &room_, &share);
   if (!state) co_return Fail(std::move(state.error()));
   GetReply reply;
   reply.participants = std::move(state->participants);
@@ -78,11 +64,19 @@ Object ObjectCoordinator::ForClient(const PlacedKey& key, const BucketProperties
              : AsRead(std::move(object), properties.allow_mult);
 }
 
+template <class Reply, class Request>
+Async<Reply> ObjectCoordinator::Change(KeyPtr key, Request request, Origin origin) {
+  const BucketType* type = shard_->TypeOf(key->key);
+  co_return co_await (type != nullptr && type->consistent()
+                          ? consistent_.Change(key, std::move(request), origin.deadline)
+                          : coordinator_->Write<Reply>(this, key, std::move(request), origin));
+}
+
 // ---- Puts
 
 Async<Result<PutReply>> ObjectCoordinator::Put(KeyPtr key, PutRequest request, Origin origin) {
-  auto reply = co_await coordinator_->Serve(
-      Operation::kPut, key, origin, coordinator_->Write<Result<PutReply>>(this, key, std::move(request), origin));
+  auto reply = co_await coordinator_->Serve(Operation::kPut, key, origin,
+                                            Change<Result<PutReply>>(key, std::move(request), origin));
   if (!reply || !reply->object || origin.forwarded) co_return reply;
   const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
   if (properties) reply->object = ForClient(*key, *properties, *std::move(reply->object));
@@ -146,8 +140,7 @@ Async<Status> ObjectCoordinator::CheckCondition(KeyPtr key, BucketProperties pro
 // ---- Deletes
 
 Async<Status> ObjectCoordinator::Delete(KeyPtr key, DeleteRequest request, Origin origin) {
-  return coordinator_->Serve(Operation::kDelete, key, origin,
-                             coordinator_->Write<Status>(this, key, std::move(request), origin));
+  return coordinator_->Serve(Operation::kDelete, key, origin, Change<Status>(key, std::move(request), origin));
 }
 
 Result<WriteTask> ObjectCoordinator::Prepare(const KeyPtr& key, const BucketProperties& properties,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/service/quorum/coordinator.h"
+#include "node/service/values/object/consistent_objects.h"
 #include "node/service/values/stored/redis_format.h"
 
 namespace dynamo {
@@ -9,10 +10,12 @@ namespace dynamo {
 class ObjectCoordinator {
  public:
   // All outlive it.
-  ObjectCoordinator(LocalShard* shard, Coordinator* coordinator, const RedisFormat* redis_format)
+  ObjectCoordinator(LocalShard* shard, Coordinator* coordinator, consistent::Groups* groups,
+                    const RedisFormat* redis_format)
       : shard_(shard),
         coordinator_(coordinator),
         redis_format_(redis_format),
+        consistent_(shard, groups),
         room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)) {}
 
   // As RequestHandler.
@@ -29,6 +32,9 @@ class ObjectCoordinator {
   Async<std::optional<Status>> RunHere(WriteTask task, BucketProperties properties, DeleteRequest* request);
 
  private:
+  // Coroutines, because the key's bucket type may be known only once the request is admitted.
+  template <class Reply, class Request>
+  Async<Reply> Change(KeyPtr key, Request request, Origin origin);
   Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
   Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
   // The siblings that a client is shown.
@@ -40,6 +46,7 @@ class ObjectCoordinator {
   LocalShard* shard_;
   Coordinator* coordinator_;
   const RedisFormat* redis_format_;
+  ConsistentObjects consistent_;
   ValueRoom room_;  // For the objects that are being read.
 };
 

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
+#include "node/core/replication/error_details.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/first_owner.h"
 #include "node/service/quorum/put_operation.h"
@@ -74,9 +76,11 @@ bool MayHaveLargeCopy(LocalShard* shard, const PlacedKey& key) {
 
 }  // namespace
 
-RedisCoordinator::RedisCoordinator(LocalShard* shard, Coordinator* coordinator, const RedisFormat* format)
+RedisCoordinator::RedisCoordinator(LocalShard* shard, Coordinator* coordinator, consistent::Groups* groups,
+                                   const RedisFormat* format)
     : shard_(shard),
       coordinator_(coordinator),
+      consistent_(shard, groups),
       keys_(shard, format),
       room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)),
       part_of_long_steps_(shard->env.scope, shard->env.clock, room_.bytes_max() / 4),
@@ -84,8 +88,27 @@ RedisCoordinator::RedisCoordinator(LocalShard* shard, Coordinator* coordinator, 
       fields_room_(shard->env.scope, shard->env.clock, room_.bytes_max()),
       merges_(shard->env.scope, shard->config->key_waiters_max) {}
 
+bool RedisCoordinator::HasConsistentKeys() const {
+  const BucketType* type = shard_->has_topology() ? shard_->TypeOf({std::string(redis::kBucketType), {}, {}}) : nullptr;
+  return type != nullptr && type->consistent();
+}
+
+Async<Result<CommandsReply>> RedisCoordinator::ExecuteInNewType(KeyPtr key, CommandsRequest request, Origin origin) {
+  co_await shard_->FetchTopologyIfTypeUnknown(key->key);
+  if (shard_->TypeOf(key->key) == nullptr) co_return Fail(UnknownTypeError(key->key.type));
+  co_return co_await Execute(std::move(key), std::move(request), origin);
+}
+
 Async<Result<CommandsReply>> RedisCoordinator::Execute(KeyPtr key, CommandsRequest request, Origin origin) {
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
+  if (shard_->serving) {
+    const BucketType* type = shard_->TypeOf(key->key);
+    if (type == nullptr) return ExecuteInNewType(std::move(key), std::move(request), origin);
+    if (type->consistent()) {
+      return coordinator_->Serve(reads ? Operation::kGet : Operation::kPut, key, origin,
+                                 consistent_.Execute(key, std::move(request), origin.deadline));
+    }
+  }
   const bool relayed = origin.purpose == peer::ForwardCommands::RELAY;
   const bool has_broken_links = shard_->view() != nullptr && !shard_->view()->reached_by_others.empty();
   const Origin taken_as = relayed ? Origin{origin.deadline} : origin;

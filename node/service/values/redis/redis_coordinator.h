@@ -5,6 +5,7 @@
 #include "node/service/quorum/coordinator.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/values/redis/commands_mutation.h"
+#include "node/service/values/redis/consistent_commands.h"
 #include "node/service/values/redis/lagging_keys.h"
 
 namespace dynamo {
@@ -12,10 +13,11 @@ namespace dynamo {
 class RedisCoordinator {
  public:
   // All outlive it.
-  RedisCoordinator(LocalShard* shard, Coordinator* coordinator, const RedisFormat* format);
+  RedisCoordinator(LocalShard* shard, Coordinator* coordinator, consistent::Groups* groups, const RedisFormat* format);
 
   // As RedisHandler.
   Async<Result<CommandsReply>> Execute(KeyPtr key, CommandsRequest request, Origin origin);
+  bool HasConsistentKeys() const;
   LongSteps& long_steps() { return keys_.long_steps; }
   // Whether this node runs the commands of the key, as its first owner that is up.
   bool RunsCommandsOf(const PlacedKey& key) const;
@@ -27,6 +29,9 @@ class RedisCoordinator {
                                                       CommandsRequest* request);
 
  private:
+  // The bucket type decides who runs the commands, and this node may learn of the type only now.
+  Async<Result<CommandsReply>> ExecuteInNewType(KeyPtr key, CommandsRequest request, Origin origin);
+
   // ---- Reads
   Async<Result<CommandsReply>> ReadForCommands(KeyPtr key, CommandsRequest request, Origin origin);
   // The same, but through another node if broken links leave this one without a quorum.
@@ -83,6 +88,7 @@ class RedisCoordinator {
 
   LocalShard* shard_;
   Coordinator* coordinator_;
+  ConsistentCommands consistent_;
   RedisKeys keys_;
   LaggingKeys lagging_;
   ValueRoom room_;

@@ -43,6 +43,8 @@ bool AllowMultOf(const BucketType& type) { return type.datatype || ConflictRule:
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after) {
   const BucketType& type = *shard.TypeOf(bucket);
   if (after && *after != AllowMultOf(type)) {
+    if (type.consistent())
+      return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a consistent type has no siblings");
     if (type.datatype)
       return Fail(Errc::kInvalidArgument, "Invalid bucket properties: allow_mult is fixed for types with a datatype");
     // An older release cannot read what such a bucket stores.

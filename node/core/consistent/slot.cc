@@ -1,0 +1,45 @@
+#include "node/core/consistent/slot.h"
+
+#include <tuple>
+
+namespace dynamo::consistent {
+namespace {
+
+constexpr uint8_t kSlotFormat = 1;
+
+}  // namespace
+
+bool IsEarlier(const Slot& a, const Slot& b) {
+  return std::tie(a.term, a.head.number) < std::tie(b.term, b.head.number);
+}
+
+Acceptance Judge(const Ballot& promise, const Slot& held, const Slot& offered) {
+  if (offered.term < promise) return Acceptance::kRefuse;
+  if (IsEarlier(offered, held)) return Acceptance::kRefuse;
+  if (held.Holds(offered.term, offered.head.number)) return Acceptance::kRepeated;
+  return offered.Holds(held.term, held.head.number + 1) ? Acceptance::kNext : Acceptance::kNeedsPrevious;
+}
+
+bool MayReap(const Slot& slot, Version tombstone) { return tombstone <= slot.head.settled; }
+
+Bytes EncodeSlot(const Slot& slot) {
+  Bytes encoded;
+  ByteWriter out(&encoded);
+  out.U8(kSlotFormat);
+  const auto& [term, head] = slot;
+  for (const uint64_t number : {term.round, term.boot, term.node.value}) out.Varint(number);
+  for (const uint64_t number : {head.number, head.settled, head.previous, head.last}) out.Varint(number);
+  return encoded;
+}
+
+Result<Slot> DecodeSlot(std::string_view encoded) {
+  ByteReader in(encoded);
+  if (in.U8() != kSlotFormat) in.Invalidate();
+  const Ballot term{in.Varint(), in.Varint(), NodeId{in.Varint()}};
+  const StepHead head{in.Varint(), in.Varint(), in.Varint(), in.Varint()};
+  const bool ascends = head.settled <= head.previous && head.previous <= head.last && head.last <= kCounterMax / 2;
+  if (!in.at_end() || !ascends) return Fail(Errc::kCorrupt, "the slot of a consistent partition is malformed");
+  return Slot{term, head};
+}
+
+}  // namespace dynamo::consistent

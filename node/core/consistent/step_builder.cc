@@ -1,0 +1,61 @@
+#include "node/core/consistent/step_builder.h"
+
+#include <fmt/format.h>
+
+namespace dynamo::consistent {
+
+Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure) const {
+  View view(&names, &objects_, last_version_ + 1, inputs_.now);
+  return procedure(&view);
+}
+
+Reply StepBuilder::Change(const ChangeId& id, const KeyName& receipt_name, const std::vector<KeyName>& names,
+                          const Procedure& procedure) {
+  if (!receipts_.contains(receipt_name)) {
+    Result<Receipt> stored = Receipt::Of(objects_.at(receipt_name));
+    if (!stored) return Fail(std::move(stored.error()));
+    receipts_.emplace(receipt_name, *std::move(stored));
+  }
+  Receipt& receipt = receipts_.at(receipt_name);
+  if (std::optional<Reply> earlier = receipt.Find(id.number)) return *std::move(earlier);
+
+  View view(&names, &objects_, ++last_version_, inputs_.now);
+  Reply reply = procedure(&view);
+  if (reply) {
+    if (Status kept = Keep(view.TakeWrites()); !kept) reply = Fail(std::move(kept.error()));
+  }
+  receipt.Add(id, reply);
+  return reply;
+}
+
+Status StepBuilder::Keep(Objects writes) {
+  std::vector<Bytes> encoded;
+  size_t bytes = 0;
+  for (const auto& [name, object] : writes) {
+    if (!inputs_.has_space && !object.deleted())
+      return Fail(Errc::kReadOnly, "the disks of too many owners of the key are full");
+    bytes += encoded.emplace_back(EncodeObject(object)).size();
+  }
+  if (bytes > kCallBytesMax) {
+    return Fail(Errc::kTooLarge, fmt::format("the request writes {} bytes; the limit of a consistent bucket type is {}",
+                                             bytes, kCallBytesMax));
+  }
+  bytes_ += bytes;
+  auto next = encoded.begin();
+  for (auto& [name, object] : writes) {
+    objects_[name] = std::move(object);
+    written_[name] = std::move(*next++);
+  }
+  return {};
+}
+
+Bytes StepBuilder::Writes() const {
+  Bytes list;
+  if (last_version_ == inputs_.last_version) return list;
+  for (const auto& [name, object] : written_) AppendObject(name, object, &list);
+  for (const auto& [name, receipt] : receipts_)
+    AppendObject(name, EncodeObject(receipt.ToObject(last_version_)), &list);
+  return list;
+}
+
+}  // namespace dynamo::consistent

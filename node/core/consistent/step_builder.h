@@ -1,0 +1,49 @@
+// Runs the calls that wait at a leader one after the other, and collects their writes for one step (rules 8 and 9).
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "node/core/consistent/view.h"
+
+namespace dynamo::consistent {
+
+// No reply may reach a client before the step is decided or, if nothing was written, before the term is confirmed.
+class StepBuilder {
+ public:
+  struct Inputs {
+    Version last_version = 0;  // Of the step before.
+    WallMicros now = 0;
+    bool has_space = true;  // False: changes can only delete.
+  };
+  // `objects`: the current state of all keys and receipts that the calls name.
+  StepBuilder(Objects objects, const Inputs& inputs)
+      : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version) {}
+
+  // The procedure's writes are dropped.
+  Reply Read(const std::vector<KeyName>& names, const Procedure& procedure) const;
+  // A repeated change gets its first reply, also if that was an error. kTooLarge: the change writes more than
+  // kCallBytesMax. kReadOnly: there is no space for its values. kCorrupt: the receipt is malformed.
+  Reply Change(const ChangeId& id, const KeyName& receipt_name, const std::vector<KeyName>& names,
+               const Procedure& procedure);
+
+  Version last_version() const { return last_version_; }
+  // An upper bound for the size of the objects that the changes have written.
+  size_t bytes() const { return bytes_; }
+  // The last object of each written key, and the receipts. Empty: no change has run.
+  Bytes Writes() const;
+
+ private:
+  Status Keep(Objects writes);
+
+  Objects objects_;
+  Inputs inputs_;
+  Version last_version_;
+  std::map<KeyName, Bytes> written_;
+  std::map<KeyName, Receipt> receipts_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,21 @@
+#include "node/core/consistent/view.h"
+
+namespace dynamo::consistent {
+
+const Object& View::Get(size_t key) const {
+  const KeyName& name = names_->at(key);
+  const auto written = writes_.find(name);
+  return written != writes_.end() ? written->second : objects_->at(name);
+}
+
+void View::Put(size_t key, Content content) {
+  writes_[names_->at(key)] = ObjectOfChange(version_, {{}, /*tombstone=*/false, now_, std::move(content)});
+}
+
+void View::Delete(size_t key) {
+  const Object& before = Get(key);
+  if (before.never_written() || before.deleted()) return;
+  writes_[names_->at(key)] = ObjectOfChange(version_, {{}, /*tombstone=*/true, now_, {}});
+}
+
+}  // namespace dynamo::consistent

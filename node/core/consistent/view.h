@@ -1,0 +1,53 @@
+// What a procedure sees of its group. A procedure runs at the leader, alone in its group, and all its writes take
+// effect together.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "node/core/consistent/receipt.h"
+
+namespace dynamo::consistent {
+
+// Limits of what one call may name and write.
+inline constexpr size_t kCallKeysMax = 4096;
+inline constexpr size_t kCallBytesMax = 8u << 20;
+
+// A default-constructed object stands for an absent key.
+using Objects = std::map<KeyName, Object>;
+
+// The keys of a call, by their place in the call. A key that is named twice is one key.
+class View {
+ public:
+  // `names` and `objects` outlive the view, and `objects` has all names.
+  View(const std::vector<KeyName>* names, const Objects* objects, Version version, WallMicros now)
+      : names_(names), objects_(objects), version_(version), now_(now) {}
+
+  const std::vector<KeyName>& names() const { return *names_; }
+  // The leader's clock. No guarantee depends on it.
+  WallMicros now() const { return now_; }
+
+  // The key after all earlier changes, and after this call's own writes. Its timestamp is its version.
+  const Object& Get(size_t key) const;
+  void Put(size_t key, Content content);
+  // Writes nothing if the key has no value.
+  void Delete(size_t key);
+
+  Objects TakeWrites() { return std::exchange(writes_, {}); }
+
+ private:
+  const std::vector<KeyName>* names_;
+  const Objects* objects_;
+  Version version_;
+  WallMicros now_;
+  Objects writes_;
+};
+
+// The writes are dropped if the reply is an error.
+using Procedure = std::function<Reply(View* view)>;
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,190 @@
+#include "node/service/consistent/acceptor.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "node/service/base/range_scan.h"
+#include "node/service/consistent/decided_objects.h"
+
+namespace dynamo::consistent {
+namespace {
+
+// In ColumnFamily::kMeta, each followed by the partition and the bucket type.
+constexpr std::string_view kPromisePrefix = "group/promise/", kSlotPrefix = "group/slot/";
+// The writes of steps with even and odd numbers alternate between two keys, so that each step is stored once.
+std::string_view WritesPrefix(uint64_t number) { return number % 2 == 0 ? "group/even/" : "group/odd/"; }
+
+Bytes MetaKeyOf(std::string_view prefix, const GroupId& group) {
+  Bytes key(prefix);
+  ByteWriter(&key).U32(group.partition);
+  return key.append(group.type);
+}
+
+WriteOp PutMeta(std::string_view prefix, const GroupId& group, Bytes value) {
+  return {WriteOp::Kind::kPut, ColumnFamily::kMeta, MetaKeyOf(prefix, group), std::move(value)};
+}
+
+}  // namespace
+
+Async<Result<std::map<GroupId, StoredVotes>>> LoadVotes(LocalShard* shard) {
+  std::map<GroupId, StoredVotes> votes;
+  for (const std::string_view prefix : {kPromisePrefix, kSlotPrefix}) {
+    const auto stored = co_await shard->env.storage->Scan(
+        ColumnFamily::kMeta, Bytes(prefix), EndOfPrefix(Bytes(prefix)), kTypesMax * kPartitionsMax, SIZE_MAX);
+    if (!stored) co_return Fail(stored.error());
+    for (const KeyValue& entry : *stored) {
+      ByteReader key(std::string_view(entry.key).substr(prefix.size()));
+      const PartitionId partition = key.U32();
+      if (shard->ShardOf(partition) != shard->env.link->self()) continue;
+      const Result<Slot> slot = DecodeSlot(entry.value);
+      if (!slot) co_return Fail(slot.error());
+      StoredVotes& group = votes[{std::string(key.Raw(key.remaining())), partition}];
+      // To accept a step is also a promise.
+      group.promise = std::max(group.promise, slot->term);
+      if (prefix == kSlotPrefix) group.slot = *slot;
+    }
+  }
+  co_return votes;
+}
+
+Acceptor::Acceptor(GroupContext* group, const StoredVotes& stored)
+    : group_(group),
+      shard_(group->shard),
+      turns_(shard_->env.scope, kWaitingMax),
+      promise_(stored.promise),
+      slot_(stored.slot) {
+  group->OnTerm(promise_);
+}
+
+peer::GroupAnswer Acceptor::OtherTopology() const {
+  peer::GroupAnswer answer = AnswerWith(peer::GroupAnswer::OTHER_TOPOLOGY);
+  answer.set_epoch(shard_->epoch());
+  return answer;
+}
+
+peer::GroupAnswer Acceptor::Refusal() const {
+  peer::GroupAnswer answer = AnswerWith(peer::GroupAnswer::REFUSED);
+  SetTerm(promise_, answer.mutable_term());
+  return answer;
+}
+
+void Acceptor::Follow(const Ballot& term) {
+  promise_ = std::max(promise_, term);
+  group_->OnTerm(term);
+  group_->OnHeardFrom(term.node);
+}
+
+Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
+  Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  if (!turn) co_return Fail(std::move(turn.error()));
+  if (!IsAt(at)) co_return OtherTopology();
+  // A candidate gets no loyalty, or two candidates would block each other.
+  const NodeId leader = slot_.term == promise_ ? group_->ActiveLeader() : NodeId{};
+  if (term < promise_ || (leader && leader != term.node)) co_return Refusal();
+  Follow(term);
+  const Result<Proposal> held = co_await ReadSlot();
+  if (!held) co_return Fail(held.error());
+  WriteOps ops;
+  ops.push_back(PutMeta(kPromisePrefix, group_->id, EncodeSlot({term, {}})));
+  const Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
+  turn->Release();
+  if (!written) co_return Fail(written.error());
+  if (Status synced = co_await shard_->env.storage->Sync(*written); !synced) co_return Fail(std::move(synced.error()));
+  peer::GroupAnswer answer;
+  SetProposal(*held, answer.mutable_step());
+  co_return answer;
+}
+
+Async<Answer> Acceptor::Accept(Proposal proposal, TopologyVersion at) {
+  Answer answer = co_await Store(std::move(proposal), at);
+  if (!answer || answer->verdict() != peer::GroupAnswer::AGREED) co_return answer;
+  if (Status synced = co_await shard_->store.SyncAll(); !synced) co_return Fail(std::move(synced.error()));
+  co_return answer;
+}
+
+Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  if (!turn) co_return Fail(turn.error());
+  if (!IsAt(at)) co_return OtherTopology();
+  const Acceptance acceptance = Judge(promise_, slot_, proposal.slot());
+  if (acceptance == Acceptance::kRefuse) co_return Refusal();
+  Follow(proposal.term);
+  if (acceptance == Acceptance::kRepeated) co_return peer::GroupAnswer();
+
+  const Step& step = proposal.step;
+  WriteOps ops;
+  Result<ObjectList> previous = step.previous;
+  if (acceptance == Acceptance::kNext) {
+    previous = co_await Unmerged();
+    if (!previous) co_return Fail(std::move(previous.error()));
+  } else {
+    if (step.previous == nullptr) co_return AnswerWith(peer::GroupAnswer::NEEDS_PREVIOUS);
+    ops.push_back(PutMeta(WritesPrefix(step.head.number - 1), group_->id, *step.previous));
+  }
+  ops.push_back(PutMeta(WritesPrefix(step.head.number), group_->id, *step.writes));
+  ops.push_back(PutMeta(kSlotPrefix, group_->id, EncodeSlot(proposal.slot())));
+  const Status written = co_await MergeDecided(group_, *previous, std::nullopt, std::move(ops));
+  if (!written) co_return Fail(written.error());
+  slot_ = proposal.slot();
+  unmerged_ = step.writes;
+  co_return peer::GroupAnswer();
+}
+
+Async<Answer> Acceptor::Confirm(Ballot term, TopologyVersion at) {
+  if (!IsAt(at)) co_return OtherTopology();
+  if (promise_ > term) co_return Refusal();
+  group_->OnTerm(term);
+  group_->OnHeardFrom(term.node);
+  co_return peer::GroupAnswer();
+}
+
+Async<Answer> Acceptor::Fetch(peer::GroupFetch fetch, TopologyVersion at) {
+  if (!IsAt(at)) co_return OtherTopology();
+  Answer answer = co_await ReadNewer(group_, std::move(fetch));
+  // The node may have given the partition away meanwhile, and deleted its objects.
+  if (!IsAt(at)) co_return OtherTopology();
+  co_return answer;
+}
+
+Async<Status> Acceptor::OnDecided(Slot decided) {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  if (!turn) co_return Fail(turn.error());
+  if (!slot_.Holds(decided.term, decided.head.number)) co_return Fail(Errc::kNotFound, "another step");
+  const Result<ObjectList> writes = co_await Unmerged();
+  if (!writes) co_return Fail(writes.error());
+  Status merged = co_await MergeDecided(group_, *writes, std::nullopt, {});
+  if (merged) unmerged_ = std::make_shared<const Bytes>();
+  co_return merged;
+}
+
+Async<Result<Proposal>> Acceptor::Read() {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  if (!turn) co_return Fail(turn.error());
+  co_return co_await ReadSlot();
+}
+
+Async<Result<Proposal>> Acceptor::ReadSlot() {
+  const Result<ObjectList> writes = co_await ReadWrites(slot_.head.number);
+  if (!writes) co_return Fail(writes.error());
+  const Result<ObjectList> previous = co_await ReadWrites(slot_.head.number - 1);
+  if (!previous) co_return Fail(previous.error());
+  co_return Proposal{slot_.term, {slot_.head, *writes, *previous}};
+}
+
+Async<Result<ObjectList>> Acceptor::ReadWrites(uint64_t number) {
+  if (!slot_.term) co_return std::make_shared<const Bytes>();
+  const Bytes key = MetaKeyOf(WritesPrefix(number), group_->id);
+  auto stored = shard_->env.storage->TryGet(ColumnFamily::kMeta, key);
+  if (!stored) stored = co_await shard_->env.storage->Get(ColumnFamily::kMeta, key);
+  if (!*stored) co_return Fail(std::move(stored->error()));
+  if (!**stored) co_return Fail(Errc::kCorrupt, "the slot of a consistent partition lacks its objects");
+  co_return std::make_shared<const Bytes>(std::move(***stored));
+}
+
+Async<Result<ObjectList>> Acceptor::Unmerged() {
+  if (unmerged_ != nullptr) co_return unmerged_;
+  co_return co_await ReadWrites(slot_.head.number);
+}
+
+}  // namespace dynamo::consistent

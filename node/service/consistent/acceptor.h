@@ -1,0 +1,68 @@
+// This owner's promise and slot for one group, in memory and on its disk (rules 1 to 4, 7).
+//
+// Messages are handled one at a time, in order, but do not wait for each other's syncs. The objects of the slot stay
+// in memory only until they are merged.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "node/service/base/key_locks.h"
+#include "node/service/consistent/group_context.h"
+#include "node/service/consistent/group_messages.h"
+
+namespace dynamo::consistent {
+
+struct StoredVotes {
+  Ballot promise;
+  Slot slot;
+};
+// Of the groups of this shard.
+Async<Result<std::map<GroupId, StoredVotes>>> LoadVotes(LocalShard* shard);
+
+// `at`: the leader's topology version. An owner at another version does nothing (rule 10). Errors are those of the
+// storage, and kOverloaded if too many messages wait.
+class Acceptor {
+ public:
+  // `group` outlives it.
+  Acceptor(GroupContext* group, const StoredVotes& stored);
+
+  const Ballot& promise() const { return promise_; }
+  const Slot& slot() const { return slot_; }
+
+  // The answer has the slot. The promise is on stable storage.
+  Async<Answer> Prepare(Ballot term, TopologyVersion at);
+  // The step is on stable storage if the owner agrees.
+  Async<Answer> Accept(Proposal proposal, TopologyVersion at);
+  // As Accept, but resumes before the sync.
+  Async<Answer> Store(Proposal proposal, TopologyVersion at);
+  Async<Answer> Confirm(Ballot term, TopologyVersion at);
+  // See ReadNewer.
+  Async<Answer> Fetch(peer::GroupFetch fetch, TopologyVersion at);
+  // Merges the step of the slot. kNotFound: the slot has another step.
+  Async<Status> OnDecided(Slot decided);
+  // The slot with the objects of both its steps.
+  Async<Result<Proposal>> Read();
+
+ private:
+  static constexpr size_t kWaitingMax = 64;
+
+  bool IsAt(const TopologyVersion& version) const { return shard_->topology().version == version; }
+  peer::GroupAnswer OtherTopology() const;
+  peer::GroupAnswer Refusal() const;
+  void Follow(const Ballot& term);
+  // These need the turn.
+  Async<Result<Proposal>> ReadSlot();
+  Async<Result<ObjectList>> ReadWrites(uint64_t number);
+  Async<Result<ObjectList>> Unmerged();
+
+  GroupContext* group_;
+  LocalShard* shard_;
+  KeyLocks turns_;
+  Ballot promise_;
+  Slot slot_;
+  ObjectList unmerged_;  // The writes of the slot's step, or none once they are merged. nullptr: only on the disk.
+};
+
+}  // namespace dynamo::consistent

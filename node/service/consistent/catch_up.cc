@@ -1,0 +1,45 @@
+#include "node/service/consistent/catch_up.h"
+
+#include <set>
+
+#include "node/service/consistent/decided_objects.h"
+
+namespace dynamo::consistent {
+
+Async<Result<uint64_t>> AskWhetherStoreCounts(GroupContext* group, NodeId owner) {
+  LocalShard* const shard = group->shard;
+  peer::GroupRequest request;
+  request.mutable_fetch();
+  // Other partitions may move meanwhile.
+  for (const TimePoint deadline = shard->ReplicaDeadline(); shard->Now() < deadline;) {
+    const Answer answer = co_await shard->peers.Call<peer::GroupAnswer>(owner, group->Encode(&request), deadline);
+    if (!answer) co_return Fail(answer.error());
+    if (answer->verdict() == peer::GroupAnswer::AGREED) co_return answer->boot();
+    co_await shard->WaitForEpoch(answer->epoch(), deadline);
+  }
+  co_return Fail(Errc::kUnavailable, "the owner has another topology");
+}
+
+Async<bool> CatchUps::FetchAllOf(GroupContext* group, NodeId owner) {
+  if (owner == group->shard->self) co_return CheckStoreCounts(group).has_value();
+  if (!group->shard->IsUp(owner)) co_return false;
+  const Result<uint64_t> before = co_await AskWhetherStoreCounts(group, owner);
+  if (!before || !co_await anti_entropy_->FetchAllOf(group->range(), owner)) co_return false;
+  co_return co_await AskWhetherStoreCounts(group, owner) == before;
+}
+
+Async<bool> CatchUps::Run(GroupContext* group) {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const TopologyVersion version = group->shard->topology().version;
+  const Majorities majorities = group->majorities().OfStores();
+  if (!turn || !majorities.IsPresent(group->shard->self)) co_return false;
+  std::set<NodeId> compared;
+  // A comparison also repairs the other owner, so none is left out.
+  for (const NodeId owner : majorities.present) {
+    if (version == group->shard->topology().version && co_await FetchAllOf(group, owner)) compared.insert(owner);
+  }
+  if (version != group->shard->topology().version) co_return false;
+  co_return majorities.AreReached([&compared](NodeId owner) { return compared.contains(owner); });
+}
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,119 @@
+#include "node/service/consistent/decided_objects.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "node/core/values/encoded_value.h"
+
+namespace dynamo::consistent {
+namespace {
+
+struct OwnCopy {
+  ObjectHeader header;
+  Bytes object;  // Empty: there is none.
+};
+
+Async<Result<OwnCopy>> ReadOwnCopy(LocalShard* shard, KeyPtr key) {
+  std::optional<Result<Bytes>> stored = shard->store.TryGet(*key);
+  if (!stored) stored = co_await shard->store.Get(key);
+  if (!*stored) co_return Fail(stored->error().WithCode(Errc::kStorage));
+  if ((*stored)->empty()) co_return OwnCopy();
+  Result<ObjectHeader> header = DecodeObjectHeader(**stored);
+  if (header) co_return OwnCopy{*std::move(header), std::move(**stored)};
+  shard->store.OnReadFailed(*key, header.error());
+  co_return Fail(header.error().WithCode(Errc::kStorage));
+}
+
+Async<Status> AddIfNewer(LocalShard* shard, KeyPtr key, ListedObject listed, LocalStore::Batch* batch) {
+  LocalStore& store = shard->store;
+  Result<KeyLocks::Guard> guard = co_await store.Lock(key);
+  if (!guard) co_return Fail(std::move(guard.error()));
+  const std::optional<ObjectSummary> cached = store.Cached(key->position);
+  const Result<OwnCopy> own = cached ? OwnCopy{cached->header, {}} : co_await ReadOwnCopy(shard, key);
+  if (!own) co_return Fail(own.error());
+  if (own->header.timestamp >= listed.header.timestamp) co_return Status{};
+  auto object = std::make_shared<const Bytes>(listed.object);
+  batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
+  store.Add(key, *std::move(guard), store.ObjectOps(*key, *object), {own->header.has_value, listed.header.has_value},
+            batch);
+  co_return Status{};
+}
+
+}  // namespace
+
+Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded) {
+  const size_t bytes_max = loaded->bytes + kCallBytesMax;
+  for (KeyName& name : names) {
+    if (loaded->objects.contains(name)) continue;
+    Result<KeyPtr> key = group->Place(name);
+    if (!key) co_return Fail(std::move(key.error()));
+    const Result<OwnCopy> own = co_await ReadOwnCopy(group->shard, *key);
+    if (!own) co_return Fail(own.error());
+    Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
+    if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
+    if (own->header.has_value) loaded->bytes += own->object.size();
+    if (loaded->bytes > bytes_max) {
+      co_return Fail(Errc::kTooLarge,
+                     fmt::format("a request to a consistent bucket type can read at most {} bytes", kCallBytesMax));
+    }
+    loaded->objects.emplace(std::move(name), *std::move(object));
+    loaded->keys.push_back(*std::move(key));
+  }
+  co_return Status{};
+}
+
+Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<ReapGeneration> read_at, WriteOps also) {
+  LocalShard* const shard = group->shard;
+  const PartitionId partition = group->id.partition;
+  Result<std::vector<ListedObject>> objects = ReadObjects(*list);
+  if (!objects) co_return Fail(std::move(objects.error()));
+  if (read_at) {
+    if (Status raised = co_await shard->generations.Raise(partition, *read_at); !raised) co_return raised;
+  }
+  // Two merges that lock their keys in one order cannot wait for each other.
+  std::ranges::sort(*objects, {}, &ListedObject::name);
+  LocalStore::Batch batch;
+  batch.ops = std::move(also);
+  batch.writing.push_back(shard->generations.WritingObject(partition));
+  for (ListedObject& listed : *objects) {
+    Result<KeyPtr> key = group->Place(listed.name);
+    if (!key) co_return Fail(std::move(key.error()));
+    if (Status added = co_await AddIfNewer(shard, *std::move(key), std::move(listed), &batch); !added) co_return added;
+  }
+  if (read_at) {
+    if (Status admitted = shard->generations.Admit(partition, *read_at); !admitted) co_return admitted;
+  }
+  if (!MayHold(*shard, shard->self, group->range()))
+    co_return Fail(Errc::kNotOwner, "this node no longer owns the key");
+  for (WriteOp& op : batch.ops) op.uses_reserve = true;
+  co_return co_await shard->store.WriteBatch(std::move(batch));
+}
+
+Status CheckStoreCounts(GroupContext* group) {
+  if (!group->shard->lost_objects.MayBeIn(group->id.partition)) return {};
+  return Fail(Errc::kUnavailable, "this node has dropped damaged tables, and has not yet fetched their objects");
+}
+
+Async<Answer> ReadNewer(GroupContext* group, peer::GroupFetch fetch) {
+  LocalShard* const shard = group->shard;
+  if (Status counts = CheckStoreCounts(group); !counts) co_return Fail(std::move(counts.error()));
+  peer::GroupAnswer answer;
+  answer.set_boot(group->boot());
+  answer.set_reap_generation(shard->generations.Of(group->id.partition));
+  for (const peer::GroupKey& asked : fetch.keys()) {
+    answer.set_more(answer.objects().size() >= kCallBytesMax);
+    if (answer.more()) break;
+    const KeyName name{asked.bucket(), asked.key()};
+    const Result<KeyPtr> key = group->Place(name);
+    if (!key) co_return Fail(key.error());
+    const Result<OwnCopy> own = co_await ReadOwnCopy(shard, *key);
+    if (!own) co_return Fail(own.error());
+    if (own->header.timestamp > asked.version()) AppendObject(name, own->object, answer.mutable_objects());
+  }
+  co_return answer;
+}
+
+}  // namespace dynamo::consistent

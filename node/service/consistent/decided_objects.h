@@ -1,0 +1,32 @@
+// Reads and merges the objects of a group in this node's store. Only decided objects enter the store (rule 3).
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "node/service/consistent/group_context.h"
+
+namespace dynamo::consistent {
+
+// The copies that a node has read for some calls.
+struct LoadedObjects {
+  Objects objects;
+  std::vector<KeyPtr> keys;
+  size_t bytes = 0;
+};
+
+// Adds the names that `loaded` lacks. `loaded` outlives the call. kInvalidArgument: a key is in another partition.
+// kTooLarge: the added objects have more than kCallBytesMax. kStorage: this node cannot read one of them.
+Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded);
+
+// Writes the objects that are newer than this node's, in one batch with `also`, without a sync. A nearly full disk
+// accepts the batch, because the group cannot go on without it. `read_at`: the reap generation at which another owner
+// has read the objects; nullopt: they are those of a step (rule 13). kConflict: that generation is outdated.
+Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<ReapGeneration> read_at, WriteOps also);
+
+// The answer to a fetch. kUnavailable: this node's store may lack decided objects (rule 12).
+Async<Answer> ReadNewer(GroupContext* group, peer::GroupFetch fetch);
+Status CheckStoreCounts(GroupContext* group);
+
+}  // namespace dynamo::consistent

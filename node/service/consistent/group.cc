@@ -1,0 +1,99 @@
+#include "node/service/consistent/group.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dynamo::consistent {
+namespace {
+
+Async<> AnswerWhenDone(OnAnswer answer, Async<Answer> work) {
+  Answer done = co_await std::move(work);
+  answer(std::move(done));
+}
+
+}  // namespace
+
+Group::Group(GroupEnv* env, GroupId id, const StoredVotes& votes, Notices* notices, CatchUps* catch_ups)
+    : context(env, std::move(id)),
+      acceptor(&context, votes),
+      leader(&context, &acceptor, notices, catch_ups),
+      sender(&context, [this](WaitingCall waiting) { OnCall(std::move(waiting)); }),
+      shard_(env->shard) {}
+
+void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) {
+  if (!request.has_call()) return shard_->env.scope->Spawn(AnswerWhenDone(std::move(answer), Vote(std::move(request))));
+  peer::GroupCall& call = *request.mutable_call();
+  const ChangeNumber hop{call.hop_boot(), call.hop_count()};
+  if (hop <= last_calls_[from]) return answer(Fail(Errc::kTimeout, "the request has arrived twice, or out of order"));
+  last_calls_[from] = hop;
+  const auto timeout_max = static_cast<uint64_t>(shard_->config->request_timeout_max.count());
+  const TimePoint deadline = shard_->Now() + Duration(std::min(call.timeout_us(), timeout_max));
+  OnCall({std::move(call), deadline, std::move(answer)});
+}
+
+Async<Answer> Group::Vote(peer::GroupRequest request) {
+  const TopologyVersion at = dynamo::VersionOf(request.range());
+  if (request.has_prepare()) co_return co_await acceptor.Prepare(TermOf(request.prepare()), at);
+  if (request.has_confirm()) co_return co_await acceptor.Confirm(TermOf(request.confirm()), at);
+  if (request.has_fetch()) co_return co_await acceptor.Fetch(std::move(*request.mutable_fetch()), at);
+  if (!request.has_accept()) co_return Fail(Errc::kUnsupported, "unknown kind of request from a peer");
+  Result<Proposal> proposal = ProposalOf(std::move(*request.mutable_accept()));
+  if (!proposal) co_return Fail(std::move(proposal.error()));
+  if (!request.needed() && shard_->HasFullDisk(shard_->self) && StoresValues(proposal->step))
+    co_return Fail(Errc::kReadOnly, "the disk is full");
+  co_return co_await acceptor.Accept(*std::move(proposal), at);
+}
+
+void Group::OnCall(WaitingCall waiting) {
+  peer::GroupCall& call = waiting.call;
+  if (!context.majorities().IsPresent(shard_->self))
+    return waiting.answer(Fail(Errc::kUnavailable, "the owners of the key are changing"));
+  if (call.mode() == peer::GroupCall::STALE_READ)
+    return shard_->env.scope->Spawn(AnswerWhenDone(std::move(waiting.answer), ReadStale(std::move(call))));
+
+  NodeId other = leader.leads() ? shard_->self : context.ActiveLeader();
+  if (!other && call.route() == peer::GroupCall::FIND_LEADER) other = context.ExpectedLeader();
+  if (!other || other == shard_->self) return leader.Submit(std::move(waiting));
+  if (call.route() == peer::GroupCall::PASSED_ON)
+    return waiting.answer(Fail(Errc::kUnavailable, "the leader of the key's partition is changing"));
+  call.set_route(peer::GroupCall::PASSED_ON);
+  context.SendCall(other, std::move(call), waiting.deadline, std::move(waiting.answer));
+}
+
+Async<Answer> Group::ReadStale(peer::GroupCall call) {
+  if (Status counts = CheckStoreCounts(&context); !counts) co_return Fail(std::move(counts.error()));
+  const std::vector<KeyName> names = KeysOf(call);
+  LoadedObjects loaded;
+  if (Status read = co_await LoadObjects(&context, names, &loaded); !read) co_return Fail(std::move(read.error()));
+  if (!context.majorities().IsPresent(shard_->self))
+    co_return Fail(Errc::kUnavailable, "the owners of the key are changing");
+  const StepBuilder state(std::move(loaded.objects), {.now = shard_->CorrectedWallTime()});
+  peer::GroupAnswer answer = AnswerWith(state.Read(names, context.ProcedureOf(call)));
+  SetTerm(context.highest_term(), answer.mutable_term());
+  co_return answer;
+}
+
+void Group::OnNotice(NodeId from, const peer::GroupNotices::Notice& notice) {
+  if (const Result<Slot> decided = DecodeSlot(notice.decided())) shard_->env.scope->Spawn(Merge(*decided));
+  if (notice.resigned()) context.OnResigned(from);
+}
+
+// After a failure the next step, or anti-entropy, brings the objects.
+Async<> Group::Merge(Slot decided) { static_cast<void>(co_await acceptor.OnDecided(decided)); }
+
+void Group::Review() {
+  const bool should_lead = context.BestOwner() == shard_->self;
+  if (!leader.leads() || should_lead) give_back_at_ = TimePoint::max();
+  if (!leader.leads()) {
+    // The opening also brings the last step of a failed leader into the stores.
+    const bool reached_by_others = shard_->view()->reached_by_others.contains(context.highest_term().node);
+    if (acceptor.slot().head.number > 0 && context.ExpectedLeader() == shard_->self && !reached_by_others)
+      leader.Start();
+  } else if (!should_lead) {
+    give_back_at_ = std::min(give_back_at_, shard_->Now() + kGiveBackAfter);
+    const bool unfit = shard_->HasFullDisk(shard_->self) || shard_->HasWrongClock(shard_->self);
+    if (unfit || shard_->Now() >= give_back_at_) leader.Resign();
+  }
+}
+
+}  // namespace dynamo::consistent

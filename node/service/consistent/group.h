@@ -1,0 +1,42 @@
+// One group on this node: gives each message to the acceptor or the leader, and decides when this node should lead.
+#pragma once
+
+#include <chrono>
+#include <map>
+
+#include "node/service/consistent/sender.h"
+
+namespace dynamo::consistent {
+
+class Group {
+ public:
+  // A leader gives the group back to an earlier owner that has been fit for this time.
+  static constexpr Duration kGiveBackAfter = std::chrono::seconds(10);
+
+  // The pointers outlive it.
+  Group(GroupEnv* env, GroupId id, const StoredVotes& votes, Notices* notices, CatchUps* catch_ups);
+
+  // This node's topology is not older than that of a call (rule 11).
+  void OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer);
+  void OnNotice(NodeId from, const peer::GroupNotices::Notice& notice);
+  // Opens a term, or resigns, if that is due.
+  void Review();
+
+  GroupContext context;
+  Acceptor acceptor;
+  Leader leader;
+  Sender sender;
+
+ private:
+  Async<Answer> Vote(peer::GroupRequest request);
+  void OnCall(WaitingCall waiting);
+  Async<Answer> ReadStale(peer::GroupCall call);
+  Async<> Merge(Slot decided);
+
+  LocalShard* shard_;
+  // The last call from each node. A call that was refused must not run when the network delivers it again.
+  std::map<NodeId, ChangeNumber> last_calls_;
+  TimePoint give_back_at_ = TimePoint::max();
+};
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,102 @@
+// What the parts of one group share on this node: the group's owners, and which of them leads as far as this node
+// knows. The choice of the leader is no part of safety.
+#pragma once
+
+#include <chrono>
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/core/consistent/slot.h"
+#include "node/core/consistent/view.h"
+#include "node/core/topology/majorities.h"
+#include "node/protocol/peer.pb.h"
+#include "node/service/base/replica_range.h"
+#include "node/service/replica/local_shard.h"
+
+namespace dynamo::consistent {
+
+struct GroupId {
+  std::string type;
+  PartitionId partition = 0;
+  friend auto operator<=>(const GroupId&, const GroupId&) = default;
+};
+
+// Nodes send these as numbers.
+enum class ProcedureId : uint8_t { kNothing = 0, kObject = 1, kRedis = 2 };
+using TypedProcedure = std::function<Reply(const std::string& type, std::string_view arguments, View* view)>;
+
+// What all groups of one shard share.
+struct GroupEnv {
+  LocalShard* shard = nullptr;
+  std::map<ProcedureId, TypedProcedure> procedures = {};
+  std::optional<PreferenceLists> future = {};  // The owners after the change in progress.
+  bool stopping = false;                       // This node begins no more terms.
+};
+
+using Answer = Result<peer::GroupAnswer>;
+using OnAnswer = std::function<void(Answer)>;
+
+class GroupContext {
+ public:
+  // An owner that has heard from its leader within this time supports no other leader.
+  static constexpr Duration kLoyalFor = std::chrono::milliseconds(300);
+  static constexpr Duration kResignedFor = std::chrono::seconds(5);
+
+  // `env` outlives the group.
+  GroupContext(GroupEnv* env, GroupId id) : env(env), shard(env->shard), id(std::move(id)) {}
+
+  GroupEnv* const env;
+  LocalShard* const shard;
+  const GroupId id;
+
+  // Differs in each start of this node, and rises.
+  uint64_t boot() const { return shard->config->self.incarnation; }
+  ReplicaRange range() const { return {id.partition, shard->NOf({id.type, {}, {}})}; }
+  // At the current topology.
+  const Majorities& majorities();
+  // kInvalidArgument: the key belongs to another partition.
+  Result<KeyPtr> Place(const KeyName& name) const;
+  // Valid as long as `call` is. An unknown procedure fails with kUnsupported.
+  Procedure ProcedureOf(const peer::GroupCall& call) const;
+  // kUnavailable.
+  Error NoMajority() const;
+
+  // ---- Messages
+  // Adds the group and the current topology version to the request.
+  SharedBytes Encode(peer::GroupRequest* request) const;
+  void Send(NodeId to, SharedBytes body, TimePoint deadline, OnAnswer on_answer);
+  // Sets the call's hop number and timeout, and sends the call to another node.
+  void SendCall(NodeId to, peer::GroupCall call, TimePoint deadline, OnAnswer on_answer);
+
+  // ---- The leader
+  const Ballot& highest_term() const { return highest_term_; }
+  void OnTerm(const Ballot& term);
+  // This owner has agreed to a message of the node.
+  void OnHeardFrom(NodeId leader);
+  void OnSilent(NodeId leader);
+  void OnResigned(NodeId owner);
+  // The leader that this owner has heard from within kLoyalFor; none: there is none that is still up and an owner.
+  NodeId ActiveLeader();
+  // The first owner that is up. Owners that have resigned, or have a full disk or a wrong clock, come last.
+  NodeId BestOwner();
+  // The owner of the highest term if it is up and has not resigned, else BestOwner.
+  NodeId ExpectedLeader();
+
+ private:
+  bool HasResigned(NodeId owner) const;
+
+  Majorities majorities_;
+  TopologyVersion majorities_at_;
+  uint64_t calls_sent_ = 0;
+  Ballot highest_term_;
+  NodeId heard_from_, resigned_;
+  TimePoint heard_at_, resigned_at_;
+};
+
+}  // namespace dynamo::consistent

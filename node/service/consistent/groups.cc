@@ -1,0 +1,194 @@
+#include "node/service/consistent/groups.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "node/service/consistent/group.h"
+
+namespace dynamo::consistent {
+namespace {
+
+constexpr Duration kReviewEvery = std::chrono::seconds(1);
+// Only so many terms of a shard begin or end at a time without a client that waits for them.
+constexpr size_t kReviewedAtOnce = 8;
+constexpr Duration kShortPause = std::chrono::milliseconds(5);
+
+}  // namespace
+
+Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
+    : shard_(shard), env_{shard}, notices_(shard), catch_ups_(shard->env.scope, anti_entropy) {
+  shard->peer_handlers.Add(this, &Groups::OnRequest);
+  shard->peer_handlers.Add(this, &Groups::OnNotices);
+  anti_entropy->OnRepairing([this](const PlacedKey& key) { OnDamaged(key); });
+  AddProcedure(ProcedureId::kNothing, [](const std::string&, std::string_view, View*) { return Reply(); });
+}
+
+Groups::~Groups() = default;
+
+void Groups::AddProcedure(ProcedureId id, TypedProcedure procedure) { env_.procedures[id] = std::move(procedure); }
+
+// A node stores a topology before it votes in one of its types.
+Async<Status> Groups::Load() {
+  if (types_.empty()) co_return Status{};
+  const auto stored = co_await LoadVotes(shard_);
+  if (!stored) co_return Fail(stored.error());
+  for (const auto& [id, votes] : *stored)
+    groups_[id] = std::make_unique<Group>(&env_, id, votes, &notices_, &catch_ups_);
+  co_return Status{};
+}
+
+Group& Groups::Of(const GroupId& id) {
+  std::unique_ptr<Group>& group = groups_[id];
+  if (group == nullptr) group = std::make_unique<Group>(&env_, id, StoredVotes(), &notices_, &catch_ups_);
+  return *group;
+}
+
+void Groups::OnTopology() {
+  const Topology& topology = shard_->topology();
+  const bool had_types = !types_.empty();
+  for (const auto& [name, type] : topology.types) {
+    if (type.consistent()) types_.insert(name);
+  }
+  if (types_.empty()) return;
+  if (!had_types) shard_->env.scope->Spawn(KeepReviewing());
+  env_.future.reset();
+  if (!topology.pending.empty()) env_.future.emplace(AfterChange(topology));
+  // A former owner deletes its objects (rule 6).
+  for (const auto& [id, group] : groups_) {
+    const bool in_office = group->leader.leads() || group->leader.busy();
+    if (in_office && !group->context.majorities().IsPresent(shard_->self)) group->leader.Resign();
+  }
+}
+
+Async<> Groups::KeepReviewing() {
+  for (;;) {
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kReviewEvery);
+    size_t changes = 0;
+    for (const auto& [id, group] : groups_) {
+      if (!shard_->serving || env_.stopping) break;
+      const auto state = [&leader = group->leader] { return std::pair(leader.leads(), leader.busy()); };
+      const auto before = state();
+      group->Review();
+      if (state() != before && ++changes % kReviewedAtOnce == 0)
+        co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kShortPause);
+    }
+  }
+}
+
+Async<Reply> Groups::Run(Call call, TimePoint deadline) {
+  if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
+  if (call.keys.size() > kCallKeysMax || call.arguments.size() > kCallBytesMax) {
+    co_return Fail({Errc::kTooLarge,
+                    fmt::format("a request to a consistent bucket type can have at most {} bytes and {} keys",
+                                kCallBytesMax, kCallKeysMax),
+                    Effect::kNone});
+  }
+  peer::GroupCall message;
+  for (const KeyName& name : call.keys) {
+    if (name.bucket == kReceiptBucket) co_return Fail(Errc::kInvalidArgument, "the bucket's name is reserved");
+    SetKey(name, message.add_keys());
+  }
+  message.set_mode(call.mode);
+  message.set_procedure(static_cast<uint32_t>(call.procedure));
+  message.set_arguments(std::move(call.arguments));
+  co_return co_await Of(call.group).sender.Run(std::move(message), deadline);
+}
+
+// ---- Messages
+
+bool Groups::IsHere(const GroupId& id) const {
+  return types_.contains(id.type) && id.partition < shard_->topology().partitions &&
+         shard_->ShardOf(id.partition) == shard_->env.link->self();
+}
+
+void Groups::OnRequest(NodeId from, peer::GroupRequest request, PeerReply<peer::GroupAnswer> reply) {
+  shard_->env.scope->Spawn(Serve(from, std::move(request), std::move(reply)));
+}
+
+Async<> Groups::Serve(NodeId from, peer::GroupRequest request, OnAnswer answer) {
+  const TopologyVersion sent_at = dynamo::VersionOf(request.range());
+  if (sent_at > shard_->topology().version) co_await shard_->WaitForEpoch(sent_at.epoch, shard_->ReplicaDeadline());
+  // Another copy of the message may arrive after the topology, so this is no refusal.
+  if (sent_at > shard_->topology().version)
+    co_return answer(Fail(Errc::kTimeout, "an owner of the key has an outdated topology"));
+  const GroupId id{request.type(), request.range().partition()};
+  if (!IsHere(id)) co_return answer(Fail(Errc::kInvalidArgument, "no such partition of a consistent bucket type"));
+  Of(id).OnRequest(from, std::move(request), std::move(answer));
+}
+
+void Groups::OnNotices(NodeId from, peer::GroupNotices notices, PeerReply<peer::Done> reply) {
+  for (const peer::GroupNotices::Notice& notice : notices.notices()) {
+    const GroupId id{notice.type(), notice.partition()};
+    if (IsHere(id)) Of(id).OnNotice(from, notice);
+  }
+  reply(peer::Done());
+}
+
+// ---- For transfers, reaping, repairs and the end of the process
+
+std::vector<GroupId> Groups::GroupsIn(ReplicaRange range) const {
+  std::vector<GroupId> groups;
+  for (const std::string& type : types_) {
+    if (shard_->NOf({type, {}, {}}) == range.n_val) groups.push_back({type, range.partition});
+  }
+  return groups;
+}
+
+Async<Status> Groups::Settle(ReplicaRange range) {
+  for (GroupId& id : GroupsIn(range)) {
+    Call nothing{std::move(id), {}};
+    const Reply reply = co_await Run(std::move(nothing), shard_->Now() + shard_->config->request_timeout);
+    if (!reply) co_return Fail(reply.error());
+  }
+  co_return Status{};
+}
+
+Async<Result<uint64_t>> Groups::CheckDonor(ReplicaRange range, NodeId owner) {
+  const std::vector<GroupId> groups = GroupsIn(range);
+  if (groups.empty()) co_return 0;
+  co_return co_await AskWhetherStoreCounts(&Of(groups.front()).context, owner);
+}
+
+bool Groups::IsNeededReceipt(const ObjectKey& key) const {
+  if (!types_.contains(key.type)) return false;
+  const NodeId sender = SenderOfReceipt({key.bucket, key.key});
+  return sender && shard_->topology().StatusOf(sender) == MembershipStatus::kMember;
+}
+
+Async<bool> Groups::MayReap(KeyPtr key) {
+  if (IsNeededReceipt(key->key)) co_return false;
+  const Result<Bytes> stored = co_await shard_->store.GetCached(key);
+  const Result<ObjectHeader> header = stored.and_then(DecodeObjectHeader);
+  co_return header&& consistent::MayReap(Of({key->key.type, key->partition}).acceptor.slot(), header->timestamp);
+}
+
+void Groups::OnDamaged(const PlacedKey& key) {
+  if (!types_.contains(key.key.type)) return;
+  // Until the repair, each step that has the key fails here.
+  shard_->store.cache().Forget(key.position);
+  Of({key.key.type, key.partition}).leader.Resign();
+}
+
+Async<> Groups::HandOver() {
+  env_.stopping = true;
+  if (!shard_->serving) co_return;
+  std::vector<Group*> owned;
+  for (const std::string& type : types_) {
+    for (GroupId id{type, 0}; id.partition < shard_->topology().partitions; ++id.partition) {
+      if (IsHere(id) && Of(id).context.majorities().IsPresent(shard_->self)) owned.push_back(&Of(id));
+    }
+  }
+  for (Group* group : owned) group->leader.Resign();
+  const TimePoint deadline = shard_->ReplicaDeadline();
+  while (shard_->Now() < deadline &&
+         std::ranges::any_of(owned, [](const Group* group) { return group->leader.busy(); }))
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kShortPause);
+  // The notices are sent once more, so that their answers can be awaited.
+  for (Group* group : owned) notices_.OnResigned(&group->context);
+  co_await notices_.Flush();
+}
+
+}  // namespace dynamo::consistent

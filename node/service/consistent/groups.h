@@ -1,0 +1,84 @@
+// The groups of all consistent bucket types on one shard: linearizable calls by Paxos. docs/dev/consistent.md has the
+// design. A shard without such a type does no work here.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/service/consistent/catch_up.h"
+#include "node/service/consistent/group_context.h"
+#include "node/service/consistent/notices.h"
+
+namespace dynamo::consistent {
+
+class Group;
+
+struct Call {
+  GroupId group;
+  std::vector<KeyName> keys;  // All that the procedure reads or writes.
+  ProcedureId procedure = ProcedureId::kNothing;
+  Bytes arguments = {};
+  // A CHANGE takes effect at most once. A READ is linearizable. A STALE_READ shows decided values, but perhaps old
+  // ones.
+  peer::GroupCall::Mode mode = peer::GroupCall::CHANGE;
+};
+
+// All functions but the first two need a topology.
+class Groups {
+ public:
+  // Both outlive it.
+  Groups(LocalShard* shard, AntiEntropy* anti_entropy);
+  ~Groups();
+  void AddProcedure(ProcedureId id, TypedProcedure procedure);
+
+  // Precedes all requests. May be called again after a failure.
+  Async<Status> Load();
+  void OnTopology();
+
+  // Runs a call at the leader of its group, which must be of this shard. kTimeout: a change may still take effect.
+  // After all other errors nothing was changed: kUnavailable (no majority), kOverloaded, kReadOnly, kTooLarge,
+  // kInvalidArgument, kStorage, and those of the procedure.
+  Async<Reply> Run(Call call, TimePoint deadline);
+
+  // ---- For transfers, reaping, repairs and the end of the process
+
+  bool Has(const std::string& type) const { return types_.contains(type); }
+  bool HasGroupsIn(ReplicaRange range) const { return !GroupsIn(range).empty(); }
+  // Has an empty change decided in each group of the range, at this node's topology or a later one. All earlier changes
+  // are then in the stores of a majority (rule 11).
+  Async<Status> Settle(ReplicaRange range);
+  // As AskWhetherStoreCounts. Asks nothing if the range has no groups.
+  Async<Result<uint64_t>> CheckDonor(ReplicaRange range, NodeId owner);
+  // Whether the object is the receipt of a member, which must stay although it is a tombstone.
+  bool IsNeededReceipt(const ObjectKey& key) const;
+  // Whether this owner may agree to the removal of a tombstone in a consistent type (rule 13).
+  Async<bool> MayReap(KeyPtr key);
+  // Precedes the repair of a damaged object (rule 12).
+  void OnDamaged(const PlacedKey& key);
+  // Resigns everywhere and for good. Resumes when the other nodes know, or have not answered in time.
+  Async<> HandOver();
+
+  // For tests. The type is consistent, and the partition is of this shard.
+  Group& Of(const GroupId& id);
+
+ private:
+  std::vector<GroupId> GroupsIn(ReplicaRange range) const;
+  bool IsHere(const GroupId& id) const;
+  void OnRequest(NodeId from, peer::GroupRequest request, PeerReply<peer::GroupAnswer> reply);
+  Async<> Serve(NodeId from, peer::GroupRequest request, OnAnswer answer);
+  void OnNotices(NodeId from, peer::GroupNotices notices, PeerReply<peer::Done> reply);
+  Async<> KeepReviewing();
+
+  LocalShard* shard_;
+  GroupEnv env_;
+  Notices notices_;
+  CatchUps catch_ups_;
+  std::set<std::string> types_;
+  std::map<GroupId, std::unique_ptr<Group>> groups_;  // Those that were used. None is ever removed.
+};
+
+}  // namespace dynamo::consistent

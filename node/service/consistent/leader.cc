@@ -1,0 +1,303 @@
+#include "node/service/consistent/leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/service/replica/replica_calls.h"
+
+namespace dynamo::consistent {
+namespace {
+
+// Fetches for the calls of one step. More are needed only if objects are large, or tombstones are being removed.
+constexpr int kFetchesMax = 16;
+
+// A script can take long. After this time the shard serves other clients, while the step is decided.
+constexpr Duration kTurnOfAStep = std::chrono::milliseconds(5);
+
+Error Resigned() { return {Errc::kUnavailable, "the leader of the key's partition has resigned"}; }
+
+}  // namespace
+
+void Leader::Submit(WaitingCall call) {
+  if (queue_.size() >= shard_->config->key_waiters_max) {
+    shard_->metrics->shed.Add();
+    return call.answer(Fail(Errc::kOverloaded, "overload: too many requests wait for the key's partition"));
+  }
+  queue_.push_back(std::move(call));
+  Start();
+}
+
+void Leader::Start() {
+  if (!std::exchange(busy_, true)) shard_->env.scope->Spawn(Run());
+}
+
+void Leader::Resign() {
+  resigning_ = true;
+  if (!busy_) End(Resigned());
+}
+
+Async<> Leader::Run() {
+  Status served;
+  do {
+    // The calls of one wake-up share a step.
+    co_await shard_->env.scope->Yield();
+    // An owner that has promised a higher term to a failed candidate votes again only in a new term.
+    if (leads() && term_->ballot() < group_->highest_term()) term_.reset();
+    served = CheckMayLead();
+    if (served) served = co_await (term_ ? ServeSome() : Open());
+  } while (served && !queue_.empty());
+  busy_ = false;
+  if (!served || resigning_) End(served ? Resigned() : served.error());
+}
+
+void Leader::End(const Error& why) {
+  if (term_) {
+    shard_->env.log.Debug("term_ended type={} partition={} term={} reason=\"{}\"", group_->id.type,
+                          group_->id.partition, term_->ballot().round, why.message);
+  }
+  term_.reset();
+  group_->OnSilent(shard_->self);
+  const bool own_failure = why.code != Errc::kUnavailable;
+  if (std::exchange(resigning_, false) || own_failure) {
+    group_->OnResigned(shard_->self);
+    notices_->OnResigned(group_);
+  }
+  const Error refusal{why.code == Errc::kReadOnly ? Errc::kReadOnly : Errc::kUnavailable, why.message};
+  for (const WaitingCall& waiting : std::exchange(queue_, {})) waiting.answer(Fail(refusal));
+}
+
+Status Leader::CheckMayLead() {
+  const Majorities& majorities = group_->majorities();
+  if (resigning_ || group_->env->stopping || !shard_->serving || !majorities.IsPresent(shard_->self))
+    return Fail(Resigned());
+  if (term_ && !leads()) return Fail(Errc::kUnavailable, "another node has begun to lead the key's partition");
+  // A call that is refused now is known to have no effect.
+  if (!majorities.AreReached([this](NodeId owner) { return shard_->IsUp(owner); })) return Fail(group_->NoMajority());
+  return {};
+}
+
+// Rule 5.
+Async<Status> Leader::Open() {
+  const Ballot term{group_->highest_term().round + 1, group_->boot(), shard_->self};
+  group_->OnTerm(term);
+  Round::Question prepare{{}, [this, term](TopologyVersion at) { return acceptor_->Prepare(term, at); }};
+  SetTerm(term, prepare.request.mutable_prepare());
+  const auto round = std::make_shared<Round>(group_, std::move(prepare));
+  Result<Agreements> promises = co_await round->Run();
+  if (!promises) co_return Fail(std::move(promises.error()));
+
+  std::optional<Proposal> latest;
+  for (auto& [owner, answer] : *promises) {
+    Result<Proposal> held = ProposalOf(std::move(*answer.mutable_step()));
+    if (!held) co_return Fail(std::move(held.error()));
+    if (!latest || IsEarlier(latest->slot(), held->slot())) latest = *std::move(held);
+  }
+  const Proposal opening{term, latest->step};
+  if (Status decided = co_await Decide(opening); !decided) co_return decided;
+  term_.emplace(opening.slot(), round->majorities().after_loss);
+  shard_->env.log.Debug("term_opened type={} partition={} term={} step={}", group_->id.type, group_->id.partition,
+                        term.round, opening.step.head.number);
+  co_return Status{};
+}
+
+// ---- Running calls
+
+Async<Status> Leader::ServeSome() {
+  LoadedObjects loaded;
+  const Result<size_t> count = co_await LoadCurrent(&loaded);
+  if (!count) co_return Fail(count.error());
+  if (Status may = CheckMayLead(); !may) co_return may;
+
+  StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(), HasSpace()});
+  std::vector<std::pair<OnAnswer, peer::GroupAnswer>> answers;
+  const TimePoint turn_ends = shard_->Now() + kTurnOfAStep;
+  for (size_t taken = 0, bytes = 0; taken < *count && step.bytes() + bytes < kStepBytes; ++taken) {
+    if (taken > 0 && shard_->Now() >= turn_ends) break;
+    WaitingCall waiting = std::move(queue_.front());
+    queue_.pop_front();
+    if (Status wanted = CheckStillWanted(waiting); !wanted) {
+      waiting.answer(Fail(std::move(wanted.error())));
+      continue;
+    }
+    peer::GroupAnswer answer = AnswerWith(RunCall(waiting.call, &step));
+    SetTerm(term_->ballot(), answer.mutable_term());
+    bytes += answer.reply().size();
+    answers.emplace_back(std::move(waiting.answer), std::move(answer));
+  }
+  if (answers.empty()) co_return Status{};
+
+  Bytes writes = step.Writes();
+  const bool changes = !writes.empty();
+  Status done = co_await (changes ? DecideNext(step.last_version(), std::move(writes)) : Confirm());
+  for (auto& [send, answer] : answers)
+    send(done ? Answer(std::move(answer)) : Fail(changes ? Errc::kTimeout : Errc::kUnavailable, done.error().message));
+  co_return done;
+}
+
+Status Leader::CheckStillWanted(const WaitingCall& waiting) const {
+  if (shard_->Now() >= waiting.deadline)
+    return Fail(Errc::kOverloaded, "overload: the request has waited too long for its turn");
+  // The receipts of a removed node are reaped.
+  if (shard_->topology().StatusOf(NodeId{waiting.call.sender()}) == MembershipStatus::kMember) return {};
+  return Fail(Errc::kWrongCluster, "the node that has sent the request is not a member of the cluster");
+}
+
+Reply Leader::RunCall(const peer::GroupCall& call, StepBuilder* step) const {
+  if (call.mode() != peer::GroupCall::CHANGE) return step->Read(KeysOf(call), group_->ProcedureOf(call));
+  return step->Change(ChangeIdOf(call), ReceiptOf(call), KeysOf(call), group_->ProcedureOf(call));
+}
+
+KeyName Leader::ReceiptOf(const peer::GroupCall& call) const {
+  return ReceiptName(NodeId{call.sender()}, group_->id.partition, shard_->topology().partitions);
+}
+
+bool Leader::HasSpace() {
+  const auto has_space = [this](NodeId owner) { return shard_->IsUp(owner) && !shard_->HasFullDisk(owner); };
+  return has_space(shard_->self) && group_->majorities().AreReached(has_space);
+}
+
+// ---- Rule 6
+
+Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
+  size_t count = 0;
+  while (count < std::min(queue_.size(), kStepCallsMax) && loaded->bytes < kStepBytes) {
+    const peer::GroupCall& call = queue_[count].call;
+    std::vector<KeyName> names = KeysOf(call);
+    if (call.mode() == peer::GroupCall::CHANGE) names.push_back(ReceiptOf(call));
+    const Status read = co_await LoadObjects(group_, std::move(names), loaded);
+    if (read) {
+      ++count;
+      continue;
+    }
+    // Another owner may be able to read the key.
+    if (read.error().code == Errc::kStorage && group_->majorities().present.size() > 1) co_return Fail(read.error());
+    const OnAnswer answer = std::move(queue_[count].answer);
+    queue_.erase(queue_.begin() + static_cast<ptrdiff_t>(count));
+    answer(Fail(read.error()));
+  }
+  co_return count;
+}
+
+Async<Result<size_t>> Leader::LoadCurrent(LoadedObjects* loaded) {
+  // Only a copy that is read after the fetch is current: an earlier one may have been deleted and reaped meanwhile.
+  std::set<Hash128> fetched;
+  for (int attempt = 0; attempt < kFetchesMax; ++attempt) {
+    const bool caught_up = term_->caught_up();
+    *loaded = {};
+    Result<size_t> count = co_await LoadOwn(loaded);
+    if (!count || caught_up) co_return count;
+    peer::GroupFetch fetch;
+    std::vector<Hash128> doubtful;
+    for (const KeyPtr& key : loaded->keys) {
+      const KeyName name{key->key.bucket, key->key.key};
+      const Version version = loaded->objects.at(name).timestamp;
+      if (term_->Trusts(key->position, version) || fetched.contains(key->position)) continue;
+      peer::GroupKey* const asked = fetch.add_keys();
+      SetKey(name, asked);
+      asked->set_version(version);
+      doubtful.push_back(key->position);
+    }
+    if (doubtful.empty()) co_return count;
+    const Result<Fetched> outcome = co_await Fetch(std::move(fetch));
+    if (!outcome) co_return Fail(outcome.error());
+    if (*outcome == Fetched::kPartly) continue;
+    for (const Hash128& position : doubtful) term_->OnFetched(position);
+
+    fetched.insert(doubtful.begin(), doubtful.end());
+  }
+  co_return Fail(Errc::kUnavailable, "the leader cannot bring its copies up to date");
+}
+
+Async<Result<Leader::Fetched>> Leader::Fetch(peer::GroupFetch fetch) {
+  if (++fetches_ >= shard_->config->fetches_before_catch_up && !std::exchange(catching_up_, true))
+    shard_->env.scope->Spawn(CatchUp(term_->ballot()));
+  Round::Question question{{}, [this, fetch](TopologyVersion at) { return acceptor_->Fetch(fetch, at); }};
+  *question.request.mutable_fetch() = std::move(fetch);
+  const auto round = std::make_shared<Round>(group_, std::move(question));
+  Result<Agreements> answers = co_await round->Run();
+  if (!answers) co_return Fail(std::move(answers.error()));
+
+  Fetched outcome = Fetched::kAll;
+  for (auto& [owner, answer] : *answers) {
+    if (answer.objects().empty()) continue;
+    auto objects = std::make_shared<const Bytes>(std::move(*answer.mutable_objects()));
+    const Status merged = co_await MergeDecided(group_, std::move(objects), answer.reap_generation(), {});
+    if (!merged && merged.error().code != Errc::kConflict) co_return Fail(merged.error());
+    if (!merged && owner != shard_->self) co_await AskToRaise(shard_, owner, group_->range());
+    if (!merged || answer.more()) outcome = Fetched::kPartly;
+  }
+  co_return outcome;
+}
+
+Async<> Leader::CatchUp(Ballot term) {
+  const bool caught_up = co_await catch_ups_->Run(group_);
+  catching_up_ = false;
+  fetches_ = 0;
+  if (caught_up && term_ && term_->ballot() == term) term_->OnCaughtUp();
+}
+
+// ---- Asking the owners
+
+// Rule 7.
+Async<Status> Leader::Confirm() {
+  const Ballot term = term_->ballot();
+  Round::Question confirm{{}, [this, term](TopologyVersion at) { return acceptor_->Confirm(term, at); }};
+  SetTerm(term, confirm.request.mutable_confirm());
+  const auto round = std::make_shared<Round>(group_, std::move(confirm));
+  const Result<Agreements> confirmed = co_await round->Run();
+  co_return confirmed ? Status{} : Fail(confirmed.error());
+}
+
+Async<Status> Leader::DecideNext(Version last, Bytes writes) {
+  const Slot next = term_->Next(last);
+  Proposal proposal{next.term, {next.head, std::make_shared<const Bytes>(std::move(writes)), nullptr}};
+  Status decided = co_await Decide(std::move(proposal));
+  if (decided) term_->OnDecided(next);
+  co_return decided;
+}
+
+// Rule 2.
+Async<Status> Leader::Decide(Proposal proposal) {
+  Answer own;
+  do {
+    own = co_await acceptor_->Store(proposal, shard_->topology().version);
+  } while (own && own->verdict() == peer::GroupAnswer::OTHER_TOPOLOGY);
+  if (!own) co_return Fail(std::move(own.error()));
+  if (own->verdict() != peer::GroupAnswer::AGREED) co_return Fail(group_->NoMajority());
+
+  Round::Question accept{{},
+                         [this, proposal](TopologyVersion at) { return acceptor_->Accept(proposal, at); },
+                         [this](NodeId owner, bool needed) { shard_->env.scope->Spawn(SendSlot(owner, needed)); }};
+  SetProposal(proposal, accept.request.mutable_accept());
+  accept.request.set_needed(!term_);
+  deciding_ = std::make_shared<Round>(group_, std::move(accept));
+  const Result<Agreements> accepted = co_await deciding_->Run();
+  deciding_ = nullptr;
+  if (!accepted) co_return Fail(accepted.error());
+  notices_->OnDecided(group_, proposal.slot());
+  // The step is decided, but a leader without its objects cannot go on.
+  if (!co_await acceptor_->OnDecided(proposal.slot())) resigning_ = true;
+  co_return Status{};
+}
+
+Async<> Leader::SendSlot(NodeId owner, bool needed) {
+  if (!getting_slot_.insert(owner).second) co_return;
+  const Result<Proposal> slot = co_await acceptor_->Read();
+  Answer answer = Fail(Resigned());
+  if (slot && leads()) {
+    peer::GroupRequest request;
+    request.set_needed(needed);
+    SetProposal(*slot, request.mutable_accept());
+    const TimePoint deadline = shard_->ReplicaDeadline(request.ByteSizeLong());
+    answer = co_await shard_->peers.Call<peer::GroupAnswer>(owner, group_->Encode(&request), deadline);
+  }
+  getting_slot_.erase(owner);
+  if (!answer || answer->verdict() != peer::GroupAnswer::AGREED) co_return;
+  if (deciding_ != nullptr) {
+    deciding_->Ask(owner);
+  } else if (term_) {
+    notices_->OnDecided(group_, term_->decided());
+  }
+}
+
+}  // namespace dynamo::consistent

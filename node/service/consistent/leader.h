@@ -1,0 +1,86 @@
+// Leads one group on this node: opens a term, and decides the calls that wait as one step after the other.
+//
+// Each call gets one answer: its reply, kTimeout if its step may still be decided, or another error if it has not run.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "node/core/consistent/step_builder.h"
+#include "node/core/consistent/term.h"
+#include "node/service/consistent/acceptor.h"
+#include "node/service/consistent/catch_up.h"
+#include "node/service/consistent/decided_objects.h"
+#include "node/service/consistent/notices.h"
+#include "node/service/consistent/round.h"
+
+namespace dynamo::consistent {
+
+struct WaitingCall {
+  peer::GroupCall call;
+  TimePoint deadline;
+  OnAnswer answer;
+};
+
+class Leader {
+ public:
+  // All outlive it.
+  Leader(GroupContext* group, Acceptor* acceptor, Notices* notices, CatchUps* catch_ups)
+      : group_(group), shard_(group->shard), acceptor_(acceptor), notices_(notices), catch_ups_(catch_ups) {}
+
+  // This node has opened a term, and has promised no later one.
+  bool leads() const { return term_ && term_->ballot() == acceptor_->promise(); }
+  // A term is being opened, or calls are being served.
+  bool busy() const { return busy_; }
+
+  // Opens a term if there is none. kOverloaded, to the call: too many calls wait.
+  void Submit(WaitingCall call);
+  void Start();
+  // Ends the term, and refuses the calls that wait. A step that is under way goes on.
+  void Resign();
+
+ private:
+  static constexpr size_t kStepCallsMax = 256, kStepBytes = 1u << 20;
+
+  Async<> Run();
+  void End(const Error& why);
+  Status CheckMayLead();
+  Async<Status> Open();
+
+  // After an error the calls that have not run are still in the queue.
+  Async<Status> ServeSome();
+  // Reads the current objects of the first calls in the queue, and returns the number of these calls.
+  Async<Result<size_t>> LoadCurrent(LoadedObjects* loaded);
+  Async<Result<size_t>> LoadOwn(LoadedObjects* loaded);
+  enum class Fetched : uint8_t { kAll, kPartly };
+  Async<Result<Fetched>> Fetch(peer::GroupFetch fetch);
+  Async<> CatchUp(Ballot term);
+  Status CheckStillWanted(const WaitingCall& waiting) const;
+  Reply RunCall(const peer::GroupCall& call, StepBuilder* step) const;
+  KeyName ReceiptOf(const peer::GroupCall& call) const;
+  bool HasSpace();
+
+  Async<Status> Confirm();
+  Async<Status> DecideNext(Version last, Bytes writes);
+  Async<Status> Decide(Proposal proposal);
+  // Sends this node's slot with both steps to an owner that has missed a step (rule 4).
+  Async<> SendSlot(NodeId owner, bool needed);
+
+  GroupContext* group_;
+  LocalShard* shard_;
+  Acceptor* acceptor_;
+  Notices* notices_;
+  CatchUps* catch_ups_;
+  std::deque<WaitingCall> queue_;
+  std::optional<Term> term_;
+  bool busy_ = false, resigning_ = false, catching_up_ = false;
+  uint32_t fetches_ = 0;  // Since the last attempt to catch up.
+  std::shared_ptr<Round> deciding_;
+  std::set<NodeId> getting_slot_;
+};
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,87 @@
+#include "node/service/consistent/round.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dynamo::consistent {
+
+Round::Round(GroupContext* group, Question question)
+    : group_(group), shard_(group->shard), question_(std::move(question)), changed_(*shard_->env.scope) {}
+
+void Round::Begin() {
+  version_ = shard_->topology().version;
+  majorities_ = question_.request.has_fetch() ? group_->majorities().OfStores() : group_->majorities();
+  agreed_.clear();
+  refused_.clear();
+  if (!majorities_.IsPresent(shard_->self)) return;
+  body_ = group_->Encode(&question_.request);
+  for (const NodeId owner : majorities_.All()) {
+    if (shard_->IsUp(owner)) Ask(owner);
+  }
+}
+
+bool Round::IsHopeless() const {
+  if (!majorities_.IsPresent(shard_->self)) return true;
+  const auto may_agree = [this](NodeId owner) { return shard_->IsUp(owner) && !refused_.contains(owner); };
+  return !refused_.empty() && !majorities_.AreReached(may_agree);
+}
+
+Async<Result<Agreements>> Round::Run() {
+  const size_t bytes = question_.request.ByteSizeLong();
+  const TimePoint deadline = shard_->ReplicaDeadline(bytes);
+  TimePoint repeat_at = shard_->DeadlineAfter(kRepeatAfter, bytes);
+  Begin();
+  while (!majorities_.AreReached([this](NodeId owner) { return agreed_.contains(owner); })) {
+    if (shard_->Now() >= deadline || IsHopeless()) co_return Fail(group_->NoMajority());
+    if (version_ != shard_->topology().version) {
+      Begin();
+    } else if (shard_->Now() >= repeat_at) {
+      repeat_at = shard_->DeadlineAfter(kRepeatAfter, bytes);
+      question_.request.set_needed(true);
+      body_ = group_->Encode(&question_.request);
+      for (const NodeId owner : majorities_.All()) Ask(owner);
+    } else {
+      changed_ = Event(*shard_->env.scope);
+      co_await WaitUntil(changed_, *shard_->env.clock, std::min(repeat_at, deadline));
+    }
+  }
+  co_return std::exchange(agreed_, {});
+}
+
+void Round::Ask(NodeId owner) {
+  if (agreed_.contains(owner) || shard_->topology().StatusOf(owner) != MembershipStatus::kMember) return;
+  if (owner == shard_->self) return shard_->env.scope->Spawn(AskSelf(shared_from_this()));
+  // A silent owner must not keep the step in memory.
+  group_->Send(owner, body_, shard_->ReplicaDeadline(body_->size()),
+               [weak = weak_from_this(), on_lagging = question_.on_lagging, needed = question_.request.needed(), owner,
+                at = version_](Answer answer) {
+                 if (on_lagging && answer && answer->verdict() == peer::GroupAnswer::NEEDS_PREVIOUS)
+                   on_lagging(owner, needed);
+                 if (const std::shared_ptr<Round> round = weak.lock()) round->Count(owner, at, std::move(answer));
+               });
+}
+
+Async<> Round::AskSelf(std::shared_ptr<Round> round) {
+  const TopologyVersion at = round->version_;
+  Answer answer = co_await round->question_.own(at);
+  round->Count(round->shard_->self, at, std::move(answer));
+}
+
+void Round::Count(NodeId owner, const TopologyVersion& at, Answer answer) {
+  if (!answer || at != version_) return;
+  switch (answer->verdict()) {
+    case peer::GroupAnswer::AGREED: agreed_.emplace(owner, *std::move(answer)); break;
+    case peer::GroupAnswer::REFUSED: refused_.insert(owner); break;
+    case peer::GroupAnswer::OTHER_TOPOLOGY:
+      return shard_->env.scope->Spawn(AwaitEpoch(shared_from_this(), answer->epoch()));
+    default: return;
+  }
+  changed_.Set();
+}
+
+// The owner that has seen an older epoch sends its topology.
+Async<> Round::AwaitEpoch(std::shared_ptr<Round> round, uint64_t epoch) {
+  if (co_await round->shard_->WaitForEpoch(epoch, round->shard_->Now() + kRepeatAfter)) round->changed_.Set();
+}
+
+}  // namespace dynamo::consistent

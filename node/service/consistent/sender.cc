@@ -1,0 +1,121 @@
+#include "node/service/consistent/sender.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "node/core/paxos/proposer.h"
+
+namespace dynamo::consistent {
+namespace {
+
+constexpr Duration kPauseFirst = std::chrono::milliseconds(5), kPauseMax = std::chrono::milliseconds(100);
+
+// The last two are errors of responses that cannot be read.
+bool MayHaveRun(Errc code) { return code == Errc::kTimeout || code == Errc::kCorrupt || code == Errc::kInternal; }
+
+// Other owners would answer the same.
+bool IsFinalRefusal(Errc code) {
+  return code == Errc::kOverloaded || code == Errc::kTooLarge || code == Errc::kInvalidArgument;
+}
+
+}  // namespace
+
+// Of one call. An answer counts also after the next attempt has begun.
+struct Sender::Attempts {
+  Attempts(Scope* scope, Error none_yet) : changed(*scope), error(std::move(none_yet)) {}
+
+  Event changed;
+  Error error;  // The latest.
+  std::optional<Reply> reply;
+  uint32_t begun = 0, refused = 0;
+  TimePoint next_at = TimePoint::min();
+
+  bool had_no_effect() const { return refused == begun; }
+};
+
+Async<Reply> Sender::Run(peer::GroupCall call, TimePoint deadline) {
+  call.set_sender(shard_->self.value);
+  if (call.mode() != peer::GroupCall::CHANGE) {
+    Reply reply = co_await Deliver(&call, deadline);
+    if (!reply) reply.error().effect = Effect::kUnstated;
+    co_return reply;
+  }
+  // The receipt has all replies from the floor on.
+  if (!waiting_.empty() && changes_ - *waiting_.begin() >= shard_->config->requests_in_flight_max) {
+    shard_->metrics->shed.Add();
+    co_return Fail({Errc::kOverloaded, "overload: too many requests wait for the key's partition", Effect::kNone});
+  }
+  call.set_boot(group_->boot());
+  call.set_count(++changes_);
+  waiting_.insert(call.count());
+  call.set_floor(*waiting_.begin());
+  Reply reply = co_await Deliver(&call, deadline);
+  waiting_.erase(call.count());
+  co_return reply;
+}
+
+Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
+  const auto attempts = std::make_shared<Attempts>(shard_->env.scope, group_->NoMajority());
+  const TimePoint patient_until = shard_->Now() + kWithoutMajorityMax;
+  std::set<NodeId> asked;
+  for (uint32_t pauses = 0; !attempts->reply && shard_->Now() < deadline;) {
+    if (attempts->had_no_effect() && IsFinalRefusal(attempts->error.code)) break;
+    if (shard_->Now() < attempts->next_at) {
+      attempts->changed = Event(*shard_->env.scope);
+      co_await WaitUntil(attempts->changed, *shard_->env.clock, std::min(attempts->next_at, deadline));
+      continue;
+    }
+    const bool may_succeed = call->mode() == peer::GroupCall::STALE_READ || ReachesMajority();
+    if (const NodeId owner = may_succeed ? NextOwner(asked) : NodeId{}) {
+      call->set_route(asked.empty() ? peer::GroupCall::FIND_LEADER : peer::GroupCall::TAKE_OVER);
+      asked.insert(owner);
+      Attempt(owner, *call, deadline, attempts);
+      continue;
+    }
+    if (!may_succeed) attempts->error = group_->NoMajority();
+    const bool lasts = !may_succeed || attempts->error.code != Errc::kUnavailable;
+    if (lasts && attempts->had_no_effect() && shard_->Now() >= patient_until) break;
+    asked.clear();
+    attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
+  }
+  if (attempts->reply) co_return *std::move(attempts->reply);
+  if (attempts->had_no_effect()) co_return Fail({attempts->error.code, attempts->error.message, Effect::kNone});
+  co_return Fail({Errc::kTimeout, attempts->error.message, Effect::kPossible});
+}
+
+bool Sender::ReachesMajority() {
+  return group_->majorities().AreReached(
+      [this](NodeId owner) { return shard_->IsUp(owner) || shard_->view()->reached_by_others.contains(owner); });
+}
+
+NodeId Sender::NextOwner(const std::set<NodeId>& asked) {
+  const Majorities& majorities = group_->majorities();
+  const auto is_left = [&](NodeId node) {
+    return majorities.IsPresent(node) && shard_->IsUp(node) && !asked.contains(node);
+  };
+  if (shard_->view()->reached_by_others.contains(group_->highest_term().node) && is_left(answered_last_))
+    return answered_last_;
+  if (const NodeId leader = group_->ExpectedLeader(); is_left(leader)) return leader;
+  const auto next = std::ranges::find_if(majorities.present, is_left);
+  return next == majorities.present.end() ? NodeId{} : *next;
+}
+
+void Sender::Attempt(NodeId owner, const peer::GroupCall& call, TimePoint deadline,
+                     const std::shared_ptr<Attempts>& attempts) {
+  attempts->next_at = shard_->DeadlineAfter(kSilenceMax, call.arguments().size());
+  OnAnswer on_answer = [this, owner, attempts, number = ++attempts->begun](Answer answer) {
+    if (answer) {
+      answered_last_ = owner;
+      attempts->reply = ReplyIn(*std::move(answer));
+    } else {
+      if (!MayHaveRun(answer.error().code)) ++attempts->refused;
+      if (number == attempts->begun) attempts->next_at = TimePoint::min();
+      attempts->error = std::move(answer.error());
+    }
+    attempts->changed.Set();
+  };
+  if (owner == shard_->self) return here_({call, deadline, std::move(on_answer)});
+  group_->SendCall(owner, call, deadline, std::move(on_answer));
+}
+
+}  // namespace dynamo::consistent

@@ -1,0 +1,49 @@
+// Brings the calls of this node's clients to the leader of one group. It numbers the changes, so that it can repeat
+// them at other owners: a change of the leader is a pause for the client, and no error (rule 9).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "node/service/consistent/leader.h"
+
+namespace dynamo::consistent {
+
+class Sender {
+ public:
+  // After this time without an answer, the next owner is asked to take over.
+  static constexpr Duration kSilenceMax = std::chrono::milliseconds(500);
+  // A call that has had no effect is refused after it has found no majority for this time.
+  static constexpr Duration kWithoutMajorityMax = std::chrono::seconds(1);
+
+  // `group` outlives it. `here` takes the calls for this node.
+  Sender(GroupContext* group, std::function<void(WaitingCall)> here)
+      : group_(group), shard_(group->shard), here_(std::move(here)) {}
+
+  // Errors as Groups::Run.
+  Async<Reply> Run(peer::GroupCall call, TimePoint deadline);
+
+ private:
+  struct Attempts;
+
+  // `call` outlives the coroutine.
+  Async<Reply> Deliver(peer::GroupCall* call, TimePoint deadline);
+  bool ReachesMajority();
+  // None: all owners that are up have been asked.
+  NodeId NextOwner(const std::set<NodeId>& asked);
+  void Attempt(NodeId owner, const peer::GroupCall& call, TimePoint deadline,
+               const std::shared_ptr<Attempts>& attempts);
+
+  GroupContext* group_;
+  LocalShard* shard_;
+  std::function<void(WaitingCall)> here_;
+  uint64_t changes_ = 0;
+  std::set<uint64_t> waiting_;  // The counts of the changes that have not ended.
+  NodeId answered_last_;        // It may reach a leader that this node does not reach.
+};
+
+}  // namespace dynamo::consistent

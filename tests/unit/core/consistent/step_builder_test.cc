@@ -1,0 +1,84 @@
+#include "node/core/consistent/step_builder.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "node/core/version/object.h"
+
+namespace dynamo::consistent {
+namespace {
+
+class Steps : public ::testing::Test {
+ protected:
+  // Appends to the value, and replies with the result.
+  static Procedure Append(const Bytes& text) {
+    return [text](View* view) -> Reply {
+      Content content = view->Get(0).never_written() ? Content() : view->Get(0).siblings.front().content;
+      content.value += text;
+      view->Put(0, content);
+      return content.value;
+    };
+  }
+
+  Reply Change(uint64_t count, const Procedure& procedure, uint64_t floor = 1) {
+    return step_.Change({NodeId{7}, {1, count}, {1, floor}}, receipt_, {key_}, procedure);
+  }
+
+  // Stores the writes, and begins the next step.
+  void Decide(bool has_space = true) {
+    const Bytes writes = step_.Writes();
+    const auto listed = ReadObjects(writes);
+    for (const ListedObject& one : listed.value()) stored_[one.name] = DecodeObject(one.object).value();
+    step_ = StepBuilder(stored_, {.last_version = step_.last_version(), .has_space = has_space});
+  }
+
+  const KeyName key_{"bucket", "key"}, receipt_ = ReceiptName(NodeId{7}, 3, 8);
+  Objects stored_{{key_, {}}, {receipt_, {}}};
+  StepBuilder step_{stored_, {}};
+};
+
+TEST_F(Steps, HaveTheLastObjectOfAKeyWithTheVersionOfItsChange) {
+  EXPECT_EQ(Change(1, Append("a")).value(), "a");
+  EXPECT_EQ(Change(2, Append("b")).value(), "ab");
+  EXPECT_EQ(step_.Read({key_}, Append("c")).value(), "abc");
+  Decide();
+  EXPECT_EQ(stored_[key_].timestamp, 2u);
+  EXPECT_EQ(stored_[key_].siblings.front().content.value, "ab");
+}
+
+TEST_F(Steps, AnswerARepeatedChangeFromTheReceipt) {
+  EXPECT_EQ(Change(1, Append("a")).value(), "a");
+  EXPECT_FALSE(Change(2, [](View* view) -> Reply {
+    view->Delete(0);
+    return Fail(Errc::kConflict, "taken");
+  }));
+  Decide();
+  EXPECT_EQ(Change(1, Append("a")).value(), "a");
+  EXPECT_EQ(Change(2, Append("b")).error().message, "taken");
+  EXPECT_EQ(step_.Writes(), "");
+  EXPECT_FALSE(stored_[key_].deleted());
+}
+
+TEST_F(Steps, DropAChangeBelowTheFloor) {
+  EXPECT_EQ(Change(2, Append("b"), /*floor=*/2).value(), "b");
+  Decide();
+  EXPECT_EQ(Change(1, Append("a")).error().code, Errc::kTimeout);
+  EXPECT_EQ(step_.Writes(), "");
+}
+
+TEST_F(Steps, RefuseValuesWithoutSpaceOrPastTheLimit) {
+  EXPECT_EQ(Change(1, Append(Bytes(kCallBytesMax, 'a'))).error().code, Errc::kTooLarge);
+  EXPECT_EQ(Change(2, Append("b")).value(), "b");
+  Decide(/*has_space=*/false);
+  EXPECT_EQ(Change(3, Append("c")).error().code, Errc::kReadOnly);
+  EXPECT_TRUE(Change(4, [](View* view) {
+    view->Delete(0);
+    return Reply();
+  }));
+  Decide();
+  EXPECT_TRUE(stored_[key_].deleted());
+}
+
+}  // namespace
+}  // namespace dynamo::consistent

@@ -1,0 +1,120 @@
+// Groups whose leaders fail and whose owners change. All times are simulated.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/sim/scenarios/consistent/consistent_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+
+// The fault strikes the leader at several moments of a write. Returns the longest pause at an owner or another node.
+Duration PauseAfter(const std::function<void(ConsistentCluster&, size_t leader)>& fault) {
+  Duration longest{0};
+  for (size_t moment = 0; moment < 8; ++moment) {
+    ConsistentCluster cluster;
+    const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
+    cluster.world().At(kNobody, cluster.now() + 100ms + moment * 700us, [&] { fault(cluster, walk[0]); });
+    longest = std::max(longest, cluster.KeepWriting(walk[1 + moment % 4], Seat(1), 2s));
+  }
+  return longest;
+}
+
+TEST(Groups, PauseWithoutAnErrorWhenTheLeaderFails) {
+  EXPECT_LT(PauseAfter([](ConsistentCluster& cluster, size_t leader) { cluster.node(leader).Crash(); }), 300ms);
+  EXPECT_LT(PauseAfter([](ConsistentCluster& cluster, size_t leader) { cluster.CutOff({leader}); }), 2s);
+}
+
+TEST(Groups, HardlyPauseWhenTheLeaderHandsOver) {
+  const auto hand_over = [](ConsistentCluster& cluster, size_t leader) {
+    SimNode& node = cluster.node(leader);
+    cluster.world().At(node.process(), cluster.now(), [&node] { node.service().HandOver(0, [] {}); });
+  };
+  EXPECT_LT(PauseAfter(hand_over), 100ms);
+}
+
+TEST(Groups, ServeBothEndsOfACutLink) {
+  ConsistentCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
+  Must(cluster.Put(walk[0], Seat(1), "value"));
+  cluster.CutLink(walk[0], walk[1]);
+  for (size_t turn = 0; turn < 10; ++turn) EXPECT_LT(cluster.KeepWriting(walk[turn % 2], Seat(1), 50ms), 1s);
+}
+
+constexpr size_t kSeats = 24;
+
+void TakeSeats(ConsistentCluster& cluster, size_t at, const std::string& value) {
+  for (size_t seat = 0; seat < kSeats; ++seat) Must(cluster.Put(at, Seat(seat), value));
+}
+
+void ExpectSeats(ConsistentCluster& cluster, size_t at, const std::string& value) {
+  for (size_t seat = 0; seat < kSeats; ++seat) EXPECT_THAT(cluster.Read(at, Seat(seat)), ElementsAre(value)) << seat;
+}
+
+TEST(Groups, ServeWhileMembersAndNChange) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3, 3));
+  TakeSeats(cluster, 0, "taken");
+  for (const TestCluster::WhatToChange& change :
+       std::vector<TestCluster::WhatToChange>{cluster.Joining({3, 4, 5}), ChangeBucketType{"seats", 5},
+                                              ChangeBucketType{"seats", 1}, cluster.Leaving({1, 2})}) {
+    Must(cluster.Change(0, change));
+    for (size_t turn = 0; turn < 2000 && !cluster.NewestTopology()->pending.empty(); ++turn)
+      EXPECT_LT(cluster.KeepWriting(0, Seat(kSeats + turn % kSeats), 20ms), 300ms);
+    ASSERT_EQ(cluster.AwaitRest(), "");
+    ExpectSeats(cluster, 0, "taken");
+  }
+}
+
+TEST(Groups, DoNotBelieveAnOwnerThatHasDroppedTables) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3));
+  cluster.Crash({2});
+  Must(cluster.Put(0, Seat(0), "taken"));
+  for (size_t seat = 1; seat < 4 * kSeats; ++seat) Must(cluster.Put(0, Seat(seat), "taken"));
+  cluster.Crash({0, 1});
+  cluster.node(0).disk().Rot(ColumnFamily::kObjects, {}, {});
+  cluster.node(0).Start();
+  cluster.node(2).Start();
+  cluster.RunFor(20s);
+  EXPECT_FALSE(cluster.Get(2, Seat(0)));
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitWhole());
+  ExpectSeats(cluster, 2, "taken");
+}
+
+TEST(Groups, ReplaceALostDiskWithoutALoss) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3, 1));
+  cluster.Crash({2});
+  TakeSeats(cluster, 0, "taken");
+  const NodeId lost = cluster.IdOf(0);
+  cluster.Crash({0});
+  cluster.node(2).Start();
+  cluster.Decide(ReplaceMember{lost, cluster.MemberOf(3)});
+  ASSERT_EQ(cluster.AwaitRest(), "");
+  cluster.Crash({1});
+  ExpectSeats(cluster, 3, "taken");
+}
+
+TEST(Groups, GoOnWithoutAMajorityOnlyAfterTheLossIsAccepted) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3, 2));
+  TakeSeats(cluster, 2, "before");
+  cluster.RunFor(1s);
+  const ClusterId id = cluster.NewestTopology()->cluster;
+  const std::vector<NodeId> lost{cluster.IdOf(0), cluster.IdOf(1)};
+  cluster.Crash({0, 1});
+  cluster.Decide(ForceTopology{{id, lost, "ada", 0}});
+  cluster.Decide(ReplaceMember{lost[0], cluster.MemberOf(3)});
+  cluster.RunFor(30s);
+  EXPECT_FALSE(cluster.Get(2, Seat(0)));
+  cluster.Decide(AcceptLoss{{id, {lost[1]}, "ada", 0}, {0, 1, 2, 3, 4, 5, 6, 7}});
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->change_since == 0; }));
+  ExpectSeats(cluster, 2, "before");
+  TakeSeats(cluster, 2, "after");
+  cluster.Decide(ReplaceMember{lost[1], cluster.MemberOf(4)});
+  ASSERT_EQ(cluster.AwaitRest(), "");
+  ExpectSeats(cluster, 4, "after");
+}
+
+}  // namespace
+}  // namespace dynamo::sim

@@ -1,0 +1,89 @@
+// What Redis clients get from a consistent bucket type.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <set>
+
+#include "node/core/redis/key_name.h"
+#include "tests/sim/cluster/redis_connection.h"
+#include "tests/sim/scenarios/consistent/consistent_cluster.h"
+#include "tests/unit/core/redis/redis_testing.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::StartsWith;
+
+class ConsistentRedis : public ::testing::Test {
+ protected:
+  ConsistentRedis() {
+    for (size_t node = 0; node < cluster_.size(); ++node) clients_.emplace_back(&cluster_, node, Rng(node));
+  }
+
+  // The reply to the last command.
+  std::string Do(size_t node, std::vector<redis::Command> commands) {
+    return redis::RespOf({Must(cluster_.Await(clients_[node].Send(std::move(commands), 20s))).back()});
+  }
+
+  // All nodes get the commands at the same time. Returns their replies to the last command.
+  std::multiset<std::string> Race(const std::vector<redis::Command>& commands) {
+    std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
+    answers.reserve(clients_.size());
+    for (RedisConnection& client : clients_) answers.push_back(cluster_.Begin(client.Send(commands, 20s)));
+    cluster_.RunFor(2s);
+    std::multiset<std::string> replies;
+    for (const auto& answer : answers) replies.insert(redis::RespOf({Must(answer->value()).back()}));
+    return replies;
+  }
+
+  ConsistentCluster cluster_;
+  std::deque<RedisConnection> clients_;
+};
+
+TEST_F(ConsistentRedis, GivesEachNumberAndEachLockOnce) {
+  EXPECT_THAT(Race({{"incr", "n"}}), ::testing::ElementsAre(":1\r\n", ":2\r\n", ":3\r\n", ":4\r\n", ":5\r\n"));
+  EXPECT_EQ(Race({{"set", "lock", "mine", "nx"}}).count("+OK\r\n"), 1u);
+  EXPECT_EQ(Race({{"msetnx", "{t}a", "1", "{t}b", "2"}}).count(":1\r\n"), 1u);
+}
+
+TEST_F(ConsistentRedis, RenamesAKeyOnceWithItsExpiry) {
+  Do(0, {{"hset", "{t}a", "field", "value"}, {"expireat", "{t}a", "4000000000"}});
+  EXPECT_EQ(Race({{"rename", "{t}a", "{t}b"}}).count("+OK\r\n"), 1u);
+  EXPECT_EQ(Do(1, {{"hget", "{t}b", "field"}}), "$5\r\nvalue\r\n");
+  EXPECT_EQ(Do(1, {{"expiretime", "{t}b"}}), ":4000000000\r\n");
+}
+
+TEST_F(ConsistentRedis, RunsATransactionOrScriptOfOneHashTagAsOneStep) {
+  EXPECT_EQ(Race({{"multi"}, {"incr", "{t}a"}, {"get", "{t}b"}, {"incr", "{t}b"}, {"del", "{t}a", "{t}b"}, {"exec"}})
+                .count("*4\r\n:1\r\n$-1\r\n:1\r\n:2\r\n"),
+            5u);
+  const std::string script = "return redis.call('incr', KEYS[1]) + redis.call('decr', KEYS[2])";
+  EXPECT_EQ(Race({{"eval", script, "2", "{t}a", "{t}b"}}).count(":0\r\n"), 5u);
+  EXPECT_THAT(Do(0, {{"eval", script, "2", "a", "b"}}), StartsWith("-CROSSSLOT"));
+  EXPECT_EQ(Do(0, {{"mset", "a", "1", "b", "2"}, {"exists", "a", "b"}}), ":2\r\n");
+}
+
+TEST_F(ConsistentRedis, WatchesSeveralKeysOfOneHashTag) {
+  for (size_t node = 0; node < cluster_.size(); ++node) EXPECT_EQ(Do(node, {{"watch", "{t}a", "{t}b"}}), "+OK\r\n");
+  EXPECT_EQ(Race({{"multi"}, {"incr", "{t}b"}, {"incr", "{t}c"}, {"exec"}}).count("*-1\r\n"), 4u);
+  Do(0, {{"watch", "{t}a"}});
+  Do(1, {{"set", "{t}a", "for a moment"}});
+  Do(1, {{"del", "{t}a"}});
+  EXPECT_EQ(Do(0, {{"multi"}, {"incr", "{t}c"}, {"exec"}}), "*-1\r\n");
+  EXPECT_EQ(Do(0, {{"get", "{t}c"}}), "$1\r\n1\r\n");
+}
+
+TEST_F(ConsistentRedis, DoesNotShowAnExpiredKeyAgainAtALeaderWithASlowerClock) {
+  const std::vector<size_t> walk = cluster_.WalkOf(redis::ObjectOf(0, "lock"));
+  Do(walk[3], {{"set", "lock", "mine", "px", "100"}});
+  cluster_.RunFor(200ms);
+  EXPECT_EQ(Do(walk[3], {{"exists", "lock"}}), ":0\r\n");
+  for (size_t node = 0; node < cluster_.size(); ++node) cluster_.node(node).SetSkew(-1h);
+  cluster_.Crash({walk[0]});
+  EXPECT_EQ(Do(walk[3], {{"exists", "lock"}}), ":0\r\n");
+}
+
+}  // namespace
+}  // namespace dynamo::sim
