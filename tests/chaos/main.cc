@@ -25,6 +25,8 @@ struct Options {
   std::optional<int> seconds;
   std::string summary, parent = std::filesystem::temp_directory_path();
   std::set<std::string> only;
+  std::string linearizable;
+  bool ordinary_types = false;
 };
 
 std::chrono::seconds LengthOf(const Options& options) {
@@ -60,11 +62,19 @@ int Main(const Options& options, const std::string& command) {
   if (!options.only.empty()) {
     std::erase_if(machine.kinds, [&](Kind kind) { return !options.only.contains(std::string(Name(kind))); });
   }
+  // A node that has dropped the end of its log still votes; see docs/dev/consistent.md.
+  if (!options.linearizable.empty()) machine.kinds.erase(Kind::kWalFlip);
   const uint64_t seed = options.seed;
   const auto length = LengthOf(options);
   std::cout << fmt::format("seed {}, {} s of chaos", seed, length.count()) << std::endl;
 
-  auto report = RunChaos({.seed = seed, .length = length, .directory = directory, .tools = tools}, machine);
+  auto report = RunChaos({.seed = seed,
+                          .length = length,
+                          .directory = directory,
+                          .tools = tools,
+                          .linearizable = options.linearizable,
+                          .ordinary_types = options.ordinary_types},
+                         machine);
   const bool failed = !report || !report->violations.empty() || !report->Shortcomings().empty();
   CleanUp(directory, failed);
   if (!report) {
@@ -94,6 +104,8 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"smoke", "normal", "long"}));
   app.add_option("--seconds", options.seconds, "Duration in seconds, instead of --form");
   app.add_option("--only", options.only, "Inject only these kinds of faults: KIND,...")->delimiter(',');
+  app.add_option("--linearizable", options.linearizable, "Also run this build of tests/chaos/linearizable");
+  app.add_flag("--ordinary-types", options.ordinary_types, "Give that program ordinary bucket types");
   app.add_option("--summary", options.summary, "Write the report as JSON to this file");
   app.add_option("--folder", options.parent, "Directory for the disk images");
   CLI11_PARSE(app, argc, argv);

@@ -15,6 +15,7 @@
 #include "tests/chaos/clocks.h"
 #include "tests/chaos/disk.h"
 #include "tests/chaos/injector.h"
+#include "tests/chaos/linearizable_load.h"
 #include "tests/chaos/network.h"
 #include "tests/chaos/plan.h"
 #include "tests/cluster/load.h"
@@ -91,6 +92,9 @@ class ChaosRun {
       return Fail(Errc::kUnavailable, error.what());
     }
 
+    if (!settings_.linearizable.empty()) {
+      if (Status begun = linearizable_.Start(cluster_.get(), settings_); !begun) return Fail(begun.error());
+    }
     cluster::LoadSettings load_settings = kLoad;
     load_settings.seed = settings_.seed;
     load_ = std::make_unique<cluster::Load>(cluster_->http(), load_settings);
@@ -126,6 +130,10 @@ class ChaosRun {
                                      .arguments = {"--seeds", seeds, "--memory-budget-bytes", kMemoryBudget},
                                      .binary = settings_.tools.node,
                                      .network_namespace = Network::NamespaceOf(node)};
+      if (!settings_.linearizable.empty()) {
+        place.binary = settings_.tools.next_node;
+        place.arguments.insert(place.arguments.end(), {"--redis-port", "6379"});
+      }
       if (machine_.kinds.contains(Kind::kClock)) {
         if (Status right = clocks_.Step(node, 0); !right) return right;
         place.environment = clocks_.EnvironmentOf(node);
@@ -199,6 +207,8 @@ class ChaosRun {
   }
 
   void Judge() {
+    if (!linearizable_.Finish() && !settings_.ordinary_types)
+      report_.violations.emplace_back("P20: the calls were not found linearizable");
     if (const uint64_t failed = load_->ReadAll(kNodes); failed > 0) {
       report_.violations.push_back(fmt::format("{} final reads failed", failed));
     }
@@ -219,6 +229,7 @@ class ChaosRun {
   std::vector<Disk> disks_;
   std::unique_ptr<cluster::RealCluster> cluster_;
   std::unique_ptr<cluster::Load> load_;
+  LinearizableLoad linearizable_;
 };
 
 }  // namespace

@@ -16,6 +16,8 @@ struct RunSettings {
   std::chrono::milliseconds length{0};
   std::string directory;  // For disk images and logs; must be empty.
   Tools tools;
+  std::string linearizable = {};  // The program of tests/chaos/linearizable; empty: it does not run.
+  bool ordinary_types = false;    // For that program, whose check must then fail.
 };
 
 // Prints each fault as it happens. An error is a problem of the host or the test; errors of the store are in the

@@ -20,6 +20,7 @@ function(other_release name oldest newest)
   add_dependencies(cluster_test ${name})
 endfunction()
 other_release(dynamo-node-next 1 6)
+set_target_properties(dynamo-node-next PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin") # For tests/chaos.
 other_release(dynamo-node-far 7 8)
 target_compile_definitions(cluster_test PRIVATE
   DYNAMO_NEXT_NODE_BINARY="$<TARGET_FILE:dynamo-node-next>" DYNAMO_FAR_NODE_BINARY="$<TARGET_FILE:dynamo-node-far>")
