@@ -17,7 +17,8 @@ import large_data
 import stores
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import ADMIN_PORT, REDIS_PORT, WITH_REDIS, Cluster, wait_until  # noqa: E402
+from nodes import ADMIN_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, wait_until  # noqa: E402
+from redis_server import Client  # noqa: E402
 
 ADDRESSES = [f"127.0.43.{number}" for number in range(1, 4)]
 
@@ -28,10 +29,10 @@ def forwards(store: stores.Store, *arguments: str) -> float:
     return sum(node.metric("dynamo_forwards_total") for node in store.nodes) - before
 
 
-def bench(binaries: pathlib.Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+def bench(binaries: pathlib.Path, *arguments: str, seconds: str = "0.1") -> subprocess.CompletedProcess[str]:
     """With a soft limit of fewer open files than connections."""
     command = ["prlimit", "--nofile=16:", str(binaries / "dynamo-bench"), "--connections", "20", "--keys", "300"]
-    return subprocess.run([*command, "--seconds", "0.1", "--warm-up", "0", *arguments], capture_output=True, text=True, timeout=120)
+    return subprocess.run([*command, "--seconds", seconds, "--warm-up", "0", *arguments], capture_output=True, text=True, timeout=120)
 
 
 def at_port(port: int, hosts: list[str]) -> str:
@@ -54,9 +55,15 @@ class ClosingProxy(http.server.BaseHTTPRequestHandler):
 
 def check_obstacles(binaries: pathlib.Path) -> None:
     redis = ["--protocol", "redis", "--endpoints", at_port(REDIS_PORT, ADDRESSES), *stores.ROUTED]
-    for admins in (ADDRESSES, ADDRESSES[::-1]):
-        done = bench(binaries, *redis, "--admin", at_port(ADMIN_PORT, admins))
-        assert done.returncode == 0 and ("have forwarded" in done.stderr) == (admins != ADDRESSES), done.stderr
+    done = bench(binaries, *redis, "--bucket", "5", "--reads", "99.5")
+    assert done.returncode == 0 and "warning" not in done.stderr, done.stderr
+    assert Client(ADDRESSES[0]).run([[b"SELECT", b"5"], [b"DBSIZE"]])[1] == 300
+    one_node = ["--endpoints", at_port(REDIS_PORT, [ADDRESSES[0]] * 3), "--admin", at_port(ADMIN_PORT, ADDRESSES)]
+    assert "have forwarded" in bench(binaries, "--protocol", "redis", *one_node, *stores.ROUTED).stderr
+    assert "unsent" in bench(binaries, *redis, "--rate", "1e8", seconds="0.3").stdout
+    for wrong in (["--admin", at_port(ADMIN_PORT, ADDRESSES[::-1])], ["--value-bytes", "-1"], ["--rate", "nan"]):
+        assert bench(binaries, *redis, *wrong).returncode == 2, wrong
+    assert f"{ADDRESSES[0]}:{PB_PORT}" in bench(binaries, "--protocol", "redis", "--endpoints", f"{ADDRESSES[0]}:{PB_PORT}").stderr
 
     def over_http(port: int, *arguments: str) -> subprocess.CompletedProcess[str]:
         endpoints = ["--endpoints", at_port(port, [ADDRESSES[0]] * 3), "--admin", at_port(ADMIN_PORT, ADDRESSES)]

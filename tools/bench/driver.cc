@@ -139,7 +139,9 @@ struct Driver::State {
     if (Status sent = requests.empty() ? Status{} : client.stream.Send(requests); !sent) return sent;
     for (uint64_t key = first; key < end; ++key) {
       const Result<std::string> response = requests.empty() ? std::string() : NextResponse(client);
-      if (!response) return Fail(response.error());
+      if (!response)
+        return Fail(response.error().code,
+                    "--route ring cannot locate the keys of --type and --bucket: " + response.error().message);
       const auto partition = protocol->PartitionOf(KeyName(key), *response, static_cast<uint32_t>(ring.size()));
       if (!partition || *partition >= ring.size()) {
         return Fail(Errc::kUnavailable,
@@ -291,8 +293,8 @@ Result<Tally> Driver::Run(Workload& workload, double seconds, double rate_per_se
   };
   state_->source = [&, rate_per_second]() -> std::optional<Request> {
     if (rate_per_second == 0) return make(Clock::now());
-    const auto due =
-        start + std::chrono::microseconds(static_cast<int64_t>(1e6 * static_cast<double>(arrived) / rate_per_second));
+    const double due_after = std::min(static_cast<double>(arrived) / rate_per_second, seconds + 1);
+    const auto due = start + std::chrono::microseconds(static_cast<int64_t>(1e6 * due_after));
     if (due > Clock::now()) {
       state_->next_due = due;
       return std::nullopt;
@@ -300,7 +302,12 @@ Result<Tally> Driver::Run(Workload& workload, double seconds, double rate_per_se
     ++arrived;
     return make(due);
   };
-  return state_->Drive([&] { return Clock::now() >= end; }, progress);
+  Result<Tally> tally = state_->Drive([&] { return Clock::now() >= end; }, progress);
+  // Requests that became due in the last moment are not late.
+  constexpr double kLastMomentSeconds = 0.1;
+  const auto due = static_cast<uint64_t>(std::max(seconds - kLastMomentSeconds, 0.0) * rate_per_second);
+  if (tally) tally->unsent = due - std::min(due, arrived);
+  return tally;
 }
 
 }  // namespace dynamo::bench

@@ -23,6 +23,7 @@ struct Tally {
   LatencyHistogram reads, writes;
   uint64_t errors = 0;
   uint64_t misses = 0;  // Of the reads: those that found no value.
+  uint64_t unsent = 0;  // Of an open loop: requests that still waited for a connection at the end.
   std::string first_error;
   double seconds = 0;
 

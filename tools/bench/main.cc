@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <csignal>
@@ -10,10 +11,12 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "common/base/small_file.h"
+#include "common/base/text.h"
 #include "common/cli/generate_option.h"
 #include "tools/bench/driver.h"
 #include "tools/bench/protocol.h"
@@ -41,6 +44,16 @@ struct Options {
   std::vector<pid_t> server_pids;
 };
 
+// CLI::Range accepts "nan".
+CLI::Validator Between(double least, double most) {
+  const auto check = [least, most](const std::string& text) {
+    double number = 0;
+    const bool fits = CLI::detail::lexical_cast(text, number) && number >= least && number <= most;
+    return fits ? std::string() : fmt::format("{} is no number from {} to {}", text, least, most);
+  };
+  return {check, ""};
+}
+
 void DeclareRouting(CLI::App& app, Options* options) {
   app.add_option("--route", options->route,
                  "Node that gets a request: any, or ring (the first owner of the key; --endpoints must name all "
@@ -67,23 +80,24 @@ void Declare(CLI::App& app, Options* options) {
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option("--seconds", options->seconds, "Duration of the measurement, in seconds")
-      ->check(CLI::PositiveNumber)
+      ->check(Between(1e-6, 1e9))
       ->capture_default_str();
   app.add_option("--warm-up", options->warm_up_seconds, "Duration of the warm-up before the measurement, in seconds")
-      ->check(CLI::NonNegativeNumber)
+      ->check(Between(0, 1e9))
       ->capture_default_str();
   app.add_option("--rate", options->rate,
                  "Operations per second, sent at a fixed rate (open loop); 0: each connection waits for a response "
                  "before its next request")
-      ->check(CLI::NonNegativeNumber)
+      ->check(Between(0, 1e9))
       ->capture_default_str();
   app.add_option("--reads", options->reads_percent, "Reads as a percentage of all operations")
-      ->check(CLI::Range(0, 100))
+      ->check(Between(0, 100))
       ->capture_default_str();
   app.add_option("--keys", options->workload.keys, "Number of distinct keys")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option("--value-bytes", options->workload.value_bytes, "Size of each value, in bytes; values do not compress")
+      ->check(Between(0, 1 << 30))
       ->capture_default_str();
   app.add_option("--distribution", options->distribution, "Distribution of the keys: uniform or zipfian")
       ->check(CLI::IsMember({"uniform", "zipfian"}))
@@ -100,10 +114,13 @@ void Declare(CLI::App& app, Options* options) {
   CLI::Option* password =
       app.add_option("--password-file", options->password_file, "File whose first line is the password of --user");
   app.add_option("--user", options->user, "User name to log in with")->needs(password);
-  app.add_option("--type", options->bucket_type,
-                 "Bucket type; with the type siblings, each write adds a sibling until the limit is reached")
+  app.add_option(
+         "--type", options->bucket_type,
+         "Bucket type, not for redis; with the type siblings, each write adds a sibling until the limit is reached")
       ->capture_default_str();
-  app.add_option("--bucket", options->bucket, "Name of the bucket")->capture_default_str();
+  app.add_option("--bucket", options->bucket,
+                 "Name of the bucket; for redis, the number of the database, and 0 by default")
+      ->capture_default_str();
   app.add_option("--seed", options->workload.seed, "Seed of the random keys and values")->capture_default_str();
   app.add_flag("--no-load", options->no_load, "Skip the load phase, which writes every key once");
   app.add_option("--server-pids", options->server_pids,
@@ -127,7 +144,10 @@ Result<std::unique_ptr<Protocol>> MakeProtocol(const Options& options) {
   if (options.protocol == "cassandra") return CassandraProtocol();
   if (options.protocol == "riak") return RiakProtocol(options.bucket_type, options.bucket, user);
   if (options.protocol == "http") return HttpProtocol(options.bucket_type, options.bucket, user);
-  return RedisProtocol(/*waits=*/options.protocol == "redis-wait", user);
+  const std::optional<uint32_t> database = IntegerIn<uint32_t>(options.bucket);
+  if (!database && options.bucket != Options().bucket)
+    std::cerr << "dynamo-bench: warning: --bucket is no number, so the run uses database 0\n";
+  return RedisProtocol(/*waits=*/options.protocol == "redis-wait", user, database.value_or(0));
 }
 
 Result<std::vector<Endpoint>> ParseEndpoints(const std::vector<std::string>& texts) {
@@ -158,6 +178,11 @@ Result<std::vector<admin::Client>> AdminPortsOf(const Options& options, const st
   std::vector<admin::Client> nodes;
   for (size_t i = 0; i < endpoints.size(); ++i) {
     const std::string url = options.admin_urls.empty() ? endpoints[i].host + ":8091" : options.admin_urls[i];
+    const auto is_its_host = [&url](const Endpoint& one) {
+      return ("/" + url).find("/" + one.host + ":") != std::string::npos;
+    };
+    if (!is_its_host(endpoints[i]) && std::ranges::any_of(endpoints, is_its_host))
+      return Fail(Errc::kInvalidArgument, "--admin must name the hosts in the order of --endpoints");
     credentials.ca_file = url.starts_with("https://") ? options.ca_file : "";
     nodes.emplace_back(admin::Endpoint(url, credentials));
   }
@@ -218,6 +243,9 @@ void PrintText(const Tally& tally, const Costs& costs) {
                            tally.seconds, tally.errors,
                            tally.first_error.empty() ? "" : " (first: " + tally.first_error + ")");
   if (tally.misses > 0) std::cout << fmt::format("misses      {} reads found no value\n", tally.misses);
+  if (tally.unsent > 0)
+    std::cout << fmt::format("unsent      {} requests were overdue at the end, and are not in the latencies\n",
+                             tally.unsent);
   for (const auto& [name, histogram] : {std::pair("reads", &tally.reads), std::pair("writes", &tally.writes)}) {
     if (histogram->count() == 0) continue;
     std::cout << fmt::format("{:11} {} at p50 {} p90 {} p99 {} p99.9 {} max {} us\n", name, histogram->count(),
@@ -239,6 +267,8 @@ void PrintJson(const Options& options, const Tally& tally, const Costs& costs, u
                    {"seconds", tally.seconds},
                    {"operations_per_second", static_cast<double>(tally.operations()) / tally.seconds},
                    {"errors", tally.errors},
+                   {"first_error", tally.first_error},
+                   {"unsent", tally.unsent},
                    {"misses", tally.misses},
                    {"reads", LatencyJson(tally.reads)},
                    {"writes", LatencyJson(tally.writes)},
@@ -272,6 +302,7 @@ void RaiseLimitOfOpenFiles() {
 }
 
 Status Bench(const Options& options) {
+  if (const auto servers = UsageOf(options.server_pids); !servers) return Fail(servers.error());
   const Result<TlsSettings> tls = options.ca_file.empty() ? TlsSettings() : Trusting(options.ca_file);
   if (!tls) return Fail(tls.error());
   const auto endpoints = ParseEndpoints(options.endpoints);
@@ -315,6 +346,8 @@ Status Bench(const Options& options) {
   } else {
     PrintText(*tally, costs);
   }
+  if (tally->errors > tally->operations())
+    return Fail(Errc::kUnavailable, "most operations failed: " + tally->first_error);
   return {};
 }
 
@@ -333,6 +366,8 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
+  const std::set<pid_t> pids(options.server_pids.begin(), options.server_pids.end());
+  options.server_pids.assign(pids.begin(), pids.end());
   options.workload.read_fraction = options.reads_percent / 100;
   options.workload.zipfian = options.distribution == "zipfian";
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.

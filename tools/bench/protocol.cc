@@ -158,10 +158,13 @@ class Http : public Protocol {
 
 class Redis : public Protocol {
  public:
-  Redis(bool waits, User user) : waits_(waits), user_(std::move(user)) {}
+  Redis(bool waits, User user, uint32_t database) : waits_(waits), user_(std::move(user)), database_(database) {}
 
   Status Greet(const Ask& ask) override {
-    return user_.name.empty() ? Status{} : WithoutValue(Succeed(ask, Command({"AUTH", user_.name, user_.password})));
+    Status ready;
+    if (!user_.name.empty()) ready = WithoutValue(Succeed(ask, Command({"AUTH", user_.name, user_.password})));
+    if (ready && database_ != 0) ready = WithoutValue(Succeed(ask, Command({"SELECT", std::to_string(database_)})));
+    return ready;
   }
   std::string Get(std::string_view key) const override { return Command({"GET", key}); }
   std::string Put(std::string_view key, std::string_view value) const override {
@@ -203,6 +206,7 @@ class Redis : public Protocol {
 
   bool waits_;
   User user_;
+  uint32_t database_;
 };
 
 class Cassandra : public Protocol {
@@ -333,8 +337,8 @@ std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string buck
 std::unique_ptr<Protocol> HttpProtocol(std::string_view bucket_type, std::string_view bucket, const User& user) {
   return std::make_unique<Http>(bucket_type, bucket, user);
 }
-std::unique_ptr<Protocol> RedisProtocol(bool waits, User user) {
-  return std::make_unique<Redis>(waits, std::move(user));
+std::unique_ptr<Protocol> RedisProtocol(bool waits, User user, uint32_t database) {
+  return std::make_unique<Redis>(waits, std::move(user), database);
 }
 std::unique_ptr<Protocol> CassandraProtocol() { return std::make_unique<Cassandra>(); }
 

@@ -56,7 +56,7 @@ std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string buck
 // Riak's HTTP API.
 std::unique_ptr<Protocol> HttpProtocol(std::string_view bucket_type, std::string_view bucket, const User& user = {});
 // `waits`: a write ends when a replica has it (WAIT 1).
-std::unique_ptr<Protocol> RedisProtocol(bool waits, User user = {});
+std::unique_ptr<Protocol> RedisProtocol(bool waits, User user = {}, uint32_t database = 0);
 // CQL, at the consistency level QUORUM. Creates the keyspace `bench` with three copies if there is none.
 std::unique_ptr<Protocol> CassandraProtocol();
 

@@ -40,6 +40,7 @@ Result<Stream> Stream::Connect(const Endpoint& endpoint, std::chrono::millisecon
     return Fail(Errc::kUnavailable,
                 fmt::format("cannot connect to {}:{}: {}", endpoint.host, endpoint.port, std::strerror(errno)));
   }
+  stream.server_ = fmt::format("{}:{}", endpoint.host, endpoint.port);
   const int on = 1;
   ::setsockopt(stream.socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   return stream;
@@ -68,7 +69,8 @@ Status Stream::Send(std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t sent = tls_ ? SSL_write(tls_.get(), bytes.data(), static_cast<int>(bytes.size()))
                               : ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent <= 0) return Fail(Errc::kUnavailable, fmt::format("connection lost: {}", std::strerror(errno)));
+    if (sent <= 0)
+      return Fail(Errc::kUnavailable, fmt::format("connection to {} lost: {}", server_, std::strerror(errno)));
     bytes.remove_prefix(static_cast<size_t>(sent));
   }
   return {};
@@ -81,9 +83,11 @@ Status Stream::Receive(std::string* in) {
   if (got > 0) {
     in->append(chunk, static_cast<size_t>(got));
   } else if (errno == EAGAIN) {
-    return Fail(Errc::kUnavailable, "a server does not respond within --timeout");
+    return Fail(Errc::kUnavailable, server_ + " does not respond within --timeout");
   } else if (!tls_ || SSL_get_error(tls_.get(), static_cast<int>(got)) != SSL_ERROR_WANT_READ) {
-    if (errno != EINTR) return Fail(Errc::kUnavailable, "the server closed a connection");
+    if (errno != EINTR)
+      return Fail(Errc::kUnavailable,
+                  server_ + " closed a connection: it has stopped, or the port is not that of --protocol");
   }
   return {};
 }

@@ -28,10 +28,12 @@ class Stream {
  public:
   // Each call fails after it has waited for `timeout`.
   static Result<Stream> Connect(const Endpoint& endpoint, std::chrono::milliseconds timeout);
-  Stream(Stream&& other) noexcept : socket_(std::exchange(other.socket_, -1)), tls_(std::move(other.tls_)) {}
+  Stream(Stream&& other) noexcept
+      : socket_(std::exchange(other.socket_, -1)), tls_(std::move(other.tls_)), server_(std::move(other.server_)) {}
   Stream& operator=(Stream&& other) noexcept {
     std::swap(socket_, other.socket_);
     std::swap(tls_, other.tls_);
+    std::swap(server_, other.server_);
     return *this;
   }
   ~Stream();
@@ -48,6 +50,7 @@ class Stream {
 
   int socket_;
   openssl::Owned<SSL, SSL_free> tls_;
+  std::string server_;  // HOST:PORT, for errors.
 };
 
 }  // namespace dynamo::bench
