@@ -26,6 +26,8 @@ constexpr ptrdiff_t kValuesOfAStepMax = 8;
 constexpr size_t kWordBytesOfAStepMax = 128u << 10;
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
+// A map of 4,096 partitions has 370 KB.
+constexpr ptrdiff_t kMapsOfATransactionMax = 16;
 // After so many other clients get their turn.
 constexpr size_t kEmptyCommandsAtATime = 10'000;
 // Of a reply. Short items of so many bytes take some milliseconds to write.
@@ -41,12 +43,16 @@ bool ListsADatabase(const RedisRequest& request) {
   return !request.reply && (is(kDbSize) || is(kKeys) || is(kScan) || is(kRandomKey) || is(kFlushDb) || is(kFlushAll));
 }
 
+bool ShowsSlotMap(const RedisRequest& request) {
+  return !request.reply && request.type->Is(redis::SessionCommand::kCluster) && !SameWord(request.words[1], "keyslot");
+}
+
 // Grants are checked before a transaction runs, and so are those of the user before the login.
 bool NeedsGrantsAfterLogin(const std::vector<RedisRequest>& requests) {
   bool after_login = false;
   for (const RedisRequest& request : requests) {
     using enum redis::SessionCommand;
-    if (after_login && (request.type->rights != 0 || request.type->Is(kScript))) return true;
+    if (after_login && (request.type->rights != 0 || request.type->Is(kScript) || ShowsSlotMap(request))) return true;
     const auto is_auth = [](const Bytes& word) { return SameWord(word, "auth"); };
     if (request.type->Is(kAuth) || (request.type->Is(kHello) && std::ranges::any_of(request.words, is_auth)))
       after_login = true;
@@ -97,6 +103,15 @@ void WriteSlotMap(const RedisClient& client, const redis::Reply& map, Bytes* out
     redis::WriteResp(map.view(), client.protocol, &last.resp);
   }
   out->append(last.resp);
+}
+
+// Cluster clients read a new map after CLUSTERDOWN, and so leave a node that is cut off from the others. They also
+// repeat the command, so a write that may take effect keeps its error.
+redis::Reply ForClusterClients(const RedisClient& client, redis::Reply reply) {
+  constexpr std::string_view kFailedRead = "IOERR";
+  if (!reply.is_error() || !reply.text().starts_with(kFailedRead) || !client.with_cluster()) return reply;
+  if (!redis_command::Cluster(client, {"cluster", "myid"}).is_error()) return reply;
+  return redis::Reply::Error("CLUSTERDOWN" + reply.text().substr(kFailedRead.size()));
 }
 
 // As WriteResp. The reply and `out` outlive the call.
@@ -306,7 +321,8 @@ Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
   }
   for (RedisRequest& request : requests) {
     Count(request, began);
-    const redis::Reply reply = std::exchange(*request.reply, {});
+    redis::Reply reply = std::exchange(*request.reply, {});
+    if (request.type != nullptr && !request.type->writes()) reply = ForClusterClients(client_, std::move(reply));
     if (ReturnsSlotMap(request, reply.view())) {
       WriteSlotMap(client_, reply, out);
     } else if (HasManyItems(reply.view())) {
@@ -410,6 +426,10 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
         fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, SCAN, RANDOMKEY, "
                     "FLUSHDB and FLUSHALL together",
                     kListingsOfATransactionMax));
+  }
+  if (std::ranges::count_if(transaction.requests, ShowsSlotMap) > kMapsOfATransactionMax) {
+    co_return redis::Reply::Error(fmt::format(
+        "EXECABORT Transaction discarded: the limit is {} commands that show the slot map", kMapsOfATransactionMax));
   }
   if (client_.env->auth != nullptr && NeedsGrantsAfterLogin(transaction.requests)) {
     co_return redis::Reply::Error(

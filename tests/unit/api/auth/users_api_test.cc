@@ -211,6 +211,8 @@ TEST_F(UsersApiTest, ARedisUserWithoutGrantsGetsNoSlotMap) {
   ServeRedisApi();
   Expect(*Connect(), "AUTH idle sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n-NOPERM");
   Expect(*Connect(), "AUTH idle sesame\r\nMULTI\r\nCLUSTER SLOTS\r\n", "+OK\r\n+OK\r\n-NOPERM");
+  Expect(*Connect(), "AUTH app sesame\r\nMULTI\r\nAUTH idle sesame\r\nCLUSTER SLOTS\r\nEXEC\r\n",
+         "+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n-EXECABORT");
   Expect(*Connect(), "AUTH app sesame\r\nCLUSTER SLOTS\r\n", "+OK\r\n*0\r\n");
 }
 

@@ -45,6 +45,21 @@ TEST_F(RedisSessionTest, SharedSlotMapHasTheProtocolOfEachClient) {
   EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("*1\r\n*3\r\n"));
 }
 
+TEST_F(RedisSessionTest, TransactionHasFewSlotMaps) {
+  env_.slot_map = [] { return redis::SlotMap(); };
+  EXPECT_THAT(Ask("MULTI\r\n" + Repeated("CLUSTER SLOTS\r\n", 16) + "EXEC\r\n"), HasSubstr("*16\r\n"));
+  EXPECT_THAT(Ask("MULTI\r\n" + Repeated("CLUSTER SLOTS\r\n", 17) + "EXEC\r\n"), HasSubstr("the limit is 16"));
+}
+
+TEST_F(RedisSessionTest, FailedReadOfANodeWithoutAMapSendsClientsElsewhere) {
+  redis_.before_step = [](const std::string&) { return Fail(Errc::kQuorumUnmet, "why"); };
+  env_.slot_map = [] { return Fail(Errc::kUnavailable, "cut off"); };
+  EXPECT_EQ(Ask("GET k\r\n"), "-CLUSTERDOWN why\r\n");
+  EXPECT_EQ(Ask("INCR k\r\n"), "-ERR why\r\n");
+  env_.slot_map = [] { return redis::SlotMap(); };
+  EXPECT_EQ(Ask("GET k\r\n"), "-IOERR why\r\n");
+}
+
 TEST_F(RedisSessionTest, NodeOutsideAClusterReturnsNoSlotMap) {
   env_.slot_map = []() -> Result<redis::SlotMap> { return Fail(Errc::kUnavailable, "not joined"); };
   EXPECT_THAT(Ask("CLUSTER SLOTS\r\n"), StartsWith("-CLUSTERDOWN"));
