@@ -180,10 +180,11 @@ Async<> AntiEntropy::RefetchLost() {
 
 Async<bool> AntiEntropy::Refetch(PartitionId partition) {
   const TopologyVersion began_at = shard_->topology().version;
-  // The tables may have held a copy that this node has reported as complete.
-  bool complete = std::ranges::none_of(NsInUse(shard_->topology()), [&](uint32_t n_val) {
-    return trees_.MayHold({partition, n_val}) && !trees_.Owns({partition, n_val});
-  });
+  // The tables may have held a copy that this node has reported as complete, and on which majorities will rely.
+  bool complete = !shard_->topology().HasConsistentTypes() ||
+                  std::ranges::none_of(NsInUse(shard_->topology()), [&](uint32_t n_val) {
+                    return trees_.MayHold({partition, n_val}) && !trees_.Owns({partition, n_val});
+                  });
   for (const ReplicaRange tree : trees_.Owned()) {
     if (tree.partition != partition) continue;
     const size_t others = StepsOf(tree, /*all_owners=*/true).size();

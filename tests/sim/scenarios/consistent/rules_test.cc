@@ -104,7 +104,9 @@ TEST(ConsistentRules, LeaderKeepsFetchingAfterAFailedComparison) {
     for (const ObjectKey& seat : seats) Must(group.Put(group.walk[1], seat, "taken"));
     group.RunFor(5s);
     group.StartAll();
-    group.RunFor(20s);
+    EXPECT_TRUE(group.AwaitWhole());
+    EXPECT_TRUE(group.RunUntil([&] { return group.ContextAt(1).ExpectedLeader() == group.IdOf(group.walk[0]); }));
+    group.RunFor(1s);
     for (const size_t owner : {1U, 2U}) group.node(group.walk[owner]).disk().SetReadErrors(1);
     Must(group.Get(group.walk[0], seats[0]));
     group.RunFor(5s);
