@@ -415,7 +415,7 @@ std::function<void(const std::string&)> Instrument(const RunOptions& options, co
   cluster->bug = options.plant.in_port;
   cluster->planted = options.plant.in_service;
   if (!options.say) return nullptr;
-  const auto say = [say_line = options.say, world](const std::string& line) {
+  auto say = [say_line = options.say, world](const std::string& line) {
     say_line(fmt::format("{:12.6f} {}", static_cast<double>(world->now().time_since_epoch().count()) / 1e6, line));
   };
   cluster->log = [say](size_t node, LogLevel, std::string_view line) {
