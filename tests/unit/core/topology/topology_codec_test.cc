@@ -121,10 +121,10 @@ TEST(TopologyCodec, RejectsCountsThatExceedTheData) {
 
 TEST(TopologyCodec, ReportsUnsupportedFormats) {
   Bytes encoded = EncodeTopology(ATopology());
-  encoded[0] = 7;
+  encoded[0] = 8;
   const Result<Topology> decoded = DecodeTopology(encoded);
   ASSERT_FALSE(decoded);
-  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 7, but this version reads 1 to 6"));
+  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 8, but this version reads 1 to 7"));
 }
 
 TEST(TopologyCodec, RejectsViolatedInvariants) {
