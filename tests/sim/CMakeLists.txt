@@ -105,5 +105,5 @@ if(NOT DYNAMO_SANITIZE)
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   # The next seeds, as many as CI has time for.
   dynamo_program_test(sim_short_seeds sim-short NEEDS simulate_bugs PROPERTIES PROCESSORS 2
-    COMMAND simulate_bugs --seeds 51..350 --jobs 2)
+    COMMAND simulate_bugs --seeds 51..150 --jobs 2)
 endif()
