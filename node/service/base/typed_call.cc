@@ -9,49 +9,45 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-const FieldDescriptor* FieldOf(const Descriptor& envelope, const Descriptor* message) {
-  const google::protobuf::OneofDescriptor* kinds = envelope.FindOneofByName("kind");
+struct PathToRange {
+  const FieldDescriptor* kind;
+  const FieldDescriptor* range;
+};
+
+// By the field number of each kind of request that has a range.
+std::map<int, PathToRange> FindPathsToRanges() {
+  std::map<int, PathToRange> paths;
+  const google::protobuf::OneofDescriptor* kinds = peer::Request::descriptor()->FindOneofByName("kind");
   for (int i = 0; i < kinds->field_count(); ++i) {
-    if (kinds->field(i)->message_type() == message) return kinds->field(i);
+    const FieldDescriptor* kind = kinds->field(i);
+    if (const FieldDescriptor* range = kind->message_type()->FindFieldByName("range"))
+      paths[kind->number()] = {kind, range};
   }
-  return nullptr;
+  return paths;
 }
 
 }  // namespace
 
-void Wrap(Message* message, Message* envelope) {
-  const FieldDescriptor* field = FieldOf(*envelope->GetDescriptor(), message->GetDescriptor());
-  DYNAMO_CHECK(field != nullptr);
-  message->GetReflection()->Swap(message, envelope->GetReflection()->MutableMessage(envelope, field));
-}
-
-Status Unwrap(Message* envelope, Message* message) {
-  const google::protobuf::Reflection* reflection = envelope->GetReflection();
-  const FieldDescriptor* expected = FieldOf(*envelope->GetDescriptor(), message->GetDescriptor());
-  DYNAMO_CHECK(expected != nullptr);
-  const FieldDescriptor* held = reflection->GetOneofFieldDescriptor(*envelope, expected->containing_oneof());
-  if (held != expected) {
-    return Fail(Errc::kInternal, fmt::format("unexpected response from peer: expected {}, got {}", expected->name(),
-                                             held == nullptr ? "nothing" : held->name()));
+const FieldDescriptor& FindKind(const Descriptor& envelope, const Descriptor& message) {
+  const google::protobuf::OneofDescriptor* kinds = envelope.FindOneofByName("kind");
+  for (int i = 0;; ++i) {
+    DYNAMO_CHECK(i < kinds->field_count());
+    if (kinds->field(i)->message_type() == &message) return *kinds->field(i);
   }
-  message->GetReflection()->Swap(message, reflection->MutableMessage(envelope, expected));
-  return {};
 }
 
-int PeerHandlers::KindOf(const Descriptor& request) {
-  const FieldDescriptor* field = FieldOf(*peer::Request::descriptor(), &request);
-  DYNAMO_CHECK(field != nullptr);
-  return field->number();
+Error UnexpectedResponse(const FieldDescriptor& expected, const peer::Response& response) {
+  const FieldDescriptor* held = peer::Response::descriptor()->FindFieldByNumber(response.kind_case());
+  return {Errc::kInternal, fmt::format("unexpected response from peer: expected {}, got {}", expected.name(),
+                                       held == nullptr ? "nothing" : held->name())};
 }
 
 const peer::RangeId* PeerHandlers::RangeOf(const peer::Request& request) {
-  const google::protobuf::Reflection* reflection = request.GetReflection();
-  const FieldDescriptor* kind =
-      reflection->GetOneofFieldDescriptor(request, request.GetDescriptor()->FindOneofByName("kind"));
-  const FieldDescriptor* range = kind == nullptr ? nullptr : kind->message_type()->FindFieldByName("range");
-  if (range == nullptr) return nullptr;
-  const Message& message = reflection->GetMessage(request, kind);
-  return &dynamic_cast<const peer::RangeId&>(message.GetReflection()->GetMessage(message, range));
+  static const std::map<int, PathToRange> paths = FindPathsToRanges();
+  const auto path = paths.find(request.kind_case());
+  if (path == paths.end()) return nullptr;
+  const Message& message = request.GetReflection()->GetMessage(request, path->second.kind);
+  return &dynamic_cast<const peer::RangeId&>(message.GetReflection()->GetMessage(message, path->second.range));
 }
 
 void PeerHandlers::Handle(NodeId from, peer::Request request, Responder respond) const {

@@ -16,17 +16,30 @@
 
 namespace dynamo {
 
-// Moves a message into the oneof of a peer::Request or a peer::Response.
-void Wrap(google::protobuf::Message* message, google::protobuf::Message* envelope);
-// Moves it out again. kInternal: the envelope holds a message of another type.
-Status Unwrap(google::protobuf::Message* envelope, google::protobuf::Message* message);
+// The field of a peer::Request or a peer::Response that holds messages of a type. There must be one.
+const google::protobuf::FieldDescriptor& FindKind(const google::protobuf::Descriptor& envelope,
+                                                  const google::protobuf::Descriptor& message);
+template <class Envelope, class Message>
+const google::protobuf::FieldDescriptor& KindOf() {
+  static const google::protobuf::FieldDescriptor& kind = FindKind(*Envelope::descriptor(), *Message::descriptor());
+  return kind;
+}
+
+// The message in the envelope. An empty one replaces a message of another type.
+template <class Message, class Envelope>
+Message& MessageIn(Envelope* envelope) {
+  return static_cast<Message&>(*envelope->GetReflection()->MutableMessage(envelope, &KindOf<Envelope, Message>()));
+}
+
+// kInternal.
+Error UnexpectedResponse(const google::protobuf::FieldDescriptor& expected, const peer::Response& response);
 
 // The body of a request, encoded once for all the nodes it goes to.
 inline SharedBytes RequestBody(SharedBytes encoded) { return encoded; }
 template <class Request>
 SharedBytes RequestBody(Request message) {
   peer::Request request;
-  Wrap(&message, &request);
+  MessageIn<Request>(&request) = std::move(message);
   return EncodeRequest(request);
 }
 
@@ -34,9 +47,9 @@ SharedBytes RequestBody(Request message) {
 template <class Response>
 Result<Response> ResponseAs(Result<peer::Response> response) {
   if (!response) return Fail(std::move(response.error()));
-  Response message;
-  if (Status expected = Unwrap(&*response, &message); !expected) return Fail(std::move(expected.error()));
-  return message;
+  const google::protobuf::FieldDescriptor& expected = KindOf<peer::Response, Response>();
+  if (response->kind_case() != expected.number()) return Fail(UnexpectedResponse(expected, *response));
+  return std::move(MessageIn<Response>(&*response));
 }
 
 // Answers one request with its response or with an error: once, at any later time.
@@ -48,7 +61,7 @@ class PeerReply {
   void operator()(Result<Response> response) const {
     if (!response) return respond_(EncodeFailure(response.error()));
     peer::Response wrapped;
-    Wrap(&*response, &wrapped);
+    MessageIn<Response>(&wrapped) = *std::move(response);
     respond_(EncodeResponse(wrapped));
   }
 
@@ -69,11 +82,9 @@ class PeerHandlers {
   // `handler` outlives the last call of Handle.
   template <class Handler, class Request, class Response>
   void Add(Handler* handler, void (Handler::*method)(NodeId from, Request request, PeerReply<Response> reply)) {
-    methods_[KindOf(*Request::descriptor())] = [handler, method](NodeId from, peer::Request* request,
-                                                                 Responder respond) {
-      Request message;
-      DYNAMO_CHECK(Unwrap(request, &message).has_value());  // The method was found by the message's kind.
-      (handler->*method)(from, std::move(message), PeerReply<Response>(std::move(respond)));
+    methods_[KindOf<peer::Request, Request>().number()] = [handler, method](NodeId from, peer::Request* request,
+                                                                            Responder respond) {
+      (handler->*method)(from, std::move(MessageIn<Request>(request)), PeerReply<Response>(std::move(respond)));
     };
   }
 
@@ -85,9 +96,6 @@ class PeerHandlers {
   void Handle(NodeId from, peer::Request request, Responder respond) const;
 
  private:
-  // The request's field number in peer::Request.
-  static int KindOf(const google::protobuf::Descriptor& request);
-
   std::map<int, std::function<void(NodeId, peer::Request*, Responder)>> methods_;
 };
 

@@ -105,7 +105,7 @@ template <class Message>
 SharedBytes BodyOfForward(Message forward, const Forwarding& forwarding) {
   forward.set_request_id(forwarding.request_id);
   peer::Request request;
-  Wrap(&forward, &request);
+  MessageIn<Message>(&request) = std::move(forward);
   request.set_sent_at_us(forwarding.sent_at);
   request.set_by_receivers_clock(forwarding.by_receivers_clock);
   return EncodeRequest(request);
