@@ -3,6 +3,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/flush_block_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
@@ -136,7 +137,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& m
                                                             const std::shared_ptr<rocksdb::Cache>& cache) {
   const uint64_t large = memory.write_buffer_bytes;
   // Each step of a consistent type passes through "meta", and the first family that is full flushes all of them.
-  const uint64_t half = std::max<uint64_t>(large / 2, kMiB);
+  rocksdb::ColumnFamilyOptions meta = FamilyOptions(std::max<uint64_t>(large / 2, kMiB), cache);
+  // The steps overwrite few keys, so an insert begins its search at the key's last version.
+  meta.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewNoopTransform());
   // After many objects were deleted, a listing would read what is left of their names.
   constexpr size_t kWindow = 16384, kDeletionsMax = kWindow / 2;
   rocksdb::ColumnFamilyOptions names = FamilyOptions(std::max<uint64_t>(large / 4, kMiB), cache);
@@ -145,7 +148,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& m
   return {{rocksdb::kDefaultColumnFamilyName, names},
           {"objects", FamilyOptions(large, cache)},
           {"hints", FamilyOptions(large, cache)},
-          {"meta", FamilyOptions(half, cache)}};
+          {"meta", meta}};
 }
 
 rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb::Env* env, const Logger& log) {
