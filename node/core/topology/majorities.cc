@@ -25,6 +25,16 @@ bool Majorities::AreReached(const std::function<bool(NodeId)>& agrees) const {
   return MostOf(present, agrees) && (future.empty() || MostOf(future, agrees));
 }
 
+std::vector<NodeId> Majorities::FewestOf(std::vector<NodeId> owners) const {
+  for (auto end = owners.begin(); end != owners.end();) {
+    ++end;
+    if (!AreReached([&](NodeId node) { return std::find(owners.begin(), end, node) != end; })) continue;
+    owners.erase(end, owners.end());
+    return owners;
+  }
+  return {};
+}
+
 Majorities MajoritiesOf(std::vector<NodeId> present, std::vector<NodeId> future, const std::set<NodeId>& lost) {
   const auto is_lost = [&lost](NodeId node) { return lost.contains(node); };
   const bool after_loss = !MostOf(present, std::not_fn(is_lost));

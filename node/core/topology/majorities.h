@@ -19,6 +19,8 @@ struct Majorities {
   std::vector<NodeId> All() const;
   // Whether more than half of the present owners agree, and more than half of the future owners.
   bool AreReached(const std::function<bool(NodeId)>& agrees) const;
+  // The shortest beginning of `owners` that makes the majorities. Empty: there is none.
+  std::vector<NodeId> FewestOf(std::vector<NodeId> owners) const;
   // Only the present owners have the objects of earlier steps.
   Majorities OfStores() const { return {present, {}, after_loss}; }
 };

@@ -49,6 +49,7 @@ struct GroupEnv {
   bool stopping = false;                       // This node begins no more terms.
   bool log_is_watched = false;                 // See Storage::WatchLog.
   std::function<void()> on_leader_idle = nullptr;
+  TimePoint refuses_at_once_until = TimePoint::min();  // See Sender::kWithoutMajorityMax.
 };
 
 using Answer = Result<peer::GroupAnswer>;

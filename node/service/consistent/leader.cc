@@ -15,6 +15,9 @@ constexpr int kFetchesMax = 16;
 // A script can take long. After this time the shard serves other clients, while the step is decided.
 constexpr Duration kTurnOfAStep = std::chrono::milliseconds(5);
 
+// Most reads ask only a bare majority. The other owners must hear from their leader often enough to stay loyal.
+constexpr Duration kAllConfirmEvery = GroupContext::kLoyalFor / 3;
+
 Error Resigned() { return {Errc::kUnavailable, "the leader of the key's partition has resigned"}; }
 
 Async<Answer> AtOnce(Answer answer) { co_return answer; }
@@ -335,9 +338,19 @@ Async<Status> Leader::Confirm() {
   const Ballot term = term_->ballot();
   Round::Question confirm{{}, [this, term](TopologyVersion at) { return AtOnce(acceptor_->Confirm(term, at)); }};
   SetTerm(term, confirm.request.mutable_confirm());
+  if (shard_->Now() < all_confirm_at_) {
+    confirm.preferred = confirmers_;
+  } else {
+    all_confirm_at_ = shard_->Now() + kAllConfirmEvery;
+  }
   const auto round = std::make_shared<Round>(group_, std::move(confirm));
   const Result<Agreements> confirmed = co_await round->Run();
-  co_return confirmed ? Status{} : Fail(confirmed.error());
+  if (!confirmed) co_return Fail(confirmed.error());
+  confirmers_ = {shard_->self};
+  for (const auto& [owner, answer] : *confirmed) {
+    if (owner != shard_->self) confirmers_.push_back(owner);
+  }
+  co_return Status{};
 }
 
 Async<Status> Leader::DecideNext(Version last, Bytes writes) {

@@ -92,6 +92,8 @@ class Leader {
   size_t room_wanted_ = 0;  // The last attempt to serve the first call has lacked so much room.
   std::shared_ptr<Round> deciding_;
   std::set<NodeId> getting_slot_;
+  std::vector<NodeId> confirmers_;  // Those of the last read, beginning with this node.
+  TimePoint all_confirm_at_ = TimePoint::min();
 };
 
 }  // namespace dynamo::consistent

@@ -23,10 +23,14 @@ void Round::Begin() {
   majorities_ = question_.request.has_fetch() ? group_->majorities().OfStores() : group_->majorities();
   agreed_.clear();
   refused_.clear();
+  spared_.clear();
   if (!majorities_.IsPresent(shard_->self)) return;
   body_ = group_->Encode(&question_.request);
+  std::erase_if(question_.preferred, [this](NodeId owner) { return !shard_->IsUp(owner); });
+  const std::vector<NodeId> first = majorities_.FewestOf(std::exchange(question_.preferred, {}));
   for (const NodeId owner : majorities_.All()) {
-    if (shard_->IsUp(owner)) Ask(owner);
+    if (!shard_->IsUp(owner)) continue;
+    first.empty() || std::ranges::count(first, owner) != 0 ? Ask(owner) : spared_.push_back(owner);
   }
 }
 
@@ -41,11 +45,14 @@ Async<Result<Agreements>> Round::Run() {
   const TimePoint deadline = Deadline();
   Duration repeat_after = kRepeatAfter;
   TimePoint repeat_at = shard_->DeadlineAfter(repeat_after, bytes);
+  const TimePoint hedge_at = shard_->Now() + kHedgeAfter;
   Begin();
   while (!majorities_.AreReached([this](NodeId owner) { return agreed_.contains(owner); })) {
     if (shard_->Now() >= deadline || IsHopeless()) co_return Fail(group_->NoMajority());
     if (version_ != shard_->topology().version) {
       Begin();
+    } else if (!spared_.empty() && shard_->Now() >= hedge_at) {
+      for (const NodeId owner : std::exchange(spared_, {})) Ask(owner);
     } else if (shard_->Now() >= repeat_at) {
       // Further copies of a large answer would delay the first one.
       if (HasLargeAnswers()) repeat_after *= 2;
@@ -55,7 +62,7 @@ Async<Result<Agreements>> Round::Run() {
       for (const NodeId owner : majorities_.All()) Ask(owner);
     } else {
       changed_ = Event(*shard_->env.scope);
-      co_await WaitUntil(changed_, *shard_->env.clock, std::min(repeat_at, deadline));
+      co_await WaitUntil(changed_, *shard_->env.clock, std::min(spared_.empty() ? repeat_at : hedge_at, deadline));
     }
   }
   co_return std::exchange(agreed_, {});

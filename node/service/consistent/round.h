@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "node/service/consistent/group_context.h"
 
@@ -17,6 +18,7 @@ using Agreements = std::map<NodeId, peer::GroupAnswer>;
 class Round : public std::enable_shared_from_this<Round> {
  public:
   static constexpr Duration kRepeatAfter = std::chrono::milliseconds(100);
+  static constexpr Duration kHedgeAfter = std::chrono::milliseconds(10);
 
   struct Question {
     peer::GroupRequest request;
@@ -24,6 +26,9 @@ class Round : public std::enable_shared_from_this<Round> {
     // Called, also after the round, for an owner that lacks the previous step.
     std::function<void(NodeId owner, bool needed)> on_lagging = nullptr;
     size_t answer_bytes = 0;  // As far as the leader can tell.
+    // If these owners are up and make majorities, the round first asks only as many of them as it needs. It asks the
+    // others after kHedgeAfter.
+    std::vector<NodeId> preferred = {};
   };
 
   // `group` outlives the round, which must be in a shared_ptr.
@@ -55,6 +60,7 @@ class Round : public std::enable_shared_from_this<Round> {
   SharedBytes body_;
   Agreements agreed_;
   std::set<NodeId> refused_;
+  std::vector<NodeId> spared_;  // Not asked yet.
   Event changed_;
 };
 

@@ -107,8 +107,8 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
       continue;
     }
     if (!may_succeed) attempts->error = group_->NoMajority();
-    const bool lasts = !may_succeed || attempts->error.code != Errc::kUnavailable;
-    if (lasts && attempts->had_no_effect() && shard_->Now() >= patient_until) break;
+    const bool fails_for_long = attempts->error.code != Errc::kUnavailable && shard_->Now() >= patient_until;
+    if (attempts->had_no_effect() && (may_succeed ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
     asked.clear();
     attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
   }
@@ -118,6 +118,13 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
   if (attempts->reply) co_return *std::move(attempts->reply);
   if (attempts->had_no_effect()) co_return Fail({attempts->error.code, attempts->error.message, Effect::kNone});
   co_return Fail({Errc::kTimeout, attempts->error.message, Effect::kPossible});
+}
+
+bool Sender::GivesUpWithoutMajority(TimePoint patient_until) {
+  const TimePoint now = shard_->Now();
+  if (now < patient_until && now >= group_->env->refuses_at_once_until) return false;
+  group_->env->refuses_at_once_until = now + kWithoutMajorityMax;
+  return true;
 }
 
 void Sender::OnEnded(const Attempts& attempts, TimePoint began) {

@@ -25,6 +25,14 @@ TEST(Majorities, AreOfThePresentAndOfTheFutureOwners) {
   EXPECT_TRUE(Suffice(moving.OfStores(), {kFirst, kLeaving}));
 }
 
+TEST(Majorities, NeedNoMoreThanTheFirstOwnersThatMakeThem) {
+  using ::testing::ElementsAre;
+  const Majorities moving = MajoritiesOf({kFirst, kSecond, kLeaving}, {kFirst, kSecond, kJoining}, {});
+  EXPECT_THAT(moving.FewestOf({kSecond, kFirst, kLeaving}), ElementsAre(kSecond, kFirst));
+  EXPECT_THAT(moving.FewestOf({kFirst, kLeaving, kJoining, kSecond}), ElementsAre(kFirst, kLeaving, kJoining));
+  EXPECT_THAT(moving.FewestOf({kFirst, kLeaving}), ElementsAre());
+}
+
 TEST(Majorities, LeaveOutLostMembersOnlyIfTheyMust) {
   EXPECT_FALSE(MajoritiesOf({kFirst, kSecond, kLeaving}, {}, {kLeaving}).after_loss);
   const Majorities alone = MajoritiesOf({kFirst, kSecond, kLeaving}, {}, {kSecond, kLeaving});

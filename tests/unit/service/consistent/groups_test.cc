@@ -43,6 +43,24 @@ TEST(Groups, ServeBothEndsOfACutLink) {
   for (size_t turn = 0; turn < 10; ++turn) EXPECT_LT(cluster.KeepWriting(walk[turn % 2], Seat(1), 50ms), 1s);
 }
 
+TEST(Groups, ConfirmReadsWithABareMajorityUntilOneOfItIsSilent) {
+  constexpr size_t kReads = 100;
+  for (const size_t silent : {1U, 2U}) {
+    ConsistentCluster cluster(ConsistentCluster::Config(3));
+    const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
+    Must(cluster.Put(walk[0], Seat(1), "value"));
+    const uint64_t before = cluster.network().counts().messages;
+    for (size_t read = 0; read < kReads; ++read) Must(cluster.Get(walk[0], Seat(1)));
+    // One question and one answer for each read, and some gossip.
+    EXPECT_LT(cluster.network().counts().messages - before, 3 * kReads);
+
+    cluster.CutOff({walk[silent]});
+    const TimePoint began = cluster.now();
+    Must(cluster.Get(walk[0], Seat(1)));
+    EXPECT_LT(cluster.now() - began, 30ms);
+  }
+}
+
 TEST(Groups, FindALeaderAlthoughLargeSlotsTakeLong) {
   ConsistentCluster cluster;
   const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
@@ -67,6 +85,19 @@ void TakeSeats(ConsistentCluster& cluster, size_t at, const std::string& value) 
 
 void ExpectSeats(ConsistentCluster& cluster, size_t at, const std::string& value) {
   for (size_t seat = 0; seat < kSeats; ++seat) EXPECT_THAT(cluster.Read(at, Seat(seat)), ElementsAre(value)) << seat;
+}
+
+TEST(Groups, WaitOnlyOnceForAMajorityThatIsDown) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3));
+  cluster.Crash({1, 2});
+  cluster.RunFor(30s);
+  const TimePoint began = cluster.now();
+  for (size_t seat = 0; seat < kSeats; ++seat) {
+    const Result<PutReply> refused = cluster.Put(0, Seat(seat), "refused");
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().effect, Effect::kNone);
+  }
+  EXPECT_LT(cluster.now() - began, 2s);
 }
 
 TEST(Groups, ServeWhileMembersAndNChange) {
