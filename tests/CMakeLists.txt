@@ -37,6 +37,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/bench/large_sets.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(redis_memory cluster NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/redis_memory.py" "${PROJECT_BINARY_DIR}/bin")
+  dynamo_program_test(consistent_conditions cluster NEEDS programs PROPERTIES RUN_SERIAL ON
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/consistent_conditions.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(nine_nodes cluster NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/nine_nodes.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(console console NEEDS programs PROPERTIES RUN_SERIAL ON

@@ -4,12 +4,12 @@
 #include <string_view>
 
 #include "common/base/result.h"
-#include "node/core/version/version_vector.h"
+#include "node/core/version/object.h"
 
 namespace dynamo {
 
 // What the token says that its client has seen. Any client can make this up, so it serves only as the condition of a
 // write that is also allowed without one. kBadContext: malformed.
-Result<VersionVector> VersionsClaimedBy(std::string_view token);
+Result<CausalContext> VersionsClaimedBy(std::string_view token);
 
 }  // namespace dynamo

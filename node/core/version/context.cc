@@ -89,13 +89,12 @@ Result<CausalContext> ContextSigner::Verify(std::string_view token, std::string_
   return context;
 }
 
-Result<VersionVector> VersionsClaimedBy(std::string_view token) {
+Result<CausalContext> VersionsClaimedBy(std::string_view token) {
   if (token.size() > ContextSigner::kContextBytesMax) return Bad("too large");
   ByteReader in(token);
   if (in.U8() != kContextVersion) return Bad("unknown version");
   in.U32();
-  VersionVector claimed = VersionVector::DecodeFrom(in);
-  in.Varint();
+  CausalContext claimed{VersionVector::DecodeFrom(in), in.Varint()};
   if (!in.ok() || in.remaining() != kTagBytes) return Bad("malformed");
   return claimed;
 }

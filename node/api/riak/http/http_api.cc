@@ -92,6 +92,18 @@ Error ConditionFails() {
   return ConditionError(FailedCondition::kModified, "the object does not satisfy the conditions of the request");
 }
 
+// The coordinator can check one condition, unless that is a date or a list of tags that must not match.
+bool NeedsARead(const HttpConditions& conditions, std::string_view unmodified) {
+  const int asked = !conditions.match.empty() + !conditions.none_match.empty() + !unmodified.empty();
+  return asked > 1 || conditions.unmodified_since || (!conditions.none_match.empty() && conditions.none_match != "*");
+}
+
+constexpr int kChecksOfConditionsMax = 32;
+
+Error KeyKeepsChanging() {
+  return {Errc::kOverloaded, "overload: other clients keep writing the key; try again later", Effect::kNone};
+}
+
 }  // namespace
 
 Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head,
@@ -195,17 +207,14 @@ Async<HttpResponse> HttpApi::Get(HttpRoute route, HttpRequest request) {
   co_return response;
 }
 
-// The coordinator can check one condition. Several conditions, or a date, are checked here by a read, and the
-// write then depends on the version that was read.
+// After a read, the write depends on the version that was read.
 Async<Result<PutCondition>> HttpApi::ConditionOf(ObjectKey key, HttpConditions conditions, Bytes unmodified) {
   using Kind = PutCondition::Kind;
-  const int asked = !conditions.match.empty() + !conditions.none_match.empty() + !unmodified.empty();
-  if (asked <= 1 && !conditions.unmodified_since) {
+  if (!NeedsARead(conditions, unmodified)) {
     if (!unmodified.empty()) co_return PutCondition{Kind::kUnmodified, std::move(unmodified)};
     if (conditions.none_match == "*") co_return PutCondition{Kind::kAbsent, {}};
     std::erase(conditions.match, '"');
-    if (!conditions.match.empty()) co_return PutCondition{Kind::kMatchesTag, std::move(conditions.match)};
-    if (conditions.none_match.empty()) co_return PutCondition{};
+    co_return conditions.match.empty() ? PutCondition{} : PutCondition{Kind::kMatchesTag, std::move(conditions.match)};
   }
   auto found = co_await env_.handler->Get({std::move(key), {}});
   if (!found) co_return Fail(std::move(found.error()));
@@ -214,6 +223,38 @@ Async<Result<PutCondition>> HttpApi::ConditionOf(ObjectKey key, HttpConditions c
   if (!unmodified.empty()) co_return PutCondition{Kind::kUnmodified, std::move(unmodified)};
   if (!now) co_return PutCondition{Kind::kAbsent, {}};
   co_return PutCondition{Kind::kUnmodified, std::move(found->context)};
+}
+
+Async<Result<PutReply>> HttpApi::PutIf(PutRequest put, HttpConditions conditions, Bytes unmodified) {
+  const bool checks_again = NeedsARead(conditions, unmodified) && unmodified.empty() && put.context.empty() &&
+                            env_.redis->IsConsistent(put.key.type);
+  for (int checks = 0; checks < kChecksOfConditionsMax; ++checks) {
+    auto condition = co_await ConditionOf(put.key, conditions, unmodified);
+    if (!condition) co_return Fail(std::move(condition.error()));
+    put.condition = std::move(*condition);
+    if (!checks_again) co_return co_await env_.handler->Put(std::move(put));
+    auto reply = co_await env_.handler->Put(put);
+    if (reply || reply.error().As<FailedCondition>() == nullptr) co_return reply;
+  }
+  co_return Fail(KeyKeepsChanging());
+}
+
+Async<Status> HttpApi::DeleteIf(DeleteRequest erase, HttpConditions conditions) {
+  const bool has_context = !erase.context.empty();
+  // A stale read would judge the conditions by an old value.
+  if (env_.redis->IsConsistent(erase.key.type)) erase.read_options.r = {};
+  for (int checks = 0; checks < kChecksOfConditionsMax; ++checks) {
+    const auto found = co_await env_.handler->Get({erase.key, erase.read_options});
+    if (!found) co_return Fail(found.error());
+    const auto now = ValidatorsOf(found->object);
+    if (Check(conditions, now) != Precondition::kHolds) co_return Fail(ConditionFails());
+    if (!now) co_return Status{};
+    // Deletes only the version that was checked. Only a consistent type refuses an outdated context.
+    if (!has_context) erase.context = found->context;
+    Status done = co_await DeleteAny(&env_, erase);
+    if (done || has_context || done.error().As<FailedCondition>() == nullptr) co_return done;
+  }
+  co_return Fail(KeyKeepsChanging());
 }
 
 Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_key) {
@@ -250,10 +291,7 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   const auto refusal = [by_http = conditions->any() || unmodified->empty()](const Error& error) {
     return error.As<FailedCondition>() != nullptr && by_http ? PreconditionFailed(error) : ErrorResponse(error);
   };
-  auto condition = co_await ConditionOf(route.key, *conditions, std::move(*unmodified));
-  if (!condition) co_return refusal(condition.error());
-  put.condition = std::move(*condition);
-  const auto reply = co_await env_.handler->Put(std::move(put));
+  const auto reply = co_await PutIf(std::move(put), *conditions, std::move(*unmodified));
   if (!reply) co_return refusal(reply.error());
   HttpResponse response(new_key ? HttpStatus::created : HttpStatus::no_content, kHttp11);
   if (reply->object) {
@@ -292,16 +330,8 @@ Async<HttpResponse> HttpApi::Delete(HttpRoute route, HttpRequest request) {
   erase.read_options = *read_options;
   erase.options = *options;
   erase.context = std::move(*context);
-  if (conditions->any()) {
-    const auto found = co_await env_.handler->Get({route.key, erase.read_options});
-    if (!found) co_return ErrorResponse(found.error());
-    const auto now = ValidatorsOf(found->object);
-    if (Check(*conditions, now) != Precondition::kHolds) co_return PreconditionFailed(ConditionFails());
-    if (!now) co_return HttpResponse(HttpStatus::no_content, kHttp11);
-    // Deletes only the version that was checked.
-    if (erase.context.empty()) erase.context = found->context;
-  }
-  const Status done = co_await DeleteAny(&env_, std::move(erase));
+  const Status done =
+      co_await (conditions->any() ? DeleteIf(std::move(erase), *conditions) : DeleteAny(&env_, std::move(erase)));
   if (!done && done.error().As<FailedCondition>() != nullptr) co_return PreconditionFailed(done.error());
   if (!done) co_return ErrorResponse(done.error());
   co_return HttpResponse(HttpStatus::no_content, kHttp11);

@@ -35,6 +35,10 @@ class HttpApi {
   Async<HttpResponse> Delete(HttpRoute route, HttpRequest request);
   // kConflict: a condition is not satisfied. `unmodified`: X-Riak-If-Not-Modified.
   Async<Result<PutCondition>> ConditionOf(ObjectKey key, HttpConditions conditions, Bytes unmodified);
+  // Likewise. In a consistent bucket type they check the conditions again if the key is written after their read.
+  // kOverloaded: that has happened too often.
+  Async<Result<PutReply>> PutIf(PutRequest put, HttpConditions conditions, Bytes unmodified);
+  Async<Status> DeleteIf(DeleteRequest erase, HttpConditions conditions);
   Async<HttpResponse> Properties(HttpRoute route, HttpRequest request);
   Async<HttpResponse> PreferenceList(ObjectKey key);
   HttpResponse Stats() const;

@@ -231,7 +231,7 @@ Status CheckRedisName(const ObjectKey& stored, const ApiLimits& limits) {
 
 struct RedisConditions {
   bool only_new = false;              // If-None-Match: *.
-  std::optional<VersionVector> seen;  // X-Riak-If-Not-Modified.
+  std::optional<CausalContext> seen;  // X-Riak-If-Not-Modified.
 };
 
 // Ignoring another condition could overwrite what the client wants to keep.
@@ -258,15 +258,19 @@ Result<RedisConditions> RedisConditionsFrom(const HttpRequest& request) {
 
 // Whether the key has a value, and no write but these. `version`: the reply to kVersionCommand, which is a flag and the
 // dot of each sibling.
-bool HasOnlyWritesOf(const VersionVector& seen, std::string_view version) {
+bool HasOnlyWritesOf(const CausalContext& seen, std::string_view version) {
   ByteReader in(version);
   bool known = in.U8() == 1;
-  while (known && in.ok() && !in.at_end()) known = seen.Covers({{in.U64()}, in.U64()});
+  while (known && in.ok() && !in.at_end()) {
+    const Dot dot{{in.U64()}, in.U64()};
+    // The key of a consistent type is a register, whose dot has its timestamp.
+    known = seen.vclock.Covers(dot) || dot.counter == seen.timestamp;
+  }
   return known && in.ok();
 }
 
 // The command that ends a step unless the key is still the one that was read. nullopt: it is not.
-Async<Result<std::optional<redis::Command>>> GuardOfRedisKey(const ApiEnv* env, ObjectKey key, VersionVector seen) {
+Async<Result<std::optional<redis::Command>>> GuardOfRedisKey(const ApiEnv* env, ObjectKey key, CausalContext seen) {
   CommandsRequest watch;
   watch.key = std::move(key);
   watch.commands.push_back({Bytes(redis::kVersionCommand), ""});
@@ -398,7 +402,7 @@ Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpReque
   if (!options) co_return ErrorResponse(options.error());
   const auto conditions = RedisConditionsFrom(request);
   if (!conditions) co_return ErrorResponse(conditions.error());
-  const std::optional<VersionVector>& seen = conditions->seen;
+  const std::optional<CausalContext>& seen = conditions->seen;
   auto commands = RedisCommandsFromHttp(std::move(request), conditions->only_new);
   if (!commands) co_return ErrorResponse(commands.error());
   CommandsRequest run;
