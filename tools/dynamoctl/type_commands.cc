@@ -77,6 +77,9 @@ Status CreateType(const Settings& settings, const CreateTypeArguments& arguments
   const auto done = client.Start(OperationId(arguments.operation_id, "type", json::serialize(ToJson(operation))),
                                  "create-bucket-type", operation);
   if (!done) return Fail(done.error());
+  // Programs may have chosen this name for objects before it had a meaning.
+  if (operation.name == redis::kConsistentBucketType && operation.policy != "consistent")
+    *settings.err << "Warning: with this policy, the cluster cannot have the Redis databases 100 to 115.\n";
   if (settings.json()) return PrintJson(settings, ToJson(*done));
   *settings.out << fmt::format("Created {}\n", done->message);
   return {};

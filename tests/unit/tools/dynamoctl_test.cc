@@ -188,6 +188,8 @@ TEST(Dynamoctl, TypeCreateNeedsNoEpochAndHasAStableId) {
   EXPECT_EQ(Ctl({"type", "create", "carts", "--policy", "first", "--admin", node.endpoint()}).code, 2);
   const Outcome without_policy = Ctl({"type", "create", "redis-consistent", "--admin", node.endpoint()});
   EXPECT_NE(without_policy.err.find("need --policy consistent"), std::string::npos) << without_policy.err;
+  const Outcome ordinary = Ctl({"type", "create", "redis-consistent", "--policy", "lww", "--admin", node.endpoint()});
+  EXPECT_NE(ordinary.err.find("cannot have the Redis databases"), std::string::npos) << ordinary.err;
 }
 
 TEST(Dynamoctl, TypeListShowsTheTypesOfTheTopology) {
