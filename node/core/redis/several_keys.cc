@@ -2,7 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/base/text.h"
@@ -13,6 +15,7 @@ namespace {
 
 // A field takes as long to copy as a string of this size and more.
 constexpr uint64_t kBytesOfACopiedField = 200;
+constexpr uint64_t kAddedFieldsMax = 100'000;
 
 uint64_t BytesOfValue(const KeyState& key) { return key.value().size() + key.field_bytes(); }
 
@@ -26,6 +29,8 @@ Reply RunOnNamedKey(const CommandType& type, const Command& command, ExecContext
         fmt::format("ERR the commands read, write or copy more than {} bytes together; a copied element counts as {}",
                     limit, kBytesOfACopiedField));
   }
+  if (step->added_fields >= kAddedFieldsMax)
+    return step->PastLimit(fmt::format("ERR the commands write {} elements or more together", kAddedFieldsMax));
   context.object = named->second.object;
   KeyState* const outer = std::exchange(step->key, &named->second.state);
   const uint64_t before = BytesOfValue(*step->key);
@@ -45,7 +50,11 @@ Reply RunForEachKey(const CommandType& type, const Command& command, const std::
   const bool only_new = type.name == "msetnx";
   if (only_new && std::ranges::any_of(keys, exists)) return Reply::Flag(false);
   std::vector<Reply> replies;
+  std::set<std::string_view> further_sets;
   for (const size_t at : keys) {
+    // A further copy of a set changes no union, intersection or difference.
+    const bool is_further_set = type.needs == CommandType::Needs::kAll && !type.writes() && !replies.empty();
+    if (is_further_set && !further_sets.insert(command[at]).second) continue;
     Command one{command[0], command[at]};
     if (type.keys == CommandType::Keys::kPairs) one.push_back(command[at + 1]);
     replies.push_back(RunOnNamedKey(only_new ? *TypeOf("mset") : type, one, context, step));

@@ -94,6 +94,7 @@ Async<> AntiEntropy::RunSchedule() {
       trees_.MarkAll(tree);
       // Also if the peer starts the exchange, because it may be down.
       static_cast<void>(co_await trees_.Refresh(tree, Urgency::kScheduled));
+      if (check_beside_objects_) static_cast<void>(co_await check_beside_objects_(tree));
     }
     for (const Step step : StepsOf(tree, /*all_owners=*/false)) {
       if (!shard_->IsUp(step.peer)) continue;
@@ -207,6 +208,7 @@ Async<> AntiEntropy::RunRepair(RepairRequest request) {
   if (progress_) progress_(progress);
   for (const auto& [tree, steps] : trees) {
     bool readable = co_await RepairOwn(tree, &progress);
+    if (check_beside_objects_ && !co_await check_beside_objects_(tree)) readable = false;
     // Without other owners it is not known what was there.
     if (steps.empty() && trees_.HasUnreadable(tree)) readable = false;
     const uint64_t failed = progress.keys_failed;

@@ -52,6 +52,9 @@ class AntiEntropy {
   Async<bool> FetchAllOf(ReplicaRange tree, NodeId owner) { return FetchAll({tree, owner}); }
   // Called before the other owners are asked for an object that is damaged here.
   void OnRepairing(std::function<void(const PlacedKey&)> listener) { repairing_ = std::move(listener); }
+  // Called when a repair or a rescan reads a range again, for what the range has beside its objects. False: some of
+  // that stays unreadable.
+  void OnRescan(std::function<Async<bool>(ReplicaRange)> check) { check_beside_objects_ = std::move(check); }
 
   // The up-to-date roots of the partition's trees that this node owns.
   Async<Result<std::vector<TreeRoot>>> Roots(PartitionId partition);
@@ -96,6 +99,7 @@ class AntiEntropy {
   TimePoint rescan_{};
   std::function<void(const RepairProgress&)> progress_;
   std::function<void(const PlacedKey&)> repairing_;
+  std::function<Async<bool>(ReplicaRange)> check_beside_objects_;
 };
 
 // Whether `self` starts the scheduled exchanges with `peer`: each does for half of the partitions.

@@ -203,6 +203,10 @@ Async<Result<Proposal>> Acceptor::ReadSlot() {
   if (!writes) co_return Fail(writes.error());
   const Result<ObjectList> previous = co_await ReadWrites(slot_.head.number - 1);
   if (!previous) co_return Fail(previous.error());
+  if (std::exchange(damaged_, false)) {
+    shard_->metrics->corrupt_repaired.Add();
+    shard_->env.log.Info("slot_repaired type={} partition={}", group_->id.type, group_->id.partition);
+  }
   co_return Proposal{slot_.term, {slot_.head, *writes, *previous}};
 }
 
@@ -211,9 +215,14 @@ Async<Result<ObjectList>> Acceptor::ReadWrites(uint64_t number) {
   const Bytes key = MetaKeyOf(WritesPrefix(number), group_->id);
   auto stored = shard_->env.storage->TryGet(ColumnFamily::kMeta, key);
   if (!stored) stored = co_await shard_->env.storage->Get(ColumnFamily::kMeta, key);
-  if (!*stored) co_return Fail(std::move(stored->error()));
-  if (!**stored) co_return Fail(Errc::kCorrupt, "the slot of a consistent partition lacks its objects");
-  co_return std::make_shared<const Bytes>(std::move(***stored));
+  if (*stored && **stored) co_return std::make_shared<const Bytes>(std::move(***stored));
+  Error error =
+      *stored ? Error{Errc::kCorrupt, "the slot of a consistent partition lacks its objects"} : stored->error();
+  if (error.code == Errc::kCorrupt && !std::exchange(damaged_, true)) {
+    shard_->metrics->corrupt.Add();
+    shard_->env.log.Warn("slot_damaged type={} partition={}", group_->id.type, group_->id.partition);
+  }
+  co_return Fail(std::move(error));
 }
 
 Async<Result<ObjectList>> Acceptor::Unmerged() {

@@ -31,6 +31,8 @@ class Acceptor {
 
   const Ballot& promise() const { return promise_; }
   const Slot& slot() const { return slot_; }
+  // The objects of the slot were damaged when they were last read. This owner then cannot help to open a term.
+  bool damaged() const { return damaged_; }
 
   // The answer has the slot. The promise is on stable storage.
   Async<Answer> Prepare(Ballot term, TopologyVersion at);
@@ -68,6 +70,7 @@ class Acceptor {
   Ballot promise_;
   Slot slot_;
   TimePoint large_opening_until_;  // Until then, another node may need the time to open its term.
+  bool damaged_ = false;
   bool merged_ = !slot_.term;
   std::vector<std::shared_ptr<Event>> awaiting_merge_;
   ObjectList unmerged_;  // The writes of the slot's step, or none once they are merged. nullptr: only on the disk.

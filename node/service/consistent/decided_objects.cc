@@ -42,7 +42,24 @@ Async<Status> AddIfNewer(LocalShard* shard, KeyPtr key, ListedObject listed, Loc
   co_return Status{};
 }
 
+// 0: unknown.
+size_t KnownBytesOf(const GroupContext& group, const Hash128& position) {
+  if (const auto cached = group.shard->store.cache().Peek(position)) return cached->bytes;
+  return group.last_large_read.first == position ? group.last_large_read.second : 0;
+}
+
+Error NoRoomForObjects() { return {Errc::kOverloaded, "overload: too many large values at once"}; }
+
 }  // namespace
+
+std::optional<Bytes> ReplyWithoutLoading(GroupContext* group, const peer::GroupCall& call) {
+  if (call.mode() == peer::GroupCall::CHANGE || call.keys_size() != 1 || group->last_large_read.second == 0)
+    return std::nullopt;
+  const auto by_size = group->env->replies_by_size.find(static_cast<ProcedureId>(call.procedure()));
+  const Result<KeyPtr> key = group->Place({call.keys(0).bucket(), call.keys(0).key()});
+  if (by_size == group->env->replies_by_size.end() || !key) return std::nullopt;
+  return by_size->second(call.arguments(), KnownBytesOf(*group, (*key)->position));
+}
 
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded) {
   size_t bytes_max = loaded->bytes + kCallBytesMax;
@@ -50,10 +67,14 @@ Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, Loade
     if (loaded->objects.contains(name)) continue;
     Result<KeyPtr> key = group->Place(name);
     if (!key) co_return Fail(std::move(key.error()));
+    if (const size_t known = loaded->bytes + KnownBytesOf(*group, (*key)->position); !loaded->room.Grow(known)) {
+      loaded->wanted_bytes = known;
+      co_return Fail(NoRoomForObjects());
+    }
     const Result<OwnCopy> own = co_await ReadOwnCopy(group->shard, *key);
     if (!own) co_return Fail(own.error());
-    Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
-    if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
+    if (own->object.size() > ValueRoom::kUncountedBytes)
+      group->last_large_read = {(*key)->position, own->object.size()};
     // A receipt can have the reply to a read of as much as one call may read.
     if (name.bucket == kReceiptBucket) bytes_max += own->object.size();
     loaded->bytes += own->object.size();
@@ -61,7 +82,9 @@ Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, Loade
       co_return Fail(Errc::kTooLarge,
                      fmt::format("a request to a consistent bucket type can read at most {} bytes", kCallBytesMax));
     }
-    if (!loaded->room.Grow(loaded->bytes)) co_return Fail(Errc::kOverloaded, "overload: too many large values at once");
+    if (!loaded->room.Grow(loaded->bytes)) co_return Fail(NoRoomForObjects());
+    Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
+    if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
     loaded->objects.emplace(std::move(name), *std::move(object));
     loaded->keys.push_back(*std::move(key));
   }
@@ -69,7 +92,9 @@ Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, Loade
 }
 
 // Further keys may follow the one that did not fit.
-size_t RoomToLoad(const LoadedObjects& loaded) { return std::max(loaded.bytes, 2 * loaded.room.bytes()); }
+size_t RoomToLoad(const LoadedObjects& loaded) {
+  return std::max({loaded.bytes, loaded.wanted_bytes, 2 * loaded.room.bytes()});
+}
 
 Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<ReapGeneration> read_at, WriteOps also) {
   LocalShard* const shard = group->shard;
@@ -94,6 +119,7 @@ Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<R
   }
   if (!MayHold(*shard, shard->self, group->range()))
     co_return Fail(Errc::kNotOwner, "this node no longer owns the key");
+  if (!batch.objects.empty()) group->last_large_read = {};
   for (WriteOp& op : batch.ops) op.uses_reserve = true;
   co_return co_await shard->store.WriteBatch(std::move(batch));
 }

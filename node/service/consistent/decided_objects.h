@@ -15,6 +15,7 @@ struct LoadedObjects {
   Objects objects = {};
   std::vector<KeyPtr> keys = {};
   size_t bytes = 0;
+  size_t wanted_bytes = 0;  // With the object that was not read for lack of room.
 };
 
 // Adds the names that `loaded` lacks. `loaded` outlives the call. kInvalidArgument: a key is in another partition.
@@ -22,6 +23,8 @@ struct LoadedObjects {
 // kOverloaded: the room cannot grow; drop `loaded`, and wait for RoomToLoad.
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded);
 size_t RoomToLoad(const LoadedObjects& loaded);
+// See ReplyBySize. nullopt: the call needs its objects.
+std::optional<Bytes> ReplyWithoutLoading(GroupContext* group, const peer::GroupCall& call);
 
 // Writes the objects that are newer than this node's, in one batch with `also`, without a sync. A nearly full disk
 // accepts the batch, because the group cannot go on without it. `read_at`: the reap generation at which another owner

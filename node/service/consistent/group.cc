@@ -18,7 +18,8 @@ Group::Group(GroupEnv* env, GroupId id, const StoredVotes& votes, Notices* notic
       acceptor(&context, votes),
       leader(&context, &acceptor, notices, catch_ups),
       sender(&context, [this](WaitingCall waiting) { OnCall(std::move(waiting)); }),
-      shard_(env->shard) {}
+      shard_(env->shard),
+      stale_reads_(shard_->env.scope, shard_->config->key_waiters_max) {}
 
 void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) {
   if (request.has_confirm())
@@ -58,12 +59,12 @@ Async<Result<std::unique_ptr<StorageScanner>>> Group::OpenSnapshot() {
 
 Async<Status> Group::AwaitMerge() {
   constexpr Duration kNoticeWithin = 5 * Notices::kDelay;
-  const TimePoint deadline = shard_->ReplicaDeadline();
+  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
   if (!context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority()) co_return Status{};
   if (co_await acceptor.AwaitMerge(shard_->Now() + kNoticeWithin)) co_return Status{};
   // The leader has failed, or its notice is lost. An empty change settles the step.
   if (const Reply settled = co_await sender.Run({}, deadline); !settled) co_return Fail(settled.error());
-  if (co_await acceptor.AwaitMerge(deadline)) co_return Status{};
+  if (co_await acceptor.AwaitMerge(shard_->ReplicaDeadline())) co_return Status{};
   co_return Fail(Errc::kUnavailable, "the last writes of a consistent partition have not arrived");
 }
 
@@ -84,7 +85,11 @@ void Group::OnCall(WaitingCall waiting) {
 }
 
 Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
+  const Result<KeyLocks::Guard> turn = co_await stale_reads_.Acquire({});
+  if (!turn || shard_->Now() >= deadline)
+    co_return Fail(Errc::kOverloaded, "overload: too many requests wait for the key's partition");
   if (Status counts = CheckStoreCounts(&context); !counts) co_return Fail(std::move(counts.error()));
+  if (std::optional<Bytes> reply = ReplyWithoutLoading(&context, call)) co_return AnswerWith(*std::move(reply));
   const std::vector<KeyName> names = KeysOf(call);
   LoadedObjects loaded;
   for (size_t bytes = 0;; bytes = RoomToLoad(std::exchange(loaded, {}))) {
@@ -105,14 +110,33 @@ Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
 
 void Group::OnNotice(NodeId from, const peer::GroupNotices::Notice& notice) {
   if (const Result<Slot> decided = DecodeSlot(notice.decided())) shard_->env.scope->Spawn(Merge(*decided));
+  if (notice.busy()) context.OnBusy(from);
   if (notice.resigned()) context.OnResigned(from);
 }
 
 // After a failure the next step, or anti-entropy, brings the objects.
 Async<> Group::Merge(Slot decided) { static_cast<void>(co_await acceptor.OnDecided(decided)); }
 
+Async<bool> Group::RepairSlot() {
+  // Two steps fill the slot. An owner that cannot merge its step misses one more.
+  constexpr int kChangesMax = 4;
+  for (int changes = 0;; ++changes) {
+    if (co_await acceptor.Read()) co_return true;
+    if (!acceptor.damaged() || changes == kChangesMax || !sender.ReachesMajority()) co_return false;
+    if (!co_await sender.Run({}, shard_->Now() + shard_->config->request_timeout)) co_return false;
+    static_cast<void>(co_await acceptor.AwaitMerge(shard_->Now() + Round::kRepeatAfter));
+  }
+}
+
+Async<> Group::RepairSlotInBackground() {
+  static_cast<void>(co_await RepairSlot());
+  repairing_ = false;
+}
+
 void Group::Review() {
   sender.Review();
+  if (acceptor.damaged() && context.majorities().IsPresent(shard_->self) && !std::exchange(repairing_, true))
+    shard_->env.scope->Spawn(RepairSlotInBackground());
   const bool should_lead = context.BestOwner() == shard_->self;
   if (!leader.leads() || should_lead) give_back_at_ = TimePoint::max();
   if (!leader.leads()) {

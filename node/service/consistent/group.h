@@ -23,7 +23,10 @@ class Group {
   Async<Result<std::unique_ptr<StorageScanner>>> OpenSnapshot();
   // Resumes when this owner's objects show the last step that it has accepted, or at once without a majority.
   Async<Status> AwaitMerge();
-  // Opens a term, resigns, or clears the receipt, if that is due.
+  // Reads this owner's slot, and has empty changes decided until they have replaced a damaged one. False: the slot
+  // cannot be read.
+  Async<bool> RepairSlot();
+  // Opens a term, resigns, clears the receipt or repairs the slot, if that is due.
   void Review();
 
   GroupContext context;
@@ -38,11 +41,14 @@ class Group {
   void OnCall(WaitingCall waiting);
   Async<Answer> ReadStale(peer::GroupCall call, TimePoint deadline);
   Async<> Merge(Slot decided);
+  Async<> RepairSlotInBackground();
 
   LocalShard* shard_;
+  KeyLocks stale_reads_;  // They take turns, since only the first read of an object may show its size.
   // The last call from each node. A call that was refused must not run when the network delivers it again.
   std::map<NodeId, ChangeNumber> last_calls_;
   TimePoint give_back_at_ = TimePoint::max();
+  bool repairing_ = false;
 };
 
 }  // namespace dynamo::consistent

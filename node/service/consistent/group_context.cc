@@ -102,6 +102,12 @@ void GroupContext::OnResigned(NodeId owner) {
   resigned_at_ = shard->Now();
 }
 
+void GroupContext::OnBusy(NodeId leader) {
+  busy_ = leader;
+  busy_until_ = shard->Now() + kBusyFor;
+  if (leader == heard_from_) loyal_until_ = std::max(loyal_until_, shard->Now() + kLoyalFor);
+}
+
 bool GroupContext::HasResigned(NodeId owner) const {
   if (owner == shard->self && env->stopping) return true;
   return owner == resigned_ && shard->Now() < resigned_at_ + kResignedFor;

@@ -36,6 +36,8 @@ struct GroupId {
 // Nodes send these as numbers.
 enum class ProcedureId : uint8_t { kNothing = 0, kObject = 1, kRedis = 2, kRestore = 3 };
 using TypedProcedure = std::function<Reply(const std::string& type, std::string_view arguments, View* view)>;
+// Returns the reply to a read of one key if the size of the stored object is enough for it. The size may be outdated.
+using ReplyBySize = std::optional<Bytes> (*)(std::string_view arguments, size_t bytes);
 
 class VoteBatches;
 
@@ -45,10 +47,12 @@ struct GroupEnv {
   VoteBatches* votes = nullptr;
   ValueRoom room;  // For the values that leaders and stale reads have in memory.
   std::map<ProcedureId, TypedProcedure> procedures = {};
+  std::map<ProcedureId, ReplyBySize> replies_by_size = {};
   std::optional<PreferenceLists> future = {};  // The owners after the change in progress.
   bool stopping = false;                       // This node begins no more terms.
   bool log_is_watched = false;                 // See Storage::WatchLog.
   std::function<void()> on_leader_idle = nullptr;
+  std::function<void()> on_slow_work = nullptr;  // A leader has got its turn for large values, or has run long calls.
   TimePoint refuses_at_once_until = TimePoint::min();  // See Sender::kWithoutMajorityMax.
 };
 
@@ -60,6 +64,7 @@ class GroupContext {
   // An owner that has heard from its leader within this time supports no other leader.
   static constexpr Duration kLoyalFor = std::chrono::milliseconds(300);
   static constexpr Duration kResignedFor = std::chrono::seconds(5);
+  static constexpr Duration kBusyFor = std::chrono::seconds(1);
 
   // `env` outlives the group.
   GroupContext(GroupEnv* env, GroupId id) : env(env), shard(env->shard), id(std::move(id)) {}
@@ -67,6 +72,8 @@ class GroupContext {
   GroupEnv* const env;
   LocalShard* const shard;
   const GroupId id;
+  // The position and size of the last large object that was read since the last merge.
+  std::pair<Hash128, size_t> last_large_read = {};
 
   // Differs in each start of this node, and rises.
   uint64_t boot() const { return shard->config->self.incarnation; }
@@ -94,6 +101,9 @@ class GroupContext {
   void OnHeardFrom(NodeId leader, size_t bytes = 0);
   void OnSilent(NodeId leader);
   void OnResigned(NodeId owner);
+  void OnBusy(NodeId leader);
+  // Until then, a missing answer is no sign that the node has failed.
+  TimePoint BusyUntil(NodeId node) const { return node == busy_ ? busy_until_ : TimePoint::min(); }
   // The leader that this owner has heard from within kLoyalFor; none: there is none that is still up and an owner.
   NodeId ActiveLeader();
   // The first owner that is up. Owners that have resigned, or have a full disk or a wrong clock, come last.
@@ -108,8 +118,8 @@ class GroupContext {
   TopologyVersion majorities_at_;
   uint64_t calls_sent_ = 0;
   Ballot highest_term_;
-  NodeId heard_from_, resigned_;
-  TimePoint loyal_until_, resigned_at_;
+  NodeId heard_from_, resigned_, busy_;
+  TimePoint loyal_until_, resigned_at_, busy_until_;
 };
 
 }  // namespace dynamo::consistent

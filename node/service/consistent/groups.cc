@@ -17,6 +17,8 @@ constexpr Duration kReviewEvery = std::chrono::seconds(1);
 // Only so many terms of a shard begin or end at a time without a client that waits for them.
 constexpr size_t kReviewedAtOnce = 8;
 constexpr Duration kShortPause = std::chrono::milliseconds(5);
+// A shard whose slow work makes no progress, as with a hanging disk, stops saying that it is busy.
+constexpr Duration kAnnounceFor = std::chrono::seconds(2), kAnnounceEvery = GroupContext::kLoyalFor / 2;
 
 }  // namespace
 
@@ -32,12 +34,17 @@ Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
   shard->peer_handlers.Add(this, &Groups::OnVotes);
   shard->peer_handlers.Add(this, &Groups::OnNotices);
   anti_entropy->OnRepairing([this](const PlacedKey& key) { OnDamaged(key); });
+  anti_entropy->OnRescan([this](ReplicaRange range) { return RepairSlots(range); });
+  env_.on_slow_work = [this] { OnSlowWork(); };
   AddProcedure(ProcedureId::kNothing, [](const std::string&, std::string_view, View*) { return Reply(); });
 }
 
 Groups::~Groups() = default;
 
-void Groups::AddProcedure(ProcedureId id, TypedProcedure procedure) { env_.procedures[id] = std::move(procedure); }
+void Groups::AddProcedure(ProcedureId id, TypedProcedure procedure, ReplyBySize by_size) {
+  env_.procedures[id] = std::move(procedure);
+  if (by_size != nullptr) env_.replies_by_size[id] = by_size;
+}
 
 // A node stores a topology before it votes in one of its types.
 Async<Status> Groups::Load() {
@@ -87,6 +94,23 @@ Async<> Groups::KeepReviewing() {
     const auto led = std::ranges::count_if(groups_, [](const auto& group) { return group.second->leader.leads(); });
     shard_->metrics->groups_led.Add(led - std::exchange(led_, led));
   }
+}
+
+void Groups::OnSlowWork() {
+  if (!std::exchange(announces_until_, shard_->Now() + kAnnounceFor)) shard_->env.scope->Spawn(AnnounceBusyLeaders());
+}
+
+// Otherwise the senders would make other owners take over, which would repeat the work and send the large slots, too.
+Async<> Groups::AnnounceBusyLeaders() {
+  while (shard_->Now() < *announces_until_) {
+    for (const auto& [id, group] : groups_) {
+      if (!group->leader.busy()) continue;
+      group->context.OnBusy(shard_->self);
+      notices_.OnBusy(&group->context);
+    }
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kAnnounceEvery);
+  }
+  announces_until_.reset();
 }
 
 Async<Reply> Groups::Run(Call call, TimePoint deadline) {
@@ -243,6 +267,14 @@ void Groups::OnDamaged(const PlacedKey& key) {
   // Until the repair, each step that has the key fails here.
   shard_->store.cache().Forget(key.position);
   Of({key.key.type, key.partition}).leader.Resign();
+}
+
+Async<bool> Groups::RepairSlots(ReplicaRange range) {
+  bool readable = true;
+  for (const GroupId& id : GroupsIn(range)) {
+    if (groups_.contains(id) && !co_await Of(id).RepairSlot()) readable = false;
+  }
+  co_return readable;
 }
 
 Async<> Groups::HandOver() {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -38,7 +39,7 @@ class Groups {
   // Both outlive it.
   Groups(LocalShard* shard, AntiEntropy* anti_entropy);
   ~Groups();
-  void AddProcedure(ProcedureId id, TypedProcedure procedure);
+  void AddProcedure(ProcedureId id, TypedProcedure procedure, ReplyBySize by_size = nullptr);
 
   // Precedes all requests. May be called again after a failure.
   Async<Status> Load();
@@ -79,6 +80,7 @@ class Groups {
 
  private:
   std::vector<GroupId> GroupsIn(ReplicaRange range) const;
+  Async<bool> RepairSlots(ReplicaRange range);
   bool IsHere(const GroupId& id) const;
   void OnRequest(NodeId from, peer::GroupRequest request, PeerReply<peer::GroupAnswer> reply);
   void OnVotes(NodeId from, peer::GroupVotes votes, PeerReply<peer::GroupVoted> reply);
@@ -86,6 +88,8 @@ class Groups {
   Async<> ServeAtItsTopology(NodeId from, peer::GroupRequest request, OnAnswer answer);
   void OnNotices(NodeId from, peer::GroupNotices notices, PeerReply<peer::Done> reply);
   Async<> KeepReviewing();
+  void OnSlowWork();
+  Async<> AnnounceBusyLeaders();
 
   LocalShard* shard_;
   VoteBatches votes_;
@@ -93,6 +97,7 @@ class Groups {
   Notices notices_;
   CatchUps catch_ups_;
   std::set<std::string, std::less<>> types_;
+  std::optional<TimePoint> announces_until_;
   int64_t led_ = 0;                                   // This shard's part of the metric.
   std::map<GroupId, std::unique_ptr<Group>> groups_;  // Those that were used. None is ever removed.
 };

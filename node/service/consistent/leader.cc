@@ -14,6 +14,7 @@ constexpr int kFetchesMax = 16;
 
 // A script can take long. After this time the shard serves other clients, while the step is decided.
 constexpr Duration kTurnOfAStep = std::chrono::milliseconds(5);
+constexpr Duration kLongRun = 4 * kTurnOfAStep;
 
 // Most reads ask only a bare majority. The other owners must hear from their leader often enough to stay loyal.
 constexpr Duration kAllConfirmEvery = GroupContext::kLoyalFor / 3;
@@ -87,6 +88,7 @@ Status Leader::CheckMayLead() {
 Async<Status> Leader::Open() {
   const Result<ValueRoom::Share> room = co_await AwaitRoomForOpening();
   if (!room) co_return Fail(room.error());
+  if (room->bytes() > ValueRoom::kSmallBytes) group_->env->on_slow_work();
   const Ballot term{group_->highest_term().round + 1, group_->boot(), shard_->self};
   group_->OnTerm(term);
   Round::Question prepare{{}, [this, term](TopologyVersion at) { return acceptor_->Prepare(term, at); }};
@@ -163,9 +165,10 @@ Async<Status> Leader::ServeSome() {
   Result<ValueRoom::Share> room =
       co_await group_->env->room.Await(std::exchange(room_wanted_, 0), queue_.front().deadline);
   if (!room) {
-    TakeFirst().answer(Fail(std::move(room.error())));
+    Take(0).answer(Fail(std::move(room.error())));
     co_return Status{};
   }
+  if (room->bytes() > ValueRoom::kSmallBytes) group_->env->on_slow_work();
   LoadedObjects loaded{*std::move(room)};
   const Result<size_t> count = co_await LoadCurrent(&loaded);
   if (!count) co_return Fail(count.error());
@@ -173,6 +176,7 @@ Async<Status> Leader::ServeSome() {
   if (Status may = CheckMayLead(); !may) co_return may;
 
   StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(), HasSpace()});
+  const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, &step);
   // A few bytes can write a large value. Only the last run of a call counts.
   size_t bytes = loaded.bytes + step.bytes();
@@ -181,9 +185,10 @@ Async<Status> Leader::ServeSome() {
     room_wanted_ = bytes;
     co_return Status{};
   }
+  if (bytes > ValueRoom::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
   std::vector<std::pair<OnAnswer, peer::GroupAnswer>> answers;
   for (Answer& result : results) {
-    OnAnswer send = TakeFirst().answer;
+    OnAnswer send = Take(0).answer;
     if (result) {
       answers.emplace_back(std::move(send), *std::move(result));
     } else {
@@ -200,10 +205,10 @@ Async<Status> Leader::ServeSome() {
   co_return done;
 }
 
-WaitingCall Leader::TakeFirst() {
-  WaitingCall first = std::move(queue_.front());
-  queue_.pop_front();
-  return first;
+WaitingCall Leader::Take(size_t place) {
+  WaitingCall taken = std::move(queue_[place]);
+  queue_.erase(queue_.begin() + static_cast<ptrdiff_t>(place));
+  return taken;
 }
 
 std::vector<Answer> Leader::RunCalls(size_t count, StepBuilder* step) const {
@@ -254,6 +259,14 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
   size_t count = 0;
   while (count < std::min(queue_.size(), kStepCallsMax) && loaded->bytes < kStepBytes) {
     const peer::GroupCall& call = queue_[count].call;
+    if (std::optional<Bytes> reply = ReplyWithoutLoading(group_, call)) {
+      Take(count).answer(AnswerWith(*std::move(reply)));
+      continue;
+    }
+    if (Status wanted = CheckStillWanted(queue_[count]); !wanted) {
+      Take(count).answer(Fail(std::move(wanted.error())));
+      continue;
+    }
     std::vector<KeyName> names = KeysOf(call);
     if (call.mode() == peer::GroupCall::CHANGE) names.push_back(ReceiptOf(call));
     const Status read = co_await LoadObjects(group_, std::move(names), loaded);
@@ -267,9 +280,7 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
     }
     // Another owner may be able to read the key.
     if (read.error().code == Errc::kStorage && group_->majorities().present.size() > 1) co_return Fail(read.error());
-    const OnAnswer answer = std::move(queue_[count].answer);
-    queue_.erase(queue_.begin() + static_cast<ptrdiff_t>(count));
-    answer(Fail(read.error()));
+    Take(count).answer(Fail(read.error()));
   }
   co_return count;
 }

@@ -60,7 +60,7 @@ class Leader {
 
   // After an error the calls that have not run are still in the queue.
   Async<Status> ServeSome();
-  WaitingCall TakeFirst();
+  WaitingCall Take(size_t place);
   // Runs at most `count` of the first calls, and leaves them in the queue. Those with an error have not run.
   std::vector<Answer> RunCalls(size_t count, StepBuilder* step) const;
   // Reads the current objects of the first calls in the queue, and returns the number of these calls.

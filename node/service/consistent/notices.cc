@@ -25,11 +25,14 @@ void Notices::OnDecided(GroupContext* group, const Slot& step) {
 
 void Notices::OnResigned(GroupContext* group) { NoticeOf(group, Duration(0)).set_resigned(true); }
 
+void Notices::OnBusy(GroupContext* group) { NoticeOf(group, Duration(0)).set_busy(true); }
+
 Async<> Notices::Flush() {
   flush_at_ = TimePoint::max();
   std::map<std::pair<NodeId, ShardIndex>, peer::GroupNotices> messages;
   for (const auto& [id, due] : std::exchange(due_, {})) {
-    for (const NodeId node : due.notice.resigned() ? shard_->topology().MemberIds() : due.group->majorities().All()) {
+    const bool for_senders = due.notice.resigned() || due.notice.busy();
+    for (const NodeId node : for_senders ? shard_->topology().MemberIds() : due.group->majorities().All()) {
       if (node == shard_->self || !shard_->IsUp(node) || !shard_->view()->nodes.contains(node)) continue;
       peer::GroupNotices& message = messages[{node, shard_->ShardAt(node, id.partition)}];
       dynamo::ToProto(*shard_, {id.partition, 0}, message.mutable_range());

@@ -1,5 +1,5 @@
-// Tells the other nodes which steps this shard's leaders have decided, and where they resign. The notices for one shard
-// of a node travel in one message. A lost notice only delays the merge of a step (rule 3).
+// Tells the other nodes which steps this shard's leaders have decided, and where they are busy or resign. The notices
+// for one shard of a node travel in one message. A lost notice only delays the merge of a step (rule 3).
 #pragma once
 
 #include <chrono>
@@ -20,6 +20,7 @@ class Notices {
   void OnDecided(GroupContext* group, const Slot& step);
   // For all members, at once.
   void OnResigned(GroupContext* group);
+  void OnBusy(GroupContext* group);
   // Sends all notices now, and waits a moment for the answers.
   Async<> Flush();
 

@@ -31,6 +31,7 @@ struct Sender::Attempts {
   uint32_t deferred = 0;    // Of the refused ones.
   bool must_defer = false;  // The latest one is such.
   TimePoint next_at = TimePoint::min();
+  NodeId awaited;  // The owner of the latest attempt, until it answers.
 
   bool had_no_effect() const { return refused == begun; }
 };
@@ -93,6 +94,11 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
       Defer(*call, attempts);
     }
     if (attempts->had_no_effect() && IsFinalRefusal(attempts->error.code)) break;
+    // The call may not have reached the busy leader, so some time is left to ask another owner.
+    if (attempts->awaited) {
+      attempts->next_at =
+          std::max(attempts->next_at, std::min(group_->BusyUntil(attempts->awaited), deadline - kSilenceMax));
+    }
     if (shard_->Now() < attempts->next_at) {
       attempts->changed = Event(*shard_->env.scope);
       co_await WaitUntil(attempts->changed, *shard_->env.clock, std::min(attempts->next_at, deadline));
@@ -112,6 +118,8 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     asked.clear();
     attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
   }
+  if (!attempts->reply && shard_->Now() >= deadline && deadline < group_->BusyUntil(group_->ExpectedLeader()))
+    attempts->error = {Errc::kOverloaded, "overload: large values or long scripts delay the key's leader"};
   if (deferred_.contains(call->count()))
     attempts->error = {Errc::kOverloaded, "overload: too many long replies of the key's partition are under way"};
   OnEnded(*attempts, began);
@@ -157,7 +165,9 @@ NodeId Sender::NextOwner(const std::set<NodeId>& asked) {
 void Sender::Attempt(NodeId owner, const peer::GroupCall& call, TimePoint deadline,
                      const std::shared_ptr<Attempts>& attempts) {
   attempts->next_at = shard_->DeadlineAfter(kSilenceMax, call.arguments().size());
+  attempts->awaited = owner;
   OnAnswer on_answer = [this, owner, attempts, number = ++attempts->begun](Answer answer) {
+    if (number == attempts->begun) attempts->awaited = {};
     if (answer && answer->verdict() == peer::GroupAnswer::REFUSED) {
       ++attempts->refused;
       ++attempts->deferred;

@@ -16,7 +16,7 @@ namespace dynamo::consistent {
 
 class Sender {
  public:
-  // After this time without an answer, the next owner is asked to take over.
+  // After this time without an answer, the next owner is asked to take over, unless the leader says that it is busy.
   static constexpr Duration kSilenceMax = std::chrono::milliseconds(500);
   // A call that has had no effect is refused after it has found no majority for this time. For as long after
   // a refusal, the shard's calls do not wait for a majority, so that the waits of a pipeline do not add up.

@@ -122,12 +122,15 @@ Async<Result<peer::NamesPage>> NamesServer::Read(peer::NamesGet get) {
 Async<Result<std::vector<NamesServer::Holding>>> NamesServer::AskShards(std::shared_ptr<const Asked> asked,
                                                                         bool before_reading) {
   const ShardContext& here = *shard_;
+  // A consistent type may have to find new leaders first.
+  const BucketType* type = here.TypeOf({asked->get.type(), {}, {}});
+  const TimePoint deadline =
+      type != nullptr && type->consistent() ? here.Now() + here.config->request_timeout : here.ReplicaDeadline();
   std::vector<Async<Result<Holding>>> calls;
   for (ShardIndex index = 0; index < here.env.link->count(); ++index) {
     NamesServer* there = of_shard_(index);
     ShardWork<Result<Holding>> work = [=] { return LookAt(there, asked, before_reading); };
-    calls.push_back(
-        CallShard<Result<Holding>>(here.env, there->shard_->env, index, here.ReplicaDeadline(), std::move(work)));
+    calls.push_back(CallShard<Result<Holding>>(here.env, there->shard_->env, index, deadline, std::move(work)));
   }
   std::vector<Holding> holdings;
   std::vector<Result<Holding>> answers = co_await AwaitAll(here.env.scope, std::move(calls));

@@ -28,12 +28,24 @@ consistent::Call CallFor(const PlacedKey& key, consistent::ProcedureId procedure
   return {{key.key.type, key.partition}, {{key.key.bucket, key.key.key}}, procedure, std::move(arguments), mode};
 }
 
+Bytes WithheldObject(size_t bytes) {
+  Bytes withheld(1, kWithheldObject);
+  ByteWriter(&withheld).Varint(bytes);
+  return withheld;
+}
+
 Bytes ReplyToGet(const Object& found, uint64_t bytes_max) {
   Bytes encoded = found.never_written() ? Bytes() : EncodeObject(found);
-  if (encoded.size() <= bytes_max) return encoded;
-  Bytes withheld(1, kWithheldObject);
-  ByteWriter(&withheld).Varint(encoded.size());
-  return withheld;
+  if (encoded.size() > bytes_max) return WithheldObject(encoded.size());
+  return encoded;
+}
+
+std::optional<Bytes> WithholdBySize(std::string_view arguments, size_t bytes) {
+  ByteReader in(arguments);
+  if (static_cast<ObjectVerb>(in.U8()) != ObjectVerb::kGet) return std::nullopt;
+  in.String();
+  if (bytes <= in.Varint()) return std::nullopt;
+  return WithheldObject(bytes);
 }
 
 Bytes ArgumentsOf(ObjectVerb verb, std::string_view context) {
@@ -105,7 +117,7 @@ consistent::Reply RunRestoreCall(const std::string& type, std::string_view argum
 
 ConsistentObjects::ConsistentObjects(LocalShard* shard, consistent::Groups* groups, ValueRoom* room)
     : shard_(shard), groups_(groups), room_(room) {
-  groups->AddProcedure(consistent::ProcedureId::kObject, std::bind_front(RunObjectCall, shard));
+  groups->AddProcedure(consistent::ProcedureId::kObject, std::bind_front(RunObjectCall, shard), WithholdBySize);
   groups->AddProcedure(consistent::ProcedureId::kRestore, RunRestoreCall);
 }
 

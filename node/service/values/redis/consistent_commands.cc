@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "node/core/paxos/proposer.h"
+#include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
 #include "node/protocol/messages.h"
 #include "node/service/values/forward/forward_codec.h"
@@ -34,6 +35,12 @@ Error TooManyElements() {
       Errc::kTooLarge,
       fmt::format("the hashes and sets of one request can have at most {} elements together in a consistent database",
                   kElementsMax)};
+}
+
+// The leader would refuse the command only after it has built them.
+bool HasTooManyElements(const redis::Command& command) {
+  const bool restores = command.size() > 3 && SameWord(command[0], "restore");
+  return restores ? redis::command::FieldsInDump(command[3]) > kElementsMax : command.size() > 2 + 2 * kElementsMax;
 }
 
 // Does not decode them.
@@ -168,9 +175,7 @@ Async<consistent::Reply> ConsistentCommands::RunWhenAdmitted(const consistent::C
 }
 
 Async<Result<CommandsReply>> ConsistentCommands::Execute(KeyPtr key, CommandsRequest request, TimePoint deadline) {
-  // The leader would refuse these only after it has built them.
-  const auto is_too_long = [](const redis::Command& command) { return command.size() > 2 + 2 * kElementsMax; };
-  if (std::ranges::any_of(request.commands, is_too_long)) co_return Fail(TooManyElements());
+  if (std::ranges::any_of(request.commands, HasTooManyElements)) co_return Fail(TooManyElements());
   size_t name_bytes = 0;
   for (const Bytes& name : request.named_keys) name_bytes += redis::KeyIn(name).size();
   if (name_bytes > kNameBytesMax) {

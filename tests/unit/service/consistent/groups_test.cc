@@ -130,6 +130,21 @@ TEST(Groups, DoNotBelieveAnOwnerThatHasDroppedTables) {
   ExpectSeats(cluster, 2, "taken");
 }
 
+TEST(Groups, RepairReplacesDamagedSlots) {
+  SimClusterConfig config = ConsistentCluster::Config(3);
+  config.disk.compactions = 0;
+  ConsistentCluster cluster(config);
+  TakeSeats(cluster, 0, "taken");
+  cluster.RunFor(5s);
+  cluster.node(0).disk().Rot(ColumnFamily::kMeta, "group/even/", "group/promise/");
+  AdminHandler& admin = cluster.node(0).admin();
+  Must(admin.StartRepair("slots", std::nullopt));
+  ASSERT_TRUE(cluster.RunUntil([&] { return admin.Repair("slots")->state == RepairProgress::State::kDone; }));
+  EXPECT_EQ(admin.Repair("slots")->keys_failed, 0u);
+  cluster.Crash({1});
+  ExpectSeats(cluster, 2, "taken");
+}
+
 TEST(Groups, ReplaceALostDiskWithoutALoss) {
   ConsistentCluster cluster(ConsistentCluster::Config(3, 1));
   cluster.Crash({2});

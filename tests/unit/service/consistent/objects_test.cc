@@ -136,6 +136,25 @@ TEST(ConsistentObjects, OfManyGroupsAreSentOnlyWhenThereIsRoom) {
   for (const auto& answer : answers) EXPECT_TRUE(ValuesOf(Must(answer->value()).object).front() == value);
 }
 
+TEST(ConsistentObjects, AreNotReadAgainOnlyForTheirSize) {
+  SimClusterConfig config = ConsistentCluster::Config(3);
+  config.disk.memory_misses = 1;
+  config.service.vclock_cache_entries = 0;
+  ConsistentCluster cluster(config);
+  Must(cluster.Put(0, Seat(1), std::string(1 << 20, 'v')));
+  Must(cluster.Get(0, Seat(1)));
+  cluster.RunFor(1s);
+  for (size_t node = 0; node < cluster.size(); ++node) cluster.node(node).disk().SetReadErrors(1);
+  ReadOptions only_small;
+  only_small.bytes_max = 1000;
+  for (const QuorumValue r : {QuorumValue(), QuorumValue::One()}) {
+    only_small.r = r;
+    const Result<GetReply> read = cluster.Get(0, Seat(1), only_small);
+    ASSERT_FALSE(read);
+    EXPECT_EQ(read.error().code, Errc::kTooLarge) << read.error().message;
+  }
+}
+
 TEST(ConsistentObjects, HaveOtherEntityTagsInAnotherCluster) {
   const auto tag_after = [](Duration time) {
     ConsistentCluster cluster(ConsistentCluster::Config(3));

@@ -103,6 +103,25 @@ TEST_F(ConsistentRedis, WritesLargeValuesOfManyGroupsInTurns) {
   for (const auto& answer : answers) EXPECT_EQ(redis::RespOf(Must(answer->value())), ":5000001\r\n");
 }
 
+TEST_F(ConsistentRedis, KeepsALeaderThatLargeValuesDelay) {
+  const std::vector<size_t> walk = cluster_.WalkOf(redis::ObjectOf(0, "key"));
+  Do(walk[3], {{"setrange", "key", "1100000", "x"}});
+  const auto forwards = [&] { return ShardOf(cluster_, walk[3]).context().metrics->forwards.value(); };
+  const auto before = forwards();
+  // Each read is a round of its own, so the last one waits for two seconds.
+  constexpr size_t kReads = 20;
+  cluster_.network().config().delay_min = cluster_.network().config().delay_max = 50ms;
+  std::deque<RedisConnection> readers;
+  std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
+  for (size_t read = 0; read < kReads; ++read) {
+    readers.emplace_back(&cluster_, walk[3], Rng(read));
+    answers.push_back(cluster_.Begin(readers.back().Send({{"exists", "key"}}, 20s)));
+  }
+  cluster_.RunFor(4s);
+  for (const auto& answer : answers) EXPECT_EQ(redis::RespOf(Must(answer->value())), ":1\r\n");
+  EXPECT_EQ(forwards() - before, kReads);
+}
+
 TEST_F(ConsistentRedis, WritesLongRepliesOfManyClientsOnlyAFewTimes) {
   constexpr size_t kClients = 300, kValueBytes = 60'000;
   Do(0, {{"set", "key", std::string(kValueBytes, 'v')}});
@@ -158,6 +177,11 @@ TEST_F(ConsistentRedis, NamesTheLimitThatARequestExceeds) {
   EXPECT_THAT(Do(0, {{"copy", "{t}large", "{t}copy"}}), HasSubstr("at most 50000 elements"));
   const redis::Command there{"rename", "{t}large", "{t}other"}, back{"rename", "{t}other", "{t}large"};
   EXPECT_THAT(Do(0, {{"multi"}, there, back, there, back, {"exec"}}), HasSubstr("more than 16777216 bytes"));
+  EXPECT_THAT(Do(0, {{"multi"}, {"del", "{t}large", "{t}a"}, add, {"del", "{t}large"}, add, add, {"exec"}}),
+              HasSubstr("100000 elements or more"));
+  redis::Command of_one_set(100, "{t}large");
+  of_one_set[0] = "sdiff";
+  EXPECT_EQ(Do(0, {of_one_set}), "*0\r\n");
   EXPECT_EQ(Do(0, {there, back}), "+OK\r\n");
   EXPECT_EQ(Do(0, {{"sadd", "{t}small", "more"}}), ":1\r\n");
   EXPECT_THAT(Do(0, {{"sunion", "{t}large", "{t}small"}}), HasSubstr("at most 50000 elements"));
@@ -185,6 +209,14 @@ TEST_F(ConsistentRedis, FlushesWhatALeaderHasAcknowledgedJustBeforeItsEnd) {
   cluster_.node(walk[0]).Crash();
   EXPECT_EQ(Do(walk[3], {{"flushdb"}}), "+OK\r\n");
   EXPECT_EQ(Do(walk[3], {{"exists", "key"}}), ":0\r\n");
+}
+
+TEST_F(ConsistentRedis, ListsAfterATakeoverThatOutlastsTheTimeoutOfAReplica) {
+  const std::vector<size_t> walk = cluster_.WalkOf(redis::ObjectOf(0, "key"));
+  Do(walk[3], {{"set", "key", "value"}});
+  cluster_.node(walk[0]).Crash();
+  cluster_.network().config().delay_min = cluster_.network().config().delay_max = 120ms;
+  EXPECT_EQ(Do(walk[3], {{"dbsize"}}), ":1\r\n");
 }
 
 TEST_F(ConsistentRedis, SaysThatNoKeyHasChangedWithoutAMajority) {
