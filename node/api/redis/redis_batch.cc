@@ -292,10 +292,10 @@ redis::Reply RedisBatch::ReplyTo(const QueuedRequest& added) {
         std::ranges::find_if(replies, [](const redis::Reply& one) { return one.is_error() && one != redis::NotRun(); });
     if (cause != replies.end()) replies.front() = *cause;
   }
-  const auto failed = static_cast<size_t>(std::ranges::count_if(replies, &redis::Reply::is_error));
+  const auto shown = std::ranges::find_if(replies, &redis::Reply::is_error);
   const bool in_part =
-      type.writes() && failed > 0 && replies.size() > 1 && std::ranges::any_of(replies, [&](const redis::Reply& one) {
-        return one != replies.front() && one != redis::NotRun() && !ChangedNothing(one);
+      type.writes() && shown != replies.end() && std::ranges::any_of(replies, [&](const redis::Reply& one) {
+        return one != *shown && one != redis::NotRun() && !ChangedNothing(one);
       });
   redis::Reply reply = redis::Combine(type, std::move(replies));
   return in_part ? AfterPartialEffect(reply, "some of the keys may have changed") : std::move(reply);

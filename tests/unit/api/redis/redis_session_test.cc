@@ -396,6 +396,14 @@ TEST_F(RedisSessionTest, RenameNxWritesItsTargetOnce) {
   EXPECT_EQ(std::ranges::count_if(redis_.steps, [](const std::string& step) { return step.starts_with("taken"); }), 1);
 }
 
+TEST_F(RedisSessionTest, ARefusalOfOneKeyDoesNotHideTheChangeOfAnother) {
+  redis_.before_step = [](const std::string& key) {
+    return key == "a" ? Status() : Fail({Errc::kUnavailable, "no majority", Effect::kNone});
+  };
+  for (const char* command : {"MSET a 1 b 2\r\n", "DEL a b\r\n", "MSET b 2 a 1\r\n"})
+    EXPECT_EQ(Ask(command), "-ERR some of the keys may have changed: no majority\r\n") << command;
+}
+
 TEST_F(RedisSessionTest, AnErrorOfOneKeyDoesNotSayThatNothingHasChanged) {
   redis_.before_step = [](const std::string& key) { return key == "a" ? Status() : Fail(Errc::kOverloaded, "busy"); };
   EXPECT_EQ(Ask("MSET a 1 b 2\r\n"), "-ERR some of the keys may have changed: busy\r\n");
