@@ -4,7 +4,8 @@
 
 namespace dynamo {
 
-Listing::Listing(ListingHandler* handler, ListRequest request) : handler_(handler), request_(std::move(request)) {
+Listing::Listing(const ApiEnv* env, ListRequest request, Gaps gaps)
+    : env_(env), request_(std::move(request)), gaps_(gaps) {
   if (request_.timeout) deadline_ = std::chrono::steady_clock::now() + *request_.timeout;
 }
 
@@ -14,8 +15,10 @@ Async<Result<std::vector<std::string>>> Listing::Next() {
     if (left <= Duration::zero()) co_return Fail(Errc::kTimeout, "the listing is incomplete; request a longer timeout");
     request_.timeout = left;
   }
-  auto page = co_await handler_->List(request_);
+  auto page = co_await env_->listings->List(request_);
   if (!page) co_return Fail(std::move(page.error()));
+  if (page->no_majority && gaps_ == Gaps::kUnmarked && env_->redis->IsConsistent(request_.type))
+    co_return Fail(Errc::kUnavailable, "no majority of the owners of some keys answers, so the listing may lack names");
   request_.after = std::move(page->through);
   ended_ = !page->more;
   no_majority_ |= page->no_majority;

@@ -49,6 +49,7 @@ struct ListingCoordinator::Progress {
   bool other_owners = false;  // By the topology of a node that was asked.
   bool incomplete = false;    // Their names are still being collected.
   std::string without_listings = {}, failure = {};
+  bool consistent = false;  // An owner may then be silent because it waits for a majority.
 };
 
 ListingCoordinator::ListingCoordinator(LocalShard* shard, NamesServer* own)
@@ -119,7 +120,9 @@ Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
   if (progress.incomplete) {
     return {Errc::kUnavailable, "the names in " + partitions + " are still being collected: try again later"};
   }
-  return {Errc::kUnavailable, "no owner of " + partitions + " answers" + progress.failure};
+  return {Errc::kUnavailable,
+          fmt::format("no {} of {} answers{}", progress.consistent ? "majority of the owners" : "owner", partitions,
+                      progress.failure)};
 }
 
 Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint deadline) {
@@ -134,6 +137,8 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   get.set_bucket(request.bucket);
   get.set_after(SortedName(request.after, buckets));
   Progress progress{get.after(), deadline, CoverageRound(shard_->topology().partitions)};
+  const BucketType* const listed = shard_->TypeOf(type);
+  progress.consistent = listed != nullptr && listed->consistent();
   for (;;) {
     // All owners that are up: an acknowledged name may be on one of them only, until hints are delivered.
     const CoveragePlan plan = NextNodes(request.type, &progress.round);

@@ -35,7 +35,7 @@ class FakeRedisHandler : public RedisHandler {
                             .unknown = std::move(results->unknown),
                             .at_limit = results->at_limit};
   }
-  bool IsConsistent(std::string_view /*type*/) const override { return false; }
+  bool IsConsistent(std::string_view type) const override { return type == "seats"; }
   WallMicros CorrectedWallTime() const override { return true_time; }
   Status CheckNotRemoved() const override { return membership; }
   LongSteps& long_steps() override { return long_steps_; }

@@ -180,7 +180,8 @@ Async<HttpAnswer> AnswerListing(const ApiEnv* env, HttpRoute route, bool head) {
     if (options->properties) properties = PropertiesToJson(*found, route.key);
   }
   ListRequest request{route.key.type, route.key.bucket, "", options->timeout};
-  const auto body = std::make_shared<ListingBody>(Listing(env->listings, std::move(request)), field, *options);
+  const auto gaps = options->stream && options->percent_encoded ? Listing::Gaps::kMarked : Listing::Gaps::kUnmarked;
+  const auto body = std::make_shared<ListingBody>(Listing(env, std::move(request), gaps), field, *options);
   HttpAnswer answer = JsonResponse(HttpStatus::ok, body->Beginning(std::move(properties)));
   if (!head) {
     const auto first = co_await body->NextPage();

@@ -206,7 +206,7 @@ Async<Bytes> PbSession::ListBuckets(riak::ListBucketsReq request) {
   list.type = TypeOf(request.has_type(), request.type());
   list.timeout = TimeoutFromMilliseconds(request.timeout());
   if (auto refusal = Refuse(Permission::kListBuckets, {list.type, ""})) co_return std::move(*refusal);
-  Listing listing(env_.listings, std::move(list));
+  Listing listing(&env_, std::move(list));
   if (request.stream()) co_return co_await SendNames(PbCode::kListBucketsResp, std::move(listing));
   co_return co_await CollectBuckets(std::move(listing));
 }
@@ -218,7 +218,7 @@ Async<Bytes> PbSession::ListKeys(riak::ListKeysReq request) {
   if (auto refusal = Refuse(Permission::kListKeys, {of.type, of.bucket})) co_return std::move(*refusal);
   ListRequest list{of.type, of.bucket, "", std::nullopt};
   list.timeout = TimeoutFromMilliseconds(request.timeout());
-  co_return co_await SendNames(PbCode::kListKeysResp, Listing(env_.listings, std::move(list)));
+  co_return co_await SendNames(PbCode::kListKeysResp, Listing(&env_, std::move(list)));
 }
 
 Async<Bytes> PbSession::SendNames(PbCode code, Listing listing) {

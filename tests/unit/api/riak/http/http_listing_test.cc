@@ -149,6 +149,8 @@ TEST_F(HttpListingTest, TheLastDocumentTellsOfAPageWithoutAMajority) {
             R"({"percent_encoded_names":true,"buckets":[],"no_majority":true})");
   EXPECT_EQ(BodyOf("/buckets?buckets=stream"), R"({"buckets":[]})");
   EXPECT_EQ(BodyOf("/buckets?buckets=page"), R"({"buckets":[],"next":"1","no_majority":true})");
+  EXPECT_EQ(List("/types/seats/buckets?buckets=stream&percent_encoded_names=true").status, 200u);
+  EXPECT_EQ(List("/types/seats/buckets?buckets=stream").status, 503u);
 }
 
 TEST_F(HttpListingTest, AnErrorOfTheFirstPageIsTheResponse) {
