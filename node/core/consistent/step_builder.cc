@@ -24,13 +24,13 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   Reply reply = procedure(&view);
   last_version_ = view.version();
   if (reply) {
-    if (Status kept = Keep(view.TakeWrites()); !kept) reply = Fail(std::move(kept.error()));
+    if (Status kept = Keep(view.TakeWrites(), reply->size()); !kept) reply = Fail(std::move(kept.error()));
   }
   receipt.Add(id, reply);
   return reply;
 }
 
-Status StepBuilder::Keep(Objects writes) {
+Status StepBuilder::Keep(Objects writes, size_t reply_bytes) {
   std::vector<Bytes> encoded;
   size_t bytes = 0;
   for (const auto& [name, object] : writes) {
@@ -41,6 +41,12 @@ Status StepBuilder::Keep(Objects writes) {
   if (bytes > kCallBytesMax) {
     return Fail(Errc::kTooLarge, fmt::format("the request writes {} bytes; the limit of a consistent bucket type is {}",
                                              bytes, kCallBytesMax));
+  }
+  if (reply_bytes >= Receipt::kFullBytes && bytes + reply_bytes > kCallBytesMax) {
+    return Fail(
+        Errc::kTooLarge,
+        fmt::format("the request writes and returns {} bytes together; the limit of a consistent bucket type is {}",
+                    bytes + reply_bytes, kCallBytesMax));
   }
   bytes_ += bytes;
   auto next = encoded.begin();

@@ -26,8 +26,8 @@ class StepBuilder {
   // The procedure's writes are dropped.
   Reply Read(const std::vector<KeyName>& names, const Procedure& procedure) const;
   // A repeated change gets its first reply, also if that was an error. kTooLarge: the change writes more than
-  // kCallBytesMax. kReadOnly: there is no space for its values. kCorrupt: the receipt is malformed.
-  // nullopt: the receipt is full (Receipt::IsFullFor), and the change has not run.
+  // kCallBytesMax, with its reply if that is long. kReadOnly: there is no space for its values. kCorrupt: the receipt
+  // is malformed. nullopt: the receipt is full (Receipt::IsFullFor), and the change has not run.
   std::optional<Reply> Change(const ChangeId& id, const KeyName& receipt_name, const std::vector<KeyName>& names,
                               const Procedure& procedure);
 
@@ -39,7 +39,7 @@ class StepBuilder {
   Bytes Writes() const;
 
  private:
-  Status Keep(Objects writes);
+  Status Keep(Objects writes, size_t reply_bytes);
 
   Objects objects_;
   Inputs inputs_;

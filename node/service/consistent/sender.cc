@@ -114,7 +114,9 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     }
     if (!may_succeed) attempts->error = group_->NoMajority();
     const bool fails_for_long = attempts->error.code != Errc::kUnavailable && shard_->Now() >= patient_until;
-    if (attempts->had_no_effect() && (may_succeed ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
+    // Owners that only other nodes reach are of no use once the reachable owners have refused to pass the call on.
+    const bool has_majority = group_->majorities().AreReached([this](NodeId owner) { return shard_->IsUp(owner); });
+    if (attempts->had_no_effect() && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
     asked.clear();
     attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
   }

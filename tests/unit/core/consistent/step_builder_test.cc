@@ -77,6 +77,11 @@ TEST_F(Steps, RunOnlyTheLowestChangeOfAFullReceipt) {
   EXPECT_EQ(Change(4, Append("b"), /*floor=*/3).value(), "ab");
 }
 
+TEST_F(Steps, CountALongReplyAsWritten) {
+  EXPECT_FALSE(Change(1, Append(Bytes(kCallBytesMax / 2, 'a'))));
+  EXPECT_EQ(Change(2, Append("b")).value(), "b");
+}
+
 TEST_F(Steps, RefuseValuesWithoutSpaceOrPastTheLimit) {
   EXPECT_EQ(Change(1, Append(Bytes(kCallBytesMax, 'a'))).error().code, Errc::kTooLarge);
   EXPECT_EQ(Change(2, Append("b")).value(), "b");

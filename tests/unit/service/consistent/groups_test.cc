@@ -43,6 +43,17 @@ TEST(Groups, ServeBothEndsOfACutLink) {
   for (size_t turn = 0; turn < 10; ++turn) EXPECT_LT(cluster.KeepWriting(walk[turn % 2], Seat(1), 50ms), 1s);
 }
 
+TEST(Groups, RefuseSoonAtAnOwnerThatReachesOnlyOtherMembers) {
+  ConsistentCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
+  Must(cluster.Put(walk[0], Seat(1), "value"));
+  for (const size_t owner : {1U, 2U}) cluster.CutLink(walk[0], walk[owner]);
+  cluster.RunFor(30s);
+  const TimePoint began = cluster.now();
+  for (int write = 0; write < 3; ++write) EXPECT_FALSE(cluster.Put(walk[0], Seat(1), "refused"));
+  EXPECT_LT(cluster.now() - began, 2s);
+}
+
 TEST(Groups, ConfirmReadsWithABareMajorityUntilOneOfItIsSilent) {
   constexpr size_t kReads = 100;
   for (const size_t silent : {1U, 2U}) {
