@@ -1,10 +1,15 @@
 #include "tools/dynamoctl/transfer/redis_key_copier.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <string_view>
 #include <utility>
 
+#include "node/core/consistent/view.h"
+#include "node/core/redis/consistent_limits.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/numbers.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
@@ -21,6 +26,18 @@ constexpr int64_t kSameExpiryMs = 2000;
 constexpr const char* kUnfinishedMark = "dynamoctl import has not finished this key";
 // Of a transaction that finds its watched key changed.
 constexpr int kWatchedAttemptsMax = 50;
+
+// The first piece replaces the key, so a refusal of a later piece would lose the old value.
+Status CheckFitsConsistentDatabase(const ImportedKey& key) {
+  size_t bytes = 0;
+  for (const RedisReply& item : key.value.items) bytes += item.text.size();
+  // kUnfinishedMark is an element, too.
+  if (key.value.items.size() / key.kind->words < redis::kConsistentElementsMax && bytes < consistent::kValueBytesMax)
+    return {};
+  return Fail(Errc::kConflict,
+              fmt::format("not imported: a consistent database needs fewer than {} elements and {} bytes",
+                          redis::kConsistentElementsMax, consistent::kValueBytesMax));
+}
 
 // Also looks into the reply to EXEC. nullptr: there is none.
 const RedisReply* FirstError(std::span<const RedisReply> replies) {
@@ -520,6 +537,9 @@ Status KeyCopier::WritePieces(ImportedKey* key) {
   const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
   size_t done = 0;
   if (!key->resumed) {
+    if (target_database() >= redis::kFirstConsistentDatabase) {
+      if (Status fits = CheckFitsConsistentDatabase(*key); !fits) return fits;
+    }
     // It is not repeated: only a new comparison tells an earlier attempt from a client.
     const auto first = target_.Run(target_database(), {WriteOf(*key, pieces[done++], replaces(), /*unfinished=*/true)});
     if (!first) return Fail(first.error());
@@ -533,8 +553,11 @@ Status KeyCopier::WritePieces(ImportedKey* key) {
     if (added) continue;
     if (added.error().code != Errc::kCorrupt && added.error().code != Errc::kTooLarge) return added;
     const bool removed = TakeBack(*key, std::span(pieces).first(done));
-    return Fail(Errc::kCorrupt, added.error().message + (removed ? "; the key is not in the store now"
-                                                                 : "; a part of the key is in the store"));
+    // That nothing was written is true only of the last piece.
+    const std::string& refusal = added.error().message;
+    return Fail(Errc::kCorrupt,
+                refusal.substr(0, refusal.find("; nothing was written")) +
+                    (removed ? "; the key is not in the store now" : "; a part of the key is in the store"));
   }
   if (Status finished = Finish(*key); !finished) return finished;
   // The earlier pieces are from an earlier read of the source.
