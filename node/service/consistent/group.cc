@@ -65,6 +65,8 @@ Async<Status> Group::AwaitMerge() {
   // The leader has failed, or its notice is lost. An empty change settles the step.
   if (const Reply settled = co_await sender.Run({}, deadline); !settled) co_return Fail(settled.error());
   if (co_await acceptor.AwaitMerge(shard_->ReplicaDeadline())) co_return Status{};
+  // A former owner gets no more steps, and no longer answers for the partition.
+  if (!context.majorities().IsPresent(shard_->self)) co_return Status{};
   co_return Fail(Errc::kUnavailable, "the last writes of a consistent partition have not arrived");
 }
 

@@ -11,6 +11,7 @@
 
 #include "node/core/paxos/proposer.h"
 #include "node/core/redis/call.h"
+#include "node/core/redis/consistent_limits.h"
 #include "node/core/redis/key_name.h"
 #include "node/protocol/messages.h"
 #include "node/service/values/forward/forward_codec.h"
@@ -24,23 +25,27 @@ constexpr char kUnchanged = 1, kChanged = 2;
 // The whole reply to commands that have to wait. They wait at their sender, since the leader's queue has an order.
 constexpr std::string_view kNotAdmitted = "\3";
 
-// Of the hashes and sets of one call. The leader decodes all of them, and must not seem silent meanwhile.
-constexpr uint64_t kElementsMax = 50'000;
-
-// Of the keys of one call. The sender, the leader and the step each hold several copies of a name.
-constexpr size_t kNameBytesMax = 1u << 20;
-
 Error TooManyElements() {
   return {
       Errc::kTooLarge,
       fmt::format("the hashes and sets of one request can have at most {} elements together in a consistent database",
-                  kElementsMax)};
+                  redis::kConsistentElementsMax)};
 }
 
-// The leader would refuse the command only after it has built them.
-bool HasTooManyElements(const redis::Command& command) {
-  const bool restores = command.size() > 3 && SameWord(command[0], "restore");
-  return restores ? redis::command::FieldsInDump(command[3]) > kElementsMax : command.size() > 2 + 2 * kElementsMax;
+// The leader would notice these only after it has built the elements.
+Status CheckSizeOfCommands(const std::vector<redis::Command>& commands) {
+  size_t words = 0;
+  for (const redis::Command& command : commands) {
+    const bool restores = command.size() > 3 && SameWord(command[0], "restore");
+    const uint64_t restored = restores ? redis::command::FieldsInDump(command[3]).value_or(0) : 0;
+    if (restored > redis::kConsistentElementsMax) return Fail(TooManyElements());
+    words += command.size() + restored;
+  }
+  if (words <= redis::kConsistentWordsMax) return {};
+  return Fail({Errc::kTooLarge,
+               fmt::format("a command or transaction can have at most {} words in a consistent database",
+                           redis::kConsistentWordsMax),
+               Effect::kNone});
 }
 
 // Does not decode them.
@@ -116,7 +121,7 @@ consistent::Reply RunCommandsCall(RedisKeys* shared, const std::string& /*type*/
   uint64_t elements = 0;
   for (size_t place = 0; place < view->names().size(); ++place) elements += ElementsOf(view->Get(place));
   // An import can bring a larger key, which stays usable by itself.
-  if (elements > kElementsMax && view->names().size() > 1) return Fail(TooManyElements());
+  if (elements > redis::kConsistentElementsMax && view->names().size() > 1) return Fail(TooManyElements());
 
   redis::NamedKeys keys;
   std::vector<redis::KeyState*> states;
@@ -138,7 +143,7 @@ consistent::Reply RunCommandsCall(RedisKeys* shared, const std::string& /*type*/
 
   uint64_t elements_after = 0;
   for (const auto& [name, key] : keys) elements_after += key.state.field_count();
-  if (elements_after > std::max(kElementsMax, elements)) return Fail(TooManyElements());
+  if (elements_after > std::max(redis::kConsistentElementsMax, elements)) return Fail(TooManyElements());
   for (size_t place = 0; place < states.size(); ++place) {
     const redis::KeyState& state = *states[place];
     if (!state.changed()) continue;
@@ -175,14 +180,14 @@ Async<consistent::Reply> ConsistentCommands::RunWhenAdmitted(const consistent::C
 }
 
 Async<Result<CommandsReply>> ConsistentCommands::Execute(KeyPtr key, CommandsRequest request, TimePoint deadline) {
-  if (std::ranges::any_of(request.commands, HasTooManyElements)) co_return Fail(TooManyElements());
+  if (Status small = CheckSizeOfCommands(request.commands); !small) co_return Fail(std::move(small.error()));
   size_t name_bytes = 0;
   for (const Bytes& name : request.named_keys) name_bytes += redis::KeyIn(name).size();
-  if (name_bytes > kNameBytesMax) {
+  if (name_bytes > redis::kConsistentNameBytesMax) {
     co_return Fail(
         Errc::kTooLarge,
         fmt::format("the names of the keys of one request can have at most {} bytes together in a consistent database",
-                    kNameBytesMax));
+                    redis::kConsistentNameBytesMax));
   }
   Status fits = redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard_->config->step_memory_bytes_max);
   if (!fits) co_return Fail(std::move(fits.error()));

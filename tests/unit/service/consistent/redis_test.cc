@@ -179,6 +179,7 @@ TEST_F(ConsistentRedis, NamesTheLimitThatARequestExceeds) {
   EXPECT_THAT(Do(0, {{"multi"}, there, back, there, back, {"exec"}}), HasSubstr("more than 16777216 bytes"));
   EXPECT_THAT(Do(0, {{"multi"}, {"del", "{t}large", "{t}a"}, add, {"del", "{t}large"}, add, add, {"exec"}}),
               HasSubstr("100000 elements or more"));
+  EXPECT_THAT(Do(0, {{"multi"}, add, add, add, add, {"exec"}}), HasSubstr("at most 160000 words"));
   redis::Command of_one_set(100, "{t}large");
   of_one_set[0] = "sdiff";
   EXPECT_EQ(Do(0, {of_one_set}), "*0\r\n");
