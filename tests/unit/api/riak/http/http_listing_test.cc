@@ -207,7 +207,9 @@ TEST_F(HttpListingTest, TheTimeoutIsThatOfTheWholeList) {
   List("/buckets/b/keys?keys=true&timeout=0");
   EXPECT_EQ(listings_.last.timeout, std::nullopt);
   listings_.requests = 0;
-  Listing late(&listings_, {"default", "b", "", Duration(0)});
+  ApiEnv env;
+  env.listings = &listings_;
+  Listing late(&env, {"default", "b", "", Duration(0)});
   EXPECT_EQ(RunNow(late.Next()).error().code, Errc::kTimeout);
   EXPECT_EQ(listings_.requests, 0u);
 }
