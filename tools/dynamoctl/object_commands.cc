@@ -26,7 +26,7 @@ namespace json = boost::json;
 struct ObjectArguments {
   std::string object, value, context;
   std::string content_type = "text/plain";
-  bool has_content_type = false;  // The user has given it.
+  bool has_content_type = false, has_context = false;  // The user has given it.
   ObjectClient::Query query;
   BucketDeletion bucket;  // Of delete, instead of `object`.
 };
@@ -73,6 +73,15 @@ Status Get(const Settings& settings, const ObjectArguments& arguments) {
   return {};
 }
 
+// A script whose read has failed passes an empty context. In a consistent type, its write would lose its condition.
+Status CheckContext(ObjectClient& client, const std::string& type, const ObjectArguments& arguments) {
+  if (!arguments.has_context || !arguments.context.empty()) return {};
+  const auto properties = client.GetProperties(type, "");
+  // A user may be allowed to write, but not to read properties.
+  if (!properties || !IsConsistent(*properties)) return {};
+  return Fail(Errc::kInvalidArgument, "--context is empty; leave it out to change a consistent key whatever its value");
+}
+
 Status Put(const Settings& settings, const ObjectArguments& arguments) {
   const auto name = ParseObjectName(arguments.object);
   if (!name) return Fail(name.error());
@@ -81,6 +90,7 @@ Status Put(const Settings& settings, const ObjectArguments& arguments) {
   value.content_type = arguments.content_type;
   if (value.data == "-") value.data.assign(std::istreambuf_iterator<char>(*settings.in), {});
   ObjectClient client(settings.http);
+  if (Status given = CheckContext(client, name->type, arguments); !given) return given;
   const bool sets = arguments.context.empty() && redis::DatabaseNamed(name->type, name->bucket);
   const auto set = arguments.has_content_type && HasAttributes(value) ? ReplaceRedisObject : SetRedisKey;
   Status done = sets ? set(client, StoredName(*name), value, arguments.query)
@@ -101,7 +111,9 @@ Status Delete(const Settings& settings, const ObjectArguments& arguments) {
   }
   const auto name = ParseObjectName(arguments.object);
   if (!name) return Fail(name.error());
-  Status done = ObjectClient(settings.http).Delete(StoredName(*name), arguments.context, arguments.query);
+  ObjectClient client(settings.http);
+  if (Status given = CheckContext(client, name->type, arguments); !given) return given;
+  Status done = client.Delete(StoredName(*name), arguments.context, arguments.query);
   if (!done) return done;
   WarnOfNoDatabase(settings, name->type, name->bucket);
   *settings.out << (settings.json() ? R"({"deleted":true})" : "deleted") << '\n';
@@ -136,12 +148,14 @@ void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
             "Read quorum (R), the number of replicas that must answer: a number, one, quorum or all");
   AddQuorum(get, arguments, "pr", "Minimum number of primary owners among them (PR): a number, one, quorum or all");
 
+  const auto on_context = [arguments](const std::string&) { arguments->has_context = true; };
   CLI::App* put = add("put",
                       "Write an object; with the context of a read, the write replaces the siblings that the read "
                       "returned, or in a consistent type fails if the object has changed",
                       Put);
   put->add_option("value", arguments->value, "Value to write; -: read it from standard input")->required();
-  put->add_option("--context", arguments->context, "Context of the object, as printed by get; default: none");
+  put->add_option("--context", arguments->context, "Context of the object, as printed by get; default: none")
+      ->each(on_context);
   put->add_option("--content-type", arguments->content_type, "Content type of the value")
       ->capture_default_str()
       ->each([arguments](const std::string&) { arguments->has_content_type = true; });
@@ -153,6 +167,7 @@ void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   CLI::Option* object = erase->get_option("object")->required(false);
   CLI::Option* context = erase->add_option(
       "--context", arguments->context, "Context of the object, as printed by get; default: the context of a new read");
+  context->each(on_context);
   CLI::Option* bucket = erase->add_option("--bucket", arguments->bucket.bucket, "Delete all keys of this bucket")
                             ->excludes(object, context);
   erase->add_option("--type", arguments->bucket.type, "Bucket type of --bucket")->needs(bucket)->capture_default_str();

@@ -62,6 +62,15 @@ TEST_F(RedisKeysTest, KnowsTheConsistentDatabases) {
   EXPECT_THAT(Run({"put", "redis-consistent/0/lock", "mine"}).err, HasSubstr("can only use databases 100 to 115"));
 }
 
+TEST_F(RedisKeysTest, RefusesAnEmptyContextOnlyInAConsistentType) {
+  for (const char* name : {"seats/hall/1", "redis-consistent/100/lock"}) {
+    EXPECT_THAT(Run({"put", name, "mine", "--context", ""}).err, HasSubstr("--context is empty"));
+    EXPECT_THAT(Run({"delete", name, "--context", ""}).err, HasSubstr("--context is empty"));
+  }
+  EXPECT_TRUE(store_.objects.empty());
+  EXPECT_EQ(Run({"put", "siblings/carts/ann", "milk", "--context", ""}).code, 0);
+}
+
 TEST_F(RedisKeysTest, MovesDatabasesToTheOtherTypeAndLeavesScripts) {
   store_.objects = {{Stored(3, "k"), {{"text/plain", "v", {}}}},
                     {Stored(redis::kScriptsDatabase, "sha"), {{"text/plain", "return 1", {}}}}};
