@@ -116,7 +116,9 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     const bool fails_for_long = attempts->error.code != Errc::kUnavailable && shard_->Now() >= patient_until;
     // Owners that only other nodes reach are of no use once the reachable owners have refused to pass the call on.
     const bool has_majority = group_->majorities().AreReached([this](NodeId owner) { return shard_->IsUp(owner); });
-    if (attempts->had_no_effect() && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
+    // The client of a change would rather wait than not know its outcome.
+    const bool may_give_up = attempts->had_no_effect() || (!may_succeed && call->mode() == peer::GroupCall::READ);
+    if (may_give_up && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
     asked.clear();
     attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
   }

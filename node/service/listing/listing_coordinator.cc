@@ -158,7 +158,8 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   }
   NamePage page = PlainPage(JoinPages(std::move(progress.pages)), buckets);
   const uint32_t n = shard_->NOf(type);
-  const auto is_full = [&](NodeId node) { return shard_->HasFullDisk(node); };
+  // Any majority has all writes of a consistent type.
+  const auto is_full = [&](NodeId node) { return !progress.consistent && shard_->HasFullDisk(node); };
   const bool may_hint = !WritesReachAnOwner(*shard_, request.type, request.bucket) &&
                         !std::ranges::all_of(shard_->topology().MemberIds(), is_full);
   page.no_majority = progress.round.LacksMajority([&](PartitionId partition) { return shard_->OwnersOf(partition, n); },

@@ -54,6 +54,18 @@ TEST(Groups, RefuseSoonAtAnOwnerThatReachesOnlyOtherMembers) {
   EXPECT_LT(cluster.now() - began, 2s);
 }
 
+TEST(Groups, EndAReadOnceASilentMajorityIsMarkedDown) {
+  ConsistentCluster cluster(ConsistentCluster::Config(3));
+  const std::vector<size_t> walk = cluster.WalkOf(Seat(1));
+  Must(cluster.Put(walk[0], Seat(1), "value"));
+  cluster.CutOff({walk[2]});
+  ReadOptions patient;
+  patient.timeout = 40s;
+  const TimePoint began = cluster.now();
+  EXPECT_FALSE(cluster.Get(walk[2], Seat(1), patient));
+  EXPECT_LT(cluster.now() - began, 20s);
+}
+
 TEST(Groups, ConfirmReadsWithABareMajorityUntilOneOfItIsSilent) {
   constexpr size_t kReads = 100;
   for (const size_t silent : {1U, 2U}) {
