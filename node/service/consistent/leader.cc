@@ -174,8 +174,15 @@ Async<Status> Leader::ServeSome() {
   if (!count) co_return Fail(count.error());
   if (*count == 0) co_return Status{};
   if (Status may = CheckMayLead(); !may) co_return may;
+  const bool is_full = shard_->HasFullDisk(shard_->self);
+  // Another leader would not refuse the values.
+  if (is_full && MajorityHasSpace() && group_->BestOwner() != shard_->self) {
+    resigning_ = true;
+    co_return Fail(Resigned());
+  }
 
-  StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(), HasSpace()});
+  StepBuilder step(std::move(loaded.objects),
+                   {term_->last_version(), shard_->CorrectedWallTime(), !is_full && MajorityHasSpace()});
   const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, &step);
   // A few bytes can write a large value. Only the last run of a call counts.
@@ -248,9 +255,9 @@ KeyName Leader::ReceiptOf(const peer::GroupCall& call) const {
   return ReceiptName(NodeId{call.sender()}, group_->id.partition, shard_->topology().partitions);
 }
 
-bool Leader::HasSpace() {
-  const auto has_space = [this](NodeId owner) { return shard_->IsUp(owner) && !shard_->HasFullDisk(owner); };
-  return has_space(shard_->self) && group_->majorities().AreReached(has_space);
+bool Leader::MajorityHasSpace() {
+  return group_->majorities().AreReached(
+      [this](NodeId owner) { return shard_->IsUp(owner) && !shard_->HasFullDisk(owner); });
 }
 
 // ---- Rule 6

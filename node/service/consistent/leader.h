@@ -72,7 +72,7 @@ class Leader {
   Status CheckStillWanted(const WaitingCall& waiting) const;
   peer::GroupAnswer RunCall(const peer::GroupCall& call, StepBuilder* step) const;
   KeyName ReceiptOf(const peer::GroupCall& call) const;
-  bool HasSpace();
+  bool MajorityHasSpace();
 
   Async<Status> Confirm();
   Async<Status> DecideNext(Version last, Bytes writes);

@@ -63,6 +63,7 @@ TEST_F(RedisKeysTest, KnowsTheConsistentDatabases) {
 }
 
 TEST_F(RedisKeysTest, RefusesAnEmptyContextOnlyInAConsistentType) {
+  store_.objects.clear();
   for (const char* name : {"seats/hall/1", "redis-consistent/100/lock"}) {
     EXPECT_THAT(Run({"put", name, "mine", "--context", ""}).err, HasSubstr("--context is empty"));
     EXPECT_THAT(Run({"delete", name, "--context", ""}).err, HasSubstr("--context is empty"));

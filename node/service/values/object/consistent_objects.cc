@@ -170,6 +170,8 @@ Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request
   out.U8(static_cast<uint8_t>(request.condition.kind));
   out.String(request.condition.value);
   WriteContent(request.content, out);
+  // Many large writes may wait for a silent leader.
+  if (!request.return_object) Bytes().swap(request.content.value);
   consistent::Call call = CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments));
   Result<GetReply> written = ReplyOf(*key, co_await groups_->Run(std::move(call), deadline));
   if (!written) co_return Fail(std::move(written.error()));

@@ -27,6 +27,13 @@ TEST(Groups, PauseWithoutAnErrorWhenTheLeaderFails) {
   EXPECT_LT(PauseAfter([](ConsistentCluster& cluster, size_t leader) { cluster.CutOff({leader}); }), 2s);
 }
 
+TEST(Groups, PauseWithoutAnErrorWhenOnlyTheLeadersDiskFills) {
+  const auto fill = [](ConsistentCluster& cluster, size_t leader) {
+    cluster.node(leader).disk().SetLittleSpace(1 << 20);
+  };
+  EXPECT_LT(PauseAfter(fill), 1s);
+}
+
 TEST(Groups, HardlyPauseWhenTheLeaderHandsOver) {
   const auto hand_over = [](ConsistentCluster& cluster, size_t leader) {
     SimNode& node = cluster.node(leader);
