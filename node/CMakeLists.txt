@@ -10,7 +10,7 @@ file(GLOB node_sources CONFIGURE_DEPENDS "*.cc")
 list(FILTER node_sources EXCLUDE REGEX "/main\\.cc$")
 add_library(dynamo_node STATIC ${node_sources})
 target_include_directories(dynamo_node PUBLIC "${PROJECT_SOURCE_DIR}")
-target_link_libraries(dynamo_node PUBLIC dynamo_service dynamo_api dynamo_adapter dynamo_yaml dynamo_users dynamo_cli CLI11::CLI11)
+target_link_libraries(dynamo_node PUBLIC dynamo_service dynamo_dynamodb dynamo_api dynamo_adapter dynamo_yaml dynamo_users dynamo_cli CLI11::CLI11)
 target_compile_definitions(dynamo_node PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}")
 
 add_executable(dynamo-node main.cc)

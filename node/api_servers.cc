@@ -7,6 +7,7 @@
 #include "common/kube/kube_config.h"
 #include "node/api/http/http_server.h"
 #include "node/api/redis/redis_api.h"
+#include "node/api/riak/http/http_auth.h"
 #include "node/api/riak/pb/pb_api.h"
 
 namespace dynamo {
@@ -21,6 +22,16 @@ Async<> ServeRiakHttp(ClientApis* apis, std::shared_ptr<Connection> connection) 
       apis->env.tls, [apis, connection](const HttpRequest& head) { return apis->http.Authorize(connection, head); });
 }
 
+Async<HttpResponse> ReadTablesForConsole(ClientApis* apis, std::shared_ptr<Connection> connection,
+                                         HttpRequest request) {
+  std::shared_ptr<const User> user;
+  if (apis->env.auth != nullptr) {
+    user = UserOfLogin(*apis->env.auth, *connection->http_login());
+    if (user == nullptr) co_return TextResponse(HttpStatus::forbidden, "the user was removed");
+  }
+  co_return co_await apis->dynamodb.AnswerConsole(std::move(request), std::move(user));
+}
+
 constexpr ClientProtocol kClientProtocols[] = {
     {"http", &NodeConfig::http_port, false, ServeRiakHttp},
     {"pb", &NodeConfig::pb_port, false,
@@ -29,6 +40,8 @@ constexpr ClientProtocol kClientProtocols[] = {
      [](ClientApis* apis, std::shared_ptr<Connection> client) {
        return ServeRedis(std::move(client), apis->env, &apis->redis);
      }},
+    {"dynamodb", &NodeConfig::dynamodb_port, true,
+     [](ClientApis* apis, std::shared_ptr<Connection> client) { return apis->dynamodb.Serve(std::move(client)); }},
 };
 
 }  // namespace
@@ -45,7 +58,8 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
   const auto pod = kube::InClusterConfig();
   admin_ = std::make_unique<AdminApi>(AdminApi::Sources{
       admin.handler, admin.backups, apis_.env.metrics, admin.disk, admin.history, admin.cores, &apis_.http,
-      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : ""});
+      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : "",
+      std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb), std::bind_front(ReadTablesForConsole, &apis_)});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   admin_connections_ =
       MakeConnections(&limiters->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {

@@ -9,6 +9,7 @@
 
 #include "node/api/admin/admin_api.h"
 #include "node/api/api_env.h"
+#include "node/api/dynamodb/dynamodb_api.h"
 #include "node/api/net/connection.h"
 #include "node/api/redis/redis_client.h"
 #include "node/api/riak/http/http_api.h"
@@ -24,6 +25,7 @@ struct ClientApis {
   ApiEnv env;
   HttpApi http{env};
   RedisShard redis{env.metrics, env.clock->Now()};
+  DynamodbApi dynamodb{&env};
 };
 
 // A new client protocol is one row of ClientProtocols().

@@ -237,15 +237,17 @@ Status CheckAddresses(NodeConfig& config) {
 }
 
 Status CheckPorts(const NodeConfig& config) {
-  std::vector<uint16_t> ports = {config.http_port, config.pb_port, config.redis_port, config.peer_port,
-                                 config.admin_port};
+  std::vector<uint16_t> ports = {config.http_port,     config.pb_port,   config.redis_port,
+                                 config.dynamodb_port, config.peer_port, config.admin_port};
   std::ranges::sort(ports);
   for (size_t i = 1; i < ports.size(); ++i) {
     // Each 0 is a different free port.
     if (ports[i] == ports[i - 1] && ports[i] != 0) {
-      return Fail(Errc::kInvalidArgument,
-                  fmt::format("http-port, pb-port, redis-port, peer-port and admin-port must differ: {} is used twice",
-                              ports[i]));
+      return Fail(
+          Errc::kInvalidArgument,
+          fmt::format(
+              "http-port, pb-port, redis-port, dynamodb-port, peer-port and admin-port must differ: {} is used twice",
+              ports[i]));
     }
   }
   return {};

@@ -33,7 +33,8 @@ struct NodeConfig {
   std::string advertise_address;  // Default: the listen address.
   uint16_t http_port = 8098;
   uint16_t pb_port = 8087;
-  uint16_t redis_port = 0;  // 0: no Redis API.
+  uint16_t redis_port = 0;     // 0: no Redis API.
+  uint16_t dynamodb_port = 0;  // 0: no DynamoDB API.
   // Off by default: some libraries become cluster clients if CLUSTER answers, and then reject keys of several slots.
   bool redis_cluster = false;
   std::string redis_cluster_host;  // Default: the advertise address.

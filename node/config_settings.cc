@@ -65,6 +65,7 @@ std::vector<Setting> NetworkSettings() {
       Advanced(
           "redis-cluster-host", DYNAMO_FIELD(redis_cluster_host),
           "Host name or IP address at which Redis Cluster clients reach this node; default: the advertise address"),
+      Common("dynamodb-port", DYNAMO_FIELD(dynamodb_port), "Port for DynamoDB clients, usually 8000; 0: disabled"),
       Common("peer-port", DYNAMO_FIELD(peer_port), "Port for requests from other nodes; 0: any free port"),
       Common("admin-port", DYNAMO_FIELD(admin_port),
              "Port for administration, health checks and metrics; 0: any free port"),

@@ -235,6 +235,7 @@ void Node::MakeService() {
     env.data = &service_->data_requests(i);
     env.listings = &service_->listings(i);
     env.redis = &service_->redis_requests(i);
+    env.tables = &service_->tables(i);
     env.slot_map = service_->slot_map(i);
     env.limits.request_memory = &request_memory_;
     env.limits.response_memory = &response_memory_;

@@ -76,6 +76,8 @@ Result<Members> Client::GetMembers() { return Ask("GET", "/members").and_then(Fr
 Result<Topology> Client::GetTopology() { return Ask("GET", "/topology").and_then(FromJson<Topology>); }
 Result<Hints> Client::GetHints() { return Ask("GET", "/hints").and_then(FromJson<Hints>); }
 Result<Disk> Client::GetDisk() { return Ask("GET", "/disk").and_then(FromJson<Disk>); }
+Result<std::string> Client::GetTables(const std::string& name) { return Ask("GET", "/tables/" + PercentEncode(name)); }
+
 Result<std::string> Client::GetMetrics() { return Ask("GET", "/metrics"); }
 
 Result<Location> Client::Locate(const std::string& type, const std::string& bucket, const std::string& key) {

@@ -61,6 +61,8 @@ class Client {
   // Whether all data stays available without the node; empty: in the present state.
   Result<Safety> GetSafety(const std::string& without);
   Result<Plan> GetPlan(const MemberOperation& staged);
+  // The JSON of one table, or for an empty name that of the list.
+  Result<std::string> GetTables(const std::string& name);
   // The text of /metrics.
   Result<std::string> GetMetrics();
 

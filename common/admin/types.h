@@ -417,7 +417,7 @@ struct Repair {
 // PUT /operations/{id}: {"type": T, ...}. Fields of each type:
 //  backup         url, backup, full, share
 //  verify-backup  url, backup
-//  restore        url, backup, replace, dry_run, bucket_type, bucket, key
+//  restore        url, backup, replace, dry_run, bucket_type, bucket, key, as
 //  delete-backup  url, and either backup or keep
 //  cancel-backup  see cancel_backup.h; the answer is the operation that was running
 struct BackupOperation {
@@ -427,13 +427,14 @@ struct BackupOperation {
   uint32_t keep = 0;                     // All backups are deleted but the latest complete ones, so many,
   std::vector<std::string> except;       // and these.
   std::string bucket_type, bucket, key;  // Restore only these; empty: all.
+  std::string as;                        // In the bucket type tables the bucket is a table, and this its new name.
   bool percent_encoded = false;          // Bucket and key are, since JSON holds only UTF-8.
   bool resume_only = false;              // The restore fails unless a member remembers when it began.
 
   void Visit(auto& v) {
     v("url", url), v("backup", backup), v("full", full), v("share", share), v("replace", replace);
     v("resumeOnly", resume_only), v("dryRun", dry_run), v("keep", keep), v("except", except);
-    v("bucketType", bucket_type), v("bucket", bucket), v("key", key), v("percentEncoded", percent_encoded);
+    v("bucketType", bucket_type), v("bucket", bucket), v("key", key), v("percentEncoded", percent_encoded), v("as", as);
   }
 };
 

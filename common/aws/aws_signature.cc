@@ -3,7 +3,6 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <algorithm>
 #include <array>
@@ -16,23 +15,9 @@
 namespace dynamo {
 namespace {
 
-std::string HmacSha256(const std::string& key, std::string_view data) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
-  unsigned size = 0;
-  DYNAMO_CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-                    reinterpret_cast<const unsigned char*>(data.data()), data.size(), digest.data(), &size) != nullptr);
-  return {reinterpret_cast<const char*>(digest.data()), size};
-}
-
-std::string EncodePath(std::string_view path) {
-  std::string encoded;
-  for (size_t begin = 0; begin <= path.size();) {
-    const size_t end = std::min(path.find('/', begin), path.size());
-    if (begin > 0) encoded += '/';
-    encoded += PercentEncode(path.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return encoded;
+std::string HmacSha256(const MacKey& key, std::string_view data) {
+  const auto tag = key.SignInFull(data);
+  return {tag.begin(), tag.end()};
 }
 
 std::string EncodeQuery(const std::map<std::string, std::string>& query) {
@@ -46,10 +31,39 @@ std::string EncodeQuery(const std::map<std::string, std::string>& query) {
 }  // namespace
 
 std::string Sha256Of(std::string_view data) {
+  // EVP_sha256() would look the algorithm up at each use, which takes longer than a short text.
+  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned size = 0;
-  DYNAMO_CHECK(EVP_Digest(data.data(), data.size(), digest.data(), &size, EVP_sha256(), nullptr) == 1);
+  DYNAMO_CHECK(EVP_Digest(data.data(), data.size(), digest.data(), &size, kSha256, nullptr) == 1);
   return {reinterpret_cast<const char*>(digest.data()), size};
+}
+
+std::string EncodeAwsPath(std::string_view path) {
+  std::string encoded;
+  for (size_t begin = 0; begin <= path.size();) {
+    const size_t end = std::min(path.find('/', begin), path.size());
+    if (begin > 0) encoded += '/';
+    encoded += PercentEncode(path.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  return encoded;
+}
+
+MacKey AwsSigningKey(const std::string& secret, std::string_view scope) {
+  MacKey key("AWS4" + secret);
+  for (size_t begin = 0; begin <= scope.size();) {
+    const size_t end = std::min(scope.find('/', begin), scope.size());
+    key = MacKey(HmacSha256(key, scope.substr(begin, end - begin)));
+    begin = end + 1;
+  }
+  return key;
+}
+
+std::string AwsSignature(const MacKey& key, std::string_view time, std::string_view scope,
+                         std::string_view canonical_request) {
+  return ToHex(
+      HmacSha256(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, ToHex(Sha256Of(canonical_request)))));
 }
 
 http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::time_t now, S3Request request) {
@@ -64,19 +78,13 @@ http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::tim
     headers += name + ":" + value + "\n";
     names += (names.empty() ? "" : ";") + name;
   }
-  const std::string path = EncodePath(request.path), query = EncodeQuery(request.query);
+  const std::string path = EncodeAwsPath(request.path), query = EncodeQuery(request.query);
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, query, headers, names, body_digest);
   const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
-  std::string key = "AWS4" + keys.secret;
-  for (const std::string_view part :
-       {std::string_view(day), std::string_view(region), std::string_view("s3"), std::string_view("aws4_request")}) {
-    key = HmacSha256(key, part);
-  }
-  const std::string signature =
-      HmacSha256(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, ToHex(Sha256Of(canonical))));
-  request.headers["authorization"] = fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}",
-                                                 keys.id, scope, names, ToHex(signature));
+  const std::string signature = AwsSignature(AwsSigningKey(keys.secret, scope), time, scope, canonical);
+  request.headers["authorization"] =
+      fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}", keys.id, scope, names, signature);
   return {std::move(request.method), query.empty() ? path : path + "?" + query,
           http::Headers(request.headers.begin(), request.headers.end()), request.body};
 }

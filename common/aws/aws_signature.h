@@ -1,4 +1,4 @@
-// Signs requests to S3 (AWS Signature Version 4).
+// AWS Signature Version 4.
 #pragma once
 
 #include <ctime>
@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/mac.h"
 #include "common/http/curl_client.h"
 
 namespace dynamo {
@@ -28,6 +29,13 @@ struct S3Request {
 
 // 32 bytes.
 std::string Sha256Of(std::string_view data);
+
+std::string EncodeAwsPath(std::string_view path);
+// `scope`: "DAY/REGION/SERVICE/aws4_request".
+MacKey AwsSigningKey(const std::string& secret, std::string_view scope);
+// In hexadecimal. `time`: as the header X-Amz-Date has it.
+std::string AwsSignature(const MacKey& key, std::string_view time, std::string_view scope,
+                         std::string_view canonical_request);
 
 // The request with the headers that sign its body and all headers that it has.
 http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::time_t now, S3Request request);

@@ -34,7 +34,7 @@ MacKey::~MacKey() = default;
 MacKey::MacKey(MacKey&&) noexcept = default;
 MacKey& MacKey::operator=(MacKey&&) noexcept = default;
 
-MacTag MacKey::Sign(std::string_view data) const {
+std::array<uint8_t, 32> MacKey::SignInFull(std::string_view data) const {
   // Without a key, EVP_MAC_init restarts with the key already set.
   DYNAMO_CHECK(EVP_MAC_init(state_->keyed, nullptr, 0, nullptr) == 1);
   const auto* bytes = reinterpret_cast<const unsigned char*>(data.data());
@@ -42,8 +42,12 @@ MacTag MacKey::Sign(std::string_view data) const {
   std::array<uint8_t, 32> full{};
   size_t size = 0;
   DYNAMO_CHECK(EVP_MAC_final(state_->keyed, full.data(), &size, full.size()) == 1);
+  return full;
+}
+
+MacTag MacKey::Sign(std::string_view data) const {
   MacTag tag;
-  std::copy_n(full.begin(), tag.size(), tag.begin());
+  std::copy_n(SignInFull(data).begin(), tag.size(), tag.begin());
   return tag;
 }
 

@@ -23,6 +23,8 @@ class MacKey {
   MacKey& operator=(MacKey&&) noexcept;
 
   MacTag Sign(std::string_view data) const;
+  // Not truncated.
+  std::array<uint8_t, 32> SignInFull(std::string_view data) const;
   // Runs in constant time. False if `tag` is not 16 bytes long.
   bool Verify(std::string_view data, std::string_view tag) const;
 

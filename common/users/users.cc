@@ -1,17 +1,19 @@
 #include "common/users/users.h"
 
 #include <fmt/format.h>
+#include <openssl/rand.h>
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/text.h"
 
 namespace dynamo {
 namespace {
 
-constexpr std::array<std::pair<Permission, std::string_view>, 10> kNames = {{
+constexpr std::array<std::pair<Permission, std::string_view>, 13> kNames = {{
     {Permission::kGet, "riak_kv.get"},
     {Permission::kPut, "riak_kv.put"},
     {Permission::kDelete, "riak_kv.delete"},
@@ -22,7 +24,18 @@ constexpr std::array<std::pair<Permission, std::string_view>, 10> kNames = {{
     {Permission::kSetBucket, "riak_core.set_bucket"},
     {Permission::kGetBucketType, "riak_core.get_bucket_type"},
     {Permission::kSetBucketType, "riak_core.set_bucket_type"},
+    {Permission::kReadItems, "dynamodb.read"},
+    {Permission::kWriteItems, "dynamodb.write"},
+    {Permission::kManageTable, "dynamodb.manage"},
 }};
+
+std::string DrawBase32(size_t size) {
+  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+  std::string text(size, '\0');
+  DYNAMO_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(text.data()), static_cast<int>(size)) == 1);
+  for (char& c : text) c = kDigits[static_cast<uint8_t>(c) % kDigits.size()];
+  return text;
+}
 
 }  // namespace
 
@@ -50,6 +63,13 @@ const User* Users::Find(std::string_view name) const {
   const auto found = by_name_.find(name);
   return found == by_name_.end() ? nullptr : &found->second;
 }
+
+const User* Users::FindByAccessKey(std::string_view id) const {
+  const auto found = names_by_access_key_.find(id);
+  return found == names_by_access_key_.end() ? nullptr : Find(found->second);
+}
+
+AccessKey DrawAccessKey() { return {"DYNA" + DrawBase32(16), DrawBase32(40)}; }
 
 std::string DenialText(std::string_view user, Permission permission, GrantTarget target) {
   return fmt::format("Permission denied: User '{}' does not have '{}' on {}{}{}", user, PermissionName(permission),

@@ -1,5 +1,5 @@
 // Users of the client APIs and their grants, as read from auth-users-file. The permissions are those
-// of Riak, as far as the APIs have the operation.
+// of Riak, as far as the APIs have the operation, and three for tables.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,9 @@ enum class Permission : uint8_t {
   kSetBucket,
   kGetBucketType,
   kSetBucketType,
+  kReadItems,
+  kWriteItems,
+  kManageTable,
 };
 // "riak_kv.get".
 std::string_view PermissionName(Permission permission);
@@ -49,6 +52,8 @@ struct User {
   std::string name;
   PasswordHash password;
   std::vector<Grant> grants;
+  // The secrets by their ids. A signature can be checked only with the secret itself.
+  std::map<std::string, std::string, std::less<>> access_keys = {};
 
   bool May(Permission permission, GrantTarget target) const;
 };
@@ -60,6 +65,7 @@ class Users {
 
   // nullptr: there is no such user.
   const User* Find(std::string_view name) const;
+  const User* FindByAccessKey(std::string_view id) const;
   size_t size() const { return by_name_.size(); }
   // Warnings about grants whose names look like a mistake, with file and line. The grants apply as
   // written.
@@ -70,9 +76,16 @@ class Users {
 
  private:
   std::map<std::string, User, std::less<>> by_name_;
+  std::map<std::string, std::string, std::less<>> names_by_access_key_;
   std::vector<std::string> doubts_;
   PasswordHash decoy_;
 };
+
+// A random pair, in the lengths that AWS uses.
+struct AccessKey {
+  std::string id, secret;
+};
+AccessKey DrawAccessKey();
 
 // Riak's error message: "Permission denied: User 'u' does not have 'riak_kv.get' on t/b".
 std::string DenialText(std::string_view user, Permission permission, GrantTarget target);

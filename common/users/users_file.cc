@@ -1,5 +1,5 @@
-// Parser of auth-users-file. Structure: users -> name, password_hash or password, grants ->
-// permissions, on.
+// Parser of auth-users-file. Structure: users -> name, password_hash or password, access_keys -> id, secret,
+// grants -> permissions, on.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <yaml-cpp/yaml.h>
@@ -56,7 +56,7 @@ class Reader {
       const std::string& name = entry.first.Scalar();
       if (std::ranges::find(fields, name) == fields.end()) {
         // Beside a password, a typing error makes the password a field. The operator shows these errors in conditions.
-        const bool secret = std::ranges::find(fields, "password") != fields.end();
+        const bool secret = std::ranges::count(fields, "password") + std::ranges::count(fields, "secret") > 0;
         return Wrong(entry.first, secret ? fmt::format("{}: unknown field; expected {}", of, fmt::join(fields, ", "))
                                          : fmt::format("{}: unknown field \"{}\"", of, name));
       }
@@ -85,7 +85,7 @@ class Reader {
   }
 
   Result<User> ReadUser(const YAML::Node& node) {
-    if (auto map = CheckMap(node, "a user", {"name", "password", "password_hash", "grants"}); !map) {
+    if (auto map = CheckMap(node, "a user", {"name", "password", "password_hash", "access_keys", "grants"}); !map) {
       return Fail(map.error());
     }
     User user;
@@ -94,6 +94,7 @@ class Reader {
     // In HTTP basic authentication, the first colon ends the name.
     if (name->find(':') != std::string::npos) return Wrong(node["name"], "name: must not contain a colon");
     user.name = std::move(*name);
+    if (Status read = ReadAccessKeys(node, &user); !read) return Fail(read.error());
     auto password = ReadPassword(node, user.name);
     if (!password) return Fail(password.error());
     user.password = std::move(*password);
@@ -106,6 +107,24 @@ class Reader {
       user.grants.push_back(std::move(*grant));
     }
     return user;
+  }
+
+  Status ReadAccessKeys(const YAML::Node& node, User* user) {
+    const YAML::Node keys = node["access_keys"];
+    if (!keys) return {};
+    if (!keys.IsSequence() || keys.size() == 0)
+      return Wrong(node, "access_keys: expected a list of {id: ID, secret: SECRET}");
+    for (const YAML::Node& key : keys) {
+      if (auto map = CheckMap(key, "an access key", {"id", "secret"}); !map) return map;
+      const auto id = ReadName(key, "id"), secret = ReadName(key, "secret");
+      if (!id || !secret) return Fail(id ? secret.error() : id.error());
+      if (id->find_first_not_of(kTypeNameLetters) != std::string::npos)
+        return Wrong(key, "id: may have only letters, digits, '-' and '_'");
+      if (!access_key_ids_.insert(*id).second)
+        return Wrong(key, fmt::format("access key \"{}\" is defined twice", *id));
+      user->access_keys.emplace(*id, *secret);
+    }
+    return {};
   }
 
   // A block ends with a line end, and copied text may end with a no-break space. Ordinary spaces at the ends stay,
@@ -125,6 +144,8 @@ class Reader {
 
   Result<PasswordHash> ReadPassword(const YAML::Node& user, const std::string& name) {
     const bool plain = static_cast<bool>(user["password"]);
+    // A user with only access keys gets a password that is never told.
+    if (!plain && !user["password_hash"] && user["access_keys"]) return HashPassword(DrawAccessKey().secret, name, 1);
     if (plain == static_cast<bool>(user["password_hash"])) {
       return Wrong(user, fmt::format("user \"{}\": expected either password_hash or password", name));
     }
@@ -196,6 +217,7 @@ class Reader {
   }
 
   const std::string& file_;
+  std::set<std::string> access_key_ids_;
   std::vector<std::string> doubts_;
 };
 
@@ -212,6 +234,7 @@ Result<Users> Users::Parse(std::string_view text, const std::string& file) {
     users.doubts_ = reader.TakeDoubts();
     for (User& user : *read) {
       users.decoy_.iterations = std::max(users.decoy_.iterations, user.password.iterations);
+      for (const auto& [id, secret] : user.access_keys) users.names_by_access_key_.emplace(id, user.name);
       std::string name = user.name;
       users.by_name_.emplace(std::move(name), std::move(user));
     }

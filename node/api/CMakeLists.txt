@@ -1,5 +1,6 @@
-dynamo_layer(api PROTOS riak/pb/riak.proto USES dynamo_admin dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio
+dynamo_layer(api EXCLUDE "/api/dynamodb/" PROTOS riak/pb/riak.proto USES dynamo_admin dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio
   Boost::json protobuf::libprotobuf prometheus-cpp::core ZLIB::ZLIB)
+add_subdirectory(dynamodb)
 
 # The console's files, and the manual that it shows, become a source: see console_files.h.
 file(GLOB console CONFIGURE_DEPENDS "admin/console/*")

@@ -18,6 +18,9 @@ namespace dynamo {
 
 class ClientAuth;
 class RequestStats;
+namespace table {
+class TableHandler;
+}
 
 // All pointers outlive the servers.
 struct ApiEnv {
@@ -36,6 +39,7 @@ struct ApiEnv {
   bool secure_referer_check = true;
   const RequestStats* request_stats = nullptr;  // nullptr: /stats lacks the counts of requests.
   SlotMapSource slot_map = nullptr;             // nullptr: the Redis API lacks the commands of Redis Cluster.
+  table::TableHandler* tables = nullptr;        // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
 };
 
 }  // namespace dynamo

@@ -1,1 +1,1 @@
-dynamo_layer(env USES dynamo_core dynamo_protocol dynamo_base dynamo_asio)
+dynamo_layer(env USES dynamo_table dynamo_core dynamo_protocol dynamo_base dynamo_asio)

@@ -37,6 +37,12 @@ struct KeyValue {
   Bytes value;
 };
 
+struct NamesScan {
+  Bytes begin, end;       // `end` is greater.
+  bool backward = false;  // From the last key before `end`.
+  size_t max_items = 0, max_bytes = 0;
+};
+
 inline constexpr size_t kSmallReadBytes = 64u << 10;
 
 // Counts the writes of this shard; see Storage::Sync.
@@ -82,6 +88,9 @@ class Storage : public StorageScanner {
   // Unlike a scan it reads no block that only has other keys, and such a block is as large as its largest value.
   virtual Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,
                                                                    size_t max_bytes) = 0;
+
+  // As Scan of ColumnFamily::kNames, for the request of a client: the blocks that it reads stay in the cache.
+  virtual Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) = 0;
 
   // Scans within [begin, end) of this family see the writes for which Write has resumed by now, and no later ones. The
   // disk keeps replaced values for as long as the snapshot exists. This storage outlives it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/core/redis/key_name.h"
+#include "node/core/version/ordered_bucket.h"
 #include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
@@ -12,6 +13,11 @@ bool HasCrdts(const Topology& topology) {
 }
 
 bool HasRedisKeys(const Topology& topology) { return topology.types.contains(std::string(redis::kBucketType)); }
+
+bool HasTables(const Topology& topology) {
+  const auto type = topology.types.find(kTablesType);
+  return type != topology.types.end() && type->second.consistent();
+}
 
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers) {
   const uint8_t common = std::min(ours.newest, peers.newest);

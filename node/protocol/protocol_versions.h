@@ -42,10 +42,14 @@ inline constexpr uint8_t kRedisLivesVersion = 4;
 inline constexpr uint8_t kCopiesVersion = 5;
 // The first version whose releases offer consistent bucket types.
 inline constexpr uint8_t kConsistentVersion = 6;
+// The first version whose releases have ordered buckets and tables.
+inline constexpr uint8_t kTablesVersion = 7;
 
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);
 bool HasRedisKeys(const Topology& topology);
+// An ordinary bucket type of that name does not count.
+bool HasTables(const Topology& topology);
 
 // kUnsupported: they have none in common.
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers);

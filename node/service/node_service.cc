@@ -61,6 +61,7 @@ struct NodeService::State {
   static Async<> PersistInBackground(State* state);
   static Async<Status> CatchUp(State* state, ShardIndex from);
   static Async<Status> CatchUpHere(State* state);
+  Async<Result<uint64_t>> ChangeTopology(ShardIndex from, TopologyChange change);
   // Takes the node out of service for good. It continues to gossip, so that its state is visible.
   void OnRolledBack();
   static Async<> MarkInBackground(State* state);
@@ -90,6 +91,8 @@ std::vector<std::unique_ptr<Shard>> NodeService::State::MakeShards() {
   for (const ShardEnv& env : envs) {
     made.push_back(std::make_unique<Shard>(env, &config, &metrics, &shards));
     made.back()->context().catch_up = [this, index = env.link->self()] { return CatchUp(this, index); };
+    made.back()->values().tables().Connect([this](ShardIndex index) { return &shards[index]->values().tables(); },
+                                           std::bind_front(&State::ChangeTopology, this, env.link->self()));
   }
   return made;
 }
@@ -217,6 +220,11 @@ Async<Status> NodeService::State::CatchUpHere(State* state) {
   co_return Status{};
 }
 
+Async<Result<uint64_t>> NodeService::State::ChangeTopology(ShardIndex from, TopologyChange change) {
+  return CallShard<Result<uint64_t>>(envs[from], envs.front(), 0, envs[from].clock->Now() + config.request_timeout,
+                                     [this, change = std::move(change)] { return admin.Change(change); });
+}
+
 void NodeService::State::OnRolledBack() {
   if (std::exchange(rolled_back, true)) return;
   admin.OnRolledBack();
@@ -314,6 +322,8 @@ CrdtHandler& NodeService::data_requests(ShardIndex shard) { return *state_->api_
 RedisHandler& NodeService::redis_requests(ShardIndex shard) { return *state_->api_servers[shard]; }
 
 ListingHandler& NodeService::listings(ShardIndex shard) { return *state_->api_servers[shard]; }
+
+table::TableHandler& NodeService::tables(ShardIndex shard) { return state_->shards[shard]->values().tables(); }
 
 SlotMapSource NodeService::slot_map(ShardIndex shard) {
   if (state_->config.membership.redis_address.port == 0) return nullptr;

@@ -20,6 +20,9 @@
 namespace dynamo {
 
 class Shard;
+namespace table {
+class TableHandler;
+}
 
 class NodeService {
  public:
@@ -37,6 +40,7 @@ class NodeService {
   CrdtHandler& data_requests(ShardIndex shard);
   RedisHandler& redis_requests(ShardIndex shard);
   ListingHandler& listings(ShardIndex shard);
+  table::TableHandler& tables(ShardIndex shard);
   // nullptr without MembershipConfig::redis_address.
   SlotMapSource slot_map(ShardIndex shard);
   // Call on the shard's thread before the node stops. Calls `done` once other nodes can lead its consistent partitions.

@@ -142,6 +142,18 @@ TEST_P(StorageContract, FamiliesAreSeparate) {
   EXPECT_EQ(Read(kObjects, "key"), std::nullopt);
 }
 
+TEST_P(StorageContract, ScansNamesInBothDirections) {
+  for (const char* key : {"a", "b", "c", "d", "e"}) Write({PutOp(key, "name", ColumnFamily::kNames)});
+  const auto scan = [this](NamesScan range) {
+    return Keys(harness_->Await(storage().ScanNames(std::move(range))).value());
+  };
+  EXPECT_THAT(scan({"b", "e", /*backward=*/false, 2, 1000}), ElementsAre("b", "c"));
+  EXPECT_THAT(scan({"b", "e", /*backward=*/true, 9, 1000}), ElementsAre("d", "c", "b"));
+  EXPECT_THAT(scan({"b", "z", /*backward=*/true, 2, 1000}), ElementsAre("e", "d"));
+  EXPECT_THAT(scan({"b", "dd", /*backward=*/true, 9, 1}), ElementsAre("d"));
+  EXPECT_THAT(scan({"bb", "c", /*backward=*/true, 9, 1000}), ElementsAre());
+}
+
 // RocksDB has both in one column family.
 TEST_P(StorageContract, ElementsAndNamesDoNotSeeEachOther) {
   constexpr ColumnFamily kElements = ColumnFamily::kElements, kNames = ColumnFamily::kNames;

@@ -115,6 +115,21 @@ Async<Result<std::vector<KeyValue>>> SimStorage::Scan(ColumnFamily family, Bytes
   return ScanOf(&disk_->applied(family), family, std::move(begin), std::move(end), max_items, max_bytes);
 }
 
+Async<Result<std::vector<KeyValue>>> SimStorage::ScanNames(NamesScan scan) {
+  if (!scan.backward)
+    co_return co_await Scan(ColumnFamily::kNames, scan.begin, scan.end, scan.max_items, scan.max_bytes);
+  const SimDisk::Family& names = disk_->applied(ColumnFamily::kNames);
+  size_t items = 0, bytes = 0;
+  for (auto name = names.lower_bound(scan.end); name != names.lower_bound(scan.begin);) {
+    --name;
+    bytes += name->first.size() + name->second.size();
+    if (++items >= scan.max_items || bytes >= scan.max_bytes) scan.begin = name->first;
+  }
+  auto found = co_await Scan(ColumnFamily::kNames, scan.begin, scan.end, SIZE_MAX, SIZE_MAX);
+  if (found) std::ranges::reverse(*found);
+  co_return found;
+}
+
 Async<Result<std::vector<KeyValue>>> SimStorage::ScanOf(const SimDisk::Family* data, ColumnFamily family, Bytes begin,
                                                         Bytes end, size_t max_items, size_t max_bytes) {
   std::vector<KeyValue> items = RangeOf(*data, begin, end, max_items, max_bytes);

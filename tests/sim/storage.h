@@ -26,6 +26,7 @@ class SimStorage : public Storage {
                                                            size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override;
+  Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   Async<Status> Sync(WriteSequence sequence) override;

@@ -14,7 +14,7 @@ _PROTOCOL = ("node/protocol",) + _CORE
 _ENV = ("node/env",) + _PROTOCOL
 
 _ADAPTER_USES = ("common/aws", "common/http", "common/kube", "common/tls") + _ENV
-_API_USES = ("common/admin", "common/tls", "common/users") + _ENV
+_API_USES = ("common/admin", "common/aws", "common/tls", "common/users") + _ENV
 
 FILES_MAX = 40  # In one folder of the product.
 
@@ -43,17 +43,17 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "common/yaml": ("common/yaml",) + _BASE,
     "node/core": _CORE,
     **_rows("node/core", _BASE, "background ring version", "antientropy crdt redis", "transfer values", "topology",
-            "listing membership paxos reap replication", "consistent"),
+            "listing membership paxos reap replication", "consistent", "table/item", "table/expression", "table"),
     "node/protocol": _PROTOCOL,
     "node/env": _ENV,
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
     **_rows("node/service", _ENV, "background membership", "topology", "base", "values/stored", "replica",
-            "antientropy handoff listing quorum", "consistent", "reap", "values/forward", "values/crdt values/object",
+            "antientropy handoff listing quorum", "consistent", "reap", "values/forward", "values/crdt values/object values/table",
             "values/redis", "values", "backup transfer", "shard", "admin"),
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,
-    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http", "redis riak", "admin"),
+    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http", "dynamodb redis riak", "admin"),
     "node": ("node", "common"),  # main.cc, node.cc and config.cc connect everything.
     # The operator's decisions need no network; its actions need both clients.
     "operator/certificates": ("operator/certificates", "common/tls") + _BASE,

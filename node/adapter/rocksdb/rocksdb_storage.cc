@@ -154,6 +154,8 @@ struct ScanRange {
   size_t max_items = 0;
   size_t max_bytes = 0;
   std::shared_ptr<rocksdb::ManagedSnapshot> snapshot = nullptr;
+  bool for_client = false;
+  bool backward = false;
 };
 
 Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& range) {
@@ -168,15 +170,17 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   }
   if (!end.empty()) options.iterate_upper_bound = &end;
   if (range.snapshot != nullptr) options.snapshot = range.snapshot->snapshot();
+  const rocksdb::Slice begin = WithFamilyPrefix(range.family, range.begin, &prefixed_begin);
+  if (range.backward) options.iterate_lower_bound = &begin;
   // Background scans must not evict the blocks that requests use.
-  options.fill_cache = false;
+  options.fill_cache = range.for_client;
   // The store has no range deletions, and with this check RocksDB 7 can lose a read error at the end of a table:
   // the scan would end early and report success.
   options.ignore_range_deletions = true;
   const std::unique_ptr<rocksdb::Iterator> at(store.db().NewIterator(options, store.family(range.family)));
   std::vector<KeyValue> found;
   size_t bytes = 0;
-  for (at->Seek(WithFamilyPrefix(range.family, range.begin, &prefixed_begin)); at->Valid(); at->Next()) {
+  for (range.backward ? at->SeekToLast() : at->Seek(begin); at->Valid(); range.backward ? at->Prev() : at->Next()) {
     rocksdb::Slice key = at->key();
     key.remove_prefix(prefix_bytes);
     found.push_back({key.ToString(), at->value().ToString()});
@@ -188,9 +192,9 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   return found;
 }
 
-// As ScanNow, and tells the compactor if the scan was slow: a busy set or hash leaves many deletions between few
+// As ScanNow, and tells the compactor if the scan was slow: a busy set, hash or table leaves many deletions between few
 // records, and each step of a scan may compare the versions of a long name that several tables have.
-Result<std::vector<KeyValue>> ScanElements(RocksdbStore& store, const ScanRange& range) {
+Result<std::vector<KeyValue>> ScanAndReport(RocksdbStore& store, const ScanRange& range) {
   constexpr uint64_t kQuickDeletions = 512;
   constexpr Duration kLongScan = std::chrono::milliseconds(100);
   constexpr std::chrono::nanoseconds kOfAByte{20};
@@ -204,9 +208,11 @@ Result<std::vector<KeyValue>> ScanElements(RocksdbStore& store, const ScanRange&
   for (const KeyValue& record : *found) bytes += record.key.size() + record.value.size();
   if (passed - passed_before <= kQuickDeletions + 2 * found->size() && took <= kLongScan + bytes * kOfAByte)
     return found;
-  Bytes end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
-  if (!found->empty() && (found->size() >= range.max_items || bytes >= range.max_bytes)) end = found->back().key;
-  store.compactor().OnSlowScan({store.family(range.family), range.begin, std::move(end)}, took);
+  Bytes begin = range.begin, end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
+  if (!found->empty() && (found->size() >= range.max_items || bytes >= range.max_bytes))
+    (range.backward ? begin : end) = found->back().key;
+  const Bytes prefix(range.family == ColumnFamily::kNames ? kNamesPrefix : "");
+  store.compactor().OnSlowScan({store.family(range.family), prefix + begin, prefix + end}, took);
   return found;
 }
 
@@ -336,8 +342,16 @@ Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, B
                                                           size_t max_bytes) {
   ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes};
   co_return co_await OnReaders<std::vector<KeyValue>>([range = std::move(range)](RocksdbStore& store) {
-    return range.family == ColumnFamily::kElements ? ScanElements(store, range) : ScanNow(store, range);
+    return range.family == ColumnFamily::kElements ? ScanAndReport(store, range) : ScanNow(store, range);
   });
+}
+
+Async<Result<std::vector<KeyValue>>> RocksdbStorage::ScanNames(NamesScan scan) {
+  ScanRange range{ColumnFamily::kNames, std::move(scan.begin), std::move(scan.end), scan.max_items, scan.max_bytes};
+  range.for_client = true;
+  range.backward = scan.backward;
+  return OnReaders<std::vector<KeyValue>>(
+      [range = std::move(range)](RocksdbStore& store) { return ScanAndReport(store, range); });
 }
 
 class RocksdbStorage::Snapshot final : public StorageScanner {

@@ -38,6 +38,7 @@ HttpResponse JsonError(const Error& error) {
 
 constexpr std::string_view kOperationsPath = "/operations/";
 constexpr std::string_view kNodesPath = "/nodes/";
+constexpr std::string_view kTablesPath = "/tables/";
 constexpr std::string_view kClientPath = "/client/";
 constexpr std::string_view kByNamePath = "/by-name/";
 constexpr char kUserHeader[] = "Client-Authorization";
@@ -156,11 +157,13 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   HttpAnswer answer = HttpResponse();
   if (const Status valid = AsForHttpPort(&request); !valid) {
     answer = ErrorResponse(valid.error());
-  } else if (auto refusal = co_await sources_.clients->Authorize(std::move(connection), request, HttpPort::kAdmin)) {
+  } else if (auto refusal = co_await sources_.clients->Authorize(connection, request, HttpPort::kAdmin)) {
     answer = std::move(*refusal);
     if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
     // Otherwise browsers would ask for a password themselves, and send it as the administrator's.
     answer.response.erase(http::field::www_authenticate);
+  } else if (request.target() == "/dynamodb" && sources_.read_tables) {
+    answer = co_await sources_.read_tables(std::move(connection), std::move(request));
   } else {
     answer = co_await sources_.clients->Answer(std::move(request));
   }
@@ -255,6 +258,11 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
   if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
   if (path == "/safety") co_return co_await Safety(ParseTarget(target));
+  if ((path + '/').starts_with(kTablesPath) && sources_.describe_table) {
+    const auto described =
+        co_await sources_.describe_table(PercentDecode(path.substr(std::min(path.size(), kTablesPath.size()))));
+    co_return described ? JsonResponse(HttpStatus::ok, *described + "\n") : JsonError(described.error());
+  }
   co_return AnswerRead(path);
 }
 
@@ -283,7 +291,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/console"});
+       "/tables /tables/{name} /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.

@@ -38,6 +38,9 @@ class AdminApi {
     HttpApi* clients = nullptr;      // Answers /client/.
     bool in_pod = false;             // Whether the node runs on Kubernetes.
     std::string pod_namespace = {};  // Empty: unknown.
+    // As DynamodbApi::Describe and AnswerConsole; for /tables and /client/dynamodb.
+    std::function<Async<Result<std::string>>(std::string)> describe_table = {};
+    std::function<Async<HttpResponse>(std::shared_ptr<Connection>, HttpRequest)> read_tables = {};
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}

@@ -6,6 +6,8 @@
 
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/table/definition.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
 namespace {
@@ -33,6 +35,10 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
       (!operation.bucket.empty() && operation.bucket_type.empty())) {
     return Fail(Errc::kInvalidArgument, "a key requires a bucket, and a bucket requires a bucket type");
   }
+  if (!operation.as.empty() &&
+      (operation.bucket_type != kTablesType || operation.bucket.empty() || !table::IsValidName(operation.as))) {
+    return Fail(Errc::kInvalidArgument, "a new name needs a table, and has 3 to 255 letters, digits, '_', '.' or '-'");
+  }
   BackupJob job;
   job.kind = kind->second;
   job.url = operation.url;
@@ -45,6 +51,7 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
   job.dry_run = operation.dry_run;
   job.resume_only = operation.resume_only;
   job.type = operation.bucket_type;
+  job.as = operation.as;
   const auto decoded = [&operation](const std::string& name) {
     return operation.percent_encoded ? PercentDecode(name, /*plus_is_space=*/false) : name;
   };

@@ -11,7 +11,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::array<const char*, 3> kApiNames = {"http", "pb", "redis"};
+constexpr std::array<const char*, 4> kApiNames = {"http", "pb", "redis", "dynamodb"};
 
 TimePoint SteadyNow() {
   return TimePoint(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
@@ -46,21 +46,26 @@ Async<Result<std::optional<UserIdentity>>> ClientAuth::Authenticate(Scope* scope
   const auto right = co_await checks_.Check(scope, user != nullptr ? user->password : users->decoy(), claim.password);
   if (!right) co_return Fail(right.error());
   if (user != nullptr && *right) co_return UserIdentity{user->name, user->password};
-  OnFailure(claim);
+  OnFailure(claim.api, claim.client);
   co_return std::optional<UserIdentity>();
 }
 
-void ClientAuth::OnFailure(const Claim& claim) {
-  CountFailure(claim.api);
+void ClientAuth::OnFailure(Api api, std::string_view client) {
+  CountFailure(api);
   const std::lock_guard lock(mutex_);
-  failure_log_.Failed(log_, SteadyNow(),
-                      fmt::format("api={} client={}", kApiNames[static_cast<size_t>(claim.api)], claim.client));
+  failure_log_.Failed(log_, SteadyNow(), fmt::format("api={} client={}", kApiNames[static_cast<size_t>(api)], client));
 }
 
 std::shared_ptr<const User> ClientAuth::UserOf(const UserIdentity& identity) const {
   auto users = reloader_->users();
   const User* user = users->Find(identity.name);
   if (user == nullptr || user->password != identity.password) return nullptr;
+  return {std::move(users), user};
+}
+
+std::shared_ptr<const User> ClientAuth::UserOfAccessKey(std::string_view id) const {
+  auto users = reloader_->users();
+  const User* user = users->FindByAccessKey(id);
   return {std::move(users), user};
 }
 
@@ -86,12 +91,16 @@ std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identit
     // All users run the stored scripts, so a grant on an ordinary bucket of that name must not open them.
     if (*database != redis::kScriptsDatabase && Allows(identity, permission, target)) return std::nullopt;
   }
+  OnDenied(api, identity.name, permission);
+  return DenialText(identity.name, permission, target);
+}
+
+void ClientAuth::OnDenied(Api api, std::string_view user, Permission permission) {
   Of(denials_, api).Add();
   const std::lock_guard lock(mutex_);
   denial_log_.Failed(log_, SteadyNow(),
-                     fmt::format("api={} user={} permission={}", kApiNames[static_cast<size_t>(api)], identity.name,
+                     fmt::format("api={} user={} permission={}", kApiNames[static_cast<size_t>(api)], user,
                                  PermissionName(permission)));
-  return DenialText(identity.name, permission, target);
 }
 
 }  // namespace dynamo

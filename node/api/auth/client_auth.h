@@ -1,4 +1,4 @@
-// Authentication and authorization of clients, for both client APIs.
+// Authentication and authorization of clients, for all client APIs.
 #pragma once
 
 #include <array>
@@ -25,7 +25,7 @@ struct UserIdentity {
 // Thread-safe, except for Reload. Not created if authentication is off.
 class ClientAuth {
  public:
-  enum class Api { kHttp, kPb, kRedis };
+  enum class Api { kHttp, kPb, kRedis, kDynamodb };
   // The credentials of a client.
   struct Claim {
     Api api;
@@ -44,7 +44,14 @@ class ClientAuth {
   Async<Result<std::optional<UserIdentity>>> Authenticate(Scope* scope, Claim claim);
   // Counts a request without credentials.
   void CountFailure(Api api) { Of(failures_, api).Add(); }
+  // These two count and log.
+  void OnFailure(Api api, std::string_view client);
+  void OnDenied(Api api, std::string_view user, Permission permission);
 
+  // nullptr: the user is gone, or has another password.
+  std::shared_ptr<const User> UserOf(const UserIdentity& identity) const;
+  // nullptr: no user has that key.
+  std::shared_ptr<const User> UserOfAccessKey(std::string_view id) const;
   bool IsValid(const UserIdentity& user) const;
   bool HasGrants(const UserIdentity& user) const;
   bool Allows(const UserIdentity& user, Permission permission, GrantTarget target) const;
@@ -58,12 +65,9 @@ class ClientAuth {
   uint64_t passwords_computed() const { return checks_.computed(); }
 
  private:
-  using Counters = std::array<Counter*, 3>;
+  using Counters = std::array<Counter*, 4>;
   ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaintext, Metrics* metrics, Logger log);
   static Counter& Of(const Counters& counters, Api api) { return *counters[static_cast<size_t>(api)]; }
-  void OnFailure(const Claim& claim);
-  // nullptr: the user is gone, or has another password.
-  std::shared_ptr<const User> UserOf(const UserIdentity& identity) const;
 
   std::unique_ptr<UserReloader> reloader_;
   const bool allow_plaintext_;

@@ -95,11 +95,13 @@ std::string ChunkOf(std::string_view bytes) { return fmt::format("{:x}\r\n{}\r\n
 
 class HttpSession {
  public:
-  HttpSession(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, HttpAuthorizer authorize)
+  HttpSession(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, HttpAuthorizer authorize,
+              HttpRewording reword)
       : connection_(std::move(connection)),
         limits_(limits),
         handler_(std::move(handler)),
-        authorize_(std::move(authorize)) {
+        authorize_(std::move(authorize)),
+        reword_(std::move(reword)) {
     // Also limits trailers, which Beast does not: it throws if a field is too long.
     buffer_.max_size(limits_.header_bytes_max);
   }
@@ -154,11 +156,12 @@ class HttpSession {
     const bool wants_more = request.keep_alive(), old = request.version() < kHttp11;
     const bool head = request.method() == http::verb::head, reads = request.method() == http::verb::get;
     connection_->ClearDeadline();
-    HttpAnswer answer = refusal ? HttpAnswer(std::move(*refusal)) : co_await Answer(std::move(request));
+    HttpAnswer answer = refusal ? HttpAnswer(Worded(std::move(*refusal))) : co_await Answer(std::move(request));
     HttpResponse& response = answer.response;
     // Responses to writes are always sent, since the client must learn the result.
     BodyReservation response_memory(limits_.response_memory);
-    if (!response_memory.TakeForResponse(head ? 0 : response.body().size()) && reads) answer = Overload(kTooManyBodies);
+    if (!response_memory.TakeForResponse(head ? 0 : response.body().size()) && (reads || answer.has_only_read))
+      answer = Worded(Overload(kTooManyBodies));
     // HTTP/1.0 has no chunks: there, the end of the connection is the end of a body of unknown length.
     const bool keep_alive = wants_more && !connection_->ending() && !(answer.next && old);
     response.keep_alive(keep_alive);
@@ -186,7 +189,12 @@ class HttpSession {
     return parser.is_done() || parser.content_length().value_or(kRefusedBodyMax + 1) <= kRefusedBodyMax;
   }
 
-  Async<> RespondAndClose(HttpResponse response) {
+  HttpResponse Worded(HttpResponse refusal) const {
+    return reword_ && refusal[http::field::content_type] == "text/plain" ? reword_(refusal) : std::move(refusal);
+  }
+
+  Async<> RespondAndClose(HttpResponse refusal) {
+    HttpResponse response = Worded(std::move(refusal));
     response.keep_alive(false);
     if (co_await Write(std::move(response))) co_await connection_->Linger(limits_.transfer_timeout);
   }
@@ -301,15 +309,23 @@ class HttpSession {
   ApiLimits limits_;
   HttpHandler handler_;
   HttpAuthorizer authorize_;
+  HttpRewording reword_;
   boost::beast::flat_buffer buffer_;
 };
 
 }  // namespace
 
 Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler, TlsReloader* tls,
-                  HttpAuthorizer authorize) {
-  HttpSession session(std::move(connection), limits, std::move(handler), std::move(authorize));
+                  HttpAuthorizer authorize, HttpRewording reword) {
+  HttpSession session(std::move(connection), limits, std::move(handler), std::move(authorize), std::move(reword));
   co_await session.Run(tls);
+}
+
+bool MayHaveLargeBody(const HttpRequest& head) {
+  const std::string_view length = Trimmed(head[http::field::content_length]);
+  uint64_t bytes = 0;
+  std::from_chars(length.data(), length.data() + length.size(), bytes);
+  return head.chunked() || bytes > BodyReservation::kUncountedBytesMax;
 }
 
 HttpResponse TextResponse(HttpStatus status, std::string_view text) {

@@ -43,6 +43,7 @@ struct HttpAnswer {
 
   HttpResponse response;
   std::function<Async<BodyPart>()> next;
+  bool has_only_read = false;  // As after GET, a lack of memory may replace the response.
 };
 
 // Answers one request; errors are responses too. May throw std::length_error if a stored value does not fit
@@ -52,10 +53,16 @@ using HttpHandler = std::function<Async<HttpAnswer>(HttpRequest)>;
 // large body is not read.
 using HttpAuthorizer = std::function<Async<std::optional<HttpResponse>>(const HttpRequest& head)>;
 
+// Turns a plain-text refusal of the server itself into a response of the protocol.
+using HttpRewording = std::function<HttpResponse(const HttpResponse&)>;
+
 // Serves one connection until it ends; uses TLS if the client does. `tls`: nullptr for plaintext only. A
 // malformed request is answered with 400, 413, 431 or 501, and closes the connection.
 Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, HttpHandler handler,
-                  TlsReloader* tls = nullptr, HttpAuthorizer authorize = nullptr);
+                  TlsReloader* tls = nullptr, HttpAuthorizer authorize = nullptr, HttpRewording reword = nullptr);
+
+// Whether the body counts in the memory budget, as far as the head tells.
+bool MayHaveLargeBody(const HttpRequest& head);
 
 // A plain-text response; a newline is added to `text`.
 HttpResponse TextResponse(HttpStatus status, std::string_view text);

@@ -4,13 +4,14 @@
 
 namespace dynamo::consistent {
 
-Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure) const {
-  View view(&names, &objects_, last_version_ + 1, inputs_.now);
+Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page) const {
+  View view(&names, &objects_, last_version_ + 1, inputs_.now, page);
   return procedure(&view);
 }
 
 std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& receipt_name,
-                                         const std::vector<KeyName>& names, const Procedure& procedure) {
+                                         const std::vector<KeyName>& names, const Procedure& procedure,
+                                         const Page* page) {
   if (!receipts_.contains(receipt_name)) {
     Result<Receipt> stored = Receipt::Of(objects_.at(receipt_name));
     if (!stored) return Fail(std::move(stored.error()));
@@ -20,21 +21,25 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   if (std::optional<Reply> earlier = receipt.Find(id.number)) return earlier;
   if (receipt.IsFullFor(id)) return std::nullopt;
 
-  View view(&names, &objects_, ++last_version_, inputs_.now);
+  View view(&names, &objects_, ++last_version_, inputs_.now, page);
   Reply reply = procedure(&view);
   last_version_ = view.version();
   if (reply) {
-    if (Status kept = Keep(view.TakeWrites(), reply->size()); !kept) reply = Fail(std::move(kept.error()));
+    if (Status kept = Keep(&view, reply->size()); !kept) reply = Fail(std::move(kept.error()));
   }
   receipt.Add(id, reply);
   return reply;
 }
 
-Status StepBuilder::Keep(Objects writes, size_t reply_bytes) {
+Status StepBuilder::Keep(View* view, size_t reply_bytes) {
+  Objects writes = view->TakeWrites();
   std::vector<Bytes> encoded;
   size_t bytes = 0;
   for (const auto& [name, object] : writes) {
-    if (!inputs_.has_space && !object.deleted())
+    const bool is_here = PartitionBitsOf(name.bucket) != 0 && PartitionIn(name.bucket, name.key) == inputs_.partition;
+    if (!is_here && !objects_.contains(name))
+      return Fail(Errc::kInvalidArgument, "the request writes a key of another partition");
+    if (!inputs_.has_space && !view->uses_reserve() && !object.deleted())
       return Fail(Errc::kReadOnly, "the disks of too many owners of the key are full");
     bytes += encoded.emplace_back(EncodeObject(object)).size();
   }

@@ -18,18 +18,20 @@ class StepBuilder {
     Version last_version = 0;  // Of the step before.
     WallMicros now = 0;
     bool has_space = true;  // False: changes can only delete.
+    PartitionId partition = 0;
   };
   // `objects`: the current state of all keys and receipts that the calls name.
   StepBuilder(Objects objects, const Inputs& inputs)
       : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version) {}
 
   // The procedure's writes are dropped.
-  Reply Read(const std::vector<KeyName>& names, const Procedure& procedure) const;
+  Reply Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page = nullptr) const;
   // A repeated change gets its first reply, also if that was an error. kTooLarge: the change writes more than
   // kCallBytesMax, with its reply if that is long. kReadOnly: there is no space for its values. kCorrupt: the receipt
-  // is malformed. nullopt: the receipt is full (Receipt::IsFullFor), and the change has not run.
+  // is malformed. nullopt: the receipt is full (Receipt::IsFullFor), and the change has not run. A call with a
+  // page precedes the other changes of its step, which the page lacks.
   std::optional<Reply> Change(const ChangeId& id, const KeyName& receipt_name, const std::vector<KeyName>& names,
-                              const Procedure& procedure);
+                              const Procedure& procedure, const Page* page = nullptr);
 
   Version last_version() const { return last_version_; }
   bool has_changes() const { return last_version_ != inputs_.last_version; }
@@ -39,7 +41,7 @@ class StepBuilder {
   Bytes Writes() const;
 
  private:
-  Status Keep(Objects writes, size_t reply_bytes);
+  Status Keep(View* view, size_t reply_bytes);
 
   Objects objects_;
   Inputs inputs_;

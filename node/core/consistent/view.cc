@@ -17,6 +17,16 @@ void View::PutTombstone(size_t key, std::optional<WallMicros> modified) {
   writes_[names_->at(key)] = ObjectOfChange(version_, {{}, /*tombstone=*/true, modified.value_or(now_), {}});
 }
 
+void View::Put(KeyName name, Bytes value) {
+  Sibling sibling{{}, /*tombstone=*/false, now_, {}};
+  sibling.content.value = std::move(value);
+  writes_[std::move(name)] = ObjectOfChange(version_, std::move(sibling));
+}
+
+void View::PutTombstone(KeyName name) {
+  writes_[std::move(name)] = ObjectOfChange(version_, {{}, /*tombstone=*/true, now_, {}});
+}
+
 void View::Delete(size_t key) {
   const Object& before = Get(key);
   if (!before.never_written() && !before.deleted()) PutTombstone(key);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/core/consistent/range.h"
 #include "node/core/consistent/receipt.h"
 
 namespace dynamo::consistent {
@@ -29,9 +30,10 @@ using Objects = std::map<KeyName, Object>;
 // The keys of a call, by their place in the call. A key that is named twice is one key.
 class View {
  public:
-  // `names` and `objects` outlive the view, and `objects` has all names.
-  View(const std::vector<KeyName>* names, const Objects* objects, Version version, WallMicros now)
-      : names_(names), objects_(objects), version_(version), now_(now) {}
+  // The pointers outlive the view, and `objects` has all names.
+  View(const std::vector<KeyName>* names, const Objects* objects, Version version, WallMicros now,
+       const Page* page = nullptr)
+      : names_(names), objects_(objects), page_(page), version_(version), now_(now) {}
 
   const std::vector<KeyName>& names() const { return *names_; }
   // The leader's clock. No guarantee depends on it.
@@ -44,6 +46,17 @@ class View {
   void PutTombstone(size_t key, std::optional<WallMicros> modified = {});
   // The same, but writes nothing if the key has no value.
   void Delete(size_t key);
+  // These two write a key that the call has not named. The call fails unless the key is in an ordered bucket, and in
+  // this partition.
+  void Put(KeyName name, Bytes value);
+  void PutTombstone(KeyName name);
+
+  // The first page of the call's range, after all earlier changes. nullptr: the call has no range.
+  const Page* page() const { return page_; }
+
+  // A full disk takes this call's values, because the call is a part of a deletion.
+  void UseReserve() { uses_reserve_ = true; }
+  bool uses_reserve() const { return uses_reserve_; }
 
   // Of this call's writes.
   Version version() const { return version_; }
@@ -56,9 +69,11 @@ class View {
  private:
   const std::vector<KeyName>* names_;
   const Objects* objects_;
+  const Page* page_;
   Version version_;
   WallMicros now_;
   Objects writes_;
+  bool uses_reserve_ = false;
 };
 
 // The writes are dropped if the reply is an error.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
 namespace {
@@ -43,8 +44,12 @@ Hash128 PositionOf(const ObjectKey& key, uint64_t ring_seed) {
 Hash128 PositionOfName(std::string_view name, uint64_t ring_seed) {
   const Hash128 position = HashOf(name, ring_seed);
   ByteReader in(name);
-  in.String();
-  if (!in.String().starts_with(kPositionInKeyMark) || in.remaining() < kPositionInKeyBytes) return position;
+  const std::string_view type = in.String(), bucket = in.String();
+  if (const int bits = PartitionBitsOf(bucket); bits != 0 && type == kTablesType) {
+    const uint64_t partition = PartitionIn(bucket, in.Raw(in.remaining()));
+    return {partition << (64 - bits) | position.high >> bits, position.low};
+  }
+  if (!bucket.starts_with(kPositionInKeyMark) || in.remaining() < kPositionInKeyBytes) return position;
   Bytes bytes = ToBytes(position);
   bytes.replace(0, kPositionInKeyBytes, in.Raw(kPositionInKeyBytes));
   return PositionOfStorageKey(bytes);

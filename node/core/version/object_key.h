@@ -24,7 +24,7 @@ struct ObjectKey {
 // keep different keys with the same concatenation apart.
 //
 // Of a key in a bucket whose name begins with kPositionInKeyMark, the first kPositionInKeyBytes are those of its
-// position.
+// position. Ordered buckets have a similar rule (ordered_bucket.h).
 Hash128 PositionOf(const ObjectKey& key, uint64_t ring_seed);
 
 inline constexpr char kPositionInKeyMark = '\0';

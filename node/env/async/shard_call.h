@@ -10,6 +10,9 @@
 
 namespace dynamo {
 
+// A shard responds by the deadline of its work. After this time on top it counts as hanging.
+inline constexpr Duration kShardGrace{500'000};
+
 // Creates the coroutine. Called on the other shard's thread, so that the frame is created and destroyed there.
 template <class T>
 using ShardWork = std::function<Async<T>()>;

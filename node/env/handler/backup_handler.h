@@ -26,6 +26,7 @@ struct BackupJob {
   bool replace = false;  // Existing objects give way, unless they were written since the restore began.
   bool dry_run = false;
   std::string type, bucket, key;  // Only these; empty: all.
+  std::string as;                 // The new name of the table that `bucket` names; empty: the same.
   bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
 
   bool Covers(const std::string& bucket_type) const { return type.empty() || type == bucket_type; }

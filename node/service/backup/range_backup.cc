@@ -7,6 +7,7 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -140,7 +141,7 @@ Async<Status> RangeBackup::WriteObjects() {
 Async<> RangeBackup::Add(KeyValue stored) {
   bytes_read_ += stored.key.size() + stored.value.size();
   const Result<ObjectKey> key = ParseStorageKey(stored.key);
-  if (!key || !types_.contains(key->type)) co_return;
+  if (!key || !types_.contains(key->type) || !IsBackedUp(*key)) co_return;
   const Result<ObjectHeader> header = DecodeValueHeader(stored.value);
   if (!header) co_return OnUnreadable(stored.key);
   const Hash128 position = PositionOfStorageKey(stored.key);

@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "node/env/async/task_group.h"
 #include "node/service/backup/earlier_hints.h"
+#include "node/service/backup/restored_tables.h"
 #include "node/service/backup/stored_backups.h"
 #include "node/service/quorum/bucket_table.h"
 
@@ -54,9 +55,12 @@ std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupM
   std::vector<peer::RestoreTree> trees;
   for (const peer::BackedUpTree& tree : manifest.trees()) {
     const bool has_key = job.key.empty() || tree.partition() == PartitionOf(position, manifest.partitions());
-    if (tree.index().empty() || !has_key) continue;
+    const bool has_tables = tree.consistent_type() == kTablesType;
+    const bool is_wanted = run.tables().empty() ? !has_tables : has_tables || job.type.empty();
+    if (tree.index().empty() || !has_key || !is_wanted) continue;
     peer::RestoreTree& wanted = trees.emplace_back();
     *wanted.mutable_run() = run;
+    if (!has_tables) wanted.mutable_run()->clear_tables();
     wanted.set_url(job.url);
     wanted.set_index(tree.index());
     wanted.set_type(job.type);
@@ -147,6 +151,8 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
     co_await RestoreProperties(job, manifest->bucket_properties(), std::move(new_types), progress);
   }
 
+  if (Status created = co_await CreateRestoredTables(shard_, server_->tables(), &*manifest, progress, &run); !created)
+    co_return created;
   run.set_replace(job.replace);
   run.set_same_cluster(manifest->cluster() == ToBytes(shard_->topology().cluster.value));
   run.set_dry_run(job.dry_run);
@@ -169,6 +175,7 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   for (size_t i = std::min(most, trees->left.size()); i > 0; --i) workers.Spawn(RestoreTrees(this, trees));
   co_await workers.WaitAll();
 
+  if (!job.dry_run && !progress->cancelled) co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run);
   *over = true;
   hold.set_end(true);
   if (CheckCancelled(*progress)) *hold.mutable_result() = RestoreResultOf(*progress);

@@ -25,7 +25,7 @@ class Restore {
 
   // The job names the backup. Everything can be repeated; with the same operation id, a restore that was cut short goes
   // on. What cannot be restored is named in `progress->gaps`. After an error nothing was written, except new bucket
-  // types:
+  // types and empty tables:
   //  kInvalidArgument  the URL is malformed
   //  kNotFound         there is no such backup, or it has no such bucket type
   //  kCorrupt, kUnsupported  the backup's manifest cannot be read, or it is of a later release

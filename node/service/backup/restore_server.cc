@@ -9,6 +9,7 @@
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
 #include "node/service/backup/restored_index.h"
+#include "node/service/backup/restored_tables.h"
 
 namespace dynamo {
 namespace {
@@ -55,10 +56,11 @@ struct RestoreServer::Batch {
   std::optional<Error> again;  // Why the message must be repeated.
 };
 
-RestoreServer::RestoreServer(LocalShard* shard, Coordinator* coordinator, const Values* values, PeerHandlers* handlers,
+RestoreServer::RestoreServer(LocalShard* shard, Coordinator* coordinator, Values* values, PeerHandlers* handlers,
                              OfShard of_shard)
     : shard_(shard),
       coordinator_(coordinator),
+      tables_(&values->tables()),
       keys_(shard, coordinator, values),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
@@ -163,6 +165,8 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
     if (batch == nullptr)
       batch = std::make_shared<Batch>(objects.run().id(), TermsOf(objects.run()), objects.run().dry_run());
     batch->items->push_back({std::move(key), std::move(*record.mutable_object())});
+    if (const auto* table = RestoredTableOf(objects.run(), record.bucket()))
+      batch->items->back().table_id = table->id();
   }
   // Keys of another cluster have other positions here. Owners look for them, and write them, in order.
   for (const auto& [index, batch] : batches) {
@@ -210,8 +214,13 @@ Async<> RestoreServer::RestoreNext(RestoreServer* server, std::shared_ptr<Batch>
     BackedUpObject item = std::move((*batch->items)[index]);
     const uint64_t bytes = item.object.size();
     const TimePoint deadline = server->shard_->Now() + kKeyTimeout;
-    const auto outcome =
-        co_await server->keys_.Restore(item.key, std::move(item.object), batch->terms, batch->dry_run, deadline);
+    Result<RestoreOutcome> outcome = RestoreOutcome::kRestored;
+    if (!IsOrdered(item.key->key)) {
+      outcome =
+          co_await server->keys_.Restore(item.key, std::move(item.object), batch->terms, batch->dry_run, deadline);
+    } else if (!batch->dry_run) {
+      outcome = co_await server->tables_->Restore(item.table_id, std::move(item.object));
+    }
     if (outcome) {
       Count(*outcome, bytes, &batch->counts);
       if (*outcome == RestoreOutcome::kRestored && !batch->dry_run) co_await server->throttle_.SpendForPeer(bytes);

@@ -20,14 +20,14 @@ class RestoreServer {
   using OfShard = std::function<RestoreServer*(ShardIndex)>;
 
   // All outlive it.
-  RestoreServer(LocalShard* shard, Coordinator* coordinator, const Values* values, PeerHandlers* handlers,
-                OfShard of_shard);
+  RestoreServer(LocalShard* shard, Coordinator* coordinator, Values* values, PeerHandlers* handlers, OfShard of_shard);
 
   // The answers to the messages of the same names, also for restores that this node leads. On shard 0.
   Async<Result<peer::RestoreHeld>> Hold(peer::RestoreHold hold);
   Async<Result<peer::RestoreCounts>> Restore(peer::RestoreTree tree);
   Async<Result<peer::RestoreCounts>> Restore(peer::RestoreObjects objects);
 
+  table::Tables* tables() const { return tables_; }
   const BucketMap& buckets() const { return coordinator_->buckets(); }
 
   // Without a word for so long, a restore no longer holds back the removal of tombstones.
@@ -62,6 +62,7 @@ class RestoreServer {
 
   LocalShard* shard_;
   const Coordinator* coordinator_;
+  table::Tables* tables_;
   RestoredKeys keys_;
   Throttle throttle_;
   OfShard of_shard_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/env/async/task_group.h"
+#include "node/service/backup/restored_tables.h"
 #include "node/service/backup/stored_backups.h"
 
 namespace dynamo {
@@ -116,6 +117,8 @@ Async<> SendAll(WorkPtr work, std::vector<peer::BackupRecord> records) {
 // ---- Blocks
 
 bool IsWanted(const peer::RestoreTree& tree, const peer::BackupRecord& record) {
+  if (record.type() == kTablesType && PartitionBitsOf(record.bucket()) != 0)
+    return RestoredTableOf(tree.run(), record.bucket()) != nullptr;
   return (tree.type().empty() || tree.type() == record.type()) &&
          (tree.bucket().empty() || tree.bucket() == record.bucket()) &&
          (tree.key().empty() || tree.key() == record.key());
@@ -149,15 +152,15 @@ BlockRange RangeFrom(const Work& work, int first) {
   return range;
 }
 
-Async<> RestoreBlocks(WorkPtr work, BlockRange range) {
+Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range) {
+  std::vector<peer::BackupRecord> all;
   const peer::BackupBlock& first = work->index.blocks(range.first);
   const std::string& pack = work->index.packs(static_cast<int>(first.pack())).name();
   const Result<Bytes> stored = co_await work->storage->Get(pack, first.offset(), range.bytes);
   if (!stored && stored.error().code != Errc::kNotFound) {
     work->again = Error{stored.error().code, pack + ": " + stored.error().message};
-    co_return;
+    co_return all;
   }
-  std::vector<peer::BackupRecord> wanted;
   for (int i = range.first; i < range.end; ++i) {
     const std::vector<uint32_t>& entries = work->entries[static_cast<size_t>(i)];
     const peer::BackupBlock& block = work->index.blocks(i);
@@ -170,16 +173,23 @@ Async<> RestoreBlocks(WorkPtr work, BlockRange range) {
       OnDamage(work.get(), pack, records.error(), entries.size());
       continue;
     }
-    for (peer::BackupRecord& record : *records) {
-      if (IsWanted(work->tree, record)) wanted.push_back(std::move(record));
-    }
+    std::ranges::move(*records, std::back_inserter(all));
   }
+  co_return all;
+}
+
+Async<> RestoreBlocks(WorkPtr work, BlockRange range) {
+  std::vector<peer::BackupRecord> wanted = co_await ReadBlocks(work, range);
+  std::erase_if(wanted, [&work](const peer::BackupRecord& record) { return !IsWanted(work->tree, record); });
   co_await SendAll(work, std::move(wanted));
 }
 
 // ---- The index
 
 Async<Status> ReadIndex(WorkPtr work) {
+  Result<BackupStoragePtr> storage = work->shard->env.backups->Open(work->tree.url());
+  if (!storage) co_return Fail(std::move(storage.error()));
+  work->storage = std::move(*storage);
   const std::string& name = work->tree.index();
   Result<peer::BackupIndex> index = co_await ReadBackupFile<peer::BackupIndex>(work->storage, name);
   // Members of an older release do not know the message: they answer with kUnsupported.
@@ -199,6 +209,25 @@ Async<Status> ReadIndex(WorkPtr work) {
 
 }  // namespace
 
+Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* shard, std::string url, std::string index,
+                                                                 Bytes bucket) {
+  const auto work = std::make_shared<Work>();
+  work->shard = shard;
+  work->tree.set_url(std::move(url));
+  work->tree.set_index(std::move(index));
+  if (Status read = co_await ReadIndex(work); !read) co_return Fail(std::move(read.error()));
+  std::vector<peer::BackupRecord> found;
+  for (BlockRange range; range.end < work->index.blocks_size();) {
+    range = RangeFrom(*work, range.end);
+    const std::vector<peer::BackupRecord> records = co_await ReadBlocks(work, range);
+    if (work->again) co_return Fail(*work->again);
+    if (work->counts.failed() > 0) co_return Fail(Errc::kCorrupt, work->counts.failure());
+    std::ranges::copy_if(records, std::back_inserter(found),
+                         [&bucket](const auto& record) { return record.bucket() == bucket; });
+  }
+  co_return found;
+}
+
 void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all) {
   all->set_restored(all->restored() + some.restored());
   all->set_kept(all->kept() + some.kept());
@@ -210,13 +239,10 @@ void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all) {
 }
 
 Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner) {
-  Result<BackupStoragePtr> storage = shard->env.backups->Open(tree.url());
-  if (!storage) co_return Fail(std::move(storage.error()));
   const auto work = std::make_shared<Work>();
   work->shard = shard;
   work->tree = std::move(tree);
   work->as_owner = std::move(as_owner);
-  work->storage = std::move(*storage);
   const Status read = co_await ReadIndex(work);
   if (!read) co_return Fail(read.error());
 

@@ -17,6 +17,10 @@ using RestoreAsOwner = std::function<Async<Result<peer::RestoreCounts>>(peer::Re
 // member. `as_owner`: for keys of this node.
 Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner);
 
+// The objects of one small bucket. kCorrupt: a block of the index is damaged.
+Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* shard, std::string url, std::string index,
+                                                                 Bytes bucket);
+
 void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all);
 
 }  // namespace dynamo

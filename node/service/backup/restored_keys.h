@@ -14,7 +14,8 @@ namespace dynamo {
 
 struct BackedUpObject {
   KeyPtr key;
-  Bytes object;  // An encoded object, counter or set.
+  Bytes object;           // An encoded object, counter or set.
+  uint64_t table_id = 0;  // Of an item: the table that gets it.
 };
 
 class RestoredKeys {

@@ -18,12 +18,6 @@ bool IsFull(const std::vector<KeyValue>& items, size_t max_items, size_t max_byt
   return items.size() >= max_items || BytesOf(items) >= max_bytes;
 }
 
-Bytes EndOfPrefix(Bytes prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (!prefix.empty()) prefix.back() = static_cast<char>(prefix.back() + 1);
-  return prefix;
-}
-
 Bytes RangeScan::EndOfStep() const {
   const Hash128 position = PositionOfStorageKey(range_.begin);
   const LeafIndex first = LeafOf(position, partitions_);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/prefix.h"
 #include "node/core/antientropy/leaf_range.h"
 #include "node/env/storage.h"
 
@@ -15,8 +16,6 @@ namespace dynamo {
 uint64_t BytesOf(const std::vector<KeyValue>& items);
 // Whether Storage::Scan stopped at a limit, and not at the end of the range.
 bool IsFull(const std::vector<KeyValue>& items, size_t max_items, size_t max_bytes);
-// The first key after all that begin with `prefix`; empty: there is none.
-Bytes EndOfPrefix(Bytes prefix);
 
 class RangeScan {
  public:

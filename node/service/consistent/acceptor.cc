@@ -6,6 +6,7 @@
 
 #include "node/service/base/range_scan.h"
 #include "node/service/consistent/decided_objects.h"
+#include "node/service/consistent/ranges.h"
 
 namespace dynamo::consistent {
 namespace {
@@ -159,7 +160,14 @@ peer::GroupAnswer Acceptor::Confirm(const Ballot& term, const TopologyVersion& a
 
 Async<Answer> Acceptor::Fetch(peer::GroupFetch fetch, TopologyVersion at) {
   if (!IsAt(at)) co_return OtherTopology();
+  Result<peer::GroupListing> listing;
+  if (fetch.has_range()) {
+    if (Status counts = CheckStoreCounts(group_); !counts) co_return Fail(std::move(counts.error()));
+    listing = co_await ListVersions(group_, RangeOf(fetch.range()));
+    if (!listing) co_return Fail(std::move(listing.error()));
+  }
   Answer answer = co_await ReadNewer(group_, std::move(fetch));
+  if (answer && !listing->keys().empty()) *answer->mutable_listing() = *std::move(listing);
   // The node may have given the partition away meanwhile, and deleted its objects.
   if (!IsAt(at)) co_return OtherTopology();
   co_return answer;

@@ -41,7 +41,7 @@ class Acceptor {
   // As Accept, but resumes before the sync.
   Async<Answer> Store(Proposal proposal, TopologyVersion at);
   peer::GroupAnswer Confirm(const Ballot& term, const TopologyVersion& at);
-  // See ReadNewer.
+  // See ReadNewer and ListVersions.
   Async<Answer> Fetch(peer::GroupFetch fetch, TopologyVersion at);
   // Merges the step of the slot. kNotFound: the slot has another step.
   Async<Status> OnDecided(Slot decided);

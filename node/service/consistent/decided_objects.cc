@@ -48,8 +48,6 @@ size_t KnownBytesOf(const GroupContext& group, const Hash128& position) {
   return group.last_large_read.first == position ? group.last_large_read.second : 0;
 }
 
-Error NoRoomForObjects() { return {Errc::kOverloaded, "overload: too many large values at once"}; }
-
 }  // namespace
 
 std::optional<Bytes> ReplyWithoutLoading(GroupContext* group, const peer::GroupCall& call) {
@@ -61,30 +59,41 @@ std::optional<Bytes> ReplyWithoutLoading(GroupContext* group, const peer::GroupC
   return by_size->second(call.arguments(), KnownBytesOf(*group, (*key)->position));
 }
 
+Status MakeRoom(size_t bytes, LoadedObjects* loaded) {
+  if (loaded->room.Grow(bytes)) return {};
+  loaded->wanted_bytes = bytes;
+  return Fail(Errc::kOverloaded, "overload: too many large values at once");
+}
+
+Async<Result<Object>> LoadObject(GroupContext* group, KeyPtr key, LoadedObjects* loaded) {
+  Status room = MakeRoom(loaded->bytes + KnownBytesOf(*group, key->position), loaded);
+  if (!room) co_return Fail(std::move(room.error()));
+  const Result<OwnCopy> own = co_await ReadOwnCopy(group->shard, key);
+  if (!own) co_return Fail(own.error());
+  if (own->object.size() > ValueRoom::kUncountedBytes) group->last_large_read = {key->position, own->object.size()};
+  loaded->bytes += own->object.size();
+  room = MakeRoom(loaded->bytes, loaded);
+  if (!room) co_return Fail(std::move(room.error()));
+  Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
+  if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
+  co_return object;
+}
+
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded) {
   size_t bytes_max = loaded->bytes + kCallBytesMax;
   for (KeyName& name : names) {
     if (loaded->objects.contains(name)) continue;
     Result<KeyPtr> key = group->Place(name);
     if (!key) co_return Fail(std::move(key.error()));
-    if (const size_t known = loaded->bytes + KnownBytesOf(*group, (*key)->position); !loaded->room.Grow(known)) {
-      loaded->wanted_bytes = known;
-      co_return Fail(NoRoomForObjects());
-    }
-    const Result<OwnCopy> own = co_await ReadOwnCopy(group->shard, *key);
-    if (!own) co_return Fail(own.error());
-    if (own->object.size() > ValueRoom::kUncountedBytes)
-      group->last_large_read = {(*key)->position, own->object.size()};
+    const size_t bytes_before = loaded->bytes;
+    Result<Object> object = co_await LoadObject(group, *key, loaded);
     // A receipt can have the reply to a read of as much as one call may read.
-    if (name.bucket == kReceiptBucket) bytes_max += own->object.size();
-    loaded->bytes += own->object.size();
+    if (name.bucket == kReceiptBucket) bytes_max += loaded->bytes - bytes_before;
     if (loaded->bytes > bytes_max) {
       co_return Fail(Errc::kTooLarge,
                      fmt::format("a request to a consistent bucket type can read at most {} bytes", kCallBytesMax));
     }
-    if (!loaded->room.Grow(loaded->bytes)) co_return Fail(NoRoomForObjects());
-    Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
-    if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
+    if (!object) co_return Fail(std::move(object.error()));
     loaded->objects.emplace(std::move(name), *std::move(object));
     loaded->keys.push_back(*std::move(key));
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct LoadedObjects {
   ValueRoom::Share room;  // Of GroupEnv::room.
   Objects objects = {};
   std::vector<KeyPtr> keys = {};
+  std::map<size_t, Page> pages = {};  // By the place of the call.
   size_t bytes = 0;
   size_t wanted_bytes = 0;  // With the object that was not read for lack of room.
 };
@@ -22,6 +24,10 @@ struct LoadedObjects {
 // kTooLarge: the added objects have more than kCallBytesMax. kStorage: this node cannot read one of them.
 // kOverloaded: the room cannot grow; drop `loaded`, and wait for RoomToLoad.
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded);
+// Reads one object, of which `loaded` only counts the bytes. kStorage, kOverloaded: as above.
+Async<Result<Object>> LoadObject(GroupContext* group, KeyPtr key, LoadedObjects* loaded);
+// `bytes`: with those that are loaded. kOverloaded: as above.
+Status MakeRoom(size_t bytes, LoadedObjects* loaded);
 size_t RoomToLoad(const LoadedObjects& loaded);
 // See ReplyBySize. nullopt: the call needs its objects.
 std::optional<Bytes> ReplyWithoutLoading(GroupContext* group, const peer::GroupCall& call);

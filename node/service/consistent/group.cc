@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/service/consistent/ranges.h"
+
 namespace dynamo::consistent {
 namespace {
 
@@ -94,18 +96,22 @@ Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
   if (std::optional<Bytes> reply = ReplyWithoutLoading(&context, call)) co_return AnswerWith(*std::move(reply));
   const std::vector<KeyName> names = KeysOf(call);
   LoadedObjects loaded;
+  Result<Page> page;
   for (size_t bytes = 0;; bytes = RoomToLoad(std::exchange(loaded, {}))) {
     Result<ValueRoom::Share> room = co_await context.env->room.Await(bytes, deadline);
     if (!room) co_return Fail(std::move(room.error()));
     loaded.room = *std::move(room);
-    const Status read = co_await LoadObjects(&context, names, &loaded);
+    Status read = co_await LoadObjects(&context, names, &loaded);
+    if (read && call.has_range()) page = co_await LoadPage(&context, RangeOf(call.range()), &loaded);
+    if (read && !page) read = Fail(page.error());
     if (read) break;
     if (read.error().code != Errc::kOverloaded) co_return Fail(read.error());
   }
   if (!context.majorities().IsPresent(shard_->self))
     co_return Fail(Errc::kUnavailable, "the owners of the key are changing");
   const StepBuilder state(std::move(loaded.objects), {.now = shard_->CorrectedWallTime()});
-  peer::GroupAnswer answer = AnswerWith(state.Read(names, context.ProcedureOf(call)));
+  peer::GroupAnswer answer =
+      AnswerWith(state.Read(names, context.ProcedureOf(call), call.has_range() ? &*page : nullptr));
   SetTerm(context.highest_term(), answer.mutable_term());
   co_return answer;
 }

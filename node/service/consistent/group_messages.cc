@@ -39,6 +39,24 @@ std::vector<KeyName> KeysOf(const peer::GroupCall& call) {
   return names;
 }
 
+Range RangeOf(const peer::GroupRange& message) {
+  return {message.bucket(),
+          message.begin(),
+          message.end(),
+          message.backward(),
+          std::clamp<uint32_t>(message.keys_max(), 1, kPageKeysMax),
+          std::clamp<size_t>(message.bytes_max(), 1, kPageBytesMax)};
+}
+
+void SetRange(const Range& range, peer::GroupRange* out) {
+  out->set_bucket(range.bucket);
+  out->set_begin(range.begin);
+  out->set_end(range.end);
+  out->set_backward(range.backward);
+  out->set_keys_max(range.keys_max);
+  out->set_bytes_max(range.bytes_max);
+}
+
 ChangeId ChangeIdOf(const peer::GroupCall& call) {
   return {NodeId{call.sender()}, {call.boot(), call.count()}, {call.boot(), call.floor()}};
 }

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "node/core/consistent/range.h"
 #include "node/core/consistent/receipt.h"
 #include "node/core/consistent/slot.h"
 #include "node/protocol/peer.pb.h"
@@ -24,6 +25,9 @@ void SetProposal(const Proposal& proposal, peer::GroupStep* out);
 
 void SetKey(const KeyName& name, peer::GroupKey* out);
 std::vector<KeyName> KeysOf(const peer::GroupCall& call);
+// Lowers the limits to those of a page.
+Range RangeOf(const peer::GroupRange& message);
+void SetRange(const Range& range, peer::GroupRange* out);
 ChangeId ChangeIdOf(const peer::GroupCall& call);
 
 peer::GroupAnswer AnswerWith(peer::GroupAnswer::Verdict verdict);

@@ -126,6 +126,7 @@ Async<Reply> Groups::Run(Call call, TimePoint deadline) {
     if (name.bucket == kReceiptBucket) co_return Fail(Errc::kInvalidArgument, "the bucket's name is reserved");
     SetKey(name, message.add_keys());
   }
+  if (call.range) SetRange(*call.range, message.mutable_range());
   message.set_mode(call.mode);
   message.set_procedure(static_cast<uint32_t>(call.procedure));
   message.set_arguments(std::move(call.arguments));
@@ -133,6 +134,12 @@ Async<Reply> Groups::Run(Call call, TimePoint deadline) {
   Reply reply = co_await sender.Run(std::move(message), deadline);
   if (call.returns_values && call.mode == peer::GroupCall::CHANGE) sender.OnValuesInReceipt();
   co_return reply;
+}
+
+std::optional<Ballot> Groups::TermLed(const GroupId& id) const {
+  const auto group = groups_.find(id);
+  if (group == groups_.end() || !group->second->leader.leads()) return std::nullopt;
+  return group->second->acceptor.promise();
 }
 
 Async<GroupState> Groups::Describe(GroupId id) {

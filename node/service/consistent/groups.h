@@ -24,13 +24,15 @@ class Group;
 
 struct Call {
   GroupId group;
-  std::vector<KeyName> keys;  // All that the procedure reads or writes.
+  std::vector<KeyName> keys;  // All that the procedure reads, besides its range.
   ProcedureId procedure = ProcedureId::kNothing;
   Bytes arguments = {};
   // A CHANGE takes effect at most once. A READ is linearizable. A STALE_READ shows decided values, but perhaps old
-  // ones.
+  // ones. A LEADER_READ is a READ that is not confirmed if the owners have just supported the leader, so only clocks
+  // keep it from being stale.
   peer::GroupCall::Mode mode = peer::GroupCall::CHANGE;
-  bool returns_values = false;  // The reply may have a value that the change deletes.
+  bool returns_values = false;      // The reply may have a value that the change deletes.
+  std::optional<Range> range = {};  // The procedure gets the first page of its part in the group.
 };
 
 // All functions but the first two need a topology.
@@ -50,6 +52,8 @@ class Groups {
   // kInvalidArgument, kStorage, and those of the procedure.
   Async<Reply> Run(Call call, TimePoint deadline);
 
+  // nullopt: this shard does not lead the group.
+  std::optional<Ballot> TermLed(const GroupId& id) const;
   // Finds the leader by a read. The group is of this shard.
   Async<GroupState> Describe(GroupId id);
 

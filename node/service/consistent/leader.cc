@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
+#include "node/service/consistent/ranges.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo::consistent {
@@ -20,6 +21,8 @@ constexpr Duration kLongRun = 4 * kTurnOfAStep;
 constexpr Duration kAllConfirmEvery = GroupContext::kLoyalFor / 3;
 
 Error Resigned() { return {Errc::kUnavailable, "the leader of the key's partition has resigned"}; }
+
+Error CannotFetch() { return {Errc::kUnavailable, "the leader cannot bring its copies up to date"}; }
 
 Async<Answer> AtOnce(Answer answer) { co_return answer; }
 
@@ -181,10 +184,11 @@ Async<Status> Leader::ServeSome() {
     co_return Fail(Resigned());
   }
 
-  StepBuilder step(std::move(loaded.objects),
-                   {term_->last_version(), shard_->CorrectedWallTime(), !is_full && MajorityHasSpace()});
+  StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(),
+                                               !is_full && MajorityHasSpace(), group_->id.partition});
   const TimePoint began = shard_->Now();
-  std::vector<Answer> results = RunCalls(*count, &step);
+  std::vector<Answer> results = RunCalls(*count, loaded.pages, &step);
+  loaded.pages.clear();
   // A few bytes can write a large value. Only the last run of a call counts.
   size_t bytes = loaded.bytes + step.bytes();
   for (const Answer& result : results) bytes += result && step.has_changes() ? result->reply().size() : 0;
@@ -195,8 +199,10 @@ Async<Status> Leader::ServeSome() {
   if (bytes > ValueRoom::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
   std::vector<std::pair<OnAnswer, peer::GroupAnswer>> answers;
   for (Answer& result : results) {
+    const bool is_final = queue_.front().call.mode() == peer::GroupCall::LEADER_READ && !step.has_changes() &&
+                          shard_->Now() < supported_until_;
     OnAnswer send = Take(0).answer;
-    if (result) {
+    if (result && !is_final) {
       answers.emplace_back(std::move(send), *std::move(result));
     } else {
       send(std::move(result));
@@ -207,6 +213,7 @@ Async<Status> Leader::ServeSome() {
   Bytes writes = step.Writes();
   const bool changes = !writes.empty();
   Status done = co_await (changes ? DecideNext(step.last_version(), std::move(writes)) : Confirm());
+  if (done) supported_until_ = began + GroupContext::kLoyalFor;
   for (auto& [send, answer] : answers)
     send(done ? Answer(std::move(answer)) : Fail(changes ? Errc::kTimeout : Errc::kUnavailable, done.error().message));
   co_return done;
@@ -218,7 +225,7 @@ WaitingCall Leader::Take(size_t place) {
   return taken;
 }
 
-std::vector<Answer> Leader::RunCalls(size_t count, StepBuilder* step) const {
+std::vector<Answer> Leader::RunCalls(size_t count, const std::map<size_t, Page>& pages, StepBuilder* step) const {
   std::vector<Answer> answers;
   const TimePoint turn_ends = shard_->Now() + kTurnOfAStep;
   for (size_t bytes = 0; answers.size() < count && step->bytes() + bytes < kStepBytes;) {
@@ -229,7 +236,8 @@ std::vector<Answer> Leader::RunCalls(size_t count, StepBuilder* step) const {
       continue;
     }
     if (waiting.before_run) waiting.before_run();
-    peer::GroupAnswer answer = RunCall(waiting.call, step);
+    peer::GroupAnswer answer =
+        RunCall(waiting.call, waiting.call.has_range() ? &pages.at(answers.size()) : nullptr, step);
     SetTerm(term_->ballot(), answer.mutable_term());
     bytes += answer.reply().size();
     answers.emplace_back(std::move(answer));
@@ -245,9 +253,11 @@ Status Leader::CheckStillWanted(const WaitingCall& waiting) const {
   return Fail(Errc::kWrongCluster, "the node that has sent the request is not a member of the cluster");
 }
 
-peer::GroupAnswer Leader::RunCall(const peer::GroupCall& call, StepBuilder* step) const {
-  if (call.mode() != peer::GroupCall::CHANGE) return AnswerWith(step->Read(KeysOf(call), group_->ProcedureOf(call)));
-  std::optional<Reply> reply = step->Change(ChangeIdOf(call), ReceiptOf(call), KeysOf(call), group_->ProcedureOf(call));
+peer::GroupAnswer Leader::RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const {
+  if (call.mode() != peer::GroupCall::CHANGE)
+    return AnswerWith(step->Read(KeysOf(call), group_->ProcedureOf(call), page));
+  std::optional<Reply> reply =
+      step->Change(ChangeIdOf(call), ReceiptOf(call), KeysOf(call), group_->ProcedureOf(call), page);
   return reply ? AnswerWith(*std::move(reply)) : AnswerWith(peer::GroupAnswer::REFUSED);
 }
 
@@ -264,6 +274,7 @@ bool Leader::MajorityHasSpace() {
 
 Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
   size_t count = 0;
+  bool follows_change = false;
   while (count < std::min(queue_.size(), kStepCallsMax) && loaded->bytes < kStepBytes) {
     const peer::GroupCall& call = queue_[count].call;
     if (std::optional<Bytes> reply = ReplyWithoutLoading(group_, call)) {
@@ -274,9 +285,13 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
       Take(count).answer(Fail(std::move(wanted.error())));
       continue;
     }
+    // A page has only what is in the store.
+    if (call.has_range() && follows_change) break;
+    follows_change |= call.mode() == peer::GroupCall::CHANGE;
     std::vector<KeyName> names = KeysOf(call);
     if (call.mode() == peer::GroupCall::CHANGE) names.push_back(ReceiptOf(call));
-    const Status read = co_await LoadObjects(group_, std::move(names), loaded);
+    Status read = co_await LoadObjects(group_, std::move(names), loaded);
+    if (read && queue_[count].call.has_range()) read = co_await LoadRange(count, loaded);
     if (read) {
       ++count;
       continue;
@@ -285,6 +300,7 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
       if (count == 0) room_wanted_ = RoomToLoad(*loaded);
       break;
     }
+    if (read.error().code == Errc::kUnavailable) co_return Fail(read.error());
     // Another owner may be able to read the key.
     if (read.error().code == Errc::kStorage && group_->majorities().present.size() > 1) co_return Fail(read.error());
     Take(count).answer(Fail(read.error()));
@@ -318,16 +334,62 @@ Async<Result<size_t>> Leader::LoadCurrent(LoadedObjects* loaded) {
     for (const Hash128& position : doubtful) term_->OnFetched(position);
     fetched.insert(doubtful.begin(), doubtful.end());
   }
-  co_return Fail(Errc::kUnavailable, "the leader cannot bring its copies up to date");
+  co_return Fail(CannotFetch());
 }
 
-Async<Result<Leader::Fetched>> Leader::Fetch(peer::GroupFetch fetch) {
+Async<Status> Leader::LoadRange(size_t place, LoadedObjects* loaded) {
+  Range range = RangeOf(queue_[place].call.range());
+  Result<std::optional<Bytes>> current_through;
+  if (!term_->caught_up()) current_through = co_await FetchRange(range);
+  if (!current_through) co_return Fail(std::move(current_through.error()));
+  if (*current_through) range.KeepThrough(**current_through);
+  Result<Page> page = co_await LoadPage(group_, std::move(range), loaded);
+  if (!page) co_return Fail(std::move(page.error()));
+  if (!page->through) page->through = *std::move(current_through);
+  loaded->pages[place] = *std::move(page);
+  co_return Status{};
+}
+
+// Rule 14.
+Async<Result<std::optional<Bytes>>> Leader::FetchRange(Range range) {
+  peer::GroupFetch list;
+  SetRange(range, list.mutable_range());
+  Result<Agreements> answers = co_await AskStores(std::move(list));
+  if (!answers) co_return Fail(std::move(answers.error()));
+  std::vector<peer::GroupListing> listings;
+  for (auto& [owner, answer] : *answers) listings.push_back(std::move(*answer.mutable_listing()));
+  if (!answers->contains(shard_->self)) {
+    Result<peer::GroupListing> own = co_await ListVersions(group_, range);
+    if (!own) co_return Fail(std::move(own.error()));
+    listings.push_back(*std::move(own));
+  }
+  ComparedListings compared = Compare(range, listings);
+  if (compared.differing.empty()) co_return compared.through;
+  if (range.backward) std::ranges::reverse(compared.differing);
+  for (int attempt = 0; attempt < kFetchesMax; ++attempt) {
+    peer::GroupFetch fetch;
+    for (const Bytes& key : compared.differing) SetKey({range.bucket, key}, fetch.add_keys());
+    const Result<Fetched> merged = co_await Fetch(std::move(fetch));
+    if (!merged) co_return Fail(merged.error());
+    if (*merged == Fetched::kAll) co_return compared.through;
+    // The objects did not fit into one answer.
+    compared.differing.resize(1 + compared.differing.size() / 8);
+    compared.through = compared.differing.back();
+  }
+  co_return Fail(CannotFetch());
+}
+
+Async<Result<Agreements>> Leader::AskStores(peer::GroupFetch fetch) {
   if (++fetches_ >= shard_->config->fetches_before_catch_up && !std::exchange(catching_up_, true))
     shard_->env.scope->Spawn(CatchUp(term_->ballot()));
   Round::Question question{{}, [this, fetch](TopologyVersion at) { return acceptor_->Fetch(fetch, at); }};
   *question.request.mutable_fetch() = std::move(fetch);
   const auto round = std::make_shared<Round>(group_, std::move(question));
-  Result<Agreements> answers = co_await round->Run();
+  co_return co_await round->Run();
+}
+
+Async<Result<Leader::Fetched>> Leader::Fetch(peer::GroupFetch fetch) {
+  Result<Agreements> answers = co_await AskStores(std::move(fetch));
   if (!answers) co_return Fail(std::move(answers.error()));
 
   Fetched outcome = Fetched::kAll;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -62,15 +63,20 @@ class Leader {
   Async<Status> ServeSome();
   WaitingCall Take(size_t place);
   // Runs at most `count` of the first calls, and leaves them in the queue. Those with an error have not run.
-  std::vector<Answer> RunCalls(size_t count, StepBuilder* step) const;
+  std::vector<Answer> RunCalls(size_t count, const std::map<size_t, Page>& pages, StepBuilder* step) const;
   // Reads the current objects of the first calls in the queue, and returns the number of these calls.
   Async<Result<size_t>> LoadCurrent(LoadedObjects* loaded);
   Async<Result<size_t>> LoadOwn(LoadedObjects* loaded);
   enum class Fetched : uint8_t { kAll, kPartly };
   Async<Result<Fetched>> Fetch(peer::GroupFetch fetch);
+  Async<Result<Agreements>> AskStores(peer::GroupFetch fetch);
+  // Adds the page of the call at this place of the queue.
+  Async<Status> LoadRange(size_t place, LoadedObjects* loaded);
+  // Makes this node's keys in the range current, through the key that it returns; nullopt: all.
+  Async<Result<std::optional<Bytes>>> FetchRange(Range range);
   Async<> CatchUp(Ballot term);
   Status CheckStillWanted(const WaitingCall& waiting) const;
-  peer::GroupAnswer RunCall(const peer::GroupCall& call, StepBuilder* step) const;
+  peer::GroupAnswer RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const;
   KeyName ReceiptOf(const peer::GroupCall& call) const;
   bool MajorityHasSpace();
 
@@ -92,7 +98,8 @@ class Leader {
   size_t room_wanted_ = 0;  // The last attempt to serve the first call has lacked so much room.
   std::shared_ptr<Round> deciding_;
   std::set<NodeId> getting_slot_;
-  std::vector<NodeId> confirmers_;  // Those of the last read, beginning with this node.
+  std::vector<NodeId> confirmers_;                // Those of the last read, beginning with this node.
+  TimePoint supported_until_ = TimePoint::min();  // A majority supports no other leader before.
   TimePoint all_confirm_at_ = TimePoint::min();
 };
 

@@ -117,7 +117,7 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     // Owners that only other nodes reach are of no use once the reachable owners have refused to pass the call on.
     const bool has_majority = group_->majorities().AreReached([this](NodeId owner) { return shard_->IsUp(owner); });
     // The client of a change would rather wait than not know its outcome.
-    const bool may_give_up = attempts->had_no_effect() || (!may_succeed && call->mode() == peer::GroupCall::READ);
+    const bool may_give_up = attempts->had_no_effect() || (!may_succeed && call->mode() != peer::GroupCall::CHANGE);
     if (may_give_up && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
     asked.clear();
     attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());

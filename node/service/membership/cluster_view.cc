@@ -41,6 +41,11 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
     Status reads = CheckSupport(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
+  if (HasTables(next)) {
+    Status orders = CheckSupport(view, HasTables(*view.topology) ? newcomers : next.members, kTablesVersion,
+                                 "the bucket type tables");
+    if (!orders) return orders;
+  }
   if (next.HasConsistentTypes()) {
     Status votes = CheckSupport(view, view.topology->HasConsistentTypes() ? newcomers : next.members,
                                 kConsistentVersion, "a consistent bucket type");

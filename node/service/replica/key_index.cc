@@ -1,10 +1,12 @@
 #include "node/service/replica/key_index.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
+#include "node/core/version/ordered_bucket.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/values/stored/expiry_notes.h"
@@ -18,7 +20,22 @@ constexpr size_t kNamesPageItems = 4096;
 // After a failed read or write, or damaged objects, which the other owners repair.
 constexpr Duration kCollectAgainAfter{30'000'000};
 
+// No encoded object begins so.
+constexpr char kOnlyTimestamp = 0;
+
+Bytes OrderedEntryOf(const Bytes& object) {
+  if (object.size() <= KeyIndex::kCopiedBytesMax) return object;
+  Bytes entry(1, kOnlyTimestamp);
+  ByteWriter(&entry).U64(KeyIndex::TimestampIn(object));
+  return entry;
+}
+
 }  // namespace
+
+uint64_t KeyIndex::TimestampIn(std::string_view entry) {
+  if (entry.starts_with(kOnlyTimestamp)) return ByteReader(entry.substr(1)).U64();
+  return DecodeObjectHeader(entry).value_or(ObjectHeader()).timestamp;
+}
 
 KeyIndex::KeyIndex(ShardContext* shard)
     : shard_(shard),
@@ -53,6 +70,14 @@ WriteOp KeyIndex::NameOp(std::string_view storage_key, bool has_value) const {
 
 void KeyIndex::OnWrite(const PlacedKey& key, ValuePresence change, WriteOps* ops) {
   if (collecting_ == key.partition) written_.insert(key.position);
+  if (change.after && IsOrdered(key.key)) {
+    const auto put = std::find_if(ops->rbegin(), ops->rend(), [&key](const WriteOp& op) {
+      return op.family == ColumnFamily::kObjects && op.key == key.storage_key;
+    });
+    WriteOp name = NameOp(key.storage_key, /*has_value=*/true);
+    if (put != ops->rend()) name.value = OrderedEntryOf(put->value);
+    return ops->push_back(std::move(name));
+  }
   if (change.before == change.after && complete(key.partition)) return;
   ops->push_back(NameOp(key.storage_key, change.after));
 }
@@ -84,6 +109,7 @@ Async<> KeyIndex::Run(std::function<Async<Status>(PartitionId)> prepare) {
 void KeyIndex::AddCollected(const KeyValue& object, WriteOps* ops) const {
   ops->push_back(NameOp(object.key, /*has_value=*/true));
   const Result<KeyPtr> key = PlaceStorageKey(object.key, shard_->topology());
+  if (key && IsOrdered((*key)->key)) ops->back().value = OrderedEntryOf(object.value);
   auto note = key ? ExpiryNote(prefix_, **key, object.value, shard_->env.clock->WallNow()) : std::nullopt;
   if (note) ops->push_back(std::move(*note));
 }

@@ -5,6 +5,9 @@
 // background. Until a partition is complete, each write of an object writes its name, whatever was there before. So the
 // collection adds only names of objects that are not written meanwhile.
 //
+// The entry of a key in an ordered bucket is written at every write. Its value is a copy of the object, so that a range
+// is one read. Of an object above kCopiedBytesMax the entry has only the timestamp.
+//
 // The index also has the notes of expiry (expiry_notes.h), which are collected with the names.
 #pragma once
 
@@ -25,6 +28,10 @@ namespace dynamo {
 // Of one shard's partitions.
 class KeyIndex {
  public:
+  static constexpr size_t kCopiedBytesMax = 4096;
+  // Of the object whose entry has this value; 0: the entry is damaged.
+  static uint64_t TimestampIn(std::string_view entry);
+
   explicit KeyIndex(ShardContext* shard);
 
   // Needs a topology, as all below. May be called again after a failure.

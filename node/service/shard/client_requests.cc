@@ -17,8 +17,6 @@ namespace {
 
 // Far below the 32-bit lengths of a storage key, because RocksDB works best with short keys.
 constexpr size_t kKeyBytesMax = 64 * 1024;
-// The owning shard responds by the deadline. After this time on top it counts as hanging.
-constexpr Duration kShardGrace{500'000};
 
 // Riak's clients may send 0 for R or W, which means 1.
 void AtLeastOne(QuorumValue* quorum) {
@@ -46,6 +44,7 @@ Result<ClientRequests::Routed> ClientRequests::ValidateAndRoute(const ObjectKey&
     return Fail(Errc::kInvalidArgument, "type, bucket and key together exceed 65536 bytes");
   }
   if (Status serving = shard_->context().CheckServing(); !serving) return Fail(std::move(serving.error()));
+  if (Status open = CheckOpenToClients(shard_->context(), key); !open) return Fail(std::move(open.error()));
   const Result<TimePoint> deadline = DeadlineOf(timeout);
   if (!deadline) return Fail(deadline.error());
   const ShardContext& context = shard_->context();
@@ -112,6 +111,9 @@ LongSteps& ClientRequests::long_steps() { return shard_->values().long_steps(); 
 Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (request.type.empty()) co_return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
   if (Status serving = shard_->context().CheckServing(); !serving) co_return Fail(std::move(serving.error()));
+  const ObjectKey type{request.type, {}, {}};
+  if (type.type == kTablesType) co_await shard_->context().FetchTopologyIfTypeUnknown(type);
+  if (Status open = CheckOpenToClients(shard_->context(), type); !open) co_return Fail(std::move(open.error()));
   const Result<TimePoint> deadline = DeadlineOf(request.timeout);
   if (!deadline) co_return Fail(deadline.error());
   co_return co_await shard_->listings().List(std::move(request), *deadline);

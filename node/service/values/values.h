@@ -2,8 +2,8 @@
 #pragma once
 
 #include "node/service/values/crdt/crdt_coordinator.h"
+#include "node/service/values/expirer.h"
 #include "node/service/values/object/object_coordinator.h"
-#include "node/service/values/redis/expirer.h"
 
 namespace dynamo {
 
@@ -16,11 +16,15 @@ class Values {
         objects_(shard, coordinator, groups, &redis_format_),
         crdts_(shard, coordinator),
         redis_(shard, coordinator, groups, &redis_format_),
-        expirer_(shard, &redis_, reaper) {}
+        tables_(shard, groups),
+        expirer_(shard, &redis_, &tables_, reaper) {}
 
   // These need a topology. Run ends with the shard's scope.
   Async<Status> Load() { return redis_format_.Load(); }
-  void OnView() { redis_format_.OnView(); }
+  void OnView() {
+    redis_format_.OnView();
+    tables_.OnView();
+  }
   Async<> Run() { return expirer_.Run(); }
 
   auto Serve(KeyPtr key, GetRequest get, Origin origin) { return objects_.Get(std::move(key), std::move(get), origin); }
@@ -37,6 +41,7 @@ class Values {
   auto Serve(KeyPtr key, CommandsRequest request, Origin origin) {
     return redis_.Execute(std::move(key), std::move(request), origin);
   }
+  table::Tables& tables() { return tables_; }
   LongSteps& long_steps() { return redis_.long_steps(); }
 
   // `there`: what the owners have, joined. kInvalidArgument: the bucket holds another kind of value than the backup.
@@ -53,6 +58,7 @@ class Values {
   ObjectCoordinator objects_;
   CrdtCoordinator crdts_;
   RedisCoordinator redis_;
+  table::Tables tables_;
   Expirer expirer_;
 };
 

@@ -203,5 +203,18 @@ TEST(Users, ADenialHasTheMessageOfRiak) {
             "Permission denied: User 'x' does not have 'riak_kv.list_buckets' on t");
 }
 
+TEST(AccessKeys, BelongToOneUserAndStayOutOfErrors) {
+  const std::string file = "users:\n  - {name: app, access_keys: [{id: ONE, secret: ' sesame '}]}\n";
+  const Users users = Users::Parse(file, "file").value();
+  EXPECT_EQ(users.FindByAccessKey("ONE")->access_keys.at("ONE"), "sesame");
+  EXPECT_EQ(users.FindByAccessKey("app"), nullptr);
+  EXPECT_FALSE(IsPassword(users.Find("app")->password, ""));
+  const auto error = [&file](const std::string& key) {
+    return Users::Parse(file + "  - {name: other, access_keys: [" + key + "]}\n", "file").error().message;
+  };
+  EXPECT_THAT(error("{id: ONE, secret: x}"), HasSubstr("defined twice"));
+  EXPECT_THAT(error("{id: TWO, secret sesame}"), ::testing::Not(HasSubstr("sesame")));
+}
+
 }  // namespace
 }  // namespace dynamo

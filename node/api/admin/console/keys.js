@@ -2,7 +2,8 @@
 // Names are percent-encoded everywhere but on the screen, so that any bytes pass.
 import { h, s, lazily, link } from './dom.js';
 import { known } from './data.js';
-import { byName, forgetUser, get, notOfNode, request, requestKey, setUser, userName } from './api.js';
+import { byName, get, notOfNode, request, requestKey } from './api.js';
+import { problemView, signIn, userView } from './user.js';
 import { confirmed } from './dialog.js';
 import { isMetadata, parseMultipart } from './multipart.js';
 import { mark, memberLink } from './overview.js';
@@ -32,6 +33,7 @@ export function forgetKeys() {
   seen.buckets = seen.keys = seen.object = seen.where = null;
 }
 
+const typesOfKeys = () => known.topology.types.filter(({ name, policy }) => name !== 'tables' || policy !== 'consistent');
 const typeCalled = (type) => known.topology?.types.find(({ name }) => encode(name) === type);
 const isConsistent = (type) => typeCalled(type)?.policy === 'consistent';
 
@@ -280,43 +282,6 @@ function readAgain(changed) {
   forgetKeys();
   changed();
 }
-
-function signIn(changed) {
-  const onsubmit = (event) => {
-    event.preventDefault();
-    setUser(event.target.elements.user.value.trim(), event.target.elements.password.value);
-    readAgain(changed);
-  };
-  const tried = userName();
-  return h(
-    'form',
-    { class: 'sign-in', onsubmit },
-    h('p', null, 'To access objects, sign in as a user with the required grants.'),
-    tried !== null && h('p', { class: 'problem', role: 'alert' }, 'The name or the password is wrong.'),
-    h('label', null, 'User', h('input', { name: 'user', value: tried, autocomplete: 'username', required: true })),
-    h('label', null, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
-    h('button', { class: 'main' }, 'Sign in'),
-  );
-}
-
-function userView(changed) {
-  const onclick = () => {
-    forgetUser();
-    readAgain(changed);
-  };
-  const name = userName();
-  return h(
-    'p',
-    { class: 'soft' },
-    name !== null && [
-      'Signed in as ',
-      h('bdi', null, name),
-      h('button', { class: 'quiet', onclick }, 'Change the user'),
-    ],
-  );
-}
-
-const problemView = (problem) => h('p', { class: 'problem', role: 'alert' }, problem.message);
 
 function filterView(type, bucket, changed) {
   const onsubmit = (event) => {
@@ -657,7 +622,7 @@ function finder(names, changed) {
       h(
         'select',
         { name: 'type' },
-        known.topology.types.map((each) =>
+        typesOfKeys().map((each) =>
           h('option', { value: each.name, selected: encode(each.name) === type }, typeLabel(each)),
         ),
       ),
@@ -695,20 +660,20 @@ export function keysView(address, changed) {
     changed();
   };
   if ([seen.buckets, seen.keys, seen.object].some((answer) => answer?.problem?.who === 'user')) {
-    return h('div', { class: 'keys', 'data-key': 'sign-in' }, h('h1', null, 'Keys'), signIn(changed));
+    return h('div', { class: 'keys', 'data-key': 'sign-in' }, h('h1', null, 'Keys'), signIn(() => readAgain(changed)));
   }
   return h(
     'div',
     { class: 'keys', 'data-key': 'keys' },
     h('h1', null, 'Keys'),
-    userView(changed),
+    userView(() => readAgain(changed)),
     finder(parts, changed),
     !type &&
       h(
         'p',
         { class: 'soft' },
         'Choose a bucket type: ',
-        known.topology.types.map(({ name }, i) => [i > 0 && ', ', link(`keys/${encode(name)}`, name)]),
+        typesOfKeys().map(({ name }, i) => [i > 0 && ', ', link(`keys/${encode(name)}`, name)]),
         '.',
       ),
     h(

@@ -6,6 +6,7 @@ import { mark, overviewView } from './overview.js';
 import { memberView } from './member.js';
 import { ringView } from './ring.js';
 import { forgetKeys, keysView } from './keys.js';
+import { tablesView } from './tables.js';
 import { jobsView } from './jobs.js';
 import { forgetScroll, manualView } from './manual.js';
 import { kubectl } from './advice.js';
@@ -16,6 +17,7 @@ const kViews = {
   overview: ['Overview', overviewView],
   ring: ['Ring', ringView],
   keys: ['Keys', keysView],
+  tables: ['Tables', tablesView],
   jobs: ['Jobs', jobsView],
   manual: ['Manual', manualView],
   member: ['Member', memberView],

@@ -10,6 +10,7 @@ export const kPages = {
   consistent: 'Consistent keys',
   clients: 'Clients',
   redis: 'Redis clients',
+  dynamodb: 'DynamoDB clients',
   configuration: 'Configuration',
   backup: 'Backup',
   'moving-data': 'Moving data',

@@ -44,14 +44,11 @@ HttpResponse UpgradeToTls(HttpPort port) {
   return response;
 }
 
-bool MayHaveLargeBody(const HttpRequest& head) {
-  const std::string_view length = Trimmed(head[http::field::content_length]);
-  uint64_t bytes = 0;
-  std::from_chars(length.data(), length.data() + length.size(), bytes);
-  return head.chunked() || bytes > BodyReservation::kUncountedBytesMax;
-}
-
 }  // namespace
+
+std::shared_ptr<const User> UserOfLogin(const ClientAuth& auth, const HttpLogin& login) {
+  return auth.UserOf(login.user);
+}
 
 bool IsCrossSite(const HttpRequest& head, bool check_referer) {
   if (head[http::field::origin] == "null") return true;  // Sent for pages without an origin of their own.

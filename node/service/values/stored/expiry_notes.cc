@@ -8,6 +8,7 @@
 #include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/table/layout.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"
 
@@ -15,7 +16,8 @@ namespace dynamo {
 namespace {
 
 constexpr uint64_t kSecondUs = 1'000'000, kSecondMs = 1'000;
-constexpr uint64_t kStepMin = 16;  // Seconds, as in the notes.
+constexpr uint64_t kStepMin = 16;             // Seconds, as in the notes.
+constexpr uint64_t kStepOfItemsMax = 65'536;  // Below a day.
 
 constexpr size_t kPageNotes = 256, kPageOfNotesBytes = 1u << 20;
 
@@ -51,6 +53,12 @@ std::optional<StoredKey> StoredKeyOf(const PlacedKey& key, std::string_view obje
                    decoded->siblings.size() > 1 && !decoded->deleted()};
 }
 
+// In seconds; 0: never. The key is in an ordered bucket.
+uint64_t ExpiryOfItem(const PlacedKey& key, std::string_view object) {
+  if (table::KindOf(key.key.bucket) != table::BucketKind::kItems) return 0;
+  return table::ValueOfObject(object).and_then(table::DecodeStoredItem).value_or(table::StoredItem()).expiry_seconds;
+}
+
 }  // namespace
 
 NotesPlace NotesOfIndex(const Bytes& index_prefix) { return {ColumnFamily::kNames, index_prefix + '\0'}; }
@@ -60,15 +68,17 @@ NotesPlace NotesOfEarlierReleases() { return {ColumnFamily::kMeta, "expiry/"}; }
 std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now) {
   uint64_t expiry = now / kSecondUs;
+  const bool is_item = IsOrdered(key.key);
+  if (is_item) expiry = ExpiryOfItem(key, object);
   // To decode large siblings takes longer than to store them.
-  if (!redis::IsRedisKey(key.key) || !redis::HasLargeSiblings(object)) {
+  if (!is_item && (!redis::IsRedisKey(key.key) || !redis::HasLargeSiblings(object))) {
     const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
     if (!stored) return std::nullopt;
     if (!stored->has_siblings) expiry = stored->state.expires_at() / kSecondMs;
   }
   if (expiry == 0) return std::nullopt;
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
-  const uint64_t step = std::max(kStepMin, std::bit_floor(left / 8));
+  const uint64_t step = std::clamp(std::bit_floor(left / 8), kStepMin, is_item ? kStepOfItemsMax : UINT64_MAX);
   NotesPlace place = NotesOfIndex(index_prefix);
   ByteWriter(&place.prefix).U64((expiry / step + 1) * step);
   return WriteOp{WriteOp::Kind::kPut, place.family, place.prefix + key.storage_key, {}};
@@ -129,12 +139,18 @@ WriteOp NotesScan::Deletion(std::string_view note) const {
 }
 
 std::optional<DueWork> WorkDueFor(const PlacedKey& key, std::string_view object, WallMicros now) {
+  if (IsOrdered(key.key)) {
+    const uint64_t expiry = ExpiryOfItem(key, object);
+    return expiry != 0 && expiry <= now / kSecondUs ? std::optional(DueWork()) : std::nullopt;
+  }
   const std::optional<StoredKey> stored = StoredKeyOf(key, object, now);
   if (!stored || !(stored->has_siblings || stored->state.hides_value())) return std::nullopt;
   return DueWork{stored->has_siblings, stored->state.latest()};
 }
 
 bool HasExpired(const PlacedKey& key, std::string_view object, WallMicros now) {
+  // An expired item is a value until it is deleted, so that its indexes see the deletion.
+  if (IsOrdered(key.key)) return false;
   const std::optional<DueWork> work = WorkDueFor(key, object, now);
   return work && !work->has_siblings;
 }

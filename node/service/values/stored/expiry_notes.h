@@ -1,4 +1,4 @@
-// Notes of when the keys of the Redis API expire, in the order of time. Each replica of a key has them.
+// Notes of when the Redis keys and the items of tables expire, in the order of time. Each replica of a key has them.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ NotesPlace NotesOfIndex(const Bytes& index_prefix);
 // Where releases before version 4 of the protocol keep them.
 NotesPlace NotesOfEarlierReleases();
 
-// The note to store with the encoded object; nullopt: it never expires, or is no Redis key. The note may be later than
+// The note to store with the encoded object; nullopt: it never expires. The note may be later than
 // the expiry by an eighth of the time until then, so that a key whose expiry is renewed all the time has few notes.
 std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now);
@@ -54,7 +54,8 @@ class NotesScan {
   bool at_end_ = false;
 };
 
-// A Redis key has expired, or has siblings, which may hide a value or have several expiries. Their note is due at once.
+// A key has expired. Or a Redis key has siblings, which may hide a value or have several expiries; their note is due at
+// once.
 struct DueWork {
   bool has_siblings = false;
   WallMicros latest = 0;  // See KeyState.

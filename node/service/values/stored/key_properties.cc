@@ -7,6 +7,7 @@
 #include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/table/layout.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/allow_mult.h"
 #include "node/protocol/protocol_versions.h"
@@ -52,6 +53,16 @@ Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool b
   }
   if (!before || after != false || !redis::DatabaseIn(bucket.type, bucket.bucket)) return {};
   return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a database of Redis needs allow_mult");
+}
+
+Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key) {
+  if (key.type != kTablesType || (!HasTables(shard.topology()) && !IsOrdered(key))) return {};
+  return Fail(Errc::kInvalidArgument, "the bucket type tables holds the tables of the DynamoDB API; use that API");
+}
+
+bool IsBackedUp(const ObjectKey& key) {
+  const table::BucketKind kind = table::KindOf(key.bucket);
+  return !IsOrdered(key) || kind == table::BucketKind::kCatalog || kind == table::BucketKind::kItems;
 }
 
 bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {

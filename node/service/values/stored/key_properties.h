@@ -24,6 +24,10 @@ bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, cons
 bool AllowMultOf(const BucketType& type);
 // kInvalidArgument, kConflict: the values of the bucket, or older releases, do not allow this change of allow_mult.
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after);
+// kInvalidArgument: the key belongs to the tables, which only their own API may read and write.
+Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key);
+// Of tables a backup has only the definitions and the items. A restore builds the rest again.
+bool IsBackedUp(const ObjectKey& key);
 
 // ---- Listings and reaping go by what a read shows, not by what is stored: a key may have expired, and without
 // allow_mult a tombstone hides the earlier values beside it.

@@ -1,4 +1,4 @@
-#include "node/service/values/redis/expirer.h"
+#include "node/service/values/expirer.h"
 
 #include <algorithm>
 #include <utility>
@@ -134,6 +134,8 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
 }
 
 Async<> Expirer::RemoveAsClient(DueKey* key) {
+  // The note stays until this node's copy is no longer due.
+  if (IsOrdered(key->key->key)) co_return co_await tables_->Expire(key->key);
   const Origin origin{shard_->Now() + shard_->config->request_timeout, /*forwarded=*/true};
   CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
   removal.key = key->key->key;

@@ -1,4 +1,4 @@
-// Removes keys of the Redis API that have expired, so that they take no space. They show no value before.
+// Removes the Redis keys and the items of tables that have expired. Such Redis keys show no value before.
 //
 // The first owner leads. While all members are up, it removes many keys at once at all owners that hold the same, as
 // tombstones are removed, and nothing is left of them. Otherwise it deletes them one by one as a client would: the
@@ -11,14 +11,15 @@
 #include "node/service/reap/reaper.h"
 #include "node/service/values/redis/redis_coordinator.h"
 #include "node/service/values/stored/expiry_notes.h"
+#include "node/service/values/table/tables.h"
 
 namespace dynamo {
 
 class Expirer {
  public:
   // All outlive it.
-  Expirer(LocalShard* shard, RedisCoordinator* coordinator, Reaper* reaper)
-      : shard_(shard), coordinator_(coordinator), reaper_(reaper) {}
+  Expirer(LocalShard* shard, RedisCoordinator* coordinator, table::Tables* tables, Reaper* reaper)
+      : shard_(shard), coordinator_(coordinator), tables_(tables), reaper_(reaper) {}
 
   // Ends with the shard's scope.
   Async<> Run();
@@ -53,6 +54,7 @@ class Expirer {
 
   LocalShard* shard_;
   RedisCoordinator* coordinator_;
+  table::Tables* tables_;
   Reaper* reaper_;
   std::map<ReplicaRange, std::map<Bytes, Expired>> expired_;  // By storage key.
   size_t expired_keys_ = 0;

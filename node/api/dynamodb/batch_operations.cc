@@ -1,0 +1,201 @@
+// Batches: all of a batch is checked first, and then each item is one call. An item whose call fails is returned as
+// unprocessed, and the batch fails only if all calls do.
+#include <boost/json/serialize.hpp>
+#include <set>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/expressions.h"
+#include "node/api/dynamodb/figures.h"
+#include "node/api/dynamodb/item_json.h"
+#include "node/api/dynamodb/keys.h"
+#include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/request_shapes.h"
+#include "node/env/async/task_group.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr size_t kBatchReadsMax = 100, kBatchWritesMax = 25, kBatchAnswerBytesMax = 16u << 20;
+// Each call has a copy of its projection.
+constexpr size_t kProjectionsBytesMax = 4u << 20;
+
+// The part of a batch that concerns one table.
+struct TableBatch {
+  std::string_view name;  // As the request has it.
+  Parameter given;
+  std::span<const json::value> entries;  // Keys, or write requests.
+  table::TablePtr table = nullptr;
+  std::vector<table::Item> items = {};  // Of each entry, the key or the item.
+  std::vector<table::Path> projection = {};
+  Capacity capacity = {};
+  json::array unprocessed = {};
+};
+
+Result<table::Item> ItemOfEntry(const table::Table& table, Parameter entry, bool writes) {
+  const Parameter put = writes ? entry["PutRequest"] : Parameter();
+  if (writes && !put == !entry["DeleteRequest"])
+    return Invalid(
+        "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes");
+  Result<table::Item> item = ReadItem(put ? put["Item"] : writes ? entry["DeleteRequest"]["Key"] : entry);
+  if (!item) return item;
+  Status valid = CheckKey(table.schema(), put ? table::ProjectOrAll(*item, KeyPaths(table.schema(), nullptr)) : *item);
+  if (valid && put) valid = CheckItem(table.schema(), *item);
+  return valid ? std::move(item) : Fail(std::move(valid.error()));
+}
+
+Status ReadProjections(std::vector<TableBatch>* batches) {
+  size_t bytes = 0;
+  for (TableBatch& batch : *batches) {
+    Result<Expressions> expressions = ReadExpressions(batch.given, shapes::kOfReads);
+    if (!expressions) return Fail(std::move(expressions.error()));
+    batch.projection = std::move(expressions->projection.paths);
+    for (const table::Path& path : batch.projection) {
+      for (const table::PathStep& step : path) bytes += batch.entries.size() * (sizeof(step) + step.name.size());
+    }
+    if (bytes > kProjectionsBytesMax) return Invalid("The projections are too large for so many keys");
+  }
+  return {};
+}
+
+Async<Result<std::vector<TableBatch>>> ReadBatch(Request* request, bool writes) {
+  std::vector<TableBatch> batches;
+  size_t count = 0;
+  for (const json::key_value_pair& each : (*request)["RequestItems"].members()) {
+    const Parameter given = each.value();
+    batches.push_back({each.key(), given, (writes ? given : given["Keys"]).elements()});
+    count += batches.back().entries.size();
+    if (count > (writes ? kBatchWritesMax : kBatchReadsMax))
+      co_return Invalid("Too many items requested for the {} call", request->operation);
+  }
+  if (Status read = ReadProjections(&batches); !read) co_return Fail(std::move(read.error()));
+  std::set<std::optional<table::KeyName>> names;
+  for (TableBatch& batch : batches) {
+    const auto table = co_await request->Open(writes ? Permission::kWriteItems : Permission::kReadItems,
+                                              std::string(TableNameIn(batch.name)));
+    if (!table) co_return Fail(table.error());
+    batch.table = *table;
+    for (const json::value& entry : batch.entries) {
+      Result<table::Item> item = ItemOfEntry(**table, entry, writes);
+      if (!item) co_return Fail(std::move(item.error()));
+      if (!names.insert((*table)->layout.NameOf((*table)->schema(), nullptr, *item)).second)
+        co_return Invalid("Provided list of item keys contains duplicates");
+      batch.items.push_back(*std::move(item));
+    }
+  }
+  co_return batches;
+}
+
+// Keeps the error that a batch without any success reports: one that may have taken effect, if there is one.
+void NoteFailure(const Error& error, Error* reported) {
+  if (reported->code != Errc::kTimeout) *reported = error;
+}
+
+// `out`: the members that only this kind of batch has.
+Answer FinishBatch(const Request& request, std::vector<TableBatch> batches, const Error& failure, std::string out) {
+  if (std::ranges::all_of(batches,
+                          [](const TableBatch& batch) { return batch.unprocessed.size() == batch.entries.size(); }))
+    return Fail(failure);
+  const bool writes = (*batches.front().given).is_array();
+  *Member(writes ? "UnprocessedItems" : "UnprocessedKeys", &out) += '{';
+  for (TableBatch& batch : batches) {
+    if (batch.unprocessed.empty()) continue;
+    json::value again = writes ? json::value() : json::value(*batch.given, json::storage_ptr());
+    (writes ? again : again.get_object()["Keys"]) = std::move(batch.unprocessed);
+    *Member(batch.name, &out) += json::serialize(again);
+  }
+  out += '}';
+  if (Capacity::IsAskedBy(request)) {
+    *Member("ConsumedCapacity", &out) += '[';
+    for (const TableBatch& batch : batches) batch.capacity.Write(request, batch.name, Next(&out));
+    out += ']';
+  }
+  return std::move(out += '}');
+}
+
+void WriteCollectionMetrics(const Request& request, const std::vector<TableBatch>& batches, std::string* out) {
+  std::string all = "{";
+  for (const TableBatch& batch : batches) {
+    if (!AsksForCollectionMetrics(request, batch.table->schema())) continue;
+    std::set<std::string> collections;
+    for (const table::Item& item : batch.items) collections.insert(CollectionMetricsOf(batch.table->schema(), item));
+    *Member(batch.name, &all) += '[';
+    for (const std::string& collection : collections) *Next(&all) += collection;
+    all += ']';
+  }
+  if (all != "{") *Member("ItemCollectionMetrics", out) += all + '}';
+}
+
+Async<Result<table::Got>> GetOfBatch(const Request& request, const TableBatch& batch, size_t entry, size_t bytes_max) {
+  return request.tables->Get(batch.table, batch.items[entry], {batch.projection, bytes_max},
+                             batch.given["ConsistentRead"].flag());
+}
+
+}  // namespace
+
+Async<Answer> BatchGetItem(Request* request) {
+  if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
+  Result<std::vector<TableBatch>> batches = co_await ReadBatch(request, /*writes=*/false);
+  if (!batches) co_return Fail(std::move(batches.error()));
+  std::vector<Async<Result<table::Got>>> gets;
+  for (const TableBatch& batch : *batches) {
+    for (size_t i = 0; i < batch.items.size(); ++i) gets.push_back(GetOfBatch(*request, batch, i, kSmallItemBytes));
+  }
+  std::vector<Result<table::Got>> results = co_await AwaitAll(request->env->scope, std::move(gets));
+  auto result = results.begin();
+  Error failure;
+  bool goes_on = true;
+  std::string out = R"({"Responses":{)";
+  for (TableBatch& batch : *batches) {
+    *Member(batch.name, &out) += '[';
+    for (size_t i = 0; i < batch.items.size(); ++i) {
+      Result<table::Got> got = std::move(*result++);
+      goes_on =
+          goes_on && out.size() + table::kItemSizeMax <= kBatchAnswerBytesMax && request->GrowMemory(2 * out.size());
+      if (goes_on && !got && got.error().code == Errc::kTooLarge) {
+        got = co_await GetOfBatch(*request, batch, i, SIZE_MAX);
+        goes_on = got.has_value();
+      }
+      if (!got && got.error().code == Errc::kNotFound) co_return Fail(std::move(got.error()));
+      if (!got && got.error().code != Errc::kTooLarge) NoteFailure(got.error(), &failure);
+      if (got && goes_on) {
+        batch.capacity.AddRead(table::ReadUnits(got->size), batch.given["ConsistentRead"].flag());
+        if (got->item) WriteItem(*got->item, Next(&out));
+      } else {
+        batch.unprocessed.push_back(batch.entries[i]);
+      }
+    }
+    out += ']';
+  }
+  co_return FinishBatch(*request, *std::move(batches), failure, std::move(out += '}'));
+}
+
+Async<Answer> BatchWriteItem(Request* request) {
+  Result<std::vector<TableBatch>> batches = co_await ReadBatch(request, /*writes=*/true);
+  if (!batches) co_return Fail(std::move(batches.error()));
+  std::string out = "{";
+  WriteCollectionMetrics(*request, *batches, &out);
+  std::vector<Async<Result<table::Written>>> writes;
+  for (TableBatch& batch : *batches) {
+    for (size_t i = 0; i < batch.items.size(); ++i) {
+      using enum table::WriteItem::Kind;
+      writes.push_back(request->tables->Write(
+          batch.table, {Parameter(batch.entries[i])["PutRequest"] ? kPut : kDelete, std::move(batch.items[i])}));
+    }
+  }
+  std::vector<Result<table::Written>> results = co_await AwaitAll(request->env->scope, std::move(writes));
+  auto result = results.begin();
+  Error failure;
+  for (TableBatch& batch : *batches) {
+    for (const json::value& entry : batch.entries) {
+      if (const Result<table::Written> written = Succeeded(std::move(*result++))) {
+        batch.capacity.Add(*written);
+      } else {
+        NoteFailure(written.error(), &failure);
+        batch.unprocessed.push_back(entry);
+      }
+    }
+  }
+  co_return FinishBatch(*request, *std::move(batches), failure, std::move(out));
+}
+
+}  // namespace dynamo::dynamodb

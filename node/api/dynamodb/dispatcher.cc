@@ -1,0 +1,171 @@
+#include "node/api/dynamodb/dispatcher.h"
+
+#include <boost/json/monotonic_resource.hpp>
+#include <optional>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/request_shapes.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr size_t kSmallRequestBytes = 16u << 10;
+
+// The other operations of DynamoDB and DynamoDB Streams, which the metric counts by name.
+// clang-format off
+constexpr std::string_view kOperationsNotOffered[] = {
+    "BatchExecuteStatement", "CancelBulkOperation", "CreateBackup", "CreateGlobalTable", "DeleteBackup",
+    "DeleteResourcePolicy", "DescribeBackup", "DescribeBulkOperation", "DescribeContributorInsights", "DescribeExport",
+    "DescribeGlobalTable", "DescribeGlobalTableSettings", "DescribeImport", "DescribeKinesisStreamingDestination",
+    "DescribeStream", "DescribeTableReplicaAutoScaling", "DisableKinesisStreamingDestination",
+    "EnableKinesisStreamingDestination", "ExecuteStatement", "ExecuteTransaction", "ExportTableToPointInTime",
+    "GetRecords", "GetResourcePolicy", "GetShardIterator", "ImportTable", "ListBackups", "ListBulkOperations",
+    "ListContributorInsights", "ListExports", "ListGlobalTables", "ListImports", "ListStreams", "PutResourcePolicy",
+    "RestoreTableFromBackup", "RestoreTableToPointInTime", "SearchVectors", "StartBulkPutItems", "TransactGetItems",
+    "TransactWriteItems", "UpdateContinuousBackups", "UpdateContributorInsights", "UpdateGlobalTable",
+    "UpdateGlobalTableSettings", "UpdateKinesisStreamingDestination", "UpdateTableReplicaAutoScaling",
+};
+// clang-format on
+
+// An item that is nested a little too deeply gets the error for items.
+json::parse_options ParseOptions() {
+  json::parse_options options;
+  options.max_depth = 8 * table::kNestingMax;
+  return options;
+}
+
+// What the values of the JSON take in a tree and on the parser's stack, without their texts.
+size_t BytesOfTree(std::string_view body) {
+  size_t marks = 0;
+  bool in_text = false;
+  for (size_t i = 0; i < body.size(); ++i) {
+    const char c = body[i];
+    if (c == '\\') ++i;
+    in_text ^= c == '"';
+    marks += !in_text && (c == ',' || c == ':' || c == '[');
+  }
+  return marks * 3 * sizeof(json::value);
+}
+
+// On its way to the owners, an item is in memory several times.
+Async<Status> AwaitMemoryForBody(Request* request, std::string_view body) {
+  constexpr size_t kCopies = 6, kTreeBytesMax = 96u << 20;
+  const size_t tree_bytes = BytesOfTree(body);
+  const BodyBudget* const budget = request->env->limits.response_memory;
+  if (tree_bytes > std::min(kTreeBytesMax, budget != nullptr ? budget->bytes_max() : SIZE_MAX))
+    co_return Invalid("The request has too many values; send fewer items at a time");
+  co_return co_await request->AwaitMemory(tree_bytes + kCopies * body.size());
+}
+
+}  // namespace
+
+struct Dispatcher::Operation {
+  std::string_view name;
+  std::span<const ShapeMember> members;
+  Async<Answer> (*run)(Request*);
+  bool only_reads = false;
+};
+
+Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions()) {}
+
+const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
+  constexpr bool kReads = true;
+  static constexpr Operation kOperations[] = {
+      {"GetItem", shapes::kGetItem, GetItem, kReads},
+      {"PutItem", shapes::kPutItem, ChangeItem},
+      {"UpdateItem", shapes::kUpdateItem, ChangeItem},
+      {"DeleteItem", shapes::kDeleteItem, ChangeItem},
+      {"Query", shapes::kQuery, ReadItems, kReads},
+      {"Scan", shapes::kScan, ReadItems, kReads},
+      {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kReads},
+      {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem},
+      {"CreateTable", shapes::kCreateTable, CreateTable},
+      {"UpdateTable", shapes::kUpdateTable, UpdateTable},
+      {"DeleteTable", shapes::kOnlyTable, DeleteTable},
+      {"DescribeTable", shapes::kOnlyTable, DescribeTable, kReads},
+      {"ListTables", shapes::kListTables, ListTables, kReads},
+      {"UpdateTimeToLive", shapes::kUpdateTimeToLive, UpdateTimeToLive},
+      {"DescribeTimeToLive", shapes::kOnlyTable, DescribeTimeToLive, kReads},
+      {"TagResource", shapes::kTagResource, ChangeTags},
+      {"UntagResource", shapes::kUntagResource, ChangeTags},
+      {"ListTagsOfResource", shapes::kListTagsOfResource, ListTagsOfResource, kReads},
+      {"DescribeContinuousBackups", shapes::kOnlyTable, DescribeContinuousBackups, kReads},
+      {"DescribeLimits", {}, DescribeLimits, kReads},
+      {"DescribeEndpoints", {}, DescribeEndpoints, kReads},
+  };
+  if (!target.starts_with(kTargetPrefix)) return nullptr;
+  const Operation* const found = std::ranges::find(kOperations, target.substr(kTargetPrefix.size()), &Operation::name);
+  return found == std::end(kOperations) ? nullptr : found;
+}
+
+bool Dispatcher::OnlyReads(std::string_view target) {
+  const Operation* const operation = Find(target);
+  return operation != nullptr && operation->only_reads;
+}
+
+Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const Caller* caller) {
+  const TimePoint began = env_->clock->Now();
+  if (const Operation* const operation = Find(target)) {
+    Answer answer = co_await Run(operation, std::move(body), caller);
+    Count(operation->name, answer, env_->clock->Now() - began);
+    co_return answer;
+  }
+  const std::string_view* const known = std::ranges::find(kOperationsNotOffered, target.substr(target.find('.') + 1));
+  const bool is_known = known != std::end(kOperationsNotOffered);
+  Answer refusal = Refuse("UnknownOperationException",
+                          is_known ? fmt::format("{} is not supported", *known)
+                                   : fmt::format("The header X-Amz-Target names no operation: '{}'", target));
+  Count(is_known ? *known : "unknown", refusal, Duration(0));
+  co_return refusal;
+}
+
+Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, const Caller* caller) {
+  Request request(env_, caller, operation->name, operation->members);
+  if (body.size() > kSmallRequestBytes) {
+    if (Status room = co_await AwaitMemoryForBody(&request, body); !room) co_return Fail(std::move(room.error()));
+  }
+  json::monotonic_resource arena(body.size() + 1024);
+  Result<json::value> parsed = Parse(body, &arena);
+  std::string().swap(body);
+  if (!parsed) co_return Fail(std::move(parsed.error()));
+  if (Status valid = CheckShape(shapes::Structure("", operation->members), &*parsed); !valid)
+    co_return Fail(std::move(valid.error()));
+  request.body = *parsed;
+  Answer answer = co_await operation->run(&request);
+  const bool may_be_outdated =
+      !answer && (answer.error().code == Errc::kInvalidArgument || answer.error().code == Errc::kNotFound);
+  if (may_be_outdated && co_await request.HasUsedOutdatedTable()) answer = co_await operation->run(&request);
+  co_return answer;
+}
+
+Result<json::value> Dispatcher::Parse(std::string_view body, json::storage_ptr memory) {
+  if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);
+  std::optional<json::parser> own;
+  json::parser& parser = body.size() <= kSmallRequestBytes ? parser_ : own.emplace(json::storage_ptr(), ParseOptions());
+  parser.reset(std::move(memory));
+  boost::system::error_code error;
+  const size_t read = parser.write(body, error);
+  if (!error) return parser.release();
+  parser.reset();
+  if (error == json::error::too_deep) return Fail(table::NestedTooDeeply());
+  return Refuse("SerializationException",
+                fmt::format("The request is not JSON in UTF-8: {} at byte {}", error.message(), read));
+}
+
+void Dispatcher::Count(std::string_view operation, const Answer& answer, Duration latency) {
+  const std::string_view outcome = answer ? "ok" : TypeOf(answer.error());
+  Samples& samples = samples_[{operation, outcome}];
+  if (samples.requests == nullptr) {
+    Labels labels{{"operation", std::string(operation)}};
+    samples.latency = &env_->metrics->histogram("dynamo_dynamodb_latency_seconds",
+                                                "Latency of the requests of DynamoDB clients.", labels);
+    labels.emplace_back("outcome", outcome);
+    samples.requests =
+        &env_->metrics->counter("dynamo_dynamodb_requests_total", "Number of requests of DynamoDB clients.", labels);
+  }
+  samples.requests->Add();
+  samples.latency->Record(latency);
+}
+
+}  // namespace dynamo::dynamodb

@@ -1,0 +1,41 @@
+// Parses a request of the DynamoDB API, runs its operation, and counts it. One for each shard.
+#pragma once
+
+#include <boost/json/parser.hpp>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "node/api/dynamodb/operations.h"
+
+namespace dynamo::dynamodb {
+
+class Dispatcher {
+ public:
+  // `env` outlives it.
+  explicit Dispatcher(const ApiEnv* env);
+
+  // `target`: the header X-Amz-Target. It and `caller` outlive the call.
+  Async<Answer> Serve(std::string_view target, std::string body, const Caller* caller);
+  // Whether the target is an operation that changes nothing.
+  static bool OnlyReads(std::string_view target);
+
+ private:
+  struct Operation;
+  struct Samples {
+    Counter* requests = nullptr;
+    Histogram* latency = nullptr;
+  };
+
+  static const Operation* Find(std::string_view target);
+  Async<Answer> Run(const Operation* operation, std::string body, const Caller* caller);
+  Result<json::value> Parse(std::string_view body, json::storage_ptr memory);
+  // `operation`: a literal.
+  void Count(std::string_view operation, const Answer& answer, Duration latency);
+
+  const ApiEnv* env_;
+  json::parser parser_;  // For small requests, since it keeps its stack.
+  std::map<std::pair<std::string_view, std::string_view>, Samples> samples_;  // By operation and error.
+};
+
+}  // namespace dynamo::dynamodb

@@ -1,0 +1,40 @@
+// The DynamoDB API of one shard over HTTP, and what the admin port shows of tables.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "common/users/users.h"
+#include "node/api/api_env.h"
+#include "node/api/http/http_server.h"
+
+namespace dynamo {
+
+// Must outlive all running requests.
+class DynamodbApi {
+ public:
+  // `env` outlives it.
+  explicit DynamodbApi(const ApiEnv* env);
+  ~DynamodbApi();
+
+  // Serves a connection of dynamodb-port until it ends.
+  Async<> Serve(std::shared_ptr<Connection> connection);
+
+  // For the console: an operation that only reads, without a signature. `user`: nullptr if authentication is off.
+  Async<HttpResponse> AnswerConsole(HttpRequest request, std::shared_ptr<const User> user);
+  // The JSON of GET /tables/NAME, or for an empty name of GET /tables.
+  Async<Result<std::string>> Describe(std::string name);
+
+ private:
+  struct Parts;
+
+  Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head);
+  Async<HttpAnswer> Answer(std::shared_ptr<Connection> connection, HttpRequest request);
+  HttpResponse Respond(Result<std::string> answer);
+  HttpResponse Reword(const HttpResponse& refusal);
+
+  const ApiEnv* env_;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace dynamo

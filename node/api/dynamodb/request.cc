@@ -1,0 +1,64 @@
+#include "node/api/dynamodb/request.h"
+
+#include "node/api/auth/client_auth.h"
+#include "node/api/dynamodb/errors.h"
+
+namespace dynamo::dynamodb {
+
+std::string Request::ArnOf(std::string_view table) const {
+  return fmt::format("arn:aws:dynamodb:{}:000000000000:table/{}", caller->region, table);
+}
+
+bool Request::MaySee(std::string_view table) const {
+  const auto has = [&](Permission permission) { return caller->user->May(permission, {kTablesType, table}); };
+  return caller->user == nullptr || has(Permission::kReadItems) || has(Permission::kWriteItems) ||
+         has(Permission::kManageTable);
+}
+
+Status Request::Authorize(Permission permission, std::string_view table) const {
+  if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
+  env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
+  return Refuse(
+      "AccessDeniedException",
+      fmt::format(
+          "User: {} is not authorized to perform: dynamodb:{} on resource: {} because no grant has the permission {}",
+          caller->user->name, operation, ArnOf(table), PermissionName(permission)));
+}
+
+Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string name) {
+  if (Status allowed = Authorize(permission, name); !allowed) co_return Fail(std::move(allowed.error()));
+  Result<table::TablePtr> table = tables->Cached(name);
+  if (*table == nullptr && !table::IsValidName(name)) co_return Invalid("Invalid table name: {}", name);
+  if (*table == nullptr) table = co_await tables->Load(std::move(name));
+  if (table && (*table)->definition.state != table::State::kActive) co_return Fail(table::NoSuchTable());
+  if (table) opened_.push_back(*table);
+  co_return table;
+}
+
+Async<bool> Request::HasUsedOutdatedTable() {
+  bool outdated = false;
+  const std::vector<table::TablePtr> opened = std::exchange(opened_, {});
+  for (const table::TablePtr& used : opened) {
+    const Result<table::TablePtr> now = co_await tables->Load(used->definition.name);
+    if (!now && now.error().code != Errc::kNotFound) break;
+    outdated |= !now || (*now)->version != used->version;
+  }
+  co_return outdated;
+}
+
+Async<Status> Request::AwaitMemory(size_t bytes) {
+  if (memory_bytes_ > 0 || env->limits.response_memory == nullptr) co_return Status{};
+  bytes = std::min(bytes, env->limits.response_memory->bytes_max());
+  if (!co_await memory_.Await(env->scope->executor(), bytes)) co_return Fail(Errc::kOverloaded, kTooManyBodies);
+  memory_bytes_ = bytes;
+  co_return Status{};
+}
+
+Status Request::GrowMemory(size_t bytes) {
+  if (env->limits.response_memory != nullptr) bytes = std::min(bytes, env->limits.response_memory->bytes_max());
+  if (bytes > memory_bytes_ && !memory_.Resize(bytes)) return Fail(Errc::kOverloaded, kTooManyBodies);
+  memory_bytes_ = std::max(memory_bytes_, bytes);
+  return {};
+}
+
+}  // namespace dynamo::dynamodb

@@ -1,0 +1,241 @@
+// The shapes of the requests, by AWS's API reference. tests/compat/dynamodb_model.py compares them with botocore's
+// model.
+#pragma once
+
+#include <algorithm>
+#include <array>
+
+#include "node/api/dynamodb/shape.h"
+
+namespace dynamo::dynamodb::shapes {
+
+using enum Shape::Kind;
+using enum Shape::Wording;
+inline constexpr bool kRequired = true;
+
+constexpr Shape Choice(std::string_view choices, std::string_view if_invalid = {}) {
+  return {.choices = choices, .if_invalid = if_invalid};
+}
+constexpr Shape ListOf(const Shape& element, int64_t min = 0, int64_t max = INT64_MAX) {
+  return {kList, min, max, {}, &element};
+}
+constexpr Shape MapOf(const Shape& element, int64_t min = 0) { return {kMap, min, INT64_MAX, {}, &element}; }
+constexpr Shape Structure(std::string_view name, std::span<const ShapeMember> members) {
+  return {.kind = kStructure, .name = name, .members = members};
+}
+constexpr Shape OnlyPath(Shape shape) {
+  shape.wording = kOnlyPath;
+  return shape;
+}
+
+inline constexpr Shape kText{}, kFlag{kBoolean}, kNumber{kLong}, kRefused{kNotOffered};
+inline constexpr Shape kIndexName{kName, 3, 255}, kTableName{kTable, 3, 255};
+
+// ---- Items
+
+inline constexpr Shape kAttributeValue{.kind = kValue, .name = "AttributeValue"};
+inline constexpr Shape kAttributes = MapOf(kAttributeValue), kValueList = ListOf(kAttributeValue),
+                       kNames = MapOf(kText);
+inline constexpr Shape kAttributesToGet = ListOf(kText, 1);
+inline constexpr Shape kCapacity = Choice("INDEXES, TOTAL, NONE"), kMetrics = Choice("SIZE, NONE"),
+                       kOnFailure = Choice("ALL_OLD, NONE");
+inline constexpr Shape kSelect = Choice("SPECIFIC_ATTRIBUTES, COUNT, ALL_ATTRIBUTES, ALL_PROJECTED_ATTRIBUTES");
+inline constexpr Shape kReturnValues =
+    Choice("ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATED_NEW, NONE",
+           "1 validation error detected: Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, "
+           "UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]");
+inline constexpr Shape kJoin = Choice("AND, OR"), kAction = Choice("ADD, DELETE, PUT");
+inline constexpr Shape kLimit = OnlyPath({kInteger, 1}), kSegment = OnlyPath({kInteger, 0, 999'999}),
+                       kSegments = OnlyPath({kInteger, 1, 1'000'000});
+
+inline constexpr ShapeMember kOfExpected[] = {{"Value", &kAttributeValue},
+                                              {"Exists", &kFlag},
+                                              {"ComparisonOperator", &kText},
+                                              {"AttributeValueList", &kValueList}};
+inline constexpr ShapeMember kOfCondition[] = {{"AttributeValueList", &kValueList},
+                                               {"ComparisonOperator", &kText, kRequired}};
+inline constexpr ShapeMember kOfUpdate[] = {{"Value", &kAttributeValue}, {"Action", &kAction}};
+inline constexpr Shape kExpectation = Structure("ExpectedAttributeValue", kOfExpected), kExpected = MapOf(kExpectation);
+inline constexpr Shape kCondition = Structure("Condition", kOfCondition), kConditions = MapOf(kCondition);
+inline constexpr Shape kUpdate = Structure("AttributeValueUpdate", kOfUpdate), kUpdates = MapOf(kUpdate);
+
+template <size_t kFirst, size_t kSecond>
+constexpr auto Joined(const ShapeMember (&first)[kFirst], const ShapeMember (&second)[kSecond]) {
+  std::array<ShapeMember, kFirst + kSecond> all{};
+  std::ranges::copy(second, std::ranges::copy(first, all.begin()).out);
+  return all;
+}
+
+inline constexpr ShapeMember kOfWrites[] = {{"TableName", &kTableName, kRequired},
+                                            {"Expected", &kExpected},
+                                            {"ConditionalOperator", &kJoin},
+                                            {"ReturnValues", &kReturnValues},
+                                            {"ReturnConsumedCapacity", &kCapacity},
+                                            {"ReturnItemCollectionMetrics", &kMetrics},
+                                            {"ConditionExpression", &kText},
+                                            {"ExpressionAttributeNames", &kNames},
+                                            {"ExpressionAttributeValues", &kAttributes},
+                                            {"ReturnValuesOnConditionCheckFailure", &kOnFailure}};
+inline constexpr ShapeMember kOfPut[] = {{"Item", &kAttributes, kRequired}},
+                             kOfDelete[] = {{"Key", &kAttributes, kRequired}};
+inline constexpr auto kPutItem = Joined(kOfWrites, kOfPut), kDeleteItem = Joined(kOfWrites, kOfDelete);
+inline constexpr auto kUpdateItem =
+    Joined(kOfWrites, {kOfDelete[0], {"AttributeUpdates", &kUpdates}, {"UpdateExpression", &kText}});
+
+inline constexpr ShapeMember kOfReads[] = {{"AttributesToGet", &kAttributesToGet},
+                                           {"ConsistentRead", &kFlag},
+                                           {"ProjectionExpression", &kText},
+                                           {"ExpressionAttributeNames", &kNames}};
+inline constexpr auto kGetItem =
+    Joined({{"TableName", &kTableName, kRequired}, kOfDelete[0], {"ReturnConsumedCapacity", &kCapacity}}, kOfReads);
+
+inline constexpr ShapeMember kOfPages[] = {{"TableName", &kTableName, kRequired},
+                                           {"IndexName", &kText},
+                                           {"Select", &kSelect},
+                                           {"Limit", &kLimit},
+                                           {"ConditionalOperator", &kJoin},
+                                           {"ExclusiveStartKey", &kAttributes},
+                                           {"ReturnConsumedCapacity", &kCapacity},
+                                           {"FilterExpression", &kText},
+                                           {"ExpressionAttributeValues", &kAttributes},
+                                           kOfReads[0],
+                                           kOfReads[1],
+                                           kOfReads[2],
+                                           kOfReads[3]};
+inline constexpr auto kQuery = Joined(kOfPages, {{"KeyConditions", &kConditions},
+                                                 {"QueryFilter", &kConditions},
+                                                 {"ScanIndexForward", &kFlag},
+                                                 {"KeyConditionExpression", &kText}});
+inline constexpr auto kScan =
+    Joined(kOfPages, {{"ScanFilter", &kConditions}, {"TotalSegments", &kSegments}, {"Segment", &kSegment}});
+
+inline constexpr Shape kKeys = OnlyPath(ListOf(kAttributes, 1, 100));
+inline constexpr auto kOfTableReads = Joined({{"Keys", &kKeys, kRequired}}, kOfReads);
+inline constexpr Shape kTableReads = Structure("KeysAndAttributes", kOfTableReads),
+                       kBatchReads = OnlyPath(MapOf(kTableReads, 1));
+inline constexpr ShapeMember kBatchGetItem[] = {{"RequestItems", &kBatchReads, kRequired},
+                                                {"ReturnConsumedCapacity", &kCapacity}};
+
+inline constexpr Shape kPutRequest = Structure("PutRequest", kOfPut),
+                       kDeleteRequest = Structure("DeleteRequest", kOfDelete);
+inline constexpr ShapeMember kOfWriteRequest[] = {{"PutRequest", &kPutRequest}, {"DeleteRequest", &kDeleteRequest}};
+inline constexpr Shape kWriteRequest = Structure("WriteRequest", kOfWriteRequest),
+                       kTableWrites = OnlyPath(ListOf(kWriteRequest, 1, 25));
+inline constexpr Shape kBatchWrites{.kind = kMap,
+                                    .min = 1,
+                                    .element = &kTableWrites,
+                                    .if_invalid = "The requestItems parameter is required for BatchWriteItem"};
+inline constexpr ShapeMember kBatchWriteItem[] = {{"RequestItems", &kBatchWrites, kRequired},
+                                                  {"ReturnConsumedCapacity", &kCapacity},
+                                                  {"ReturnItemCollectionMetrics", &kMetrics}};
+
+// ---- Tables
+
+inline constexpr Shape kNewTable{
+    .kind = kTable,
+    .min = 3,
+    .max = 255,
+    .if_absent = "The parameter 'TableName' is required but was not present in the request"};
+inline constexpr Shape kManagedTable{
+    .kind = kTable,
+    .min = 3,
+    .max = 255,
+    .if_absent = kNewTable.if_absent,
+    .if_invalid = "TableName must be at least 3 characters long and at most 255 characters long"};
+inline constexpr Shape kAttributeName{kString, 1, 255}, kUnits{kLong, 1}, kIncluded = ListOf(kAttributeName, 1, 20);
+inline constexpr Shape kScalarType = Choice("B, N, S"), kKeyType = Choice("HASH, RANGE"),
+                       kProjectionType = Choice("ALL, INCLUDE, KEYS_ONLY");
+inline constexpr Shape kBillingMode = Choice("PROVISIONED, PAY_PER_REQUEST"),
+                       kTableClass = Choice("STANDARD, STANDARD_INFREQUENT_ACCESS");
+inline constexpr Shape kTagKey{
+    .min = 1,
+    .max = 128,
+    .if_invalid = "One or more parameter values were invalid: Tag key must be between 1 and 128 characters"};
+inline constexpr Shape kTagValue{kString, 0, 256}, kResource{.if_absent = "Invalid TableArn"};
+
+inline constexpr ShapeMember kOfDefinition[] = {{"AttributeName", &kAttributeName, kRequired},
+                                                {"AttributeType", &kScalarType, kRequired}};
+inline constexpr ShapeMember kOfKeyElement[] = {{"AttributeName", &kAttributeName, kRequired},
+                                                {"KeyType", &kKeyType, kRequired}};
+inline constexpr ShapeMember kOfProjection[] = {{"ProjectionType", &kProjectionType}, {"NonKeyAttributes", &kIncluded}};
+inline constexpr ShapeMember kOfProvisioned[] = {{"WriteCapacityUnits", &kUnits, kRequired},
+                                                 {"ReadCapacityUnits", &kUnits, kRequired}};
+inline constexpr ShapeMember kOfOnDemand[] = {{"MaxReadRequestUnits", &kNumber}, {"MaxWriteRequestUnits", &kNumber}};
+inline constexpr ShapeMember kOfWarm[] = {{"ReadUnitsPerSecond", &kNumber}, {"WriteUnitsPerSecond", &kNumber}};
+inline constexpr ShapeMember kOfStream[] = {{"StreamEnabled", &kFlag, kRequired}, {"StreamViewType", &kText}};
+inline constexpr ShapeMember kOfEncryption[] = {{"Enabled", &kFlag}, {"SSEType", &kText}, {"KMSMasterKeyId", &kText}};
+inline constexpr ShapeMember kOfTag[] = {{"Key", &kTagKey, kRequired}, {"Value", &kTagValue, kRequired}};
+inline constexpr Shape kDefinition = Structure("AttributeDefinition", kOfDefinition),
+                       kDefinitions = ListOf(kDefinition);
+inline constexpr Shape kKeyElement = Structure("KeySchemaElement", kOfKeyElement), kKey = ListOf(kKeyElement, 1, 2),
+                       kGlobalKey = ListOf(kKeyElement, 1, 8);
+inline constexpr Shape kProjection = Structure("Projection", kOfProjection),
+                       kProvisioned = Structure("ProvisionedThroughput", kOfProvisioned);
+inline constexpr Shape kOnDemand = Structure("OnDemandThroughput", kOfOnDemand),
+                       kWarm = Structure("WarmThroughput", kOfWarm);
+inline constexpr Shape kStream = Structure("StreamSpecification", kOfStream),
+                       kEncryption = Structure("SSESpecification", kOfEncryption);
+inline constexpr Shape kTag = Structure("Tag", kOfTag), kTags = ListOf(kTag), kTagKeys = ListOf(kText);
+
+inline constexpr ShapeMember kThroughputs[] = {
+    {"ProvisionedThroughput", &kProvisioned}, {"OnDemandThroughput", &kOnDemand}, {"WarmThroughput", &kWarm}};
+inline constexpr ShapeMember kOfIndexDeletion[] = {{"IndexName", &kIndexName, kRequired}};
+inline constexpr auto kOfLocalIndex =
+    Joined(kOfIndexDeletion, {{"KeySchema", &kKey, kRequired}, {"Projection", &kProjection, kRequired}});
+inline constexpr auto kOfGlobalIndex =
+    Joined({{"KeySchema", &kGlobalKey, kRequired}, {"Projection", &kProjection, kRequired}, kOfIndexDeletion[0]},
+           kThroughputs);
+inline constexpr auto kOfIndexUpdate = Joined(kOfIndexDeletion, kThroughputs);
+inline constexpr Shape kLocalIndex = Structure("LocalSecondaryIndex", kOfLocalIndex),
+                       kLocalIndexes = ListOf(kLocalIndex);
+inline constexpr Shape kGlobalIndex = Structure("GlobalSecondaryIndex", kOfGlobalIndex),
+                       kGlobalIndexes = ListOf(kGlobalIndex);
+inline constexpr Shape kIndexCreation = Structure("CreateGlobalSecondaryIndexAction", kOfGlobalIndex);
+inline constexpr Shape kIndexUpdate = Structure("UpdateGlobalSecondaryIndexAction", kOfIndexUpdate);
+inline constexpr Shape kIndexDeletion = Structure("DeleteGlobalSecondaryIndexAction", kOfIndexDeletion);
+inline constexpr ShapeMember kOfIndexChange[] = {
+    {"Update", &kIndexUpdate}, {"Create", &kIndexCreation}, {"Delete", &kIndexDeletion}};
+inline constexpr Shape kIndexChange = Structure("GlobalSecondaryIndexUpdate", kOfIndexChange),
+                       kIndexChanges = ListOf(kIndexChange);
+
+inline constexpr ShapeMember kOfSettings[] = {{"BillingMode", &kBillingMode},
+                                              kThroughputs[0],
+                                              kThroughputs[1],
+                                              kThroughputs[2],
+                                              {"StreamSpecification", &kStream},
+                                              {"SSESpecification", &kEncryption},
+                                              {"TableClass", &kTableClass},
+                                              {"DeletionProtectionEnabled", &kFlag},
+                                              {"GlobalTableSettingsReplicationMode", &kRefused}};
+inline constexpr auto kCreateTable = Joined({{"TableName", &kNewTable, kRequired},
+                                             {"AttributeDefinitions", &kDefinitions, kRequired},
+                                             {"KeySchema", &kKey, kRequired},
+                                             {"LocalSecondaryIndexes", &kLocalIndexes},
+                                             {"GlobalSecondaryIndexes", &kGlobalIndexes},
+                                             {"Tags", &kTags},
+                                             {"ResourcePolicy", &kRefused},
+                                             {"GlobalTableSourceArn", &kRefused},
+                                             {"VectorIndexes", &kRefused}},
+                                            kOfSettings);
+inline constexpr auto kUpdateTable = Joined({{"TableName", &kManagedTable, kRequired},
+                                             {"AttributeDefinitions", &kDefinitions},
+                                             {"GlobalSecondaryIndexUpdates", &kIndexChanges},
+                                             {"ReplicaUpdates", &kRefused},
+                                             {"MultiRegionConsistency", &kRefused},
+                                             {"GlobalTableWitnessUpdates", &kRefused},
+                                             {"DisassociationProtectionEnabled", &kRefused},
+                                             {"VectorIndexUpdates", &kRefused}},
+                                            kOfSettings);
+inline constexpr ShapeMember kOnlyTable[] = {{"TableName", &kManagedTable, kRequired}};
+
+inline constexpr Shape kListedTables{kInteger, 1, 100};
+inline constexpr ShapeMember kListTables[] = {{"ExclusiveStartTableName", &kIndexName}, {"Limit", &kListedTables}};
+inline constexpr ShapeMember kOfTtl[] = {{"Enabled", &kFlag, kRequired}, {"AttributeName", &kAttributeName, kRequired}};
+inline constexpr Shape kTtl = Structure("TimeToLiveSpecification", kOfTtl);
+inline constexpr ShapeMember kUpdateTimeToLive[] = {{"TableName", &kNewTable, kRequired},
+                                                    {"TimeToLiveSpecification", &kTtl, kRequired}};
+inline constexpr ShapeMember kTagResource[] = {{"ResourceArn", &kResource, kRequired}, {"Tags", &kTags}};
+inline constexpr ShapeMember kUntagResource[] = {{"ResourceArn", &kResource, kRequired}, {"TagKeys", &kTagKeys}};
+inline constexpr ShapeMember kListTagsOfResource[] = {{"ResourceArn", &kResource, kRequired}, {"NextToken", &kText}};
+
+}  // namespace dynamo::dynamodb::shapes

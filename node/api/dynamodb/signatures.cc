@@ -1,0 +1,129 @@
+#include "node/api/dynamodb/signatures.h"
+
+#include <fmt/chrono.h>
+
+#include <ctime>
+
+#include "common/aws/aws_signature.h"
+#include "common/base/text.h"
+#include "node/api/auth/client_auth.h"
+#include "node/api/dynamodb/errors.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr std::time_t kSkewSecondsMax = 15 * 60;
+constexpr size_t kScopeBytesMax = 128, kDayBytes = 8;
+
+// Removes and returns all before the separator.
+std::string_view TakePart(std::string_view* text, char separator) {
+  const std::string_view part = text->substr(0, text->find(separator));
+  text->remove_prefix(std::min(text->size(), part.size() + 1));
+  return part;
+}
+
+struct Authorization {
+  std::string_view key_id, scope, region, signed_headers, signature;
+};
+
+Authorization ParseAuthorization(std::string_view header) {
+  Authorization parsed;
+  if (TakePart(&header, ' ') != "AWS4-HMAC-SHA256") return parsed;
+  while (!header.empty()) {
+    std::string_view value = TrimAscii(TakePart(&header, ','));
+    const std::string_view name = TakePart(&value, '=');
+    if (name == "SignedHeaders") parsed.signed_headers = value;
+    if (name == "Signature") parsed.signature = value;
+    if (name != "Credential") continue;
+    parsed.key_id = TakePart(&value, '/');
+    parsed.scope = value.substr(0, kScopeBytesMax);
+    TakePart(&value, '/');
+    parsed.region = TakePart(&value, '/');
+  }
+  return parsed;
+}
+
+Status CheckTimeAndScope(std::string_view time, std::string_view scope, std::time_t now) {
+  std::tm parts{};
+  const std::string text(time);
+  const char* const end = strptime(text.c_str(), "%Y%m%dT%H%M%SZ", &parts);
+  if (end == nullptr || *end != '\0')
+    return Refuse("IncompleteSignatureException", "The header X-Amz-Date must have the form 20270101T000000Z");
+  if (const std::time_t signed_at = timegm(&parts); std::abs(signed_at - now) > kSkewSecondsMax) {
+    return Refuse("InvalidSignatureException",
+                  fmt::format("Signature {}: {} is more than 15 min. from {:%Y%m%dT%H%M%SZ}",
+                              signed_at < now ? "expired" : "not yet current", time, fmt::gmtime(now)));
+  }
+  if (scope.starts_with(time.substr(0, kDayBytes)) && scope.ends_with("/dynamodb/aws4_request")) return {};
+  return Refuse("InvalidSignatureException",
+                "Credential should be scoped to the date of the request and to the service 'dynamodb'.");
+}
+
+void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, std::string* out) {
+  out->append(name) += ':';
+  const auto [first, end] = request.equal_range(name);
+  for (auto field = first; field != end; ++field) {
+    if (field != first) *out += ',';
+    const std::string_view value = field->value();
+    std::unique_copy(value.begin(), value.end(), std::back_inserter(*out),
+                     [](char a, char b) { return a == ' ' && b == ' '; });
+  }
+  *out += '\n';
+}
+
+// Without the hash of the body.
+Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view signed_headers) {
+  std::string_view query = request.target();
+  const std::string path = EncodeAwsPath(TakePart(&query, '?'));
+  std::string canonical = fmt::format("{}\n{}\n{}\n", std::string_view(request.method_string()), path, query);
+  int needed = 0;
+  std::string_view last;
+  for (std::string_view rest = signed_headers; !rest.empty();) {
+    const std::string_view name = TakePart(&rest, ';');
+    // A long header that is named many times would make a huge text.
+    if (name <= std::exchange(last, name) || std::ranges::any_of(name, [](char c) { return c >= 'A' && c <= 'Z'; }))
+      return Refuse("IncompleteSignatureException", "SignedHeaders must be sorted, and in lower case");
+    needed += name == "host" || name == "x-amz-date" || name == "x-amz-target";
+    AppendCanonicalHeader(request, name, &canonical);
+  }
+  if (needed != 3)
+    return Refuse("IncompleteSignatureException", "SignedHeaders must have host, x-amz-date and x-amz-target");
+  return std::move((canonical += '\n').append(signed_headers) += '\n');
+}
+
+}  // namespace
+
+Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
+  const std::string_view header = request[boost::beast::http::field::authorization];
+  const Authorization given = ParseAuthorization(header);
+  Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
+  if (table::IsValidName(given.region)) caller.region = given.region;
+  if (env_->auth == nullptr) return caller;
+  if (header.empty()) return Refuse("MissingAuthenticationTokenException", "Request is missing Authentication Token");
+  if (given.scope.empty() || given.signature.empty())
+    return Refuse("IncompleteSignatureException",
+                  "The header Authorization must have AWS4-HMAC-SHA256 with Credential, SignedHeaders and Signature");
+  caller.user = env_->auth->UserOfAccessKey(given.key_id);
+  if (caller.user == nullptr)
+    return Refuse("UnrecognizedClientException", "The security token included in the request is invalid.");
+  const std::string_view time = request["x-amz-date"];
+  const auto now = static_cast<std::time_t>(env_->redis->CorrectedWallTime() / 1'000'000);
+  if (Status current = CheckTimeAndScope(time, given.scope, now); !current) return Fail(std::move(current.error()));
+  Result<std::string> canonical = CanonicalHead(request, given.signed_headers);
+  if (!canonical) return Fail(std::move(canonical.error()));
+  if (!has_body) return caller;
+
+  const std::string& secret = caller.user->access_keys.find(given.key_id)->second;
+  if (signing_keys_.size() >= kKeysMax) signing_keys_.clear();
+  std::string name = (std::string(given.scope) += '\n') += secret;
+  auto key = signing_keys_.find(name);
+  if (key == signing_keys_.end())
+    key = signing_keys_.emplace(std::move(name), AwsSigningKey(secret, given.scope)).first;
+  *canonical += ToHex(Sha256Of(request.body()));
+  if (SameSecret(AwsSignature(key->second, time, given.scope, *canonical), given.signature)) return caller;
+  return Refuse("InvalidSignatureException",
+                "The request signature we calculated does not match the signature you provided. Check your AWS Secret "
+                "Access Key and signing method. A proxy must pass the header Host on unchanged.");
+}
+
+}  // namespace dynamo::dynamodb

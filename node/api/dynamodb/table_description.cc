@@ -1,0 +1,116 @@
+#include "node/api/dynamodb/table_description.h"
+
+#include <fmt/format.h>
+
+#include "node/api/dynamodb/table_settings.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+// Those of a new table on AWS.
+constexpr int64_t kWarmReadUnits = 12'000, kWarmWriteUnits = 4'000;
+
+const char* StatusText(table::State state) {
+  return state == table::State::kActive ? "ACTIVE" : state == table::State::kCreating ? "CREATING" : "DELETING";
+}
+
+json::array KeySchemaJson(const table::KeySchema& key) {
+  json::array elements;
+  for (const auto& [name, type, sorts] : key)
+    elements.push_back(json::object{{"AttributeName", name}, {"KeyType", sorts ? "RANGE" : "HASH"}});
+  return elements;
+}
+
+void AddThroughputs(Parameter settings, json::object* out) {
+  const Parameter units = settings["ProvisionedThroughput"], warm = settings["WarmThroughput"];
+  const int64_t reads = units["ReadCapacityUnits"].number(), writes = units["WriteCapacityUnits"].number();
+  (*out)["ProvisionedThroughput"] = {
+      {"ReadCapacityUnits", reads}, {"WriteCapacityUnits", writes}, {"NumberOfDecreasesToday", 0}};
+  // Terraform waits for this status.
+  (*out)["WarmThroughput"] = {
+      {"ReadUnitsPerSecond", warm["ReadUnitsPerSecond"].number(units ? reads : kWarmReadUnits)},
+      {"WriteUnitsPerSecond", warm["WriteUnitsPerSecond"].number(units ? writes : kWarmWriteUnits)},
+      {"Status", "ACTIVE"}};
+  if (const Parameter maximum = settings["OnDemandThroughput"]) (*out)["OnDemandThroughput"] = *maximum;
+}
+
+json::object IndexJson(const table::Index& index, const std::string& table_arn, Parameter settings,
+                       table::TableSize size) {
+  json::object projection;
+  projection["ProjectionType"] = index.projects_all ? "ALL" : index.included.empty() ? "KEYS_ONLY" : "INCLUDE";
+  if (!index.included.empty())
+    projection["NonKeyAttributes"] = json::array(index.included.begin(), index.included.end());
+  json::object out{{"IndexName", index.name},
+                   {"IndexArn", table_arn + "/index/" + index.name},
+                   {"KeySchema", KeySchemaJson(index.key)},
+                   {"Projection", std::move(projection)},
+                   {"ItemCount", size.items},
+                   {"IndexSizeBytes", size.bytes}};
+  if (!index.global) return out;
+  out["IndexStatus"] = StatusText(index.state);
+  if (index.state == table::State::kCreating) out["Backfilling"] = true;
+  AddThroughputs(settings["Indexes"][index.name], &out);
+  return out;
+}
+
+std::string UuidOf(uint64_t id) {
+  std::string text = ToHex(HashOf("", id));
+  for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
+  return text;
+}
+
+}  // namespace
+
+json::object DescriptionOf(const Request& request, const table::Definition& definition,
+                           const table::TablePtr& counted) {
+  const json::value stored = SettingsOf(definition);
+  const Parameter settings = stored;
+  const table::Schema& schema = definition.schema;
+  const std::string arn = request.ArnOf(definition.name);
+  const auto size_of = [&](uint64_t index_id, table::State state) {
+    return counted != nullptr && state == table::State::kActive ? request.tables->SizeOf(counted, index_id)
+                                                                : table::TableSize();
+  };
+  const table::TableSize size = size_of(0, definition.state);
+  json::array attributes;
+  for (const auto& [name, type, sorts] : schema.KeyAttributes())
+    attributes.push_back(json::object{{"AttributeName", name}, {"AttributeType", TypeName(type)}});
+  json::object out{{"TableName", definition.name},
+                   {"TableId", UuidOf(schema.id)},
+                   {"TableArn", arn},
+                   {"TableStatus", StatusText(definition.state)},
+                   {"CreationDateTime", definition.created_us / 1'000'000},
+                   {"KeySchema", KeySchemaJson(schema.key)},
+                   {"AttributeDefinitions", std::move(attributes)},
+                   {"ItemCount", size.items},
+                   {"TableSizeBytes", size.bytes},
+                   {"DeletionProtectionEnabled", settings["DeletionProtectionEnabled"].flag()}};
+  AddThroughputs(settings, &out);
+  if (!IsProvisioned(settings)) out["BillingModeSummary"].emplace_object()["BillingMode"] = *settings["BillingMode"];
+  if (settings["TableClass"]) out["TableClassSummary"].emplace_object()["TableClass"] = *settings["TableClass"];
+  for (const table::Index& index : schema.indexes) {
+    json::value& list = out[index.global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"];
+    (list.is_array() ? list.get_array() : list.emplace_array())
+        .push_back(IndexJson(index, arn, settings, size_of(index.id, std::max(index.state, definition.state))));
+  }
+  return out;
+}
+
+json::object TtlDescriptionOf(const table::Definition& definition) {
+  const std::string& attribute = definition.schema.ttl_attribute;
+  json::object out;
+  out["TimeToLiveStatus"] =
+      fmt::format("{}{}", attribute.empty() ? "DISABL" : "ENABL", definition.ttl_changing_since != 0 ? "ING" : "ED");
+  if (!attribute.empty()) out["AttributeName"] = attribute;
+  return out;
+}
+
+json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema) {
+  constexpr const char* kKinds[] = {"delete-table", "delete-index", "build-index", "apply-ttl", "free-space"};
+  const table::Index* const index = schema.IndexWithId(task.index_id);
+  return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kPurge))]},
+          {"index", index != nullptr ? index->name : ""},
+          {"percent", 100 * PrefixOfKey(task.next_key) / kPrefixes}};
+}
+
+}  // namespace dynamo::dynamodb

@@ -1,0 +1,17 @@
+// A table as DescribeTable and DescribeTimeToLive show it.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "node/api/dynamodb/request.h"
+
+namespace dynamo::dynamodb {
+
+// `counted`: the table whose sizes are shown; nullptr: zeros.
+json::object DescriptionOf(const Request& request, const table::Definition& definition,
+                           const table::TablePtr& counted = nullptr);
+json::object TtlDescriptionOf(const table::Definition& definition);
+// For the admin API.
+json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema);
+
+}  // namespace dynamo::dynamodb

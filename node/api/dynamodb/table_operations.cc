@@ -1,0 +1,193 @@
+// The operations on the definitions of tables. Each reads the catalog.
+#include <boost/json/serialize.hpp>
+#include <functional>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/table_changes.h"
+#include "node/api/dynamodb/table_description.h"
+#include "node/api/dynamodb/table_settings.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr int kChangeAttemptsMax = 20;
+constexpr size_t kListedTablesMax = 100;
+
+std::string Wrapped(std::string_view name, const json::value& value) {
+  return fmt::format(R"({{"{}":{}}})", name, json::serialize(value));
+}
+
+// The table that TableName or ResourceArn names.
+Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
+  const bool by_arn = request->members.front().name == "ResourceArn";
+  const std::string_view given = (*request)[request->members.front().name].text();
+  const std::string name(TableNameIn(given));
+  if (given.empty()) co_return Invalid("Invalid TableArn");
+  if (by_arn && (name == given || !table::IsValidName(name)))
+    co_return Invalid("Invalid TableArn: Invalid ResourceArn provided as input {}", given);
+  if (manages || !request->MaySee(name)) {
+    if (Status allowed = request->Authorize(manages ? Permission::kManageTable : Permission::kReadItems, name);
+        !allowed)
+      co_return Fail(std::move(allowed.error()));
+  }
+  Result<table::TablePtr> table = co_await request->tables->Load(name);
+  if (!table && table.error().code == Errc::kNotFound && request->operation != "UntagResource")
+    table.error().message += fmt::format(": {}: {} not found", by_arn ? "ResourcArn" : "Table", by_arn ? given : name);
+  co_return table;
+}
+
+using DefinitionChange = std::function<Status(table::Definition*, json::value* settings)>;
+
+// Repeats the change while others change the definition, too.
+Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionChange change) {
+  for (int attempt = 1;; ++attempt) {
+    const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/true);
+    if (!table) co_return Fail(table.error());
+    table::Definition next = (*table)->definition;
+    if (next.state != table::State::kActive && request->operation != "DeleteTable") {
+      co_return Fail(Errc::kAlreadyExists,
+                     fmt::format("Attempt to change a resource which is still in use: Table is being {}: {}",
+                                 next.state == table::State::kDeleting ? "deleted" : "restored", next.name));
+    }
+    json::value settings = SettingsOf(next);
+    if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
+    next.settings = json::serialize(settings);
+    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next));
+    if (stored || stored.error().code != Errc::kConflict || attempt == kChangeAttemptsMax) co_return stored;
+  }
+}
+
+Answer Described(const Request& request, const Result<table::Definition>& definition) {
+  if (!definition) return Fail(definition.error());
+  return Wrapped("TableDescription", DescriptionOf(request, *definition));
+}
+
+Status MarkDeleted(table::Definition* definition, json::value* settings) {
+  // What a failed restore has left is not protected.
+  if (Parameter(*settings)["DeletionProtectionEnabled"].flag() && definition->state == table::State::kActive)
+    return Invalid(
+        "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.");
+  definition->state = table::State::kDeleting;
+  return {};
+}
+
+Status SetTtl(Parameter ttl, table::Definition* definition, json::value* /*settings*/) {
+  std::string& attribute = definition->schema.ttl_attribute;
+  if (ttl["Enabled"].flag() && !attribute.empty() && attribute != ttl["AttributeName"].text())
+    return Invalid("TimeToLive is already enabled with a different attribute name");
+  attribute = ttl["Enabled"].flag() ? ttl["AttributeName"].text() : "";
+  return {};
+}
+
+Status SetTags(Parameter list, bool adds, table::Definition* /*definition*/, json::value* settings) {
+  if (adds) return AddTags(list, settings);
+  for (const Parameter key : list.elements()) ObjectIn(settings, "Tags").erase(key.text());
+  return {};
+}
+
+}  // namespace
+
+Async<Answer> CreateTable(Request* request) {
+  Result<table::Definition> definition = NewDefinition(request->body);
+  if (!definition) co_return Fail(std::move(definition.error()));
+  if (Status allowed = request->Authorize(Permission::kManageTable, definition->name); !allowed)
+    co_return Fail(std::move(allowed.error()));
+  const Result<table::Definition> created = co_await request->tables->Create(*std::move(definition));
+  if (!created && created.error().code == Errc::kTooLarge)
+    co_return Refuse("LimitExceededException", created.error().message);
+  co_return Described(*request, created);
+}
+
+Async<Answer> UpdateTable(Request* request) {
+  if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
+  co_return Described(*request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body)));
+}
+
+Async<Answer> DeleteTable(Request* request) {
+  co_return Described(*request, co_await ChangeDefinition(request, MarkDeleted));
+}
+
+Async<Answer> DescribeTable(Request* request) {
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table) co_return Fail(table.error());
+  co_return Wrapped("Table", DescriptionOf(*request, (*table)->definition, *table));
+}
+
+Async<Answer> ListTables(Request* request) {
+  const auto limit = static_cast<size_t>((*request)["Limit"].number(kListedTablesMax));
+  // A user may see only some of the names.
+  const size_t wanted = request->MaySee("") ? limit + 1 : table::CatalogHead::kTablesMax;
+  Result<std::vector<std::string>> names =
+      co_await request->tables->List(std::string((*request)["ExclusiveStartTableName"].text()), wanted);
+  if (!names) co_return Fail(std::move(names.error()));
+  std::erase_if(*names, [request](const std::string& name) { return !request->MaySee(name); });
+  json::object out;
+  if (names->size() > limit) {
+    names->resize(limit);
+    out["LastEvaluatedTableName"] = names->back();
+  }
+  out["TableNames"] = json::array(names->begin(), names->end());
+  co_return json::serialize(out);
+}
+
+Async<Answer> UpdateTimeToLive(Request* request) {
+  const Parameter ttl = (*request)["TimeToLiveSpecification"];
+  const Result<table::Definition> changed = co_await ChangeDefinition(request, std::bind_front(SetTtl, ttl));
+  if (!changed) co_return Fail(changed.error());
+  co_return Wrapped("TimeToLiveSpecification",
+                    json::object{{"Enabled", ttl["Enabled"].flag()}, {"AttributeName", ttl["AttributeName"].text()}});
+}
+
+Async<Answer> DescribeTimeToLive(Request* request) {
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table) co_return Fail(table.error());
+  co_return Wrapped("TimeToLiveDescription", TtlDescriptionOf((*table)->definition));
+}
+
+Async<Answer> ChangeTags(Request* request) {
+  const bool adds = request->operation == "TagResource";
+  const Parameter list = (*request)[adds ? "Tags" : "TagKeys"];
+  if (list.elements().empty())
+    co_return Invalid("Atleast one Tag {}needs to be provided as Input.", adds ? "" : "Key ");
+  const Result<table::Definition> changed = co_await ChangeDefinition(request, std::bind_front(SetTags, list, adds));
+  if (!changed) co_return Fail(changed.error());
+  co_return "{}";
+}
+
+Async<Answer> ListTagsOfResource(Request* request) {
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table) co_return Fail(table.error());
+  json::value settings = SettingsOf((*table)->definition);
+  json::array tags;
+  for (const json::key_value_pair& tag : ObjectIn(&settings, "Tags"))
+    tags.push_back(json::object{{"Key", tag.key()}, {"Value", tag.value()}});
+  co_return Wrapped("Tags", tags);
+}
+
+// ---- Tools ask these without being told to.
+
+Async<Answer> DescribeContinuousBackups(Request* request) {
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table && table.error().code == Errc::kNotFound)
+    co_return Refuse("TableNotFoundException", "Table not found: " + request->table_name());
+  if (!table) co_return Fail(table.error());
+  co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
+            R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";
+}
+
+// Capacity has no limit.
+Async<Answer> DescribeLimits(Request* /*request*/) {
+  json::object limits;
+  for (const char* name : {"AccountMaxRead", "AccountMaxWrite", "TableMaxRead", "TableMaxWrite"})
+    limits[fmt::format("{}CapacityUnits", name)] = INT32_MAX;
+  co_return json::serialize(limits);
+}
+
+Async<Answer> DescribeEndpoints(Request* request) {
+  constexpr int kMinutesOfADay = 1440;
+  co_return Wrapped("Endpoints", json::array(1, json::object{{"Address", request->caller->host},
+                                                             {"CachePeriodInMinutes", kMinutesOfADay}}));
+}
+
+}  // namespace dynamo::dynamodb

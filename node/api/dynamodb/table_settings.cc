@@ -1,0 +1,99 @@
+#include "node/api/dynamodb/table_settings.h"
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/request_shapes.h"
+#include "node/api/http/json_text.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr size_t kTagsMax = 50;
+constexpr int64_t kNoMaximum = -1;
+
+void CopyThroughputs(Parameter from, json::value* to) {
+  for (const ShapeMember& throughput : shapes::kThroughputs) {
+    for (const ShapeMember& units : throughput.shape->members) {
+      if (const Parameter given = from[throughput.name][units.name])
+        ObjectIn(to, throughput.name)[units.name] = given.number();
+    }
+  }
+}
+
+Status CheckThroughputs(Parameter request, Parameter before, bool provisioned, bool creates) {
+  const Parameter units = request["ProvisionedThroughput"], old_units = before["ProvisionedThroughput"];
+  if (units && !provisioned)
+    return InvalidValues(
+        "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST");
+  if (!units && provisioned && (creates || request["BillingMode"])) {
+    return InvalidValues("{} be specified when BillingMode is PROVISIONED",
+                         creates ? "ReadCapacityUnits and WriteCapacityUnits must both" : "ProvisionedThroughput must");
+  }
+  for (const ShapeMember& maximum : shapes::kOfOnDemand) {
+    const Parameter given = request["OnDemandThroughput"][maximum.name];
+    if (given && provisioned) {
+      return InvalidValues("{} for OnDemandThroughput cannot be specified when {}table BillingMode is PROVISIONED{}",
+                           maximum.name, creates ? "" : "the ", creates ? "." : "");
+    }
+    if (given.number(1) < 1 && (creates || given.number() != kNoMaximum))
+      return InvalidValues("Requested {} for OnDemandThroughput for table is outside of valid range", maximum.name);
+  }
+  if (!units || !old_units || *units != *old_units || request["GlobalSecondaryIndexUpdates"]) return {};
+  return Invalid(
+      "The provisioned throughput for the table will not change. The requested value equals the current value. Current "
+      "ReadCapacityUnits provisioned for the table: {0}. Requested ReadCapacityUnits: {0}. Current WriteCapacityUnits "
+      "provisioned for the table: {1}. Requested WriteCapacityUnits: {1}. Refer to the Amazon DynamoDB Developer Guide "
+      "for current limits and how to request higher limits.",
+      units["ReadCapacityUnits"].number(), units["WriteCapacityUnits"].number());
+}
+
+}  // namespace
+
+json::object& ObjectIn(json::value* parent, std::string_view name) {
+  json::value& member = (parent->is_object() ? parent->get_object() : parent->emplace_object())[name];
+  return member.is_object() ? member.get_object() : member.emplace_object();
+}
+
+json::value SettingsOf(const table::Definition& definition) {
+  Result<json::value> settings = ParseJson(definition.settings);
+  return settings && settings->is_object() ? *std::move(settings) : json::object();
+}
+
+bool IsProvisioned(Parameter settings) { return settings["BillingMode"].text() != "PAY_PER_REQUEST"; }
+
+Status ApplySettings(Parameter request, bool creates, json::value* settings) {
+  const Parameter encryption = request["SSESpecification"];
+  if (request["StreamSpecification"]["StreamEnabled"].flag()) return Invalid("StreamSpecification is not supported");
+  if (encryption["Enabled"].flag() || encryption["KMSMasterKeyId"]) return Invalid("SSESpecification is not supported");
+  const bool provisioned = IsProvisioned(request["BillingMode"] ? request : *settings);
+  if (Status valid = CheckThroughputs(request, *settings, provisioned, creates); !valid) return valid;
+  json::object& members = settings->get_object();
+  if (provisioned != IsProvisioned(*settings)) {
+    for (const char* of_other_mode : {"ProvisionedThroughput", "OnDemandThroughput", "Indexes"})
+      members.erase(of_other_mode);
+  }
+  for (const char* name : {"BillingMode", "TableClass", "DeletionProtectionEnabled"}) {
+    if (request[name]) members[name] = *request[name];
+  }
+  CopyThroughputs(request, settings);
+  return {};
+}
+
+Status ApplyIndexSettings(Parameter index, json::value* settings) {
+  const std::string_view name = index["IndexName"].text();
+  if (index["ProvisionedThroughput"] && !IsProvisioned(*settings))
+    return InvalidValues(
+        "ProvisionedThroughput should not be specified for index: {} when BillingMode is PAY_PER_REQUEST", name);
+  CopyThroughputs(index, &ObjectIn(settings, "Indexes")[name]);
+  return {};
+}
+
+Status AddTags(Parameter tags, json::value* settings) {
+  json::object& all = ObjectIn(settings, "Tags");
+  for (const Parameter tag : tags.elements()) {
+    all[tag["Key"].text()] = tag["Value"].text();
+    if (all.size() > kTagsMax) return InvalidValues("Too many tags: a table can have {}", kTagsMax);
+  }
+  return {};
+}
+
+}  // namespace dynamo::dynamodb

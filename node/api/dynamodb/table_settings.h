@@ -1,0 +1,26 @@
+// The settings of a table that only the API reads. Deletion protection has an effect; all others are only reported.
+//
+// They are a JSON object with the members of CreateTable. "Tags" is an object, and "Indexes" has the throughputs of
+// each global index under its name.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "node/api/dynamodb/parameter.h"
+#include "node/core/table/definition.h"
+
+namespace dynamo::dynamodb {
+
+json::value SettingsOf(const table::Definition& definition);
+bool IsProvisioned(Parameter settings);
+
+// These fail with ValidationException. `request`: CreateTable or UpdateTable.
+Status ApplySettings(Parameter request, bool creates, json::value* settings);
+// `index`: the creation or the update of a global index.
+Status ApplyIndexSettings(Parameter index, json::value* settings);
+Status AddTags(Parameter tags, json::value* settings);
+
+// Creates the member if it is absent.
+json::object& ObjectIn(json::value* parent, std::string_view name);
+
+}  // namespace dynamo::dynamodb

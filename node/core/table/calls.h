@@ -1,0 +1,223 @@
+// The arguments and replies of the procedures of tables (procedures.h).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/core/table/indexes.h"
+
+namespace dynamo::table {
+
+// Begins the arguments. Up to kSweep, the caller's revision and schema follow, and the call's first key is the fence.
+// Those calls fail with kConflict if the revision is below the fence.
+enum class Verb : uint8_t { kWrite, kGet, kSelect, kSweep, kLook, kPurge, kRaiseFence, kDeliver, kSwap, kSaveTask };
+
+struct Done {
+  static auto Fields(auto&) { return std::tie(); }
+};
+
+// ---- One item, which is the call's second key
+
+struct Written {
+  // kIndexesBehind: nothing was written, because the partition's feed is a minute late.
+  enum class Outcome : uint8_t { kDone, kConditionFailed, kIndexesBehind };
+  struct IndexUnits {
+    std::string name;
+    bool global = false;
+    uint32_t units = 0;
+    static auto Fields(auto& self) { return std::tie(self.name, self.global, self.units); }
+  };
+  Outcome outcome = Outcome::kDone;
+  Item attributes = {};  // Those that were asked for.
+  uint32_t units = 0;
+  std::vector<IndexUnits> indexes = {};
+
+  static auto Fields(auto& self) { return std::tie(self.outcome, self.attributes, self.units, self.indexes); }
+};
+
+struct WriteItem {
+  static constexpr Verb kVerb = Verb::kWrite;
+  using Reply = Written;
+  // kRestore puts the item if its key was never written. kExpire deletes the item if it has expired both at
+  // `expired_by` and by the leader's clock.
+  enum class Kind : uint8_t { kPut, kUpdate, kDelete, kRestore, kExpire };
+  enum class Returns : uint8_t { kNone, kAllOld, kUpdatedOld, kAllNew, kUpdatedNew };
+
+  Kind kind = Kind::kPut;
+  Item item;  // Or only its key.
+  Expression condition = {}, update = {};
+  Returns returns = Returns::kNone;
+  bool returns_on_failure = false;  // A failed condition returns the item.
+  WallMicros expired_by = 0;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.kind, self.item, self.condition, self.update, self.returns, self.returns_on_failure,
+                    self.expired_by);
+  }
+};
+
+struct Got {
+  std::optional<Item> item;
+  size_t size = 0;  // Of the whole item.
+
+  static auto Fields(auto& self) { return std::tie(self.item, self.size); }
+};
+
+struct GetItem {
+  static constexpr Verb kVerb = Verb::kGet;
+  using Reply = Got;
+
+  std::vector<Path> projection = {};  // Sorted. Empty: all.
+  size_t bytes_max = SIZE_MAX;        // kTooLarge: the reply would be longer.
+
+  static auto Fields(auto& self) { return std::tie(self.projection, self.bytes_max); }
+};
+
+// ---- The page of the call's range
+
+struct Selected {
+  Bytes items;  // The payload of a list.
+  uint64_t count = 0;
+  uint64_t scanned = 0, size = 0;  // Before the filter.
+  Item last_key;                   // Of the last item that was scanned.
+  std::optional<Bytes> through;    // As in consistent::Page.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.items, self.count, self.scanned, self.size, self.last_key, self.through);
+  }
+};
+
+struct SelectItems {
+  static constexpr Verb kVerb = Verb::kSelect;
+  using Reply = Selected;
+
+  uint64_t index_id = 0;  // 0: the table.
+  Expression filter = {};
+  std::vector<Path> projection = {};
+  bool only_counts = false;
+  size_t size_max = SIZE_MAX;
+  bool may_exceed = true;  // The item that reaches `size_max` is the last. False: the one before it is.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.index_id, self.filter, self.projection, self.only_counts, self.size_max, self.may_exceed);
+  }
+};
+
+struct Swept {
+  size_t bytes = 0;
+  std::optional<Bytes> through;
+
+  static auto Fields(auto& self) { return std::tie(self.bytes, self.through); }
+};
+
+// Appends the items' entries of an index to the feed or, without an index, stores their expiry.
+struct Sweep {
+  static constexpr Verb kVerb = Verb::kSweep;
+  using Reply = Swept;
+
+  uint64_t index_id = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.index_id); }
+};
+
+// Deletes the page.
+struct Purge {
+  static constexpr Verb kVerb = Verb::kPurge;
+  using Reply = Swept;
+
+  Bytes bucket;
+
+  static auto Fields(auto& self) { return std::tie(self.bucket); }
+};
+
+struct Record {
+  Bytes key, value;  // The value of an absent key is empty, and its version 0.
+  consistent::Version version = 0;
+  WallMicros written_us = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.key, self.value, self.version, self.written_us); }
+};
+
+struct Records {
+  std::vector<Record> records;
+  std::optional<Bytes> through;
+  consistent::Version next_version = 0;  // Of the group.
+
+  static auto Fields(auto& self) { return std::tie(self.records, self.through, self.next_version); }
+};
+
+// Returns the call's keys, and then its page.
+struct Look {
+  static constexpr Verb kVerb = Verb::kLook;
+  using Reply = Records;
+
+  bool with_values = true;
+
+  static auto Fields(auto& self) { return std::tie(self.with_values); }
+};
+
+// ---- Fences and feeds
+
+// Its key is the fence.
+struct RaiseFence {
+  static constexpr Verb kVerb = Verb::kRaiseFence;
+  using Reply = Done;
+
+  Revision revision = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.revision); }
+};
+
+// What one change of an item changes in global indexes. The relay needs no definition to deliver it.
+struct FeedEntry {
+  Item item;  // The attributes that the changes project.
+  std::vector<IndexChange> changes;
+  Bytes key = {};  // In the feed; only set in a Deliver.
+
+  static auto Fields(auto& self) { return std::tie(self.item, self.changes, self.key); }
+};
+
+// Applies the entries that follow the mark, which is the call's key.
+struct Deliver {
+  static constexpr Verb kVerb = Verb::kDeliver;
+  using Reply = Done;
+
+  std::vector<FeedEntry> entries;  // In order, and only with the changes of this partition.
+
+  static auto Fields(auto& self) { return std::tie(self.entries); }
+};
+
+// ---- The catalog
+
+struct CatalogHead {
+  static constexpr uint32_t kTablesMax = 2500;
+
+  uint32_t tables = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.tables); }
+};
+
+// Replaces a definition, and adds the tasks that the difference needs. Its keys are the head and the definition.
+// kConflict: the definition has another version. kTooLarge: there are too many tables.
+struct SwapDefinition {
+  static constexpr Verb kVerb = Verb::kSwap;
+  using Reply = std::optional<Definition>;  // As it is stored.
+
+  consistent::Version expected = 0;
+  std::optional<Definition> next;
+
+  static auto Fields(auto& self) { return std::tie(self.expected, self.next); }
+};
+
+// Replaces or deletes the task that is the call's key, unless that task has ended.
+struct SaveTask {
+  static constexpr Verb kVerb = Verb::kSaveTask;
+  using Reply = Done;
+
+  std::optional<Task> task;
+
+  static auto Fields(auto& self) { return std::tie(self.task); }
+};
+
+}  // namespace dynamo::table

@@ -1,0 +1,71 @@
+// Encodes the structs of tables: definitions, tasks, feed entries, and the arguments and replies of procedures.
+//
+// A struct lists its members in `static auto Fields(auto& self)`. Its encoding begins with the number of members, which
+// serves as its version: a later release may append members, and reads an older struct with their defaults.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+
+#include "common/base/bytes.h"
+#include "common/base/result.h"
+
+namespace dynamo::table {
+
+template <class T>
+void WriteField(const T& value, ByteWriter& out) {
+  if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    out.Varint(static_cast<uint64_t>(value));
+  } else if constexpr (std::is_same_v<T, Bytes>) {
+    out.String(value);
+  } else if constexpr (requires { T::Fields(value); }) {
+    out.U8(std::tuple_size_v<decltype(T::Fields(value))>);
+    std::apply([&out](const auto&... fields) { (WriteField(fields, out), ...); }, T::Fields(value));
+  } else if constexpr (requires { value.has_value(); }) {
+    out.U8(value.has_value());
+    if (value) WriteField(*value, out);
+  } else {
+    out.Varint(value.size());
+    for (const auto& element : value) WriteField(element, out);
+  }
+}
+
+template <class T>
+void ReadField(ByteReader& in, T* value) {
+  if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    *value = static_cast<T>(in.Varint());
+  } else if constexpr (std::is_same_v<T, Bytes>) {
+    *value = in.String();
+  } else if constexpr (requires { T::Fields(*value); }) {
+    int left = in.U8();
+    std::apply([&](auto&... fields) { ((left-- > 0 ? ReadField(in, &fields) : void()), ...); }, T::Fields(*value));
+    if (left > 0) in.Invalidate();
+  } else if constexpr (requires { value->has_value(); }) {
+    if (in.U8() != 0) ReadField(in, &value->emplace());
+  } else {
+    for (size_t left = in.Count(1); left > 0 && in.ok(); --left) ReadField(in, &value->emplace_back());
+  }
+}
+
+template <class... Parts>
+Bytes Encode(const Parts&... parts) {
+  Bytes encoded;
+  ByteWriter out(&encoded);
+  (WriteField(parts, out), ...);
+  return encoded;
+}
+
+inline Error MalformedRecord() { return {Errc::kCorrupt, "a record of a table is malformed, or of a later release"}; }
+
+template <class T>
+Result<T> Decode(std::string_view encoded) {
+  ByteReader in(encoded);
+  T value{};
+  ReadField(in, &value);
+  if (!in.at_end()) return Fail(MalformedRecord());
+  return value;
+}
+
+}  // namespace dynamo::table

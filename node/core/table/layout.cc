@@ -1,0 +1,124 @@
+#include "node/core/table/layout.h"
+
+#include "common/base/prefix.h"
+#include "node/core/table/item/codec.h"
+
+namespace dynamo::table {
+namespace {
+
+constexpr uint8_t kItemFormat = 1;
+constexpr size_t kKindOffset = kOrderedMark.size() + 1;
+constexpr std::string_view kEndOfText{"\0\1", 2};
+
+// Keys join several values, so each has an end that sorts before any continuation.
+void AppendKeyValue(Value value, Bytes* key) {
+  if (value.type == Type::kNumber) return static_cast<void>(key->append(value.payload));
+  for (const char byte : value.payload) {
+    *key += byte;
+    if (byte == '\0') *key += '\xff';
+  }
+  key->append(kEndOfText);
+}
+
+Bytes KeyOfValues(const Schema& schema, const Index* index, std::span<const Value> values) {
+  const auto hashed =
+      static_cast<size_t>(std::ranges::count(index != nullptr ? index->key : schema.key, false, &KeyAttribute::sorts));
+  Bytes key;
+  for (const Value value : values.first(hashed)) AppendKeyValue(value, &key);
+  // A local index has the prefix of its item.
+  key.insert(0, KeyOfPrefix(HashOf(key, index != nullptr && index->global ? index->id : schema.id).high % kPrefixes));
+  for (const Value value : values.subspan(hashed)) AppendKeyValue(value, &key);
+  return key;
+}
+
+bool CollectKeyValues(const KeySchema& key, std::string_view item, std::vector<Value>* values) {
+  for (const KeyAttribute& attribute : key) {
+    const Value value = AttributeOf(item, attribute.name).value_or(Value());
+    const size_t bytes_max = attribute.sorts ? kSortKeyBytesMax : kPartitionKeyBytesMax;
+    if (value.type != attribute.type || value.payload.empty() || value.payload.size() > bytes_max) return false;
+    values->push_back(value);
+  }
+  return true;
+}
+
+}  // namespace
+
+BucketKind KindOf(std::string_view bucket) {
+  return PartitionBitsOf(bucket) != 0 && bucket.size() > kKindOffset ? BucketKind{bucket[kKindOffset]}
+                                                                     : BucketKind::kNone;
+}
+
+uint64_t IdOf(std::string_view bucket) { return ByteReader(bucket.substr(kKindOffset + 1)).U64(); }
+
+Bytes Layout::Bucket(const Schema& schema, const Index* index) const {
+  Bytes bucket = Bucket(index == nullptr ? BucketKind::kItems
+                        : index->global  ? BucketKind::kGlobalIndex
+                                         : BucketKind::kLocalIndex);
+  ByteWriter(&bucket).U64(index == nullptr ? schema.id : index->id);
+  return bucket;
+}
+
+std::optional<KeyName> Layout::NameOf(const Schema& schema, const Index* index, std::string_view item) const {
+  std::vector<Value> values;
+  if (index != nullptr && !CollectKeyValues(index->key, item, &values)) return std::nullopt;
+  if (!CollectKeyValues(schema.key, item, &values)) return std::nullopt;
+  return KeyName{Bucket(schema, index), KeyOfValues(schema, index, values)};
+}
+
+Range Layout::Query(const Schema& schema, const Index* index, std::span<const Value> fixed,
+                    const std::optional<SortCondition>& next) const {
+  const Bytes base = KeyOfValues(schema, index, fixed);
+  Range range{Bucket(schema, index), base, EndOfPrefix(base)};
+  if (!next) return range;
+  const Op op = next->op;
+  Bytes lower = base, upper = base;
+  AppendKeyValue(next->value, &lower);
+  AppendKeyValue(op == Op::kBetween ? next->upper : next->value, &upper);
+  if (op == Op::kBeginsWith) upper = lower.erase(lower.size() - kEndOfText.size());
+  if (op != Op::kLess && op != Op::kLessOrEqual) range.begin = op == Op::kGreater ? EndOfPrefix(lower) : lower;
+  if (op != Op::kGreater && op != Op::kGreaterOrEqual) range.end = op == Op::kLess ? upper : EndOfPrefix(upper);
+  return range;
+}
+
+Range Layout::Segment(const Schema& schema, const Index* index, uint64_t segment, uint64_t segments) const {
+  const auto first_key = [segments](uint64_t of) {
+    return KeyOfPrefix(static_cast<uint32_t>(of * kPrefixes / segments));
+  };
+  return {Bucket(schema, index), first_key(segment), first_key(segment + 1)};
+}
+
+KeyName Layout::InPartition(BucketKind kind, uint32_t partition, std::initializer_list<uint64_t> numbers) const {
+  KeyName name{Bucket(kind), {}};
+  name.key = FirstKeyIn(name.bucket, partition);
+  for (const uint64_t number : numbers) ByteWriter(&name.key).U64(number);
+  return name;
+}
+
+KeyName Layout::InCatalog(std::string_view kind, std::string_view name) const {
+  KeyName entry = InPartition(BucketKind::kCatalog, kCatalogPartition, {});
+  entry.key.append(kind).append(name);
+  return entry;
+}
+
+Bytes EncodeStoredItem(std::string_view item, uint64_t expiry_seconds) {
+  Bytes stored = Encode(kItemFormat, expiry_seconds, ItemSize(item));
+  stored += item;
+  return stored;
+}
+
+Result<StoredItem> DecodeStoredItem(std::string_view stored) {
+  if (stored.empty()) return StoredItem();
+  ByteReader in(stored);
+  if (in.U8() != kItemFormat) in.Invalidate();
+  const StoredItem decoded{in.Varint(), in.Varint(), in.Raw(in.remaining())};
+  if (!in.ok()) return Fail(MalformedRecord());
+  return decoded;
+}
+
+Result<Bytes> ValueOfObject(std::string_view object) {
+  return DecodeObject(object).map([](Object decoded) {
+    return decoded.siblings.empty() ? Bytes() : std::move(decoded.siblings.front().content.value);
+  });
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,94 @@
+// Where the objects of tables are: their buckets and keys, and the stored form of an item.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "node/core/consistent/range.h"
+#include "node/core/consistent/step.h"
+#include "node/core/table/definition.h"
+#include "node/core/table/expression/expression.h"
+
+namespace dynamo::table {
+
+using consistent::KeyName;
+using consistent::Range;
+
+inline constexpr size_t kPartitionKeyBytesMax = 2048, kSortKeyBytesMax = 1024;
+inline constexpr uint32_t kCatalogPartition = 0;
+
+// The byte that follows the mark of an ordered bucket.
+enum class BucketKind : char {
+  kNone = 0,
+  kCatalog = 'c',
+  kTasks = 'w',
+  kItems = 't',
+  kLocalIndex = 'l',
+  kGlobalIndex = 'g',
+  kFences = 'f',
+  kFeeds = 'r',
+  kMarks = 'm'
+};
+BucketKind KindOf(std::string_view bucket);
+// Of a bucket of items or of an index.
+uint64_t IdOf(std::string_view bucket);
+
+// The condition of a Query on the sort attribute that follows those with a fixed value.
+struct SortCondition {
+  Op op = Op::kEqual;  // A comparison other than kNotEqual, kBetween or kBeginsWith.
+  Value value, upper = {};
+};
+
+// `index`: nullptr for the table itself.
+class Layout {
+ public:
+  explicit Layout(uint32_t partitions) : partitions_(partitions) {}
+
+  uint32_t partitions() const { return partitions_; }
+  Bytes Bucket(BucketKind kind) const { return OrderedBucket(partitions_, Bytes(1, static_cast<char>(kind))); }
+  Bytes Bucket(const Schema& schema, const Index* index) const;
+
+  // nullopt: an attribute of the key is absent, empty, too long or of another type.
+  std::optional<KeyName> NameOf(const Schema& schema, const Index* index, std::string_view item) const;
+  // `fixed`: the values of the first attributes of the key, at least those of the partition key.
+  Range Query(const Schema& schema, const Index* index, std::span<const Value> fixed,
+              const std::optional<SortCondition>& next = {}) const;
+  // An equal share of the prefixes.
+  Range Segment(const Schema& schema, const Index* index, uint64_t segment = 0, uint64_t segments = 1) const;
+
+  KeyName Fence(uint32_t partition) const { return InPartition(BucketKind::kFences, partition, {}); }
+  // Ascends with the version, and within one change with the count.
+  KeyName FeedEntry(uint32_t partition, consistent::Version version, uint64_t count = 0) const {
+    return InPartition(BucketKind::kFeeds, partition, {version, count});
+  }
+  KeyName Mark(uint32_t target, uint32_t source) const { return InPartition(BucketKind::kMarks, target, {source}); }
+
+  KeyName CatalogHead() const { return InCatalog("head", ""); }
+  KeyName DefinitionOf(std::string_view table) const { return InCatalog("name/", table); }
+  KeyName NameOfId(uint64_t table_id) const { return InCatalog("id/", std::to_string(table_id)); }
+  KeyName TaskOf(Revision revision, uint64_t count) const {
+    return InPartition(BucketKind::kTasks, kCatalogPartition, {revision, count});
+  }
+
+ private:
+  KeyName InPartition(BucketKind kind, uint32_t partition, std::initializer_list<uint64_t> numbers) const;
+  KeyName InCatalog(std::string_view kind, std::string_view name) const;
+
+  uint32_t partitions_;
+};
+
+// The value of an item's object, or of an index entry: a version byte, the expiry, the size, then the attributes.
+struct StoredItem {
+  uint64_t expiry_seconds = 0;  // 0: never.
+  size_t size = 0;
+  std::string_view item;
+};
+Bytes EncodeStoredItem(std::string_view item, uint64_t expiry_seconds = 0);
+// Points into `stored`, which is empty for an absent item. kCorrupt: malformed.
+Result<StoredItem> DecodeStoredItem(std::string_view stored);
+// Of an encoded object; empty for a tombstone. kCorrupt: malformed.
+Result<Bytes> ValueOfObject(std::string_view object);
+
+}  // namespace dynamo::table

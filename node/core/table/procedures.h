@@ -1,0 +1,25 @@
+// The procedures of tables. Each runs at the leader of one partition, and all its writes take effect together.
+#pragma once
+
+#include <string_view>
+
+#include "node/core/consistent/view.h"
+#include "node/core/table/calls.h"
+
+namespace dynamo::table {
+
+// What a procedure learns from the leader's node, and tells it.
+struct Surroundings {
+  Layout layout;
+  bool feed_is_late = false;  // Of the partition of the call's first key.
+  uint64_t appended = 0;      // Entries to that feed.
+  bool added_tasks = false;
+};
+
+// `arguments` and the reply: see calls.h. kCorrupt: the arguments or an object are malformed.
+consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, Surroundings* surroundings);
+
+// Adds the item to the result if it passes the filter.
+void SelectItem(const SelectItems& select, std::string_view item, Selected* selected);
+
+}  // namespace dynamo::table

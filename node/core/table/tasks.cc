@@ -1,0 +1,57 @@
+#include "node/core/table/tasks.h"
+
+namespace dynamo::table {
+
+std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const Definition& before, Definition* after) {
+  using Kind = Task::Kind;
+  std::vector<Task> tasks;
+  const auto add = [&](Kind kind, const Index* index) {
+    const bool purges = kind == Kind::kPurge;
+    tasks.push_back({kind, before.name, before.schema.id, index != nullptr ? index->id : 0, revision,
+                     layout.Bucket(before.schema, purges ? index : nullptr), /*fenced=*/purges});
+  };
+  for (const Index& index : before.schema.indexes) {
+    if (after == nullptr || after->schema.IndexWithId(index.id) == nullptr) add(Kind::kPurge, &index);
+  }
+  if (after == nullptr) {
+    add(Kind::kPurge, nullptr);
+    return tasks;
+  }
+  if (after->state == State::kDeleting && before.state != State::kDeleting) add(Kind::kDropTable, nullptr);
+  for (Index& index : after->schema.indexes) {
+    const Index* const earlier = before.schema.IndexWithId(index.id);
+    if (earlier == nullptr) {
+      index.state = State::kCreating;
+      index.since = revision;
+      add(Kind::kBuildIndex, &index);
+    } else if (index.state == State::kDeleting && earlier->state != State::kDeleting) {
+      add(Kind::kDropIndex, &index);
+    }
+  }
+  if (after->schema.ttl_attribute != before.schema.ttl_attribute) {
+    after->ttl_changing_since = revision;
+    add(Kind::kApplyTtl, nullptr);
+  }
+  return tasks;
+}
+
+bool IsWanted(const Task& task, const Definition& definition) {
+  if (definition.schema.id != task.table_id) return false;
+  if (definition.state == State::kDeleting) return task.kind == Task::Kind::kDropTable;
+  if (task.kind == Task::Kind::kApplyTtl) return definition.ttl_changing_since == task.revision;
+  const Index* const index = definition.schema.IndexWithId(task.index_id);
+  return index != nullptr &&
+         index->state == (task.kind == Task::Kind::kBuildIndex ? State::kCreating : State::kDeleting);
+}
+
+std::optional<Definition> AfterTask(const Task& task, Definition definition) {
+  if (task.kind == Task::Kind::kDropTable) return std::nullopt;
+  std::vector<Index>& indexes = definition.schema.indexes;
+  const auto index = std::ranges::find(indexes, task.index_id, &Index::id);
+  if (task.kind == Task::Kind::kDropIndex) indexes.erase(index);
+  if (task.kind == Task::Kind::kBuildIndex) index->state = State::kActive;
+  if (task.kind == Task::Kind::kApplyTtl) definition.ttl_changing_since = 0;
+  return definition;
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,55 @@
+// Ordered buckets, which hold the data of tables. The first two bytes of a key, its *prefix*, choose its partition, so
+// that a range of keys can be read from one partition. The hash of the key chooses the position within the partition,
+// so that keys with one prefix spread over all leaves of the Merkle tree.
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <string_view>
+
+#include "node/core/version/object_key.h"
+
+namespace dynamo {
+
+// The only bucket type that has ordered buckets.
+inline constexpr char kTablesType[] = "tables";
+
+// Begins the name of an ordered bucket. The next byte is the binary logarithm of the number of partitions.
+inline constexpr std::string_view kOrderedMark{"\1\0\xff", 3};
+inline constexpr int kPrefixBits = 16;
+inline constexpr uint32_t kPrefixes = 1u << kPrefixBits;
+
+// 0: the name is not that of an ordered bucket.
+inline int PartitionBitsOf(std::string_view bucket) {
+  if (bucket.size() <= kOrderedMark.size() || !bucket.starts_with(kOrderedMark)) return 0;
+  const int bits = static_cast<uint8_t>(bucket[kOrderedMark.size()]);
+  return bits <= kPrefixBits ? bits : 0;
+}
+
+inline bool IsOrdered(const ObjectKey& key) { return PartitionBitsOf(key.bucket) != 0 && key.type == kTablesType; }
+
+// `partitions`: a power of two.
+inline Bytes OrderedBucket(uint32_t partitions, std::string_view name) {
+  return Bytes(kOrderedMark).append(1, static_cast<char>(std::countr_zero(partitions))).append(name);
+}
+
+inline uint32_t PrefixOfKey(std::string_view key) {
+  ByteReader in(key);
+  const uint32_t high = in.U8();
+  return high << 8 | in.U8();
+}
+
+// The lowest key with this prefix. Empty for kPrefixes, which is the open end of a range.
+inline Bytes KeyOfPrefix(uint32_t prefix) {
+  return prefix == kPrefixes ? Bytes() : Bytes{static_cast<char>(prefix >> 8), static_cast<char>(prefix)};
+}
+
+inline uint32_t PartitionIn(std::string_view bucket, std::string_view key) {
+  return PrefixOfKey(key) >> (kPrefixBits - PartitionBitsOf(bucket));
+}
+
+inline Bytes FirstKeyIn(std::string_view bucket, uint32_t partition) {
+  return KeyOfPrefix(partition << (kPrefixBits - PartitionBitsOf(bucket)));
+}
+
+}  // namespace dynamo

@@ -1,0 +1,79 @@
+// The interface through which the DynamoDB API reaches tables. Each shard has an instance, which takes every request.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/core/table/calls.h"
+#include "node/env/async/async.h"
+
+namespace dynamo::table {
+
+// A definition as it was read from the catalog.
+struct Table {
+  Definition definition;
+  Layout layout;
+  Revision revision = 0;            // At which it was current.
+  consistent::Version version = 0;  // Of the definition.
+  Bytes revision_and_schema;        // Encoded, as each call carries them.
+
+  const Schema& schema() const { return definition.schema; }
+};
+using TablePtr = std::shared_ptr<const Table>;
+
+inline constexpr size_t kPageSizeMax = 1u << 20;
+
+struct PageRequest {
+  Range range;  // Only a range within one partition may be backward.
+  SelectItems select = {};
+  uint64_t limit = UINT64_MAX;
+  bool consistent = false;
+  bool reads_items = false;  // The filter or the projection needs attributes that the local index lacks.
+};
+
+struct ItemPage {
+  Selected selected;        // Has `through` and `last_key` if a limit has ended the page.
+  uint64_t item_units = 0;  // Read units for PageRequest::reads_items.
+};
+
+struct TableSize {
+  uint64_t items = 0, bytes = 0;
+};
+
+inline Error NoSuchTable() { return {Errc::kNotFound, "Requested resource not found"}; }
+inline Error WrongKey() { return {Errc::kInvalidArgument, "The provided key element does not match the schema"}; }
+
+// kNotFound: the table or index does not exist, or no longer does. kInvalidArgument: with DynamoDB's text. kTimeout: a
+// change may still take effect. After all other errors nothing was changed; see consistent::Groups::Run.
+class TableHandler {
+ public:
+  virtual ~TableHandler() = default;
+
+  // Whether this node takes the requests of clients.
+  virtual Status CheckServing() const = 0;
+
+  // An active table, perhaps with an outdated definition. nullptr: call Load.
+  virtual TablePtr Cached(const std::string& name) const = 0;
+  // Reads the catalog. The table may be in any state.
+  virtual Async<Result<TablePtr>> Load(std::string name) = 0;
+  // In order.
+  virtual Async<Result<std::vector<std::string>>> List(std::string after, size_t limit) = 0;
+  virtual Async<Result<std::vector<Task>>> Tasks() = 0;
+  // An estimate that is up to ten minutes old. The first call returns zeros, and starts to count.
+  virtual TableSize SizeOf(const TablePtr& table, uint64_t index_id) = 0;
+
+  // These two draw the ids that are 0. kAlreadyExists: the name is in use. kTooLarge: there are too many tables.
+  virtual Async<Result<Definition>> Create(Definition definition) = 0;
+  // Returns the definition as it was stored, after its tasks have ended or two seconds have passed. kConflict: `table`
+  // is outdated.
+  virtual Async<Result<Definition>> Replace(TablePtr table, Definition next) = 0;
+
+  // These go by the current definition, also if `table` is outdated.
+  virtual Async<Result<Written>> Write(TablePtr table, WriteItem write) = 0;
+  virtual Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent) = 0;
+  // Reads until the limit, kPageSizeMax or the end of the range.
+  virtual Async<Result<ItemPage>> Read(TablePtr table, PageRequest request) = 0;
+};
+
+}  // namespace dynamo::table

@@ -1,0 +1,22 @@
+// The tables of one restore. Each is created anew, and is kCreating until its items are written. Another attempt of
+// the same restore goes on with the same tables.
+#pragma once
+
+#include "node/env/handler/table_handler.h"
+#include "node/protocol/backup.pb.h"
+#include "node/service/backup/backup_node.h"
+#include "node/service/replica/local_shard.h"
+
+namespace dynamo {
+
+// Creates the tables that the job asks for, and adds them to `run`. A table that cannot be restored is a gap, or an
+// error if the job names it: kNotFound, or kConflict for a name in use. All pointers outlive the calls.
+Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
+                                   BackupProgressPtr progress, peer::RestoreRun* run);
+Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
+                               const peer::RestoreRun* run);
+
+// The table that gets the items of this bucket of the backup; nullptr: none.
+const peer::RestoredTable* RestoredTableOf(const peer::RestoreRun& run, const Bytes& bucket);
+
+}  // namespace dynamo

@@ -1,0 +1,136 @@
+#include "node/service/values/table/catalog.h"
+
+#include "common/base/prefix.h"
+#include "node/protocol/protocol_versions.h"
+
+namespace dynamo::table {
+
+Async<Status> Catalog::CheckType() {
+  if (Status serving = shard_->CheckServing(); !serving) co_return serving;
+  const ObjectKey type{kTablesType, {}, {}};
+  co_await shard_->FetchTopologyIfTypeUnknown(type);
+  if (HasTables(shard_->topology())) co_return Status{};
+  // The other members may have tables of which this node has not heard.
+  const std::vector<NodeId> members = shard_->topology().MemberIds();
+  if (2 * std::ranges::count_if(members, [this](NodeId member) { return shard_->IsUp(member); }) <= std::ssize(members))
+    co_return Fail(Errc::kUnavailable, "this node does not reach a majority of the members");
+  co_return Fail(NoSuchTable());
+}
+
+TablePtr Catalog::Cached(const std::string& name) const {
+  const auto found = cache_.find(name);
+  return found == cache_.end() ? nullptr : found->second;
+}
+
+Async<Result<TablePtr>> Catalog::Load(std::string name) {
+  if (Status there = co_await CheckType(); !there) co_return Fail(std::move(there.error()));
+  const Result<Records> found = co_await calls_->ReadRecord(calls_->layout().DefinitionOf(name));
+  if (!found) co_return Fail(found.error());
+  const Record& record = found->records.front();
+  cache_.erase(name);
+  if (record.value.empty()) co_return Fail(NoSuchTable());
+  Result<Definition> definition = Decode<Definition>(record.value);
+  if (!definition) co_return Fail(std::move(definition.error()));
+  const Revision revision = found->next_version - 1;
+  Bytes encoded = Encode(revision, definition->schema);
+  const auto table = std::make_shared<const Table>(*std::move(definition), calls_->layout(), revision, record.version,
+                                                   std::move(encoded));
+  // Tables that other nodes have deleted stay until then.
+  if (cache_.size() > CatalogHead::kTablesMax) cache_.clear();
+  if (table->definition.state != State::kDeleting) cache_[name] = table;
+  co_return table;
+}
+
+Async<Result<TablePtr>> Catalog::FindById(uint64_t id) {
+  const Result<KeyLocks::Guard> turn = co_await loading_.Acquire({id, id});
+  for (const auto& [name, table] : cache_) {
+    if (table->schema().id == id) co_return table;
+  }
+  if (Status there = co_await CheckType(); !there) co_return Fail(std::move(there.error()));
+  const Result<Records> name = co_await calls_->ReadRecord(calls_->layout().NameOfId(id));
+  if (!name) co_return Fail(name.error());
+  Result<TablePtr> table = co_await Load(name->records.front().value);
+  if (table && (*table)->schema().id != id) co_return Fail(NoSuchTable());
+  co_return table;
+}
+
+Async<Result<std::vector<std::string>>> Catalog::List(std::string after, size_t limit) {
+  std::vector<std::string> names;
+  const Status there = co_await CheckType();
+  if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
+  if (!there) co_return names;
+  const KeyName first = calls_->layout().DefinitionOf("");
+  Range range{.bucket = first.bucket, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
+  for (std::optional<Bytes> through = first.key + after; through && names.size() < limit;) {
+    range.KeepAfter(*through);
+    range.keys_max = static_cast<uint32_t>(limit - names.size());
+    const Result<Records> page = co_await calls_->ReadRecords(range, {.with_values = false});
+    if (!page) co_return Fail(page.error());
+    for (const Record& record : page->records) names.push_back(record.key.substr(first.key.size()));
+    through = page->through;
+  }
+  co_return names;
+}
+
+Async<Result<std::map<Bytes, Task>>> Catalog::Tasks() {
+  std::map<Bytes, Task> tasks;
+  for (Range range{.bucket = calls_->layout().Bucket(BucketKind::kTasks), .bytes_max = kSmallPageBytes};;) {
+    const Result<Records> page = co_await calls_->ReadRecords(range);
+    if (!page) co_return Fail(page.error());
+    for (const Record& record : page->records) {
+      Result<Task> task = Decode<Task>(record.value);
+      if (!task) co_return Fail(std::move(task.error()));
+      tasks.emplace(record.key, *std::move(task));
+    }
+    if (!page->through) co_return tasks;
+    range.KeepAfter(*page->through);
+  }
+}
+
+Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap) {
+  consistent::Call call = CallOn({calls_->layout().CatalogHead(), calls_->layout().DefinitionOf(name)}, swap);
+  const consistent::Reply reply = co_await calls_->Run(std::move(call));
+  if (reply) cache_.erase(name);
+  co_return reply.and_then(Decode<SwapDefinition::Reply>);
+}
+
+Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated) {
+  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
+  const Result<KeyLocks::Guard> turn = co_await loading_.Acquire(HashOf(outdated->definition.name));
+  if (!turn) co_return Fail(turn.error());
+  if (TablePtr cached = Cached(outdated->definition.name); cached && cached->revision > outdated->revision)
+    co_return cached;
+  if (shard_->Now() >= deadline) co_return Fail(Errc::kUnavailable, "the catalog of the tables does not answer");
+  co_return co_await Load(outdated->definition.name);
+}
+
+Async<consistent::Reply> Catalog::RunFenced(TablePtr table, consistent::Call call, uint64_t index_id) {
+  const uint64_t id = table->schema().id;
+  call.keys.insert(call.keys.begin(), table->layout.Fence(call.group.partition));
+  const Bytes arguments = std::exchange(call.arguments, {});
+  for (const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;;) {
+    const Index* const index = table->schema().IndexWithId(index_id);
+    const bool lacks_index = index_id != 0 && (index == nullptr || index->state == State::kDeleting);
+    if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
+      co_return Fail(NoSuchTable());
+    consistent::Call attempt = call;
+    attempt.arguments.reserve(arguments.size() + table->revision_and_schema.size());
+    attempt.arguments.append(arguments, 0, 1).append(table->revision_and_schema).append(arguments, 1);
+    consistent::Reply reply = co_await calls_->Run(std::move(attempt));
+    if (reply) co_return reply;
+    const Errc code = reply.error().code;
+    if (call.mode == peer::GroupCall::LEADER_READ && (code == Errc::kUnavailable || code == Errc::kTimeout)) {
+      call.mode = peer::GroupCall::STALE_READ;
+      continue;
+    }
+    if (code != Errc::kConflict) co_return reply;
+    if (shard_->Now() >= deadline)
+      co_return Fail(Errc::kOverloaded, "overload: the catalog of the tables keeps changing");
+    Result<TablePtr> newer = co_await NewerThan(table);
+    if (!newer)
+      co_return Fail(newer.error().code == Errc::kTimeout ? newer.error().WithCode(Errc::kUnavailable) : newer.error());
+    table = *std::move(newer);
+  }
+}
+
+}  // namespace dynamo::table

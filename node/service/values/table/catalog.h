@@ -1,0 +1,48 @@
+// Reads and changes the definitions of tables, and caches them for one shard (rules 1 and 2 of docs/dev/tables.md).
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "node/env/handler/table_handler.h"
+#include "node/service/values/table/table_calls.h"
+
+namespace dynamo::table {
+
+// Errors as TableHandler.
+class Catalog {
+ public:
+  // `calls` outlives it.
+  explicit Catalog(TableCalls* calls)
+      : calls_(calls), shard_(calls->shard()), loading_(shard_->env.scope, kWaitingMax) {}
+
+  // kNotFound: the cluster has no consistent bucket type for tables.
+  Async<Status> CheckType();
+
+  // Never a table that was read as being deleted.
+  TablePtr Cached(const std::string& name) const;
+  Async<Result<TablePtr>> Load(std::string name);
+  // From the cache if possible.
+  Async<Result<TablePtr>> FindById(uint64_t id);
+  Async<Result<std::vector<std::string>>> List(std::string after, size_t limit);
+  // By their keys, the oldest first.
+  Async<Result<std::map<Bytes, Task>>> Tasks();
+  Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap);
+
+  // Adds the fence, the revision and the schema to a call on items, and repeats the call with a newer definition while
+  // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.
+  Async<consistent::Reply> RunFenced(TablePtr table, consistent::Call call, uint64_t index_id = 0);
+
+ private:
+  static constexpr size_t kWaitingMax = 1u << 16;
+
+  // Of the calls that one fence refuses, only the first reads the catalog.
+  Async<Result<TablePtr>> NewerThan(TablePtr outdated);
+
+  TableCalls* calls_;
+  LocalShard* shard_;
+  KeyLocks loading_;
+  std::map<std::string, TablePtr> cache_;
+};
+
+}  // namespace dynamo::table

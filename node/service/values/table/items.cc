@@ -1,0 +1,162 @@
+#include "node/service/values/table/items.h"
+
+#include "node/core/table/expression/document.h"
+#include "node/core/table/procedures.h"
+#include "node/env/async/task_group.h"
+
+namespace dynamo::table {
+namespace {
+
+constexpr size_t kItemsOfIndexAtOnce = 8;
+
+peer::GroupCall::Mode ReadMode(bool consistent) {
+  return consistent ? peer::GroupCall::READ : peer::GroupCall::LEADER_READ;
+}
+
+class PageReader {
+ public:
+  PageReader(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request)
+      : catalog_(catalog), scope_(scope), table_(std::move(table)), request_(std::move(request)) {}
+
+  Async<Result<ItemPage>> Read() {
+    for (uint64_t width = 1; !IsFull() && !at_end_ && !request_.range.empty();) {
+      std::vector<Async<consistent::Reply>> calls = Ask(width);
+      std::vector<consistent::Reply> replies;
+      if (calls.size() == 1) {
+        replies.push_back(co_await std::move(calls.front()));
+      } else {
+        replies = co_await AwaitAll(scope_, std::move(calls));
+      }
+      const uint64_t size_before = all().size, scanned_before = all().scanned;
+      size_t whole = 0;
+      for (; whole < replies.size() && !IsFull(); ++whole) {
+        Result<Selected> part = replies[whole].and_then(Decode<Selected>);
+        if (!part) co_return Fail(std::move(part.error()));
+        // It is asked again, for what the page has room for.
+        if (whole > 0 && (part->scanned > ItemsLeft() || part->size > SizeLeft())) break;
+        const std::optional<Bytes> through = part->through;
+        if (!request_.reads_items) {
+          Add(*std::move(part));
+        } else if (Status read = co_await AddItemsOf(std::move(part->items)); !read) {
+          co_return Fail(std::move(read.error()));
+        }
+        GoOnAfter(through);
+        if (through) break;
+      }
+      // As many partitions as fill half of the room, if they are like the last ones.
+      const uint64_t fitting =
+          whole *
+          std::min(SizeLeft() / (1 + all().size - size_before),
+                   all().scanned == scanned_before ? UINT64_MAX : ItemsLeft() / (all().scanned - scanned_before)) /
+          2;
+      width =
+          whole < replies.size() ? 1 : std::clamp<uint64_t>(std::min(4 * width, fitting), 1, TableCalls::kCallsAtOnce);
+    }
+    if (IsFull()) {
+      all().through = NameInRange(all().last_key).value_or(KeyName()).key;
+    } else {
+      all().last_key.clear();
+    }
+    co_return std::move(page_);
+  }
+
+ private:
+  Selected& all() { return page_.selected; }
+  uint64_t ItemsLeft() const { return request_.limit - page_.selected.scanned; }
+  uint64_t SizeLeft() const { return kPageSizeMax - std::min(kPageSizeMax, page_.selected.size + size_of_items_); }
+  bool IsFull() const { return ItemsLeft() == 0 || SizeLeft() == 0; }
+  const Index* index() const { return table_->schema().IndexWithId(request_.select.index_id); }
+  std::optional<KeyName> NameInRange(std::string_view item) const {
+    return table_->layout.NameOf(table_->schema(), index(), item);
+  }
+  PartitionId FirstPartition() const { return PartitionIn(request_.range.bucket, request_.range.begin); }
+
+  std::vector<Async<consistent::Reply>> Ask(uint64_t width) const {
+    SelectItems select = request_.reads_items ? SelectItems{request_.select.index_id} : request_.select;
+    std::vector<Async<consistent::Reply>> calls;
+    size_t argument_bytes = 0;
+    for (PartitionId partition = FirstPartition(); calls.size() < width && partition < table_->layout.partitions();
+         ++partition) {
+      Range part = request_.range.Within(partition);
+      if (part.empty() || argument_bytes > kPageSizeMax) break;
+      select.may_exceed = calls.empty();
+      select.size_max = calls.empty() ? SizeLeft() : SizeLeft() / width;
+      part.keys_max = static_cast<uint32_t>(std::min<uint64_t>(ItemsLeft(), consistent::kPageKeysMax));
+      part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
+      consistent::Call call = CallOnRange(std::move(part), select, ReadMode(request_.consistent));
+      argument_bytes += call.arguments.size();
+      calls.push_back(catalog_->RunFenced(table_, std::move(call), select.index_id));
+    }
+    return calls;
+  }
+
+  void GoOnAfter(const std::optional<Bytes>& through) {
+    if (through) return request_.range.KeepAfter(*through);
+    at_end_ = FirstPartition() + 1 == table_->layout.partitions();
+    request_.range.BeginAt(FirstKeyIn(request_.range.bucket, FirstPartition() + 1));
+  }
+
+  void Add(Selected part) {
+    if (part.scanned == 0) return;
+    all().items.empty() ? all().items = std::move(part.items) : all().items += part.items;
+    all().count += part.count;
+    all().scanned += part.scanned;
+    all().size += part.size;
+    all().last_key = std::move(part.last_key);
+  }
+
+  // `list`: entries of a local index. An item that has left its place in the index meanwhile is passed over.
+  Async<Status> AddItemsOf(Bytes list) {
+    const std::vector<Element> entries = Elements({Type::kList, list}).All();
+    for (size_t done = 0; done < entries.size() && !IsFull();) {
+      std::vector<Async<Result<Got>>> gets;
+      for (size_t i = done; i < std::min(entries.size(), done + kItemsOfIndexAtOnce); ++i)
+        gets.push_back(GetOne(catalog_, table_, Item(entries[i].value.payload), {}, request_.consistent));
+      const std::vector<Result<Got>> items = co_await AwaitAll(scope_, std::move(gets));
+      for (const Result<Got>& got : items) {
+        if (!got) co_return Fail(got.error());
+        const std::string_view entry = entries[done++].value.payload;
+        if (IsFull() || !got->item || NameInRange(*got->item) != NameInRange(entry)) continue;
+        Selected one{{}, 0, /*scanned=*/1, ItemSize(entry), Project(entry, KeyPaths(table_->schema(), index())), {}};
+        SelectItem(request_.select, *got->item, &one);
+        Add(std::move(one));
+        size_of_items_ += got->size;
+        page_.item_units += ReadUnits(got->size);
+      }
+    }
+    co_return Status{};
+  }
+
+  Catalog* catalog_;
+  Scope* scope_;
+  TablePtr table_;
+  PageRequest request_;  // Its range is what is left.
+  ItemPage page_;
+  uint64_t size_of_items_ = 0;  // That were read for entries of an index.
+  bool at_end_ = false;
+};
+
+}  // namespace
+
+Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write) {
+  std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, write.item);
+  if (!name) co_return Fail(WrongKey());
+  consistent::Call call = CallOn({*std::move(name)}, write);
+  call.returns_values = write.returns != WriteItem::Returns::kNone || write.returns_on_failure;
+  Item().swap(write.item);
+  co_return (co_await catalog->RunFenced(std::move(table), std::move(call))).and_then(Decode<Written>);
+}
+
+Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent) {
+  std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, key);
+  if (!name) co_return Fail(WrongKey());
+  consistent::Call call = CallOn({*std::move(name)}, get, ReadMode(consistent));
+  co_return (co_await catalog->RunFenced(std::move(table), std::move(call))).and_then(Decode<Got>);
+}
+
+Async<Result<ItemPage>> ReadPage(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request) {
+  PageReader reader(catalog, scope, std::move(table), std::move(request));
+  co_return co_await reader.Read();
+}
+
+}  // namespace dynamo::table

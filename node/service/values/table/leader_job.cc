@@ -1,0 +1,39 @@
+#include "node/service/values/table/leader_job.h"
+
+#include <fmt/format.h>
+
+#include "common/base/text.h"
+
+namespace dynamo::table {
+
+void LeaderJob::Wake() {
+  woken_ = true;
+  if (!std::exchange(running_, true)) calls_->shard()->env.scope->Spawn(Run());
+}
+
+void LeaderJob::Review() {
+  const std::optional<Ballot> term = calls_->TermLed(partition_);
+  if (std::exchange(reviewed_, term) != term && term) Wake();
+}
+
+Async<> LeaderJob::Run() {
+  constexpr Duration kPause = std::chrono::milliseconds(50), kPauseAfterError = std::chrono::milliseconds(500);
+  const ShardEnv& env = calls_->shard()->env;
+  // A procedure may have woken the job, and its step comes first.
+  co_await env.scope->Yield();
+  while (std::exchange(woken_, false) && calls_->TermLed(partition_)) {
+    const Result<Next> next = co_await turn_();
+    if (next) {
+      failures_->Worked(env.log);
+    } else {
+      failures_->Failed(env.log, env.clock->Now(),
+                        fmt::format("partition={} error={}", partition_, Quoted(next.error().message)));
+    }
+    woken_ |= next != Next::kWhenWoken;
+    if (!next || next == Next::kSoon)
+      co_await SleepUntil(*env.scope, *env.clock, env.clock->Now() + (next ? kPause : kPauseAfterError));
+  }
+  running_ = false;
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,93 @@
+#include "node/service/values/table/relay.h"
+
+#include <map>
+
+namespace dynamo::table {
+namespace {
+
+// So many delivered entries are deleted at once, and fewer within a second.
+constexpr size_t kEntriesDeletedAtOnce = 64;
+// Of the index entries of one batch, unless a single entry of the feed has more.
+constexpr size_t kDeliveredBytesMax = 2u << 20;
+
+}  // namespace
+
+void Relay::Review() {
+  job_.Review();
+  deletion_due_ = to_delete_ > 0;
+  if (deletion_due_) job_.Wake();
+  if (!job_.running()) oldest_us_ = 0;
+}
+
+Duration Relay::delay() const {
+  if (oldest_us_ == 0) return Duration(0);
+  return Duration(std::max(calls_->shard()->CorrectedWallTime(), oldest_us_) - oldest_us_);
+}
+
+Range Relay::FeedAfter(const Bytes& key) const {
+  Range feed = Range{calls_->layout().Bucket(BucketKind::kFeeds)}.Within(partition_);
+  feed.KeepAfter(key);
+  if (!has_backlog_) feed.bytes_max = kSmallPageBytes;
+  return feed;
+}
+
+Async<Result<LeaderJob::Next>> Relay::Turn() {
+  const Range feed = FeedAfter(delivered_);
+  const Result<ValueRoom::Share> room = co_await room_->Await(feed.bytes_max, calls_->shard()->Now() + kDelayMax);
+  if (!room) co_return Fail(room.error());
+  const Result<Records> page = co_await calls_->ReadRecords(feed);
+  if (!page) co_return Fail(page.error());
+  for (std::span<const Record> left = page->records; !left.empty();) {
+    oldest_us_ = left.front().written_us;
+    const Result<size_t> count = co_await DeliverSome(left);
+    if (!count) co_return Fail(count.error());
+    delivered_ = left[*count - 1].key;
+    to_delete_ += *count;
+    left = left.subspan(*count);
+  }
+  if (!page->through) oldest_us_ = 0;
+  if (std::exchange(deletion_due_, false) || to_delete_ >= kEntriesDeletedAtOnce) {
+    if (Status deleted = co_await DeleteDelivered(); !deleted) co_return Fail(std::move(deleted.error()));
+  }
+  has_backlog_ = page->through.has_value();
+  co_return has_backlog_ ? LeaderJob::Next::kAtOnce : LeaderJob::Next::kWhenWoken;
+}
+
+Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records) {
+  std::map<PartitionId, Deliver> targets;
+  size_t count = 0;
+  for (size_t bytes = 0; count < records.size(); ++count) {
+    const Record& record = records[count];
+    Result<FeedEntry> entry = Decode<FeedEntry>(record.value);
+    if (!entry) co_return Fail(std::move(entry.error()));
+    bytes += entry->item.size() * entry->changes.size();
+    if (count > 0 && bytes > kDeliveredBytesMax) break;
+    for (IndexChange& change : entry->changes) {
+      std::vector<FeedEntry>& entries = targets[PartitionIn(change.bucket, change.key)].entries;
+      if (entries.empty() || entries.back().key != record.key) entries.push_back({{}, {}, record.key});
+      if (!change.deletes) entries.back().item = entry->item;
+      entries.back().changes.push_back(std::move(change));
+    }
+  }
+  std::vector<consistent::Call> calls;
+  for (const auto& [target, deliver] : std::exchange(targets, {}))
+    calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, deliver));
+  const Status delivered = co_await calls_->RunAll(std::move(calls));
+  if (!delivered) co_return Fail(delivered.error());
+  co_return count;
+}
+
+Async<Status> Relay::DeleteDelivered() {
+  while (deleted_ != delivered_) {
+    Range range = FeedAfter(deleted_);
+    range.KeepThrough(delivered_);
+    const Purge purge{range.bucket};
+    const Result<Swept> swept = (co_await calls_->Run(CallOnRange(std::move(range), purge))).and_then(Decode<Swept>);
+    if (!swept) co_return Fail(swept.error());
+    deleted_ = swept->through.value_or(delivered_);
+  }
+  to_delete_ = 0;
+  co_return Status{};
+}
+
+}  // namespace dynamo::table

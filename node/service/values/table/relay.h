@@ -1,0 +1,45 @@
+// Delivers the feed of one partition to the global indexes, each entry once and in order (rules 6 and 7).
+#pragma once
+
+#include <span>
+
+#include "node/service/values/table/leader_job.h"
+
+namespace dynamo::table {
+
+class Relay {
+ public:
+  // With a longer delay, the partition refuses writes that would append to the feed.
+  static constexpr Duration kDelayMax = std::chrono::minutes(1);
+
+  // The pointers outlive it. The relays of a shard share `room`.
+  Relay(TableCalls* calls, ValueRoom* room, FailureLog* failures, PartitionId partition)
+      : calls_(calls),
+        room_(room),
+        partition_(partition),
+        job_(calls, failures, partition, [this] { return Turn(); }) {}
+
+  void OnAppended() { job_.Wake(); }
+  // Call it once a second.
+  void Review();
+  // The age of the oldest entry that this node is delivering; 0: there is none.
+  Duration delay() const;
+
+ private:
+  Async<Result<LeaderJob::Next>> Turn();
+  // Delivers the first records, and returns their number. The records outlive the call.
+  Async<Result<size_t>> DeliverSome(std::span<const Record> records);
+  Async<Status> DeleteDelivered();
+  Range FeedAfter(const Bytes& key) const;
+
+  TableCalls* calls_;
+  ValueRoom* room_;
+  PartitionId partition_;
+  LeaderJob job_;
+  Bytes delivered_, deleted_;  // The last such keys. Only in memory: a new leader begins with the oldest entry.
+  size_t to_delete_ = 0;
+  bool deletion_due_ = false, has_backlog_ = false;
+  WallMicros oldest_us_ = 0;
+};
+
+}  // namespace dynamo::table

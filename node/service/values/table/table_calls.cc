@@ -1,0 +1,52 @@
+#include "node/service/values/table/table_calls.h"
+
+#include "node/env/async/shard_call.h"
+#include "node/env/async/task_group.h"
+
+namespace dynamo::table {
+
+Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
+  if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
+  // Shards adopt a topology one after the other.
+  if (!groups_->Has(kTablesType)) co_return Fail(Errc::kUnavailable, "the bucket type tables is being created");
+  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
+  const ShardIndex index = shard_->ShardOf(call.group.partition);
+  TableCalls* const there = of_shard_(index);
+  if (there == this) co_return co_await groups_->Run(std::move(call), deadline);
+  ShardWork<consistent::Reply> work = [there, call = std::move(call)]() mutable { return there->Run(std::move(call)); };
+  co_return co_await CallShard<consistent::Reply>(shard_->env, there->shard_->env, index, deadline + kShardGrace,
+                                                  std::move(work));
+}
+
+Async<> TableCalls::RunAmong(consistent::Call call, Status* all) {
+  consistent::Reply reply = co_await Run(std::move(call));
+  if (!reply) *all = Fail(std::move(reply.error()));
+}
+
+Async<Status> TableCalls::RunAll(std::vector<consistent::Call> calls) {
+  Status all;
+  TaskGroup running(shard_->env.scope);
+  for (size_t i = 0; i < calls.size() && all; ++i) {
+    running.Spawn(RunAmong(std::move(calls[i]), &all));
+    co_await running.WaitBelow(kCallsAtOnce);
+  }
+  co_await running.WaitAll();
+  co_return all;
+}
+
+Async<Result<Records>> TableCalls::ReadRecord(KeyName name) {
+  consistent::Call call = CallOn({std::move(name)}, Look(), peer::GroupCall::READ);
+  Result<Records> found = (co_await Run(std::move(call))).and_then(Decode<Records>);
+  if (found && found->records.size() != 1) co_return Fail(MalformedRecord());
+  co_return found;
+}
+
+Async<Result<Records>> TableCalls::ReadRecords(Range range, Look look) {
+  for (;;) {
+    Result<Records> page = (co_await Run(CallOnRange(range, look, peer::GroupCall::READ))).and_then(Decode<Records>);
+    if (!page || !page->records.empty() || !page->through) co_return page;
+    range.KeepAfter(*page->through);
+  }
+}
+
+}  // namespace dynamo::table

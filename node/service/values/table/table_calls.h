@@ -1,0 +1,67 @@
+// Sends the calls of tables from this shard to the leader of any partition.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "node/core/table/calls.h"
+#include "node/core/table/item/codec.h"
+#include "node/service/consistent/groups.h"
+
+namespace dynamo::table {
+
+// Of a call that needs no turn among large values. The rest of the room is for the last object.
+inline constexpr size_t kSmallPageBytes = ValueRoom::kSmallBytes - 2 * KeyIndex::kCopiedBytesMax;
+
+// The partition is that of the first key.
+template <class Arguments>
+consistent::Call CallOn(std::vector<KeyName> keys, const Arguments& arguments,
+                        peer::GroupCall::Mode mode = peer::GroupCall::CHANGE) {
+  const PartitionId partition = keys.empty() ? 0 : PartitionIn(keys.front().bucket, keys.front().key);
+  return {{kTablesType, partition},
+          std::move(keys),
+          consistent::ProcedureId::kTable,
+          Encode(Arguments::kVerb, arguments),
+          mode};
+}
+
+// The partition is that in which the range begins.
+template <class Arguments>
+consistent::Call CallOnRange(Range range, const Arguments& arguments,
+                             peer::GroupCall::Mode mode = peer::GroupCall::CHANGE) {
+  consistent::Call call = CallOn({}, arguments, mode);
+  call.group.partition = PartitionIn(range.bucket, range.begin);
+  call.range = std::move(range);
+  return call;
+}
+
+class TableCalls {
+ public:
+  // Both outlive it.
+  TableCalls(LocalShard* shard, consistent::Groups* groups) : shard_(shard), groups_(groups) {}
+  void Connect(std::function<TableCalls*(ShardIndex)> of_shard) { of_shard_ = std::move(of_shard); }
+
+  LocalShard* shard() const { return shard_; }
+  Layout layout() const { return Layout(shard_->topology().partitions); }
+  std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
+
+  // As Groups::Run, within the timeout of a request.
+  Async<consistent::Reply> Run(consistent::Call call);
+  // Runs some at a time, and starts no more after a failure. Drops the replies.
+  Async<Status> RunAll(std::vector<consistent::Call> calls);
+  // Linearizable reads. The page is empty only at the end of the range's part in its first partition.
+  Async<Result<Records>> ReadRecord(KeyName name);
+  Async<Result<Records>> ReadRecords(Range range, Look look = {});
+
+  static constexpr size_t kCallsAtOnce = 64;
+
+ private:
+  // `all` outlives the coroutine.
+  Async<> RunAmong(consistent::Call call, Status* all);
+
+  LocalShard* shard_;
+  consistent::Groups* groups_;
+  std::function<TableCalls*(ShardIndex)> of_shard_;
+};
+
+}  // namespace dynamo::table
