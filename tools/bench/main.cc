@@ -32,6 +32,7 @@ namespace json = boost::json;
 
 struct Options {
   WorkloadConfig workload;
+  TableWorkload table;
   std::vector<std::string> endpoints = {"127.0.0.1:8087", "127.0.0.2:8087", "127.0.0.3:8087"};
   int connections = 64;
   double seconds = 10, warm_up_seconds = 2, rate = 0;
@@ -69,6 +70,16 @@ void DeclareRouting(CLI::App& app, Options* options) {
   app.add_option("--admin-token-file", options->admin_token_file, "File with the bearer token for the admin ports");
 }
 
+void DeclareTable(CLI::App& app, TableWorkload* table) {
+  app.add_flag("--consistent-reads", table->consistent_reads, "For dynamodb: read with ConsistentRead");
+  app.add_option("--collection", table->collection_items, "For dynamodb: number of keys that share a partition key")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  app.add_option("--query", table->query_items,
+                 "For dynamodb: each read is a Query of so many items; default: a GetItem")
+      ->check(CLI::PositiveNumber);
+}
+
 void Declare(CLI::App& app, Options* options) {
   app.add_option("--endpoints", options->endpoints,
                  "Ports of the nodes for --protocol: HOST:PORT,... with numeric IPv4 addresses")
@@ -97,7 +108,7 @@ void Declare(CLI::App& app, Options* options) {
       ->capture_default_str();
   app.add_option("--writes", options->writes,
                  "Kind of the writes: plain, conditional (each creates a new key if the key has no value; a refusal is "
-                 "an error, and cassandra reads at SERIAL) or increment (INCR, for redis)")
+                 "an error, and cassandra reads at SERIAL) or increment (for redis and dynamodb)")
       ->check(CLI::IsMember({"plain", "conditional", "increment"}))
       ->capture_default_str();
   app.add_option("--keys", options->workload.keys, "Number of distinct keys")
@@ -109,10 +120,11 @@ void Declare(CLI::App& app, Options* options) {
   app.add_option("--distribution", options->distribution, "Distribution of the keys: uniform or zipfian")
       ->check(CLI::IsMember({"uniform", "zipfian"}))
       ->capture_default_str();
-  app.add_option("--protocol", options->protocol,
-                 "riak (Protocol Buffers), http or redis; for comparisons with other stores, redis-wait (each write "
-                 "waits for a replica), cassandra or etcd")
-      ->check(CLI::IsMember({"riak", "http", "redis", "redis-wait", "cassandra", "etcd"}))
+  app.add_option(
+         "--protocol", options->protocol,
+         "riak (Protocol Buffers), http, redis or dynamodb; for comparisons with other stores, redis-wait (each write "
+         "waits for a replica), cassandra or etcd")
+      ->check(CLI::IsMember({"riak", "http", "redis", "dynamodb", "redis-wait", "cassandra", "etcd"}))
       ->capture_default_str();
   app.add_option(
          "--tls-ca", options->ca_file,
@@ -120,14 +132,16 @@ void Declare(CLI::App& app, Options* options) {
       ->check(CLI::ExistingFile);
   CLI::Option* password =
       app.add_option("--password-file", options->password_file, "File whose first line is the password of --user");
-  app.add_option("--user", options->user, "User name to log in with")->needs(password);
+  app.add_option("--user", options->user, "User name to log in with; for dynamodb, the id of an access key")
+      ->needs(password);
   app.add_option(
          "--type", options->bucket_type,
          "Bucket type, for riak and http; with the type siblings, each write adds a sibling until the limit is reached")
       ->capture_default_str();
   app.add_option("--bucket", options->bucket,
-                 "Name of the bucket; for redis, the number of the database, and 0 by default")
+                 "Name of the bucket or table; for redis, the number of the database, and 0 by default")
       ->capture_default_str();
+  DeclareTable(app, &options->table);
   app.add_option("--seed", options->workload.seed, "Seed of the random keys and values")->capture_default_str();
   app.add_flag("--no-load", options->no_load, "Skip the load phase, which writes every key once");
   app.add_option("--server-pids", options->server_pids,
@@ -149,6 +163,11 @@ Result<std::unique_ptr<Protocol>> MakeProtocol(const Options& options) {
   }
   if (options.protocol == "cassandra")
     return CassandraProtocol(/*serial_reads=*/options.workload.writes == WriteKind::kConditional);
+  if (options.protocol == "dynamodb") {
+    TableWorkload table = options.table;
+    table.name = options.bucket;
+    return DynamodbProtocol(std::move(table), user);
+  }
   if (options.protocol == "etcd") return EtcdProtocol();
   if (options.protocol == "riak") return RiakProtocol(options.bucket_type, options.bucket, user);
   if (options.protocol == "http") return HttpProtocol(options.bucket_type, options.bucket, user);

@@ -72,6 +72,14 @@ class Protocol {
 std::unique_ptr<Protocol> RiakProtocol(std::string bucket_type, std::string bucket, User user = {});
 // Riak's HTTP API.
 std::unique_ptr<Protocol> HttpProtocol(std::string_view bucket_type, std::string_view bucket, const User& user = {});
+struct TableWorkload {
+  std::string name;
+  uint64_t collection_items = 1;  // So many neighbouring keys share a partition key.
+  uint64_t query_items = 0;       // A read is a Query of so many items; 0: a GetItem.
+  bool consistent_reads = false;
+};
+// Creates the table if there is none. `user`: the id and the secret of an access key.
+std::unique_ptr<Protocol> DynamodbProtocol(TableWorkload table, User user = {});
 // `waits`: a write ends when a replica has it (WAIT 1).
 std::unique_ptr<Protocol> RedisProtocol(bool waits, User user = {}, uint32_t database = 0);
 // CQL, at the consistency level QUORUM. Creates the keyspace `bench` with three copies if there is none.

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "common/base/hash.h"
+#include "common/base/text.h"
 
 namespace dynamo::bench {
 namespace {
@@ -19,6 +20,10 @@ double Zeta(uint64_t n, double theta) {
 }  // namespace
 
 std::string KeyName(uint64_t key) { return fmt::format("user{:012d}", key); }
+
+uint64_t NumberOfKey(std::string_view name) {
+  return IntegerIn<uint64_t>(name.substr(4, name.find('-') - 4)).value_or(0);
+}
 
 Zipfian::Zipfian(uint64_t n, double theta)
     : n_(n),

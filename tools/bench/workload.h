@@ -38,6 +38,8 @@ class Zipfian {
 };
 
 std::string KeyName(uint64_t key);
+// Of a name that KeyName or NewKeyName has made.
+uint64_t NumberOfKey(std::string_view name);
 
 class Workload {
  public:

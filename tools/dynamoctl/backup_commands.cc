@@ -18,6 +18,7 @@
 #include "common/admin/restore_outcome.h"
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
+#include "node/core/version/ordered_bucket.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
@@ -258,7 +259,13 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
                        "Only objects of this bucket, or of this Redis database with --type redis or redis-consistent")
           ->needs(type);
   CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
-  for (CLI::Option* selection : {type, bucket, key}) RefuseEmpty(selection);
+  CLI::Option* table = restore->add_option("--table", wanted.bucket, "Only this table of the DynamoDB API")
+                           ->excludes(type)
+                           ->each([restored](const std::string&) { restored->operation.bucket_type = kTablesType; });
+  CLI::Option* as =
+      restore->add_option("--as", wanted.as, "Name of the restored table; default: its name in the backup")
+          ->needs(table);
+  for (CLI::Option* selection : {type, bucket, key, table, as}) RefuseEmpty(selection);
   restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
 
   const auto deleted = std::make_shared<BackupArguments>();

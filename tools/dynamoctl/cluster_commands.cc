@@ -12,6 +12,7 @@
 #include "common/admin/client.h"
 #include "common/base/net.h"
 #include "common/base/text.h"
+#include "node/core/version/ordered_bucket.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/output_text.h"
@@ -56,6 +57,14 @@ Status ShowMembers(const Settings& settings) {
   return {};
 }
 
+// Below three members, the first CreateTable makes the type with one copy.
+std::string WarningOfTables(const admin::Topology& topology) {
+  const auto type = std::ranges::find(topology.types, kTablesType, &admin::Topology::Type::name);
+  if (type == topology.types.end() || type->policy != "consistent" || type->n_val > 1 || topology.members.size() < 3)
+    return "";
+  return "Tables   have only one copy; for three, run dynamoctl type change tables --n 3\n";
+}
+
 Status ShowStatus(const Settings& settings) {
   admin::Client client(settings.admin);
   const auto identity = client.GetIdentity();
@@ -86,7 +95,7 @@ Status ShowStatus(const Settings& settings) {
     out << fmt::format("Change   {}: {} of {} partitions have moved; see dynamoctl cluster progress\n",
                        topology->change_id, topology->moved, topology->to_move);
   }
-  if (topology) out << DescribeLosses(*topology);
+  if (topology) out << DescribeLosses(*topology) << WarningOfTables(*topology);
   if (disk) out << DescribeDisk(*disk);
   out << fmt::format("Hints    {} stored on this node for other nodes\n\n", hints->total);
   PrintTable(out, kMemberHeads, MemberRows(members->members));

@@ -121,6 +121,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddImportCommand(app, &settings, &chosen);
   AddPasswordCommand(app, &settings, &chosen);
   AddRepairCommand(app, &settings, &chosen);
+  AddTableCommands(app, &settings, &chosen);
   AddTypeCommands(app, &settings, &chosen);
   AddGenerateOption(app);
 

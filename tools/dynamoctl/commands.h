@@ -33,6 +33,7 @@ void AddListingCommands(CLI::App& app, const Settings* settings, Chosen* chosen)
 void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password
+void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);    // table, access-key
 void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);
 // These add subcommands of `cluster`.

@@ -16,6 +16,7 @@
 
 #include "common/admin/client.h"
 #include "common/base/text.h"
+#include "node/core/version/ordered_bucket.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
@@ -72,7 +73,13 @@ Result<Selection> SelectionOf(const Settings& settings, const ExportArguments& a
   }
   if (Status same = CheckSameCluster(settings, *topology); !same) return Fail(same.error());
   Selection selection;
-  for (const auto& type : topology->types) selection.types.push_back(type.name);
+  for (const auto& type : topology->types) {
+    if (type.name != kTablesType || type.policy != "consistent") {
+      selection.types.push_back(type.name);
+    } else {
+      *settings.err << "dynamoctl: warning: an export has no tables of the DynamoDB API; dynamoctl backup saves them\n";
+    }
+  }
   return selection;
 }
 
