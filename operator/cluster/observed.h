@@ -13,6 +13,7 @@
 #include "common/admin/types.h"
 #include "common/base/time.h"
 #include "operator/certificates/rotation.h"
+#include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
 
@@ -32,17 +33,19 @@ struct ClientAccess {
   std::string tls_secret;    // Empty: plaintext only.
   std::string users_secret;  // Empty: no login.
   bool needs_tls = false;
-  int redis_port = 0;  // 0: none.
+  OptionalPorts ports = {};
+  bool refuses_plaintext = false;  // Also from clients that send no password.
 };
 
 // How clients reach the nodes as they run. The spec may be far ahead: it can be refused, paused, or half rolled out.
 struct ClientsView {
   bool known = false;  // There is a pod or a StatefulSet. Otherwise the spec says what the first ones will be.
   bool encrypted = false;
-  std::optional<int> redis_port;      // That all pods agree on; 0: none. nullopt: that of the spec.
-  std::set<std::string> tls_secrets;  // That pods mount, or will when they start again.
-  std::string authorities;            // CA certificates (PEM) of those.
-  std::string username, password;     // If the Secret of users has a login.
+  bool refuses_plaintext = false, has_users = false;  // Some pod does.
+  OptionalPorts ports;                                // That all pods agree on; 0: none. Absent: that of the spec.
+  std::set<std::string> tls_secrets;                  // That pods mount, or will when they start again.
+  std::string authorities;                            // CA certificates (PEM) of those.
+  std::string username, password;                     // If the Secret of users has a login.
 };
 
 // The number that ends the name of a StatefulSet's pod or claim; a copy of a claim usually has none.

@@ -60,10 +60,11 @@ ClientAccess ClientAccessOf(const kube::Object& pod) {
   const std::string tls = VariableOf(pod, "DYNAMO_TLS_CLIENT");
   if (tls == "optional" || tls == "required") out.tls_secret = SecretOfVolume(pod, kClientTlsVolume);
   if (!VariableOf(pod, kUsersFileVariable).empty()) out.users_secret = SecretOfVolume(pod, kUsersVolume);
-  out.needs_tls = tls == "required" || !out.users_secret.empty();  // Nodes take no password in plaintext.
+  out.refuses_plaintext = tls == "required";
+  out.needs_tls = out.refuses_plaintext || !out.users_secret.empty();  // Nodes take no password in plaintext.
   for (const kube::json::value& port : kube::ArrayAt(NodeContainerOf(pod), "ports")) {
-    if (kube::StringAt(port.get_object(), "name") == "redis")
-      out.redis_port = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
+    const std::string name = kube::StringAt(port.get_object(), "name");
+    if (IsOptionalApi(name)) out.ports[name] = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
   }
   return out;
 }
@@ -88,12 +89,17 @@ kube::Answer<ClientsView> ReadClients(const kube::LiveReader& reader, const Clus
   if (!view.known) {
     const bool tls = spec.tls_clients != ClusterSpec::ClientTls::kDisabled;
     pods.push_back({tls ? spec.ClientSecretName() : "", spec.auth_users_secret, !spec.auth_users_secret.empty(),
-                    spec.RedisPort()});
+                    spec.ClientPorts(), spec.tls_clients == ClusterSpec::ClientTls::kRequired});
   }
   view.encrypted = NeedsEncryption(pods, templates);
-  const int port = pods.front().redis_port;
-  if (std::ranges::all_of(pods, [port](const ClientAccess& pod) { return pod.redis_port == port; }))
-    view.redis_port = port;
+  view.refuses_plaintext = std::ranges::any_of(pods, &ClientAccess::refuses_plaintext);
+  view.has_users = std::ranges::any_of(pods, [](const ClientAccess& pod) { return !pod.users_secret.empty(); });
+  for (const auto& [api, usual] : kOptionalApis) {
+    std::set<int> ports;
+    for (ClientAccess& pod : pods) ports.insert(pod.ports[std::string(api)]);
+    // Users get access keys once the binding has the endpoint, and a pod without the port may not know such keys.
+    if (ports.size() == 1 || (api == "dynamodb" && ports.contains(0))) view.ports.emplace(api, *ports.begin());
+  }
   for (const auto* all : {&pods, &templates}) {
     for (const ClientAccess& each : *all) view.tls_secrets.insert(each.tls_secret);
   }

@@ -476,7 +476,9 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.username = observed.clients.username;
   input.password = observed.clients.password;
   if (observed.clients.known) input.encrypted = observed.clients.encrypted;
-  input.redis_port = observed.clients.redis_port;
+  input.ports_in_use = observed.clients.ports;
+  input.refuses_plaintext = observed.clients.refuses_plaintext;
+  input.has_users = observed.clients.has_users;
   for (const RackView& rack : observed.racks) {
     // An equal size in another notation is no change.
     const bool same = ParseBytes(rack.volume_size) == ParseBytes(spec.storage_size);

@@ -8,8 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/aws/aws_signature.h"
+#include "common/base/bytes.h"
 #include "common/base/text.h"
 #include "common/kube/live_reader.h"
+#include "common/users/users.h"
 #include "common/users/users_reloader.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/spec.h"
@@ -33,6 +36,9 @@ constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
 constexpr char kSourceAnnotation[] = "dynamo.internal/password-source";
 // A node takes 64 KiB before a login, and HTTP sends the password in base64.
 constexpr size_t kPasswordBytesMax = size_t{32} << 10;
+
+// Not taken from the user's Secret: an id that two users have would make the nodes refuse the whole file.
+std::string AccessKeyIdOf(const std::string& user) { return "DYNA" + ToHex(Sha256Of(user).substr(0, 16)); }
 
 Object SecretOf(const Object& owner, const kube::Resource& resource, const std::string& name, const char* type,
                 Object data) {
@@ -141,8 +147,13 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
   Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password.text)}};
   // A cluster has no binding until its ring is formed. The earlier address stays for so long.
   const Object& address = binding.empty() ? before : binding;
-  for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt"}) {
+  for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt", kAwsEndpointField,
+                            "AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
+  }
+  if (const std::string secret = Held(before, kAwsSecretField); !secret.empty() || data.contains(kAwsEndpointField)) {
+    data[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(kube::NameOf(user)));
+    data[kAwsSecretField] = Base64Encode(secret.empty() ? DrawAccessKey().secret : secret);
   }
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
@@ -156,11 +167,15 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
 Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table,
                                                       Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
-  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+  const UserEntry* const last = table->Find(name);
+  const bool has_tables =
+      binding.empty() ? last != nullptr && !last->access_keys.empty() : !Held(binding, kAwsEndpointField).empty();
+  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"), has_tables);
 
   // Grants can be withdrawn also while the password or the Secret cannot be had.
-  if (const UserEntry* had = table->Find(name); had != nullptr) {
-    UserEntry regranted = *had;
+  if (last != nullptr) {
+    UserEntry regranted = *last;
+    if (!has_tables) regranted.access_keys.clear();
     regranted.grants = grants;
     if (const Status taken = table->Set(std::move(regranted)); !taken)
       log_.Debug("grants_refused user={} error={}", kube::KeyOf(user), Quoted(taken.error().message));
@@ -183,6 +198,8 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   const PasswordHash stand_in{hash_iterations_, NewSalt(), std::string(32, '\0')};
   entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
   entry.grants = grants;
+  if (const std::string secret = Held(*login, kAwsSecretField); has_tables && !secret.empty())
+    entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name)}, {"secret", secret}});
   const auto refusal = [](const Error& error) {
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
   };
@@ -203,7 +220,8 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
     const auto earlier = ParsePasswordHash(known == nullptr ? "" : known->password_hash);
     entry.password_hash = ToText(hash_(password->text, earlier ? earlier->salt : stand_in.salt, hash_iterations_));
     *hash_time_left -= client_->clock()->Now() - began;
-    verdict.login_changed = known == nullptr || entry.password_hash != known->password_hash;
+    verdict.login_changed =
+        known == nullptr || entry.password_hash != known->password_hash || entry.access_keys != known->access_keys;
   }
   const Status taken = table->Set(std::move(entry));
   return taken ? verdict : refusal(taken.error());

@@ -43,10 +43,12 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key and replace"}
+                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.replace) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key, replace, table and newName"}
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}
+                - {rule: "!has(self.table) || !has(self.type)", message: a table excludes a type}
+                - {rule: "!has(self.newName) || has(self.table)", message: newName needs a table}
               description: What to restore.
               required: [cluster, url]
               properties:
@@ -57,6 +59,8 @@ spec:
                 type: {type: string, nullable: true, maxLength: 1000, description: Restore only this bucket type. An empty value fails the restore.}
                 bucket: {type: string, nullable: true, maxLength: 10000, description: Restore only this bucket. An empty value fails the restore.}
                 key: {type: string, nullable: true, maxLength: 10000, description: Restore only this key. An empty value fails the restore.}
+                table: {type: string, nullable: true, maxLength: 255, description: Restore only this table of the DynamoDB API. An empty value fails the restore.}
+                newName: {type: string, nullable: true, maxLength: 255, description: Name of the restored table. Defaults to its name in the backup.}
                 replace: {type: boolean, default: false, description: "If true, objects return to their state in the backup. Otherwise those that exist stay as they are."}
             status:
               type: object

@@ -72,7 +72,7 @@ spec:
                       - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, type and bucket"}
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:
-                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
+                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.write, dynamodb.manage]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
                       type: {type: string, minLength: 1, maxLength: 1000, description: "Bucket type. If not set, the grant holds everywhere."}
                       bucket: {type: string, minLength: 1, maxLength: 10000, description: "Bucket. If not set, the grant holds for all buckets of the type."}
             status:
@@ -82,7 +82,7 @@ spec:
               default: {conditions: [{type: Ready, status: Unknown, reason: Pending, message: Waiting for the operator, lastTransitionTime: "1970-01-01T00:00:00Z"}]}
               properties:
                 observedGeneration: {type: integer, format: int64, description: The metadata.generation that this status is based on.}
-                secret: {type: string, description: "Name of the Secret with username, password, uri, host, port, pbPort, redisPort and ca.crt."}
+                secret: {type: string, description: "Name of the Secret with username, password, uri, host, port, pbPort, redisPort, ca.crt and the variables for the SDKs of AWS."}
                 binding:
                   type: object
                   description: The Secret of the Service Binding specification.

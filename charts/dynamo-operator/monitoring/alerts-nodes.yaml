@@ -102,6 +102,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.namespace }}/{{ $labels.pod }} fails to receive partitions that it becomes an owner of'
+      - alert: DynamoTableIndexesBehind
+        expr: max by (namespace, cluster, pod) (dynamo_table_index_delay_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Writes at {{ $labels.namespace }}/{{ $labels.pod }} take more than 30 s to reach their global indexes'
       - alert: DynamoOtherClusterCalls
         expr: sum by (namespace, cluster, pod) (increase(dynamo_peer_requests_other_cluster_total[15m])) > 0
         labels: {severity: warning}

@@ -58,7 +58,7 @@ Object RenderNetworkPolicy(const ClusterSpec& spec, const std::set<std::string>&
   }
   if (admin_namespaces.empty()) admins.push_back(Object{{"namespaceSelector", Object{}}});
   std::vector<int> client_ports{kHttpPort, kPbPort};
-  if (const int redis = spec.RedisPort(); redis != 0) client_ports.push_back(redis);
+  for (const auto& [api, port] : spec.ClientPorts()) client_ports.push_back(port);
   return {{"apiVersion", "networking.k8s.io/v1"},
           {"kind", "NetworkPolicy"},
           {"metadata", Metadata(spec, spec.name)},

@@ -419,14 +419,16 @@ Status CheckServiceTemplate(const Object& service, const ClusterSpec& spec) {
   for (const json::value& item : kube::ArrayAt(body->get_object(), "ports")) {
     const auto name = NameOfItem(item, where + ".spec.ports", "name");
     if (!name) return Fail(name.error());
-    if (*name == "redis" && spec.RedisPort() == 0)
-      return CannotBeSet(where + ".spec.ports[redis]", "the Service has that port only with spec.config.redis-port");
+    if (IsOptionalApi(*name) && !spec.ClientPorts().contains(*name)) {
+      return CannotBeSet(fmt::format("{}.spec.ports[{}]", where, *name),
+                         fmt::format("the Service has that port only with spec.config.{}-port", *name));
+    }
     for (const auto& field : item.get_object()) {
       const std::string_view key = field.key();
       const bool free = key == "name" || key == "nodePort" || key == "appProtocol";
-      if ((*name == "http" || *name == "pb" || *name == "redis") && free) continue;
+      if ((*name == "http" || *name == "pb" || IsOptionalApi(*name)) && free) continue;
       return CannotBeSet(fmt::format("{}.spec.ports[{}].{}", where, *name, key),
-                         "create another Service with targetPort http, pb or redis");
+                         "create another Service with targetPort http, pb, redis or dynamodb");
     }
   }
   return {};

@@ -39,13 +39,23 @@ bool IsAlwaysKnown(const RenderInput& input, const RenderedObject& rendered) {
   return kinds.contains(rendered.resource.kind);
 }
 
-// The port for Redis stays open as it is until a pod has another one. nullopt: the spec has that port.
-std::optional<ClusterSpec> WithPortInUse(const RenderInput& input) {
-  const int port = input.redis_port.value_or(0);
-  if (port == 0 || port == input.spec->RedisPort()) return std::nullopt;
+// A port stays open as it is until a pod has another one.
+ClusterSpec WithPortsInUse(const RenderInput& input) {
   ClusterSpec spec = *input.spec;
-  spec.config["redis-port"] = std::to_string(port);
+  for (const auto& [api, port] : input.ports_in_use) {
+    if (port != 0) spec.config[api + "-port"] = std::to_string(port);
+  }
   return spec;
+}
+
+// A signed request has no secret in it, so it needs TLS only if the nodes do.
+void AddAwsFields(const RenderInput& input, int port, Object* data) {
+  (*data)[kAwsEndpointField] =
+      fmt::format("{}://{}:{}", input.refuses_plaintext ? "https" : "http", input.spec->Endpoint(), port);
+  for (const char* region : {"AWS_REGION", "AWS_DEFAULT_REGION"}) (*data)[region] = "us-east-1";
+  if (input.has_users) return;
+  // Without any key, an SDK looks for credentials of AWS.
+  for (const char* placeholder : {kAwsKeyIdField, kAwsSecretField}) (*data)[placeholder] = "none";
 }
 
 bool WantsDisruptionBudget(const ClusterSpec& spec) { return spec.disruption_budget && spec.replicas > 1; }
@@ -77,7 +87,7 @@ Object Metadata(const ClusterSpec& spec, const std::string& name) {
 
 Object RenderClientService(const ClusterSpec& spec) {
   json::array ports{Port("http", kHttpPort), Port("pb", kPbPort)};
-  if (const int redis = spec.RedisPort(); redis != 0) ports.push_back(Port("redis", redis));
+  for (const auto& [api, port] : spec.ClientPorts()) ports.push_back(Port(api.c_str(), port));
   Object service = Service(
       spec, spec.name, {{"type", spec.service_type}, {"selector", SelectorLabels(spec)}, {"ports", std::move(ports)}});
   MergeTemplate(spec.service_template, &service);
@@ -152,8 +162,10 @@ Object RenderBinding(const RenderInput& input) {
               {"port", std::to_string(kHttpPort)},
               {"pbPort", std::to_string(kPbPort)},
               {"uri", fmt::format("{}://{}:{}", encrypted ? "https" : "http", spec.Endpoint(), kHttpPort)}};
-  if (const int redis = input.redis_port.value_or(spec.RedisPort()); redis != 0)
-    data["redisPort"] = std::to_string(redis);
+  OptionalPorts ports = input.ports_in_use;
+  ports.merge(spec.ClientPorts());
+  if (ports["redis"] != 0) data["redisPort"] = std::to_string(ports["redis"]);
+  if (ports["dynamodb"] != 0) AddAwsFields(input, ports["dynamodb"], &data);
   for (const auto& [name, value] :
        {std::pair("ca.crt", &input.client_authorities), {"username", &input.username}, {"password", &input.password}}) {
     if (!value->empty()) data[name] = *value;
@@ -202,8 +214,7 @@ std::vector<ObjectName> ObsoleteObjects(const ClusterSpec& spec, bool pod_monito
 
 std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
-  const std::optional<ClusterSpec> in_use = WithPortInUse(input);
-  const ClusterSpec& ports = in_use ? *in_use : spec;
+  const ClusterSpec ports = WithPortsInUse(input);
   Object client_service = RenderClientService(ports);
   if (input.closed) client_service["spec"].get_object()["selector"].get_object()[kClosedLabel] = "true";
   std::vector<RenderedObject> all = {

@@ -41,15 +41,16 @@ struct RenderInput {
   bool closed = false;                 // The client Service selects no pod.
   // Size in each StatefulSet's claim template, which cannot be changed. Empty: as in the spec.
   std::vector<std::string> volume_sizes;
-  std::string client_authorities;  // CA certificates (PEM) that clients need; empty: unknown.
-  std::string username, password;  // Login for clients; empty: unknown.
-  std::optional<bool> encrypted;   // Clients of the running nodes need TLS. nullopt: as in the spec.
-  std::optional<int> redis_port;   // Of the running nodes; 0: none. nullopt: as in the spec.
-  std::string admin_token;         // For the Secret that has it.
-  bool backup_authority = false;   // The Secret with the credentials for backups has the CA certificate of S3.
-  bool pod_monitors = false;       // The API server supports PodMonitors.
-  bool cert_manager = false;       // The API server supports cert-manager's Certificates.
-  bool openshift = false;          // The API server is OpenShift's.
+  std::string client_authorities;                     // CA certificates (PEM) that clients need; empty: unknown.
+  std::string username, password;                     // Login for clients; empty: unknown.
+  std::optional<bool> encrypted;                      // Clients of the running nodes need TLS. nullopt: as in the spec.
+  OptionalPorts ports_in_use;                         // Of the running nodes; 0: none. Absent: as in the spec.
+  bool refuses_plaintext = false, has_users = false;  // Of the running nodes.
+  std::string admin_token;                            // For the Secret that has it.
+  bool backup_authority = false;  // The Secret with the credentials for backups has the CA certificate of S3.
+  bool pod_monitors = false;      // The API server supports PodMonitors.
+  bool cert_manager = false;      // The API server supports cert-manager's Certificates.
+  bool openshift = false;         // The API server is OpenShift's.
 };
 
 struct RenderedObject {

@@ -171,7 +171,7 @@ Object Container(const RenderInput& input, const RackSpec& rack) {
   const std::string image = spec.image.empty() ? fmt::format("{}:{}", input.default_image, spec.version) : spec.image;
   const auto port = [](const char* name, int number) { return Object{{"name", name}, {"containerPort", number}}; };
   json::array ports{port("http", kHttpPort), port("pb", kPbPort), port("peer", kPeerPort), port("admin", kAdminPort)};
-  if (const int redis = spec.RedisPort(); redis != 0) ports.push_back(port("redis", redis));
+  for (const auto& [api, number] : spec.ClientPorts()) ports.push_back(port(api.c_str(), number));
   return {{"name", "node"},
           {"image", image},
           {"imagePullPolicy", "IfNotPresent"},
@@ -273,7 +273,7 @@ Object PodSpec(const RenderInput& input, const RackSpec& rack) {
 
 // The variables of envFrom and of Services are unknown here, and may be settings of the node. Those of `env` take
 // precedence, so each setting that the operator decides gets one. The node takes an empty one as not set.
-void KeepDecidedSettings(Object* pod) {
+void KeepDecidedSettings(const ClusterSpec& spec, Object* pod) {
   Object& node = pod->at("containers").as_array().at(0).as_object();
   const bool links = kube::BoolAt(*pod, "enableServiceLinks");
   if (kube::ArrayAt(node, "envFrom").empty() && !links) return;
@@ -281,6 +281,8 @@ void KeepDecidedSettings(Object* pod) {
   auto settings = DecidedSettings();
   // A Service named dynamo-redis would set it to a URL.
   if (links) settings.emplace_back("redis-port", "");
+  // Only with the setting, so that the pods of other clusters stay as they are.
+  if (links && spec.config.contains("dynamodb-port")) settings.emplace_back("dynamodb-port", "");
   for (const auto& [setting, value] : settings) {
     // Without its file of settings a node might ask for no login. Variables override that file.
     if (setting == "config") continue;
@@ -330,7 +332,7 @@ Object RenderStatefulSet(const RenderInput& input, size_t rack_index) {
   MergeTemplate(spec.pod_template, &pods);
   Object& pod = Within(pods, "spec");
   if (!rack.zone.empty()) KeepInZone(rack.zone, &Within(pod, "affinity"));
-  KeepDecidedSettings(&pod);
+  KeepDecidedSettings(spec, &pod);
   return {{"apiVersion", "apps/v1"},
           {"kind", "StatefulSet"},
           {"metadata", std::move(metadata)},

@@ -102,7 +102,12 @@ Job ParseJob(const kube::Object& object) {
   job.asks.bucket_type = StringAt(object, "spec.type");
   job.asks.bucket = StringAt(object, "spec.bucket");
   job.asks.key = StringAt(object, "spec.key");
-  for (const char* field : {"spec.key", "spec.bucket", "spec.type"}) {
+  if (std::string table = StringAt(object, "spec.table"); !table.empty()) {
+    job.asks.bucket_type = "tables";
+    job.asks.bucket = std::move(table);
+    job.asks.as = StringAt(object, "spec.newName");
+  }
+  for (const char* field : {"spec.newName", "spec.table", "spec.key", "spec.bucket", "spec.type"}) {
     if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
   }
   job.state = StringAt(object, "status.state");
@@ -175,8 +180,8 @@ bool Job::WasOnlyTurnedAway() const {
 }
 
 std::string Job::Fingerprint() const {
-  const kube::json::array all{name,        cluster,  asks.url,    asks.backup, asks.bucket_type,
-                              asks.bucket, asks.key, asks.replace};
+  kube::json::array all{name, cluster, asks.url, asks.backup, asks.bucket_type, asks.bucket, asks.key, asks.replace};
+  if (!asks.as.empty()) all.emplace_back(asks.as);
   return ToHex(HashOf(kube::json::serialize(all)));
 }
 

@@ -458,12 +458,15 @@ Status ReadConfig(const Object& object, ClusterSpec* spec) {
     }
   }
   // The NetworkPolicy of a refused spec must not open it.
-  if (const int port = spec->RedisPort(); std::set{kHttpPort, kPbPort, kPeerPort, kAdminPort}.contains(port)) {
-    spec->config.erase("redis-port");
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("spec.config.redis-port: the nodes use {} for something else; choose another port, such "
-                            "as 6379",
-                            port));
+  std::set used{kHttpPort, kPbPort, kPeerPort, kAdminPort};
+  const OptionalPorts ports = spec->ClientPorts();
+  for (const auto& [api, usual] : kOptionalApis) {
+    const auto port = ports.find(api);
+    if (port == ports.end() || used.insert(port->second).second) continue;
+    spec->config.erase(port->first + "-port");
+    all = Fail(Errc::kInvalidArgument,
+               fmt::format("spec.config.{}-port: the nodes use {} for something else; choose another port, such as {}",
+                           api, port->second, usual));
   }
   return all;
 }
@@ -548,13 +551,16 @@ std::vector<int> SizesOf(const ClusterSpec& spec, std::vector<int> now) {
 
 std::vector<int> SizesOf(const ClusterSpec& spec) { return SizesOf(spec, std::vector<int>(spec.racks.size(), 0)); }
 
-int ClusterSpec::RedisPort() const {
-  const auto setting = config.find("redis-port");
-  uint16_t port = 0;
-  if (setting != config.end()) {
-    std::from_chars(setting->second.data(), setting->second.data() + setting->second.size(), port);
+OptionalPorts ClusterSpec::ClientPorts() const {
+  OptionalPorts ports;
+  for (const auto& [api, usual] : kOptionalApis) {
+    const auto setting = config.find(fmt::format("{}-port", api));
+    uint16_t port = 0;
+    if (setting != config.end())
+      std::from_chars(setting->second.data(), setting->second.data() + setting->second.size(), port);
+    if (port != 0) ports.emplace(api, port);
   }
-  return port;
+  return ports;
 }
 
 }  // namespace dynamo::op

@@ -1,6 +1,7 @@
 // The spec of a DynamoCluster, with all defaults filled in.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -36,6 +37,18 @@ struct Trouble {
   std::string reason, message;
   bool of_service = false;  // It concerns the client Service alone.
 };
+
+// The client APIs that a setting NAME-port switches on, with their usual ports. NAME also names the port in pods and in
+// the Service.
+inline constexpr std::pair<std::string_view, int> kOptionalApis[] = {{"redis", 6379}, {"dynamodb", 8000}};
+using OptionalPorts = std::map<std::string, int, std::less<>>;
+inline bool IsOptionalApi(std::string_view name) {
+  return std::ranges::count(kOptionalApis, name, &std::pair<std::string_view, int>::first) > 0;
+}
+
+// Fields of the binding Secrets, named as the variables that AWS's SDKs read.
+inline constexpr char kAwsEndpointField[] = "AWS_ENDPOINT_URL_DYNAMODB";
+inline constexpr char kAwsKeyIdField[] = "AWS_ACCESS_KEY_ID", kAwsSecretField[] = "AWS_SECRET_ACCESS_KEY";
 
 struct ClusterSpec {
   std::string namespace_, name, uid;
@@ -121,8 +134,8 @@ struct ClusterSpec {
   std::string BindingName() const { return name + "-binding"; }
   std::string StatefulSetName(const std::string& rack) const { return name + "-" + rack; }
   std::string Endpoint() const { return name + "." + namespace_ + ".svc"; }
-  // The port for clients of Redis, a setting of the nodes; 0: none.
-  int RedisPort() const;
+  // Those that the settings of the nodes switch on.
+  OptionalPorts ClientPorts() const;
 };
 
 // A field with an invalid value is refused, and the rest is read. The CRD's rules reject the same, but a resource may

@@ -17,8 +17,8 @@ using kube::Object;
 using kube::StringAt;
 namespace json = kube::json;
 
-Object GrantIn(const Object& grant) {
-  Object out{{"permissions", kube::ArrayAt(grant, "permissions")}};
+Object GrantIn(const Object& grant, json::array permissions) {
+  Object out{{"permissions", std::move(permissions)}};
   const std::string type = StringAt(grant, "type"), bucket = StringAt(grant, "bucket");
   if (type.empty()) {
     out["on"] = "any";
@@ -34,7 +34,9 @@ Object GrantIn(const Object& grant) {
 constexpr size_t kUserBytesMax = (size_t{1} << 20) - 256;
 
 json::value LineOf(const UserEntry& user) {
-  return Object{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
+  Object line{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
+  if (!user.access_keys.empty()) line["access_keys"] = user.access_keys;
+  return line;
 }
 
 // Nodes count brackets in strings towards the depth of the file, too.
@@ -82,10 +84,16 @@ const kube::Resource& DynamoBucketTypes() {
 std::string UsersSecretName(const std::string& cluster) { return cluster + "-users"; }
 std::string LoginSecretName(const std::string& user) { return user + "-dynamo"; }
 
-json::array GrantsForNodes(const json::array& of_resource) {
+json::array GrantsForNodes(const json::array& of_resource, bool has_tables) {
   json::array grants;
   for (const json::value& grant : of_resource) {
-    if (grant.is_object()) grants.push_back(GrantIn(grant.get_object()));
+    if (!grant.is_object()) continue;
+    const json::array given = kube::ArrayAt(grant.get_object(), "permissions");
+    json::array known;
+    for (const json::value& name : given) {
+      if (has_tables || !name.is_string() || !name.get_string().starts_with("dynamodb.")) known.push_back(name);
+    }
+    if (given.empty() || !known.empty()) grants.push_back(GrantIn(grant.get_object(), std::move(known)));
   }
   return grants;
 }
@@ -97,7 +105,9 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     if (!each.is_object()) continue;
     const Object& grant = each.get_object();
     const std::string type(Trimmed(StringAt(grant, "type"))), bucket = StringAt(grant, "bucket");
-    if (ring != nullptr && !type.empty() && std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
+    // The first CreateTable creates the type for tables.
+    if (ring != nullptr && !type.empty() && type != "tables" &&
+        std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
       doubts.insert(fmt::format("the cluster has no bucket type {}", type));
     if (bucket.empty()) continue;
     const int database = IntegerIn<int>(bucket).value_or(-1);
@@ -131,8 +141,12 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
     const json::value* note = noted.if_contains(name);
     const auto uid = uids.find(name);
     if (uid == uids.end() || note == nullptr || !note->is_object()) continue;
-    UserEntry user{name, StringAt(line, "password_hash"), kube::ArrayAt(line, "grants"),
-                   StringAt(note->get_object(), "uid"), StringAt(note->get_object(), "version")};
+    UserEntry user{name,
+                   StringAt(line, "password_hash"),
+                   kube::ArrayAt(line, "grants"),
+                   StringAt(note->get_object(), "uid"),
+                   StringAt(note->get_object(), "version"),
+                   kube::ArrayAt(line, "access_keys")};
     // A new resource of the same name inherits neither password nor grants.
     if (!user.uid.empty() && user.uid != uid->second) continue;
     // A hash that was edited by hand is made again from the user's Secret.
@@ -160,7 +174,7 @@ Status UserTable::Check(const UserEntry& user) const {
                 fmt::format("the users of the cluster would take {} bytes together; their Secret holds {}", bytes,
                             kUserBytesMax));
   }
-  if (before == nullptr || before->grants != user.grants) {
+  if (before == nullptr || before->grants != user.grants || before->access_keys != user.access_keys) {
     if (const auto parsed = Users::Parse(FileOf(json::array(1, LineOf(user))), "grants"); !parsed)
       return Fail(parsed.error());
   }

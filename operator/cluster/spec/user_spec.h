@@ -38,9 +38,11 @@ struct UserEntry {
   std::string uid;           // Of the resource; empty: an earlier release has written the entry.
   // Of the Secret whose password was hashed. Hashing takes a fifth of a second.
   std::string login_version;
+  kube::json::array access_keys = {};  // As the nodes read them.
 };
 
-kube::json::array GrantsForNodes(const kube::json::array& of_resource);
+// `has_tables`: the nodes serve the DynamoDB API. Others may be of a release that refuses a file with its permissions.
+kube::json::array GrantsForNodes(const kube::json::array& of_resource, bool has_tables = false);
 // Why grants of a resource may open nothing, although nodes accept them. `ring`: null if it is unknown.
 std::set<std::string> DoubtsAbout(const kube::json::array& grants, const admin::Topology* ring);
 

@@ -213,6 +213,18 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: warning}
             exp_annotations: {summary: "shop/demo-a-0 fails to receive partitions that it becomes an owner of"}
 
+  - name: global indexes fall behind
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_index_delay_seconds{namespace="shop",cluster="demo",pod="demo-a-0",shard="0"}', values: '0 40 0 0+60x10'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: DynamoTableIndexesBehind, exp_alerts: []}
+      - eval_time: 8m
+        alertname: DynamoTableIndexesBehind
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: warning}
+            exp_annotations: {summary: "Writes at shop/demo-a-0 take more than 30 s to reach their global indexes"}
+
   - name: a node of another cluster
     interval: 1m
     input_series:

@@ -68,6 +68,25 @@ TEST_F(AccessTest, UserGetsASecretToLogInWith) {
   EXPECT_EQ(WrittenUsers().Find("shop"), nullptr);
 }
 
+TEST_F(AccessTest, UserGetsAnAccessKeyOnceTheNodesServeTables) {
+  AddUser("shop", {{"grants", Grants("dynamodb.read")}});
+  PassUsers();
+  EXPECT_EQ(SecretField("demo-users", "users.yaml").find("dynamodb"), std::string::npos)
+      << "older nodes refuse such a file";
+  Delete("secrets", "demo-binding");
+  api.Do(
+      "POST", PathOf("secrets"),
+      {{"metadata", {{"name", "demo-binding"}, {"labels", {{kManagedByLabel, kOperatorName}}}}},
+       {"data", {{"uri", Base64Encode("https://demo:8098")}, {kAwsEndpointField, Base64Encode("http://demo:8000")}}}});
+  PassUsers();
+  const std::string id = SecretField("shop-dynamo", kAwsKeyIdField),
+                    secret = SecretField("shop-dynamo", kAwsSecretField);
+  PassUsers();
+  EXPECT_EQ(SecretField("shop-dynamo", kAwsEndpointField), "http://demo:8000");
+  EXPECT_EQ(WrittenUsers().Find("shop")->access_keys.at(id), secret);
+  EXPECT_TRUE(May("shop", Permission::kReadItems));
+}
+
 TEST_F(AccessTest, UserIsReadyOnceTheNodesHaveIt) {
   AddPasswordSecret("mine", "first");
   AddUser("old", {{"passwordSecret", {{"name", "mine"}}}});

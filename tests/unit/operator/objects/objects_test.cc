@@ -300,6 +300,21 @@ TEST(Objects, ClientsOfRedisReachTheirPort) {
   EXPECT_THAT(json::serialize(RenderClientService(Zones())), Not(HasSubstr("redis")));
 }
 
+TEST(Objects, BindingHasAllThatAnSdkOfAwsNeeds) {
+  const ClusterSpec spec = SpecOf({{"config", {{"dynamodb-port", 8000}}}});
+  EXPECT_THAT(json::serialize(RenderClientService(spec)), HasSubstr(R"({"name":"dynamodb","port":8000)"));
+  EXPECT_THAT(json::serialize(RenderNetworkPolicy(spec, {})), HasSubstr(R"("port":8000)"));
+  RenderInput input = InputFor(spec);
+  const auto field = [&input](const std::string& name) {
+    return *Base64Decode(kube::StringAt(RenderBinding(input), "data." + name));
+  };
+  EXPECT_EQ(field(kAwsEndpointField), "http://" + spec.Endpoint() + ":8000");
+  EXPECT_EQ(field(kAwsKeyIdField), "none");
+  input.refuses_plaintext = input.has_users = true;
+  EXPECT_EQ(field(kAwsEndpointField), "https://" + spec.Endpoint() + ":8000");
+  EXPECT_EQ(field(kAwsKeyIdField), "");
+}
+
 TEST(Objects, SlotMapNamesPodsAsTheCertificateDoes) {
   const auto arguments = [](const char* tls, const Object& config) {
     const ClusterSpec spec = SpecOf({{"tls", {{"clients", tls}}}, {"config", config}});
