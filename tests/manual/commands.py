@@ -35,6 +35,7 @@ PAGES = {
     "docs/consistent.md": "./quickstart",
     "docs/clients.md": "./quickstart",
     "docs/redis.md": "./quickstart",
+    "docs/dynamodb.md": "./quickstart",
     "docs/moving-data.md": "./quickstart",
     "docs/configuration.md": "./quickstart",
     "docs/operations.md": "./quickstart",

@@ -290,6 +290,7 @@ spec:
                     drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     redis-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     redis-cluster-host: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    dynamodb-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
