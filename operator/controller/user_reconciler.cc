@@ -38,7 +38,9 @@ constexpr char kSourceAnnotation[] = "dynamo.internal/password-source";
 constexpr size_t kPasswordBytesMax = size_t{32} << 10;
 
 // Not taken from the user's Secret: an id that two users have would make the nodes refuse the whole file.
-std::string AccessKeyIdOf(const std::string& user) { return "DYNA" + ToHex(Sha256Of(user).substr(0, 16)); }
+std::string AccessKeyIdOf(const std::string& user, const std::string& secret) {
+  return "DYNA" + ToHex(Sha256Of(user + '/' + secret).substr(0, 16));
+}
 
 Object SecretOf(const Object& owner, const kube::Resource& resource, const std::string& name, const char* type,
                 Object data) {
@@ -151,9 +153,11 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
                             "AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
   }
-  if (const std::string secret = Held(before, kAwsSecretField); !secret.empty() || data.contains(kAwsEndpointField)) {
-    data[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(kube::NameOf(user)));
-    data[kAwsSecretField] = Base64Encode(secret.empty() ? DrawAccessKey().secret : secret);
+  if (std::string secret = Held(before, kAwsSecretField); !secret.empty() || data.contains(kAwsEndpointField)) {
+    // Both are in one Secret, so they leak together.
+    if (secret.empty() || password.text != Held(before, "password")) secret = DrawAccessKey().secret;
+    data[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(kube::NameOf(user), secret));
+    data[kAwsSecretField] = Base64Encode(secret);
   }
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
@@ -199,7 +203,7 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
   entry.grants = grants;
   if (const std::string secret = Held(*login, kAwsSecretField); has_tables && !secret.empty())
-    entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name)}, {"secret", secret}});
+    entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name, secret)}, {"secret", secret}});
   const auto refusal = [](const Error& error) {
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
   };

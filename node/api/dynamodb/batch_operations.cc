@@ -80,6 +80,7 @@ Async<Result<std::vector<TableBatch>>> ReadBatch(Request* request, bool writes) 
       if (!names.insert((*table)->layout.NameOf((*table)->schema(), nullptr, *item)).second)
         co_return Invalid("Provided list of item keys contains duplicates");
       batch.items.push_back(*std::move(item));
+      if (batch.items.back().size() > kSmallItemBytes) co_await request->env->scope->Yield();
     }
   }
   co_return batches;

@@ -39,7 +39,7 @@ Async<> DynamodbApi::Serve(std::shared_ptr<Connection> connection) {
                    std::move(authorize), std::bind_front(&DynamodbApi::Reword, this));
 }
 
-// A client without an access key gets no memory for a large body.
+// A client without the id of an access key gets no memory for a large body. The signature needs that body.
 Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Connection> connection,
                                                           const HttpRequest& head) {
   if (!MayHaveLargeBody(head)) co_return std::nullopt;

@@ -134,6 +134,9 @@ class ExpressionReader {
               ? LegacyProjection(given)
               : LegacyCondition(given, any ? table::Op::kOr : table::Op::kAnd, name == "Expected");
       if (!read) return Fail(std::move(read.error()));
+      for (const table::OwnedValue& constant : read->constants) placeholder_bytes_ += constant.payload.size();
+      for (const table::Path& path : read->paths) placeholder_bytes_ += path.front().name.size();
+      if (placeholder_bytes_ > kPlaceholdersBytesMax) return Invalid("{} exceeds max size", name);
       expressions_.*result = *std::move(read);
     }
     const size_t conditions = expressions_.condition.paths.size();

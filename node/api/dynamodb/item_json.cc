@@ -17,6 +17,7 @@ namespace {
 using table::Type;
 
 constexpr size_t kAttributeNameBytesMax = 65'535;
+constexpr char kTooLarge[] = "Item size has exceeded the maximum allowed size";
 
 Result<table::OwnedValue> ReadAtLevel(Parameter value, size_t level);
 
@@ -33,6 +34,7 @@ Result<Bytes> ReadSet(Type type, std::span<const json::value> given) {
   if (given.empty() && type == Type::kBinarySet) return InvalidValues("Binary sets should not be empty");
   if (given.empty())
     return InvalidValues("An {} set  may not be empty", type == Type::kStringSet ? "string" : "number");
+  if (given.size() > table::kItemSizeMax / 2) return Invalid(kTooLarge);
   std::vector<Bytes> members;
   for (const json::value& element : given) {
     Result<Bytes> member = ReadScalar(MemberTypeOf(type), element);
@@ -53,6 +55,7 @@ Result<Bytes> ReadSet(Type type, std::span<const json::value> given) {
 }
 
 Result<Bytes> ReadDocument(Type type, Parameter document, size_t level) {
+  if (document.members().size() > table::kItemSizeMax / 2) return Invalid(kTooLarge);
   std::vector<std::pair<std::string_view, const json::value*>> parts;
   parts.reserve(document.members().size() + document.elements().size());
   for (const json::key_value_pair& member : document.members()) parts.emplace_back(member.key(), &member.value());
@@ -66,6 +69,8 @@ Result<Bytes> ReadDocument(Type type, Parameter document, size_t level) {
     const Result<table::OwnedValue> value = ReadAtLevel(*part, level + 1);
     if (!value) return Fail(value.error());
     table::AppendElement(type, {name, *value}, &payload);
+    // An encoding has at most three times the size that DynamoDB counts.
+    if (payload.size() > 3 * table::kItemSizeMax) return Invalid(kTooLarge);
   }
   return payload;
 }
@@ -143,6 +148,17 @@ void WritePayload(table::Value value, std::string* out) {
 Result<table::OwnedValue> ReadValue(Parameter value) { return ReadAtLevel(value, 1); }
 
 Result<table::Item> ReadItem(Parameter attributes) { return ReadDocument(Type::kMap, attributes, 0); }
+
+size_t MeasureJson(table::Value value) {
+  constexpr size_t kAroundAnElement = 12, kOfAnEscape = 5;
+  if (value.type == Type::kNumber) return table::NumberText(value.payload).size();
+  if (value.type == Type::kString)
+    return value.payload.size() + kOfAnEscape * static_cast<size_t>(std::ranges::count_if(value.payload, NeedsEscape));
+  size_t bytes = value.type == Type::kBinary ? value.payload.size() * 4 / 3 : 0;
+  for (const auto& [name, element] : table::Elements(value))
+    bytes += kAroundAnElement + MeasureJson({Type::kString, name}) + MeasureJson(element);
+  return bytes;
+}
 
 void WriteString(std::string_view text, std::string* out) {
   *out += '"';

@@ -16,6 +16,9 @@ Result<table::Item> ReadItem(Parameter attributes);
 // A guess for values of so many encoded bytes.
 inline size_t JsonBytesFor(size_t bytes) { return bytes + bytes / 4 + 256; }
 
+// Close to the length, but takes a pass over the value.
+size_t MeasureJson(table::Value value);
+
 // These append to `out`.
 void WriteString(std::string_view text, std::string* out);
 void WriteItem(std::string_view item, std::string* out);

@@ -69,7 +69,15 @@ Async<Answer> ChangeItem(Request* request) {
   std::string out = "{";
   if (AsksForCollectionMetrics(*request, schema))
     *Member("ItemCollectionMetrics", &out) += CollectionMetricsOf(schema, write->item);
-  const Result<table::Written> written = Succeeded(co_await request->tables->Write(*table, *std::move(write)));
+  Result<table::Written> written = co_await request->tables->Write(*table, *std::move(write));
+  if (written && written->attributes.size() > kSmallItemBytes) {
+    if (Status room = co_await request->AwaitMemoryForJson(written->attributes); !room) {
+      co_return written->outcome != table::Written::Outcome::kDone
+          ? Fail(std::move(room.error()))
+          : Fail(Errc::kTimeout, "The item was written, but the node has no memory to return it");
+    }
+  }
+  written = Succeeded(std::move(written));
   if (!written) co_return Fail(written.error());
   if (!written->attributes.empty()) WriteItem(written->attributes, Member("Attributes", &out));
   Capacity capacity;
@@ -94,6 +102,8 @@ Async<Answer> GetItem(Request* request) {
     if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
     get.bytes_max = SIZE_MAX;
     got = co_await request->tables->Get(*table, *key, get, consistent);
+    if (Status room = got && got->item ? co_await request->AwaitMemoryForJson(*got->item) : Status{}; !room)
+      co_return Fail(std::move(room.error()));
   }
   if (!got) co_return Fail(std::move(got.error()));
   std::string out = "{";

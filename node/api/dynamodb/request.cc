@@ -2,6 +2,7 @@
 
 #include "node/api/auth/client_auth.h"
 #include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/item_json.h"
 
 namespace dynamo::dynamodb {
 
@@ -52,6 +53,14 @@ Async<Status> Request::AwaitMemory(size_t bytes) {
   if (!co_await memory_.Await(env->scope->executor(), bytes)) co_return Fail(Errc::kOverloaded, kTooManyBodies);
   memory_bytes_ = bytes;
   co_return Status{};
+}
+
+Async<Status> Request::AwaitMemoryForJson(std::string_view item) {
+  const BodyBudget* const budget = env->limits.response_memory;
+  const size_t bytes = MeasureJson(table::AsMap(item));
+  if (budget == nullptr || bytes <= 2 * memory_bytes_) co_return Status{};
+  if (co_await json_memory_.Await(env->scope->executor(), std::min(bytes, budget->bytes_max() / 2))) co_return Status{};
+  co_return Fail(Errc::kOverloaded, kTooManyBodies);
 }
 
 Status Request::GrowMemory(size_t bytes) {

@@ -33,7 +33,8 @@ class Request {
         caller(caller),
         operation(operation),
         members(members),
-        memory_(env->limits.response_memory) {}
+        memory_(env->limits.response_memory),
+        json_memory_(env->limits.response_memory) {}
 
   const ApiEnv* const env;
   table::TableHandler* const tables;
@@ -59,10 +60,12 @@ class Request {
   Async<Status> AwaitMemory(size_t bytes = kLargeAnswerBytes);
   // After AwaitMemory: holds at least so many bytes. kOverloaded: they are not free now.
   Status GrowMemory(size_t bytes);
+  // After AwaitMemory, with its errors. Numbers and escapes can make the JSON of an item forty times as long.
+  Async<Status> AwaitMemoryForJson(std::string_view item);
 
  private:
   std::vector<table::TablePtr> opened_;
-  BodyReservation memory_;
+  BodyReservation memory_, json_memory_;
   size_t memory_bytes_ = 0;
 };
 

@@ -121,6 +121,13 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
     key = signing_keys_.emplace(std::move(name), AwsSigningKey(secret, given.scope)).first;
   *canonical += ToHex(Sha256Of(request.body()));
   if (SameSecret(AwsSignature(key->second, time, given.scope, *canonical), given.signature)) return caller;
+  // Some libraries leave the port out of the signed host.
+  const size_t end = canonical->find('\n', canonical->find("\nhost:") + 1),
+               port = canonical->find_last_not_of("0123456789", end - 1);
+  if ((*canonical)[port] == ':') {
+    canonical->erase(port, end - port);
+    if (SameSecret(AwsSignature(key->second, time, given.scope, *canonical), given.signature)) return caller;
+  }
   return Refuse("InvalidSignatureException",
                 "The request signature we calculated does not match the signature you provided. Check your AWS Secret "
                 "Access Key and signing method. A proxy must pass the header Host on unchanged.");

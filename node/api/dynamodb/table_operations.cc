@@ -74,7 +74,7 @@ Status MarkDeleted(table::Definition* definition, json::value* settings) {
 
 Status SetTtl(Parameter ttl, table::Definition* definition, json::value* /*settings*/) {
   std::string& attribute = definition->schema.ttl_attribute;
-  if (ttl["Enabled"].flag() && !attribute.empty() && attribute != ttl["AttributeName"].text())
+  if (!attribute.empty() && attribute != ttl["AttributeName"].text())
     return Invalid("TimeToLive is already enabled with a different attribute name");
   attribute = ttl["Enabled"].flag() ? ttl["AttributeName"].text() : "";
   return {};

@@ -160,8 +160,11 @@ class HttpSession {
     HttpResponse& response = answer.response;
     // Responses to writes are always sent, since the client must learn the result.
     BodyReservation response_memory(limits_.response_memory);
-    if (!response_memory.TakeForResponse(head ? 0 : response.body().size()) && (reads || answer.has_only_read))
+    if (!head && !reads && !answer.has_only_read) {
+      response_memory.Overdraw(response.body().size());
+    } else if (!response_memory.TakeForResponse(head ? 0 : response.body().size())) {
       answer = Worded(Overload(kTooManyBodies));
+    }
     // HTTP/1.0 has no chunks: there, the end of the connection is the end of a body of unknown length.
     const bool keep_alive = wants_more && !connection_->ending() && !(answer.next && old);
     response.keep_alive(keep_alive);

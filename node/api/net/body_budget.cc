@@ -126,6 +126,13 @@ bool BodyReservation::TakeForResponse(size_t bytes) {
   return true;
 }
 
+void BodyReservation::Overdraw(size_t bytes) {
+  if (budget_ == nullptr || bytes <= kUncountedBytesMax) return;
+  const std::lock_guard lock(budget_->mutex_);
+  budget_->taken_ += bytes;
+  taken_ += bytes;
+}
+
 bool BodyReservation::Refuse() {
   budget_->refused_->Add();
   refused_ = true;

@@ -65,6 +65,8 @@ class BodyReservation {
   // Counts a complete response, or one of several. One response at a time may be larger than the whole budget, since
   // siblings that were written one by one are read together.
   bool TakeForResponse(size_t bytes);
+  // Counts a response that must be sent, also beyond the budget. Later requests then wait.
+  void Overdraw(size_t bytes);
   // Counts so many bytes instead of those so far. False: the budget is exhausted.
   bool Resize(size_t bytes);
 

@@ -82,9 +82,10 @@ struct Selected {
   uint64_t scanned = 0, size = 0;  // Before the filter.
   Item last_key;                   // Of the last item that was scanned.
   std::optional<Bytes> through;    // As in consistent::Page.
+  uint64_t work = 0;               // Of the filter.
 
   static auto Fields(auto& self) {
-    return std::tie(self.items, self.count, self.scanned, self.size, self.last_key, self.through);
+    return std::tie(self.items, self.count, self.scanned, self.size, self.last_key, self.through, self.work);
   }
 };
 

@@ -86,8 +86,9 @@ struct Definition {
   State state = State::kActive;
   Revision ttl_changing_since = 0;  // 0: all items go by the TTL attribute.
   WallMicros created_us = 0;
-  Bytes settings = {};       // What only the API reads: tags, billing mode and the like.
-  uint64_t restored_by = 0;  // The id of the restore that has created the table.
+  Bytes settings = {};         // What only the API reads: tags, billing mode and the like.
+  uint64_t restored_by = 0;    // The id of the restore that has created the table.
+  uint64_t restored_from = 0;  // A hash of the backup and of the table in it.
 
   // No task for the table is left.
   bool settled() const {
@@ -96,7 +97,7 @@ struct Definition {
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
-                    self.restored_by);
+                    self.restored_by, self.restored_from);
   }
 };
 

@@ -53,14 +53,19 @@ Item ProjectOrAll(std::string_view item, std::span<const Path> paths) {
 }
 
 std::vector<IndexChange> IndexChanges(const Layout& layout, const Schema& schema, const Index& index,
-                                      std::string_view before, std::string_view after) {
-  const std::optional<KeyName> from = layout.NameOf(schema, &index, before), to = layout.NameOf(schema, &index, after);
+                                      const StoredItem& before, const StoredItem& after) {
+  const std::optional<KeyName> from = layout.NameOf(schema, &index, before.item),
+                               to = layout.NameOf(schema, &index, after.item);
   std::vector<IndexChange> changes;
   if (!from && !to) return changes;
   std::vector<Path> projection = ProjectedPaths(schema, index);
-  const Item old_entry = ProjectOrAll(before, projection), new_entry = ProjectOrAll(after, projection);
-  if (old_entry == new_entry) return changes;
-  const uint32_t old_units = WriteUnits(ItemSize(old_entry)), new_units = WriteUnits(ItemSize(new_entry));
+  uint32_t old_units = WriteUnits(before.size), new_units = WriteUnits(after.size);
+  if (!projection.empty()) {
+    const Item old_entry = Project(before.item, projection), new_entry = Project(after.item, projection);
+    if (old_entry == new_entry) return changes;
+    old_units = WriteUnits(ItemSize(old_entry));
+    new_units = WriteUnits(ItemSize(new_entry));
+  }
   if (from && from != to) changes.push_back({from->bucket, from->key, /*deletes=*/true, {}, old_units});
   if (to)
     changes.push_back({to->bucket, to->key, /*deletes=*/false, std::move(projection),

@@ -23,9 +23,9 @@ struct IndexChange {
 
   static auto Fields(auto& self) { return std::tie(self.bucket, self.key, self.deletes, self.projection); }
 };
-// None, one or two. An item whose attributes make no valid key of the index has no entry.
+// None, one or two, for items that differ. An item whose attributes make no valid key of the index has no entry.
 std::vector<IndexChange> IndexChanges(const Layout& layout, const Schema& schema, const Index& index,
-                                      std::string_view before, std::string_view after);
+                                      const StoredItem& before, const StoredItem& after);
 
 // kInvalidArgument, with DynamoDB's text: an attribute that differs from `before` cannot be a key of an index.
 Status CheckIndexKeys(const Schema& schema, std::string_view before, std::string_view after);

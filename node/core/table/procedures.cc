@@ -92,8 +92,9 @@ class ProcedureRun {
     using Kind = WriteItem::Kind;
     const Result<StoredItem> old = DecodeStoredItem(ValueAt(1));
     if (!old) return Fail(old.error());
-    if (!IsAllowed(write, *old))
-      return Written{Written::Outcome::kConditionFailed, Item(write.returns_on_failure ? old->item : "")};
+    const Result<bool> allowed = IsAllowed(write, *old);
+    if (!allowed) return Fail(allowed.error());
+    if (!*allowed) return Written{Written::Outcome::kConditionFailed, Item(write.returns_on_failure ? old->item : "")};
     Result<Item> next = write.kind == Kind::kDelete || write.kind == Kind::kExpire ? Item() : write.item;
     const std::string_view updated = write.kind != Kind::kUpdate ? "" : old->item.empty() ? write.item : old->item;
     if (write.kind == Kind::kUpdate) next = Update(write.update, updated);
@@ -102,10 +103,13 @@ class ProcedureRun {
     if (Status valid = CheckIndexKeys(schema_, updated, *next); !valid && write.kind != Kind::kRestore)
       return Fail(std::move(valid.error()));
 
+    StoredItem after;
+    after.item = *next;
+    after.size = ItemSize(*next);
     Written written{.attributes = Returned(write, old->item, *next),
-                    .units = WriteUnits(std::max(old->size, ItemSize(*next)))};
+                    .units = WriteUnits(std::max(old->size, after.size))};
     if (*next == old->item) return written;
-    if (!ChangeIndexes(old->item, *next, &written)) return Written{Written::Outcome::kIndexesBehind};
+    if (!ChangeIndexes(*old, after, &written)) return Written{Written::Outcome::kIndexesBehind};
     if (next->empty()) {
       view_->UseReserve();
       view_->Delete(1);
@@ -115,7 +119,7 @@ class ProcedureRun {
     return written;
   }
 
-  bool IsAllowed(const WriteItem& write, const StoredItem& old) {
+  Result<bool> IsAllowed(const WriteItem& write, const StoredItem& old) {
     if (write.kind == WriteItem::Kind::kRestore) return view_->Get(1).never_written();
     if (write.kind != WriteItem::Kind::kExpire) return Holds(write.condition, old.item);
     // Rule 9.
@@ -126,7 +130,7 @@ class ProcedureRun {
   }
 
   // False: nothing was written, because the feed is late.
-  bool ChangeIndexes(std::string_view before, std::string_view after, Written* written) {
+  bool ChangeIndexes(const StoredItem& before, const StoredItem& after, Written* written) {
     std::vector<IndexChange> local, global;
     for (const Index& index : schema_.indexes) {
       // Rule 4.
@@ -139,8 +143,8 @@ class ProcedureRun {
       if (units > 0) written->indexes.push_back({index.name, index.global, units});
     }
     if (!global.empty() && surroundings_->feed_is_late) return false;
-    Apply(local, after);
-    Append(std::move(global), after);
+    Apply(local, after.item);
+    Append(std::move(global), after.item);
     return true;
   }
 
@@ -188,13 +192,13 @@ class ProcedureRun {
     for (const auto& [key, value] : page.values) {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
       if (!stored) return Fail(stored.error());
-      if (selected.size + (select.may_exceed ? 0 : stored->size) >= select.size_max) {
+      if (selected.size + (select.may_exceed ? 0 : stored->size) >= select.size_max || selected.work > kWorkOfATurn) {
         selected.through = last_key;
         break;
       }
       ++selected.scanned;
       selected.size += stored->size;
-      SelectItem(select, stored->item, &selected);
+      if (Status tested = SelectItem(select, stored->item, &selected); !tested) return Fail(std::move(tested.error()));
       last_item = stored->item;
       last_key = key;
     }
@@ -210,7 +214,7 @@ class ProcedureRun {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
       if (!stored) return Fail(stored.error());
       if (index != nullptr) {
-        Append(IndexChanges(layout_, schema_, *index, "", stored->item), stored->item);
+        Append(IndexChanges(layout_, schema_, *index, {}, *stored), stored->item);
       } else if (const uint64_t expiry = ExpiryOf(schema_, stored->item, view_->now());
                  expiry != stored->expiry_seconds) {
         view_->Put({layout_.Bucket(schema_, nullptr), key}, EncodeStoredItem(stored->item, expiry));
@@ -308,12 +312,15 @@ consistent::Reply RunProcedure(std::string_view arguments, consistent::View* vie
   return ProcedureRun(arguments, view, surroundings).Dispatch();
 }
 
-void SelectItem(const SelectItems& select, std::string_view item, Selected* selected) {
-  if (!Holds(select.filter, item)) return;
+Status SelectItem(const SelectItems& select, std::string_view item, Selected* selected) {
+  const Result<bool> passes = Holds(select.filter, item, &selected->work);
+  if (!passes) return Fail(passes.error());
+  if (!*passes) return {};
   ++selected->count;
-  if (select.only_counts) return;
+  if (select.only_counts) return {};
   const Item projected = select.projection.empty() ? Item() : Project(item, select.projection);
   AppendElement(Type::kList, {{}, AsMap(select.projection.empty() ? item : projected)}, &selected->items);
+  return {};
 }
 
 }  // namespace dynamo::table

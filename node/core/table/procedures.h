@@ -19,7 +19,7 @@ struct Surroundings {
 // `arguments` and the reply: see calls.h. kCorrupt: the arguments or an object are malformed.
 consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, Surroundings* surroundings);
 
-// Adds the item to the result if it passes the filter.
-void SelectItem(const SelectItems& select, std::string_view item, Selected* selected);
+// Adds the item to the result if it passes the filter. Errors as Holds.
+Status SelectItem(const SelectItems& select, std::string_view item, Selected* selected);
 
 }  // namespace dynamo::table

@@ -10,6 +10,7 @@
 #include "node/protocol/protocol_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"
+#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -138,6 +139,7 @@ std::vector<HintCount> NodeAdmin::Hints() const {
 Async<Result<KeyLocation>> NodeAdmin::Locate(ObjectKey key) {
   ShardContext& here = shards_->front()->context();
   if (!Serving()) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster, or is starting");
+  if (Status open = CheckOpenToClients(here, key); !open) co_return Fail(std::move(open.error()));
   const KeyPtr placed = PlaceOnRing(std::move(key), here.topology());
   const ShardIndex index = here.ShardOf(placed->partition);
   Shard* owner = (*shards_)[index].get();

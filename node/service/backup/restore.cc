@@ -117,8 +117,9 @@ Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
 struct Restore::Trees {
   std::vector<peer::RestoreTree> left;  // The next one is last.
   BackupProgressPtr progress;
-  TimePoint advanced;      // When a member has last restored objects.
-  size_t next_member = 0;  // The next tree begins there.
+  TimePoint advanced;        // When a member has last restored objects.
+  size_t next_member = 0;    // The next tree begins there.
+  bool lacks_items = false;  // Of tables.
 };
 
 Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
@@ -175,7 +176,9 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   for (size_t i = std::min(most, trees->left.size()); i > 0; --i) workers.Spawn(RestoreTrees(this, trees));
   co_await workers.WaitAll();
 
-  if (!job.dry_run && !progress->cancelled) co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run);
+  if (!job.dry_run && !progress->cancelled)
+    co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run,
+                                    !trees->lacks_items && HasAllItems(*manifest));
   *over = true;
   hold.set_end(true);
   if (CheckCancelled(*progress)) *hold.mutable_result() = RestoreResultOf(*progress);
@@ -220,6 +223,9 @@ Result<std::vector<CreateBucketType>> Restore::MissingTypes(const BackupJob& job
     const BucketType type = TypeOf(backed_up);
     const BucketType* existing = shard_->TypeOf({backed_up.name(), {}, {}});
     if (existing == nullptr) {
+      // The first table then creates the type with fewer copies.
+      if (backed_up.name() == kTablesType && type.consistent() && type.n_val > shard_->topology().MemberIds().size())
+        continue;
       missing.push_back({backed_up.name(), type});
     } else if (existing->policy != type.policy || existing->datatype != type.datatype) {
       return Fail(Errc::kConflict,
@@ -400,6 +406,7 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
     const TimePoint give_up = std::min(until, trees->advanced + kTryTreeFor);
     if (code == Errc::kNotFound || code == Errc::kCorrupt || shard_->Now() >= give_up) {
       AddGap(&progress, fmt::format("not restored: objects of {}: {}", tree.index(), counts.error().message));
+      trees->lacks_items |= !tree.run().tables().empty();
       ++progress.trees_done;
       break;
     }
@@ -411,6 +418,7 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
     co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kTryTreeAgain);
   }
   if (failed > 0) {
+    trees->lacks_items |= !tree.run().tables().empty();
     AddGap(&progress, fmt::format("not restored: {} objects of {}: {}", failed, tree.index(), failure));
   }
 }

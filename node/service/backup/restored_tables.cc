@@ -36,6 +36,7 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   definition.state = table::State::kCreating;
   definition.ttl_changing_since = 0;
   definition.restored_by = run;
+  definition.restored_from = HashOf(table::Encode(job.backup, definition.schema.id)).low;
   definition.schema.id = 0;
   std::erase_if(definition.schema.indexes,
                 [](const table::Index& index) { return index.state == table::State::kDeleting; });
@@ -46,12 +47,17 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   return definition;
 }
 
+bool GoesOnWith(const table::Definition& there, const table::Definition& wanted) {
+  return there.restored_by == wanted.restored_by ||
+         (there.state == table::State::kCreating && there.restored_from == wanted.restored_from);
+}
+
 // Returns the id.
 Async<Result<uint64_t>> CreateOrResume(LocalShard* shard, table::TableHandler* tables, table::Definition definition,
                                        bool dry_run) {
   for (const TimePoint until = shard->Now() + kTryCatalogFor;;) {
     const Result<table::TablePtr> there = co_await tables->Load(definition.name);
-    if (there && (*there)->definition.restored_by == definition.restored_by) co_return (*there)->schema().id;
+    if (there && GoesOnWith((*there)->definition, definition)) co_return (*there)->schema().id;
     if (there)
       co_return Fail(Errc::kConflict, "the name is in use; delete that table first, or restore under another name");
     Result<table::Definition> created = Fail(there.error());
@@ -93,6 +99,13 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   }
   for (const table::Definition& backed_up : *definitions) {
     if (!job.bucket.empty() && job.bucket != backed_up.name) continue;
+    if (backed_up.state == table::State::kCreating) {
+      AddGap(progress.get(),
+             fmt::format(
+                 "table {} was itself being restored when the backup was made; only a restore with --as creates it",
+                 backed_up.name));
+      if (job.as.empty()) continue;
+    }
     const table::Definition definition = ForRestore(backed_up, job, run->id());
     const Result<uint64_t> id = co_await CreateOrResume(shard, tables, definition, job.dry_run);
     if (!id) {
@@ -101,9 +114,6 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
       AddGap(progress.get(), std::move(why));
       continue;
     }
-    if (backed_up.state == table::State::kCreating)
-      AddGap(progress.get(),
-             fmt::format("table {} was itself being restored when the backup was made", backed_up.name));
     peer::RestoredTable* const restored = run->add_tables();
     restored->set_bucket(table::Layout(manifest->partitions()).Bucket(backed_up.schema, nullptr));
     restored->set_name(definition.name);
@@ -111,14 +121,20 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
     ++progress->objects;
   }
   if (!job.bucket.empty() && run->tables().empty())
-    co_return Fail(Errc::kNotFound, fmt::format("backup {} has no table {}", job.backup, job.bucket));
+    co_return Fail(Errc::kNotFound, fmt::format("backup {} has no complete table {}", job.backup, job.bucket));
   co_return Status{};
 }
 
 Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
-                               const peer::RestoreRun* run) {
+                               const peer::RestoreRun* run, bool complete) {
   const TimePoint until = shard->Now() + kTryCatalogFor;
   for (const peer::RestoredTable& restored : run->tables()) {
+    if (!complete && progress->job.as.empty()) {
+      AddGap(progress.get(), fmt::format("table {0} stays CREATING, because it may lack items; to accept that, repeat "
+                                         "the restore with --table {0} --as {0}",
+                                         restored.name()));
+      continue;
+    }
     Status active;
     while (!(active = co_await Activate(tables, restored)) && active.error().code != Errc::kNotFound &&
            shard->Now() < until)
@@ -126,6 +142,12 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, B
     if (!active)
       AddGap(progress.get(), fmt::format("table {} is not active: {}", restored.name(), active.error().message));
   }
+}
+
+bool HasAllItems(const peer::BackupManifest& manifest) {
+  return manifest.partitions() == std::ranges::count_if(manifest.trees(), [](const peer::BackedUpTree& tree) {
+           return tree.consistent_type() == kTablesType && tree.unreadable() == 0;
+         });
 }
 
 const peer::RestoredTable* RestoredTableOf(const peer::RestoreRun& run, const Bytes& bucket) {

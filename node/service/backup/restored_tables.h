@@ -1,5 +1,5 @@
-// The tables of one restore. Each is created anew, and is kCreating until its items are written. Another attempt of
-// the same restore goes on with the same tables.
+// The tables of one restore. Each is created anew, and is kCreating until its items are written. Another restore
+// of the same backup goes on with the same tables.
 #pragma once
 
 #include "node/env/handler/table_handler.h"
@@ -13,8 +13,10 @@ namespace dynamo {
 // error if the job names it: kNotFound, or kConflict for a name in use. All pointers outlive the calls.
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
                                    BackupProgressPtr progress, peer::RestoreRun* run);
+// Unless all items were restored, this activates only a table whose name the job gives.
 Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
-                               const peer::RestoreRun* run);
+                               const peer::RestoreRun* run, bool complete);
+bool HasAllItems(const peer::BackupManifest& manifest);
 
 // The table that gets the items of this bucket of the backup; nullptr: none.
 const peer::RestoredTable* RestoredTableOf(const peer::RestoreRun& run, const Bytes& bucket);

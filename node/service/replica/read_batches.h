@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "node/core/topology/preference_list.h"
+#include "node/env/async/scope.h"
+#include "node/env/shard_link.h"
 #include "node/service/replica/copy_server.h"
 
 namespace dynamo {

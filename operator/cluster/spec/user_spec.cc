@@ -109,12 +109,19 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     if (ring != nullptr && !type.empty() && type != "tables" &&
         std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
       doubts.insert(fmt::format("the cluster has no bucket type {}", type));
+    for (const char* name : {"dynamodb.read", "dynamodb.write", "dynamodb.manage"}) {
+      if (!type.empty() && type != "tables" &&
+          std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
+        doubts.insert(fmt::format("{} needs a grant on the type tables", name));
+    }
     if (bucket.empty()) continue;
     const int database = IntegerIn<int>(bucket).value_or(-1);
     const int first = type == kConsistentRedisType ? kFirstConsistentDatabase : 0, last = first + kRedisDatabases - 1;
     const bool is_database = database >= first && database <= last && std::to_string(database) == bucket;
     if (bucket == "*" || SameWord(bucket, "any")) {
       doubts.insert(fmt::format("\"{}\" is the name of one bucket: leave bucket out for all", bucket));
+    } else if (type == "tables" && bucket.find_first_of("*:") != std::string::npos) {
+      doubts.insert(fmt::format("\"{}\" is not the name of a table", bucket));
     } else if (Trimmed(bucket) != bucket) {
       doubts.insert(fmt::format("the blanks in \"{}\" are part of the bucket's name", bucket));
     } else if ((type == kRedisType || type == kConsistentRedisType) && !is_database) {

@@ -62,6 +62,11 @@ Bytes CombineSets(Op op, Value a, Value b) {
   return payload;
 }
 
+uint64_t WorkOf(Op op, Value first, size_t operands) {
+  if (op == Op::kSize || op == Op::kContains) return first.payload.size() / (IsText(first.type) ? 8 : 1);
+  return first.payload.size() * (operands - 1) / 64;
+}
+
 class Machine {
  public:
   struct Operand {
@@ -86,7 +91,10 @@ class Machine {
     }
   }
 
-  bool holds() const { return status_ && stack_.size() == 1 && stack_.back().value == Truth(true); }
+  Result<bool> holds() const {
+    return status_.map([this] { return stack_.size() == 1 && stack_.back().value == Truth(true); });
+  }
+  uint64_t work() const { return work_; }
   // Valid as long as the machine is.
   Result<std::vector<Edit>> TakeEdits() {
     return status_.map([this] { return std::move(edits_); });
@@ -96,6 +104,8 @@ class Machine {
   void Execute(Op op, size_t count) {
     const std::span<const Operand> operands = std::span(stack_).last(count);
     const Operand first = operands.front();
+    work_ += count + (first.value ? WorkOf(op, *first.value, count) : 0);
+    if (work_ > kWorkOfAnItemMax) Refuse(TooMuchWork());
     const std::optional<Value> result =
         op >= Op::kEqual && op < Op::kSet ? Truth(Test(op, operands)) : Compute(op, first.value, operands.back().value);
     stack_.resize(stack_.size() - count);
@@ -183,14 +193,23 @@ class Machine {
   std::vector<Operand> stack_;
   std::forward_list<Bytes> computed_;
   size_t computed_bytes_ = 0;
+  uint64_t work_ = 0;
   std::vector<Edit> edits_;
   Status status_;
 };
 
 }  // namespace
 
-bool Holds(const Expression& condition, std::string_view item) {
-  return condition.code.empty() || Machine(condition, item).holds();
+Error TooMuchWork() {
+  return {Errc::kInvalidArgument,
+          "The expression searches large values too often; use fewer operators or a lower Limit"};
+}
+
+Result<bool> Holds(const Expression& condition, std::string_view item, uint64_t* work) {
+  if (condition.code.empty()) return true;
+  const Machine machine(condition, item);
+  if (work != nullptr) *work += machine.work();
+  return machine.holds();
 }
 
 Result<Item> Update(const Expression& update, std::string_view item) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "common/base/text.h"
@@ -16,7 +17,7 @@ namespace {
 
 constexpr size_t kExpressionBytesMax = 4096, kOperatorsMax = 300;
 // Of all paths together. A short placeholder can stand for a long name.
-constexpr size_t kResolvedNameBytesMax = 1u << 20;
+constexpr size_t kRepeatedNameBytesMax = 32u << 10;
 
 // A recursive descent. After a fault of the syntax it is at the end, so that all rules return.
 class Parser {
@@ -169,14 +170,16 @@ class Parser {
   std::string Name() {
     std::string_view name = Peek().text;
     if (Peek().kind == Kind::kNamePlaceholder) {
+      const bool is_repeated = !names_.insert(name).second;
       name = Resolve("An expression attribute name used in the document path is not defined; attribute name: ").payload;
+      name_bytes_ += is_repeated ? name.size() : 0;
     } else if (Peek().kind != Kind::kWord) {
       Unexpected();
     } else if (IsReservedWord(tokens_[at_++].text)) {
       Note(Rank::kSyntax, fmt::format("Attribute name is a reserved keyword; reserved keyword: {}", name));
     }
-    name_bytes_ += name.size();
-    if (name_bytes_ > kResolvedNameBytesMax) Note(Rank::kSyntax, "The attribute names of the expression exceed 1 MB;");
+    if (name_bytes_ > kRepeatedNameBytesMax)
+      Note(Rank::kSyntax, "The repeated attribute names of the expression exceed 32 KB;");
     return std::string(name);
   }
 
@@ -278,6 +281,7 @@ class Parser {
   Expression out_;
   std::vector<Instruction> operands_;             // What the machine's stack will hold.
   std::map<std::string_view, size_t> constants_;  // Their places, by placeholder.
+  std::set<std::string_view> names_;              // The placeholders that were used.
   Rank rank_ = Rank::kNone;
   std::string fault_;
 };

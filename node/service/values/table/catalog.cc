@@ -5,6 +5,15 @@
 
 namespace dynamo::table {
 
+namespace {
+
+Range RangeOfDefinitions(const Layout& layout) {
+  const KeyName first = layout.DefinitionOf("");
+  return {.bucket = first.bucket, .begin = first.key, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
+}
+
+}  // namespace
+
 Async<Status> Catalog::CheckType() {
   if (Status serving = shard_->CheckServing(); !serving) co_return serving;
   const ObjectKey type{kTablesType, {}, {}};
@@ -29,16 +38,45 @@ Async<Result<TablePtr>> Catalog::Load(std::string name) {
   const Record& record = found->records.front();
   cache_.erase(name);
   if (record.value.empty()) co_return Fail(NoSuchTable());
+  co_return Remember(record, found->next_version - 1);
+}
+
+Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   Result<Definition> definition = Decode<Definition>(record.value);
-  if (!definition) co_return Fail(std::move(definition.error()));
-  const Revision revision = found->next_version - 1;
+  if (!definition) return Fail(std::move(definition.error()));
   Bytes encoded = Encode(revision, definition->schema);
   const auto table = std::make_shared<const Table>(*std::move(definition), calls_->layout(), revision, record.version,
                                                    std::move(encoded));
-  // Tables that other nodes have deleted stay until then.
-  if (cache_.size() > CatalogHead::kTablesMax) cache_.clear();
-  if (table->definition.state != State::kDeleting) cache_[name] = table;
-  co_return table;
+  if (table->definition.state != State::kDeleting) cache_[table->definition.name] = table;
+  return table;
+}
+
+Async<> Catalog::KeepRefreshing() {
+  constexpr Duration kEvery = std::chrono::seconds(5);
+  for (consistent::Version known = 0;;) {
+    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kEvery);
+    if (shard_->CheckServing()) known = (co_await RefreshIfNewerThan(known)).value_or(known);
+  }
+}
+
+Async<Result<consistent::Version>> Catalog::RefreshIfNewerThan(consistent::Version known) {
+  constexpr size_t kBytesMax = 2u << 20;  // Further definitions are read when they are used.
+  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead());
+  if (!head) co_return Fail(head.error());
+  const consistent::Version changed = head->records.front().version;
+  if (changed == known) co_return known;
+  Range range = RangeOfDefinitions(calls_->layout());
+  for (size_t bytes = 0; bytes < kBytesMax; bytes += range.bytes_max) {
+    const Result<Records> page = co_await calls_->ReadRecords(range);
+    if (!page) co_return Fail(page.error());
+    for (const Record& record : page->records) {
+      if (auto table = Remember(record, page->next_version - 1); !table) co_return Fail(std::move(table.error()));
+    }
+    if (!page->through) break;
+    range.KeepAfter(*page->through);
+  }
+  std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
+  co_return changed;
 }
 
 Async<Result<TablePtr>> Catalog::FindById(uint64_t id) {
@@ -59,14 +97,14 @@ Async<Result<std::vector<std::string>>> Catalog::List(std::string after, size_t 
   const Status there = co_await CheckType();
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (!there) co_return names;
-  const KeyName first = calls_->layout().DefinitionOf("");
-  Range range{.bucket = first.bucket, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
-  for (std::optional<Bytes> through = first.key + after; through && names.size() < limit;) {
+  Range range = RangeOfDefinitions(calls_->layout());
+  const Bytes prefix = range.begin;
+  for (std::optional<Bytes> through = prefix + after; through && names.size() < limit;) {
     range.KeepAfter(*through);
     range.keys_max = static_cast<uint32_t>(limit - names.size());
     const Result<Records> page = co_await calls_->ReadRecords(range, {.with_values = false});
     if (!page) co_return Fail(page.error());
-    for (const Record& record : page->records) names.push_back(record.key.substr(first.key.size()));
+    for (const Record& record : page->records) names.push_back(record.key.substr(prefix.size()));
     through = page->through;
   }
   co_return names;

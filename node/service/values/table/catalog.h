@@ -22,6 +22,8 @@ class Catalog {
   // Never a table that was read as being deleted.
   TablePtr Cached(const std::string& name) const;
   Async<Result<TablePtr>> Load(std::string name);
+  // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
+  Async<> KeepRefreshing();
   // From the cache if possible.
   Async<Result<TablePtr>> FindById(uint64_t id);
   Async<Result<std::vector<std::string>>> List(std::string after, size_t limit);
@@ -36,6 +38,9 @@ class Catalog {
  private:
   static constexpr size_t kWaitingMax = 1u << 16;
 
+  // Returns the version of the catalog's head.
+  Async<Result<consistent::Version>> RefreshIfNewerThan(consistent::Version known);
+  Result<TablePtr> Remember(const Record& record, Revision revision);
   // Of the calls that one fence refuses, only the first reads the catalog.
   Async<Result<TablePtr>> NewerThan(TablePtr outdated);
 

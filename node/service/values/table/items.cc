@@ -1,6 +1,9 @@
 #include "node/service/values/table/items.h"
 
+#include <map>
+
 #include "node/core/table/expression/document.h"
+#include "node/core/table/expression/evaluate.h"
 #include "node/core/table/procedures.h"
 #include "node/env/async/task_group.h"
 
@@ -16,7 +19,11 @@ peer::GroupCall::Mode ReadMode(bool consistent) {
 class PageReader {
  public:
   PageReader(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request)
-      : catalog_(catalog), scope_(scope), table_(std::move(table)), request_(std::move(request)) {}
+      : catalog_(catalog),
+        scope_(scope),
+        table_(std::move(table)),
+        request_(std::move(request)),
+        whole_range_(request_.range) {}
 
   Async<Result<ItemPage>> Read() {
     for (uint64_t width = 1; !IsFull() && !at_end_ && !request_.range.empty();) {
@@ -40,6 +47,7 @@ class PageReader {
         } else if (Status read = co_await AddItemsOf(std::move(part->items)); !read) {
           co_return Fail(std::move(read.error()));
         }
+        if (all().work > kWorkOfAPageMax) co_return Fail(TooMuchWork());
         GoOnAfter(through);
         if (through) break;
       }
@@ -52,6 +60,8 @@ class PageReader {
       width =
           whole < replies.size() ? 1 : std::clamp<uint64_t>(std::min(4 * width, fitting), 1, TableCalls::kCallsAtOnce);
     }
+    if (Status selected = request_.reads_items ? co_await SelectFetched() : Status{}; !selected)
+      co_return Fail(std::move(selected.error()));
     if (IsFull()) {
       all().through = NameInRange(all().last_key).value_or(KeyName()).key;
     } else {
@@ -102,10 +112,11 @@ class PageReader {
     all().count += part.count;
     all().scanned += part.scanned;
     all().size += part.size;
+    all().work += part.work;
     all().last_key = std::move(part.last_key);
   }
 
-  // `list`: entries of a local index. An item that has left its place in the index meanwhile is passed over.
+  // `list`: entries of a local index. An item may have moved within the index since its entry was read.
   Async<Status> AddItemsOf(Bytes list) {
     const std::vector<Element> entries = Elements({Type::kList, list}).All();
     for (size_t done = 0; done < entries.size() && !IsFull();) {
@@ -116,13 +127,30 @@ class PageReader {
       for (const Result<Got>& got : items) {
         if (!got) co_return Fail(got.error());
         const std::string_view entry = entries[done++].value.payload;
-        if (IsFull() || !got->item || NameInRange(*got->item) != NameInRange(entry)) continue;
-        Selected one{{}, 0, /*scanned=*/1, ItemSize(entry), Project(entry, KeyPaths(table_->schema(), index())), {}};
-        SelectItem(request_.select, *got->item, &one);
-        Add(std::move(one));
+        if (IsFull() || !got->item) continue;
+        Add({{}, 0, /*scanned=*/1, ItemSize(entry), Project(entry, KeyPaths(table_->schema(), index())), {}});
+        fetched_[table_->layout.NameOf(table_->schema(), nullptr, entry).value_or(KeyName())] = *got->item;
         size_of_items_ += got->size;
         page_.item_units += ReadUnits(got->size);
       }
+    }
+    co_return Status{};
+  }
+
+  // In the order that the items have now.
+  Async<Status> SelectFetched() {
+    std::vector<std::pair<Bytes, std::string_view>> sorted;
+    for (const auto& [name, item] : fetched_) {
+      if (auto entry = NameInRange(item); entry && whole_range_.Contains(entry->key))
+        sorted.emplace_back(std::move(entry->key), item);
+    }
+    std::ranges::sort(sorted);
+    if (whole_range_.backward) std::ranges::reverse(sorted);
+    for (const auto& [key, item] : sorted) {
+      const uint64_t turns = all().work / kWorkOfATurn;
+      if (Status tested = SelectItem(request_.select, item, &all()); !tested) co_return tested;
+      if (all().work > kWorkOfAPageMax) co_return Fail(TooMuchWork());
+      if (all().work / kWorkOfATurn > turns) co_await scope_->Yield();
     }
     co_return Status{};
   }
@@ -131,6 +159,8 @@ class PageReader {
   Scope* scope_;
   TablePtr table_;
   PageRequest request_;  // Its range is what is left.
+  const Range whole_range_;
+  std::map<KeyName, Item> fetched_;  // For entries of an index, by their names in the table.
   ItemPage page_;
   uint64_t size_of_items_ = 0;  // That were read for entries of an index.
   bool at_end_ = false;

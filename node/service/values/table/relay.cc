@@ -33,14 +33,16 @@ Range Relay::FeedAfter(const Bytes& key) const {
 
 Async<Result<LeaderJob::Next>> Relay::Turn() {
   const Range feed = FeedAfter(delivered_);
-  const Result<ValueRoom::Share> room = co_await room_->Await(feed.bytes_max, calls_->shard()->Now() + kDelayMax);
+  Result<ValueRoom::Share> room = co_await room_->Await(std::max(feed.bytes_max, std::exchange(room_wanted_, 0)),
+                                                        calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
   const Result<Records> page = co_await calls_->ReadRecords(feed);
   if (!page) co_return Fail(page.error());
   for (std::span<const Record> left = page->records; !left.empty();) {
     oldest_us_ = left.front().written_us;
-    const Result<size_t> count = co_await DeliverSome(left);
+    const Result<size_t> count = co_await DeliverSome(left, &*room);
     if (!count) co_return Fail(count.error());
+    if (*count == 0) co_return LeaderJob::Next::kAtOnce;
     delivered_ = left[*count - 1].key;
     to_delete_ += *count;
     left = left.subspan(*count);
@@ -53,7 +55,7 @@ Async<Result<LeaderJob::Next>> Relay::Turn() {
   co_return has_backlog_ ? LeaderJob::Next::kAtOnce : LeaderJob::Next::kWhenWoken;
 }
 
-Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records) {
+Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueRoom::Share* room) {
   std::map<PartitionId, Deliver> targets;
   size_t count = 0;
   for (size_t bytes = 0; count < records.size(); ++count) {
@@ -62,6 +64,10 @@ Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records) {
     if (!entry) co_return Fail(std::move(entry.error()));
     bytes += entry->item.size() * entry->changes.size();
     if (count > 0 && bytes > kDeliveredBytesMax) break;
+    if (!room->Grow(bytes)) {
+      if (count == 0) room_wanted_ = bytes;
+      break;
+    }
     for (IndexChange& change : entry->changes) {
       std::vector<FeedEntry>& entries = targets[PartitionIn(change.bucket, change.key)].entries;
       if (entries.empty() || entries.back().key != record.key) entries.push_back({{}, {}, record.key});

@@ -27,8 +27,8 @@ class Relay {
 
  private:
   Async<Result<LeaderJob::Next>> Turn();
-  // Delivers the first records, and returns their number. The records outlive the call.
-  Async<Result<size_t>> DeliverSome(std::span<const Record> records);
+  // Delivers the first records, and returns their number; 0: the room is too small. Both outlive the call.
+  Async<Result<size_t>> DeliverSome(std::span<const Record> records, ValueRoom::Share* room);
   Async<Status> DeleteDelivered();
   Range FeedAfter(const Bytes& key) const;
 
@@ -37,7 +37,7 @@ class Relay {
   PartitionId partition_;
   LeaderJob job_;
   Bytes delivered_, deleted_;  // The last such keys. Only in memory: a new leader begins with the oldest entry.
-  size_t to_delete_ = 0;
+  size_t to_delete_ = 0, room_wanted_ = 0;
   bool deletion_due_ = false, has_backlog_ = false;
   WallMicros oldest_us_ = 0;
 };

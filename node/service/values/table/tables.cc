@@ -63,6 +63,7 @@ void Tables::OnView() {
     if (partition == kCatalogPartition) parts_->tasks.emplace(&parts_->calls, &parts_->catalog);
   }
   shard_->env.scope->Spawn(KeepReviewing());
+  shard_->env.scope->Spawn(parts_->catalog.KeepRefreshing());
 }
 
 Async<> Tables::KeepReviewing() {
