@@ -26,6 +26,16 @@ Through 64 connections only, the store `dynamo` with one difference each:
   6-nodes-ring, 12-nodes-ring   the same, and the client sends each request to its key's first owner
   2-shards           in each node
   consistent-incr    GET and INCR of one key by Redis' protocol; the bucket type `redis` is consistent, so each write is synced
+  consistent-http    the store `consistent` over HTTP
+
+Through 64 connections, GetItem and conditional PutItem of the DynamoDB API:
+
+  table                 three nodes; also says what a Scan and the deletion of an empty table cost
+  table-consistent, table-signed   with ConsistentRead; with a user
+  table-index           with a global index; also says how late the index is
+  query, query-million  each read is a Query of 100 items, in collections of 100 or in one of a million; the latter also says how
+                        much memory a Scan and a new index take
+  dynoxide, dynalite    one process with one copy on disk; they are installed with cargo and npm
 
 With 1.3 million keys, ten times a node's memory budget of 128 MiB, without anti-entropy, and with the tables in the page cache:
 
@@ -62,6 +72,7 @@ import sys
 import time
 import urllib.request
 
+import dynamodb
 import rows
 import stores
 from rows import CONNECTIONS, MIXES, ROWS, VARIANTS, Result, measure
@@ -146,6 +157,8 @@ def compare(setup: Setup, names: list[str], seconds: float, quick: bool, whole_c
             rows.charge_compactions(store, measured, whole_cycles)
             if name == "large":
                 show_restarts(store)
+            elif name in dynamodb.FURTHER_FIGURES:
+                dynamodb.FURTHER_FIGURES[name](store, measured[-1].per_second)
         after = measure_relay(setup.tools, seconds)
         for result in measured:
             result.share = 2 * result.per_second / (before.per_second + after.per_second)

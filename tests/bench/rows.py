@@ -12,6 +12,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from functools import partial
 
+import dynamodb
 import large_data
 import stores
 import tables
@@ -44,6 +45,15 @@ VARIANTS: dict[str, Start] = {
     "12-nodes-ring": partial(stores.dynamo, nodes=12, keys=MANY_NODES_KEYS, routed=True),
     "2-shards": partial(stores.dynamo, options=["--shards", "2"]),
     "consistent-incr": stores.dynamo_counter,
+    "consistent-http": partial(stores.dynamo_consistent, protocol="http"),
+    "table": dynamodb.table,
+    "table-consistent": partial(dynamodb.table, arguments=["--consistent-reads"]),
+    "table-signed": partial(dynamodb.table, signed=True),
+    "table-index": partial(dynamodb.table, indexed=True),
+    "query": partial(dynamodb.queried, collection=dynamodb.QUERIED_ITEMS),
+    "query-million": partial(dynamodb.queried, collection=dynamodb.MILLION),
+    "dynoxide": partial(dynamodb.peer, name="dynoxide"),
+    "dynalite": partial(dynamodb.peer, name="dynalite"),
     "large": large_data.OBJECTS.store,
     "large-cold": partial(large_data.OBJECTS.store, cold=True),
     "all-at-once": large_data.ALL_AT_ONCE.store,
@@ -51,7 +61,7 @@ VARIANTS: dict[str, Start] = {
     "kvrocks": large_data.KVROCKS.store,
 }
 ROWS = STORES | VARIANTS
-PEERS = ("redis", "redis-synced", "cassandra", "etcd", "cassandra-lwt", "kvrocks")
+PEERS = ("redis", "redis-synced", "cassandra", "etcd", "cassandra-lwt", "kvrocks", "dynoxide", "dynalite")
 
 
 @dataclasses.dataclass

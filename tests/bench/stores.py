@@ -20,11 +20,12 @@ import etcd
 import tables
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
+from dynamodb_client import DYNAMODB_PORT  # noqa: E402
 from nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until  # noqa: E402
 
 NETWORK = "127.0.15"
 ADDRESSES = [f"{NETWORK}.{number}" for number in range(1, 4)]
-PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT}
+PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT, "dynamodb": DYNAMODB_PORT}
 KEYS = 100_000
 CASSANDRA_WARM_UP, CASSANDRA_LWT_WARM_UP = 300, 120  # Seconds.
 NO_ANTI_ENTROPY = ("--anti-entropy-interval-ms", "0", "--anti-entropy-rescan-ms", "0", "--reap-interval-ms", "0")
@@ -186,7 +187,7 @@ def dynamo(
 
 
 @contextlib.contextmanager
-def dynamo_consistent(setup: Setup) -> Iterator[Store]:
+def dynamo_consistent(setup: Setup, protocol: str = "riak") -> Iterator[Store]:
     """Conditional writes and linearizable reads."""
     with Cluster(setup.binaries, setup.addresses(3), options=setup.options) as cluster:
         cluster.administer("type", "create", "consistent", "--policy", "consistent")
@@ -195,7 +196,7 @@ def dynamo_consistent(setup: Setup) -> Iterator[Store]:
             return cluster.ctl("put", f"consistent/ready/{node.address}", "yes", "--http", f"{node.address}:{HTTP_PORT}").returncode == 0
 
         wait_until(lambda: all(map(takes_writes, cluster.nodes)))
-        store = measured(setup, cluster.nodes, "riak")
+        store = measured(setup, cluster.nodes, protocol)
         store.bucket_type, store.arguments = "consistent", [*CONDITIONAL]
         yield store
 

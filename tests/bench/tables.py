@@ -81,11 +81,14 @@ def _threads(pid: int) -> Iterator[_Thread]:
             yield _Thread("(rocksdb:" in name, rest.startswith("S"), int((task / "schedstat").read_text().split()[0]) / 1e9)
 
 
+def process_seconds(pid: int) -> float:
+    return time.clock_gettime(~pid << 3 | 2)  # What clock_getcpuclockid returns; Python lacks that function.
+
+
 def _compaction_seconds(pid: int) -> float:
     """By subtraction, because parts of a compaction run on threads that end with it."""
-    process_clock = ~pid << 3 | 2  # What clock_getcpuclockid returns; Python lacks that function.
     others = sum(thread.seconds for thread in _threads(pid) if not thread.compacts)
-    return time.clock_gettime(process_clock) - others
+    return process_seconds(pid) - others
 
 
 def settle(pids: Sequence[int]) -> None:

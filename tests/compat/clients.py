@@ -123,8 +123,8 @@ def make_rust(folder: pathlib.Path) -> None:
     shell("cargo", "build", "--locked", "--quiet", cwd=folder)
 
 
-def make_go(folder: pathlib.Path) -> None:
-    shutil.copytree(HERE / "go-redis", folder, dirs_exist_ok=True)
+def make_go(folder: pathlib.Path, sources: str = "go-redis") -> None:
+    shutil.copytree(HERE / sources, folder, dirs_exist_ok=True)
     modules = folder.parent / "go"
     shell("env", f"GOMODCACHE={modules}/mod", f"GOCACHE={modules}/build", "GOFLAGS=-modcacherw", "CGO_ENABLED=0",
           "go", "build", "-o", "client", ".", cwd=folder)  # fmt: skip

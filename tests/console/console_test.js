@@ -65,7 +65,7 @@ function deleteAfter(context, path) {
 }
 
 before(async () => {
-  await Promise.all([startBrowser(), cluster.create(3, '--redis-port', '6379', ...kSlowly)]);
+  await Promise.all([startBrowser(), cluster.create(3, '--redis-port', '6379', '--dynamodb-port', '8000', ...kSlowly)]);
   stopNginx = await startNginx(programCalled('nginx'), cluster.admin);
   await cluster.ctl('type', 'create', 'redis', '--policy', 'siblings');
   await cluster.ctl('type', 'create', 'counters', '--datatype', 'counter');
@@ -592,6 +592,30 @@ test('shows the consistent databases of Redis', async () => {
   await page.getByRole('link', { name: 'lock', exact: true }).click();
   await see(page, 'String of 4 B');
   await see(page, /leads in term \d+/);
+});
+
+test('pages through the items of a table', async () => {
+  const call = async (operation, request) => {
+    const url = Object.assign(new URL(cluster.store(1, '/')), { port: 8000 });
+    const headers = { 'X-Amz-Target': `DynamoDB_20120810.${operation}` };
+    const body = JSON.stringify({ TableName: 'orders', ...request });
+    const response = await fetch(url, { method: 'POST', headers, body });
+    assert(response.ok, await response.text());
+  };
+  await call('CreateTable', {
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'N' }],
+  });
+  const digits = '1234567890'.repeat(3);
+  for (let i = 0; i < 26; i++) await call('PutItem', { Item: { id: { N: digits + i }, note: { S: '<b>é</b>' } } });
+  await page.goto(`${kPrefixed}#tables`);
+  await page.getByRole('link', { name: 'orders' }).click();
+  await see(page, digits);
+  await shootLightAndDark(page, 'table');
+  await page.getByRole('button', { name: 'Next items' }).click();
+  await until('the last item is shown', async () => (await page.locator('.items tbody tr').count()) === 1);
+  await see(page, '"<b>é</b>"');
 });
 
 test('plans a join, and shows partitions that move', async () => {

@@ -13,7 +13,7 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
-list(APPEND service_sources ${consistent_sources})
+list(APPEND service_sources ${consistent_sources} "${PROJECT_SOURCE_DIR}/node/core/table/procedures.cc")
 set(service_bugs "${CMAKE_CURRENT_BINARY_DIR}/service_bugs")
 set(source_names)
 set(planted_sources "${service_bugs}/planted_bugs.cc")
@@ -88,6 +88,10 @@ dynamo_program_test(sim_seeds_n sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..150 --every ${every} --jobs 2 --only ring=always --only n=changes)
 dynamo_program_test(sim_storms sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..1000 --every ${every} --jobs 2 --only consistent=storm)
+dynamo_program_test(sim_storms_tables sim PROPERTIES PROCESSORS 2
+  COMMAND simulate --seeds 1..1000 --every ${every} --jobs 2 --only consistent=storm --only tables=always)
+dynamo_program_test(sim_seeds_tables sim PROPERTIES PROCESSORS 2
+  COMMAND simulate --seeds 1..300 --every ${every} --jobs 2 --only tables=always)
 
 # What failed once does not fail again. And tests that cannot fail prove nothing: each
 # planted bug has to be found. Sanitizers would add nothing but time to either.
@@ -101,6 +105,10 @@ if(NOT DYNAMO_SANITIZE)
     dynamo_program_test(sim_short_finds_${bug} sim-short COMMAND simulate_bugs --seeds 1..500 --plant ${bug} --expect-violation)
   endforeach()
   dynamo_program_test(sim_short_storms sim-short COMMAND simulate_bugs --seeds 1..100 --only consistent=storm)
+  dynamo_program_test(sim_short_storms_tables sim-short
+    COMMAND simulate_bugs --seeds 1..60 --only consistent=storm --only tables=always)
+  dynamo_program_test(sim_short_finds_fence-not-read sim-short
+    COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --only tables=always --plant fence-not-read --expect-violation)
   dynamo_program_test(sim_short_finds_no-fetch sim-short
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   # The next seeds, as many as CI has time for.

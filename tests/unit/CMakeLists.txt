@@ -2,4 +2,4 @@
 foreach(layer IN ITEMS base cli http kube tls users env adapter api node operator manifests tools)
   add_subdirectory(${layer})
 endforeach()
-dynamo_soak(thread core protocol service)
+dynamo_soak(thread core table protocol service)

@@ -7,11 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from steps import expect, run
-
-
-def equal(found: Any, wanted: Any) -> None:
-    expect(found == wanted, f"{found!r} instead of {wanted!r}")
+from steps import equal, expect, run
 
 
 def plain(host: str, port: int, prefix: str) -> None:

@@ -20,3 +20,7 @@ def run(steps: list[tuple[str, Callable[[], None]]]) -> None:
 def expect(condition: bool, what: object) -> None:
     if not condition:
         raise AssertionError(what)
+
+
+def equal(found: object, wanted: object) -> None:
+    expect(found == wanted, f"{found!r} instead of {wanted!r}")

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/core/version/ordered_bucket.h"
 #include "tests/sim/cluster/plan.h"
 
 namespace dynamo::sim {
@@ -170,8 +171,9 @@ void Administrators::Rival(Rng rng) {
 void Administrators::ChangeN(Rng rng) {
   if (!MayBegin()) return;
   if (Newest()->HasConsistentTypes() && rng.Chance(0.5)) {
-    const uint32_t other = Newest()->types.at(ConsistentPlan::kType).n_val == 3 ? 5 : 3;
-    return cluster_->clients().Spawn(RunChangeOfN(this, ConsistentPlan::kType, other, rng, false));
+    const char* const type = HasTables(*Newest()) && rng.Chance(0.7) ? kTablesType : ConsistentPlan::kType;
+    const uint32_t other = Newest()->types.at(type).n_val == 3 ? 5 : 3;
+    return cluster_->clients().Spawn(RunChangeOfN(this, type, other, rng, false));
   }
   const uint32_t least = cluster_->config().n_val;
   const auto n_val = static_cast<uint32_t>(rng.Between(least, least + kNMore));

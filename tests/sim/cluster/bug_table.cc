@@ -49,6 +49,7 @@ bool PrintBugRow(const BugRow& row) {
   options.reduction.redis_always = says("Redis commands");
   options.reduction.backups_always = says("backups");
   options.reduction.storm = says("storms");
+  options.reduction.tables = says("with tables");
   for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
     if (!Shows(seed, options)) continue;
     const auto shrunk = Shrink(seed, options, options.reduction.storm ? 0 : kShrinkRuns);

@@ -40,6 +40,7 @@ Async<Result<CommandsReply>> Handle(RedisHandler* handler, CommandsRequest reque
 Async<Result<NamePage>> Handle(ListingHandler* handler, ListRequest request) {
   co_return co_await handler->List(std::move(request));
 }
+Async<Status> Handle(table::TableHandler* tables, SimCluster::TablesCall call) { return call(tables); }
 struct TimedCall {
   consistent::Call call;
   Duration timeout;
@@ -289,6 +290,11 @@ Async<Result<NamePage>> SimCluster::List(size_t node, ListRequest request, Durat
 Async<Result<Bytes>> SimCluster::RunInGroup(size_t node, consistent::Call call, Duration timeout, Duration limit) {
   const auto shard_of = [](SimNode& target, ShardIndex shard) { return &target.service().shard(shard); };
   return Call<Bytes>(node, shard_of, TimedCall{std::move(call), timeout}, limit);
+}
+
+Async<Status> SimCluster::OnTables(size_t node, TablesCall call, Duration limit) {
+  const auto tables_of = [](SimNode& target, ShardIndex shard) { return &target.service().tables(shard); };
+  return Call<void>(node, tables_of, std::move(call), limit);
 }
 
 Async<Result<uint64_t>> SimCluster::Change(size_t node, TopologyChange change, Duration limit) {

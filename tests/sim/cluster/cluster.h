@@ -21,6 +21,10 @@ namespace dynamo::consistent {
 struct Call;
 }
 
+namespace dynamo::table {
+class TableHandler;
+}
+
 namespace dynamo::sim {
 
 struct SimClusterConfig {
@@ -102,6 +106,8 @@ class SimCluster {
   };
   Async<Status> SetProperties(size_t node, BucketChange change, Duration limit);
   Async<Result<NamePage>> List(size_t node, ListRequest request, Duration limit);
+  using TablesCall = std::function<Async<Status>(table::TableHandler*)>;
+  Async<Status> OnTables(size_t node, TablesCall call, Duration limit);
   // To the shard of the call's partition.
   Async<Result<Bytes>> RunInGroup(size_t node, consistent::Call call, Duration timeout, Duration limit);
 

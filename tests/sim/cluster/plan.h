@@ -70,6 +70,7 @@ struct ConsistentPlan {
   Duration think_max{1'000'000}, timeout_max{5'000'000};
   // Shares of the operations.
   double reads = 0.4, disturbances = 0;
+  bool tables = false;  // There are also clients of a table, whose type has the same N.
 };
 
 // Backups.

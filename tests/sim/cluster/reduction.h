@@ -46,6 +46,8 @@ struct Reduction {
   bool consistent_always = false, no_consistent = false;
   // "consistent=storm": the seed draws a storm (storm.h) instead.
   bool storm = false;
+  // "tables=always": the seed or the storm also has a table, and so a consistent type.
+  bool tables = false;
 
   void ApplyTo(Plan* plan) const;
   std::string ToString() const;

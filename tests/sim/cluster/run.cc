@@ -22,6 +22,7 @@
 #include "tests/sim/cluster/redis_workload.h"
 #include "tests/sim/cluster/ring_watch.h"
 #include "tests/sim/cluster/storm.h"
+#include "tests/sim/cluster/table_workload.h"
 #include "tests/sim/cluster/trees.h"
 
 namespace dynamo::sim {
@@ -69,7 +70,9 @@ class Run {
       DrawBackups(world_.MakeRng("backups"), options.reduction.backups_always, &plan_);
     }
     if (!options.reduction.no_consistent) {
-      DrawConsistent(world_.MakeRng("consistent"), options.reduction.consistent_always, &plan_);
+      DrawConsistent(world_.MakeRng("consistent"), options.reduction.consistent_always || options.reduction.tables,
+                     &plan_);
+      plan_.consistent.tables = options.reduction.tables;
     }
     options_.reduction.ApplyTo(&plan_);
     plan_.AddSpares();
@@ -89,6 +92,8 @@ class Run {
     if (created) created = RedisWorkload::CreateBucketType(&cluster, plan_);
     ConsistentWorkload consistent(&cluster, plan_.consistent, say_);
     if (created) created = consistent.Create();
+    TableWorkload tables(&cluster, plan_.consistent);
+    if (created) created = tables.Create();
     if (!created) {
       Report({"P15", "", "a bucket type is not created: " + created.error().message});
       return Finish(cluster);
@@ -113,6 +118,7 @@ class Run {
     commands.Start(&clients);
     listings.Start(&clients);
     consistent.Start(&clients);
+    tables.Start(&clients);
     backups.Start();
     chaos.Start();
     if (plan_.chaos.ChangesRing()) LookAtRing(&invariants);
@@ -127,12 +133,14 @@ class Run {
       Settle(cluster, clients, chaos, backups, &invariants);
     }
     if (!broken()) JudgeConsistent(cluster, consistent);
+    if (!broken() && plan_.consistent.tables) JudgeConsistent(cluster, tables);
     if (!broken()) Judge(cluster, workload, data, commands, listings, backups, invariants);
     result_.operations = workload.counts();
     result_.operations.Add(data.counts());
     result_.operations.Add(commands.counts());
     result_.operations.Add(listings.counts());
     result_.operations.Add(consistent.counts());
+    result_.operations.Add(tables.counts());
     result_.faults = chaos.counts();
     result_.begun = clients.begun();
     result_.struck = chaos.struck();
@@ -294,7 +302,7 @@ class Run {
     for (const std::string& what : wrong) Report({"P6", "", "before any read " + what});
   }
 
-  void JudgeConsistent(SimCluster& cluster, ConsistentWorkload& consistent) {
+  void JudgeConsistent(SimCluster& cluster, auto& consistent) {
     if (plan_.consistent.clients == 0) return;
     for (oracle::Violation& violation : world_.Await(cluster.clients(), consistent.Check()))
       Report(std::move(violation));

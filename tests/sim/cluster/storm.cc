@@ -9,6 +9,7 @@
 #include "tests/sim/cluster/administrators.h"
 #include "tests/sim/cluster/consistent_workload.h"
 #include "tests/sim/cluster/ring_watch.h"
+#include "tests/sim/cluster/table_workload.h"
 
 namespace dynamo::sim {
 namespace {
@@ -60,22 +61,30 @@ class Storm {
         say_(say),
         rng_(world_->MakeRng("storm")),
         workload_(cluster, plan.consistent, say),
+        tables_(cluster, plan.consistent),
         clients_(cluster, std::nullopt),
         administrators_(cluster, say, nullptr) {}
 
   std::vector<oracle::Violation> Run() {
     Status created = cluster_->Create();
     if (created) created = workload_.Create();
+    if (created) created = tables_.Create();
     if (!created) return {{"P15", "", created.error().message}};
     workload_.Start(&clients_);
+    tables_.Start(&clients_);
     cluster_->network().config() = plan_.noise;
     for (const TimePoint end = world_->now() + plan_.duration; world_->now() < end; Strike())
       world_->RunFor(Duration(rng_.Between(0, plan_.between_max.count())));
     if (const std::string why = Calm(); !why.empty()) return {{"P15", "", "after the storm: " + why}};
-    return world_->Await(cluster_->clients(), workload_.Check());
+    const std::vector<oracle::Violation> violations = world_->Await(cluster_->clients(), workload_.Check());
+    return violations.empty() ? world_->Await(cluster_->clients(), tables_.Check()) : violations;
   }
 
-  const OperationCounts& counts() const { return workload_.counts(); }
+  OperationCounts counts() const {
+    OperationCounts all = workload_.counts();
+    all.Add(tables_.counts());
+    return all;
+  }
 
  private:
   void Strike() {
@@ -157,6 +166,7 @@ class Storm {
   std::function<void(const std::string&)> say_;
   Rng rng_;
   ConsistentWorkload workload_;
+  TableWorkload tables_;
   Clients clients_;
   Administrators administrators_;
 };
@@ -168,6 +178,8 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   RunResult result;
   result.seed = seed;
   result.plan = DrawStorm(world.MakeRng("plan"));
+  result.plan.consistent.tables = options.reduction.tables;
+  if (options.reduction.tables) result.plan.consistent.clients = 1;
   SimClusterConfig config = result.plan.cluster;
   const auto say = Instrument(options, &world, &config);
   SimCluster cluster(&world, std::move(config));

@@ -6,7 +6,7 @@
 
 namespace dynamo::sim {
 
-// Of the reduction only `storm` counts.
+// Of the reduction only `storm` and `tables` count.
 RunResult RunStorm(uint64_t seed, const RunOptions& options);
 
 }  // namespace dynamo::sim

@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+"""Tests, on three nodes, the behaviour of tables that the comparison with Dynoxide cannot show.
+
+usage: tests/compat/dynamodb_cases.py BINARIES [TEST...]
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import decimal
+import pathlib
+import random
+import sys
+import tempfile
+import time
+import unittest
+from typing import Any
+
+from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema
+from dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
+from nodes import ADMIN_PORT, Cluster, wait_until
+
+ADDRESSES = [f"127.0.34.{number}" for number in range(1, 4)]
+
+
+def signed_by(name: str, secret: str = SECRET, host: str = ADDRESSES[0], other_body: bytes | None = None) -> TableClient:
+    from botocore import auth, awsrequest, credentials
+
+    def sign(headers: dict[str, str], body: bytes) -> dict[str, str]:
+        request = awsrequest.AWSRequest("POST", f"http://{host}:{DYNAMODB_PORT}/", headers, other_body or body)
+        auth.SigV4Auth(credentials.Credentials(name, secret), "dynamodb", "eu-west-1").add_auth(request)
+        return dict(request.headers)
+
+    return TableClient(host, sign)
+
+
+def key(number: int = 0) -> Json:
+    return {"p": {"S": "a"}, "s": {"N": str(number)}}
+
+
+ALL_OF_A = {"KeyConditionExpression": "p = :p", "ExpressionAttributeValues": {":p": {"S": "a"}}}
+
+
+class Tables(unittest.TestCase):
+    cluster: Cluster
+
+    def setUp(self) -> None:
+        self.node, self.table = signed_by("app"), self.id().rpartition(".")[2]
+        local = {"IndexName": "local", "KeySchema": key_schema("p", "l"), "Projection": {"ProjectionType": "KEYS_ONLY"}}
+        self.call("CreateTable", KeySchema=key_schema("p", "s"), AttributeDefinitions=attribute_definitions(p="S", s="N", l="N"),
+                  LocalSecondaryIndexes=[local], BillingMode="PAY_PER_REQUEST")  # fmt: skip
+
+    def call(self, operation: str, **request: Any) -> Json:
+        return self.node.call(operation, TableName=self.table, **request)
+
+    def send(self, operation: str, **request: Any) -> Json:
+        return self.node.send(operation, {"TableName": self.table, **request})
+
+    def test_only_a_right_signature_is_accepted(self) -> None:
+        unsigned = TableClient(ADDRESSES[0], lambda headers, _: {"X-Amz-Target": headers["X-Amz-Target"]})
+        for client, error in ((unsigned, "MissingAuthenticationToken"), (signed_by("unknown"), "UnrecognizedClient"),
+                              (signed_by("app", "wrong"), "InvalidSignature"), (signed_by("app", other_body=b" {}"), "InvalidSignature")):  # fmt: skip
+            self.assertEqual(client.send("ListTables", {}).get("error"), f"{error}Exception")
+
+    def test_each_operation_needs_its_permission_on_each_table(self) -> None:
+        self.node.create_table("granted", p="S", s="N")
+        put = [{"PutRequest": {"Item": key(7)}}]
+        for operation, request, allowed in (
+            ("GetItem", {"Key": key()}, {"read"}), ("Query", ALL_OF_A, {"read"}), ("Scan", {}, {"read"}),
+            ("BatchGetItem", {"RequestItems": {"granted": {"Keys": [key()]}}}, {"read"}), ("Scan", {"TableName": self.table}, set()),
+            ("PutItem", {"Item": key()}, {"write"}), ("UpdateItem", {"Key": key()}, {"write"}), ("DeleteItem", {"Key": key()}, {"write"}),
+            ("DeleteItem", {"Key": key(), "ReturnValues": "ALL_OLD"}, set()), ("DescribeTable", {}, {"read", "write", "manage"}),
+            ("BatchWriteItem", {"RequestItems": {"granted": put, self.table: put}}, set()), ("UpdateTable", {"TableClass": "STANDARD"}, {"manage"}),
+        ):  # fmt: skip
+            for name in ("read", "write", "manage"):
+                error = signed_by(name).send(operation, {"TableName": "granted", **request}).get("error")
+                self.assertEqual(error, None if name in allowed else "AccessDeniedException", (name, operation))
+        self.assertEqual(self.node.scan(TableName="granted"), [])
+        self.assertEqual(signed_by("read").call("ListTables")["TableNames"], ["granted"])
+
+    def test_sums_are_exact_or_refused(self) -> None:
+        draw, exact = random.Random(1), decimal.Context(prec=300)
+        for _ in range(300):
+            a, b = (f"{draw.choice('+-')}{''.join(draw.choices('00999125', k=draw.randint(1, 38)))}e{draw.randint(-8, 8)}" for _ in "ab")
+            wanted = exact.normalize(exact.subtract(decimal.Decimal(a), decimal.Decimal(b)))
+            answer = self.send("UpdateItem", Key=key(), UpdateExpression="SET n = :a - :b", ReturnValues="UPDATED_NEW",
+                               ExpressionAttributeValues={":a": {"N": a}, ":b": {"N": b}})  # fmt: skip
+            found = answer.get("error") or decimal.Decimal(answer["Attributes"]["n"]["N"])
+            self.assertEqual(found, wanted if len(wanted.as_tuple().digits) <= 38 else "ValidationException", (a, b))
+
+    def test_an_item_has_400_kib_and_a_page_ends_after_one_mib(self) -> None:
+        items = [key(number) | {"v": {"S": "x" * (400 * 1024 - 6)}} for number in range(1, 8)]
+        for item in items:
+            self.call("PutItem", Item=item)
+        self.assertIn("size", self.send("PutItem", Item=items[0] | {"w": {"S": ""}})["message"])
+        for operation, request in (("Scan", {}), ("Query", ALL_OF_A)):
+            pages = [page["Items"] for page in self.node.pages(operation, TableName=self.table, **request)]
+            self.assertTrue(pages == [items[:3], items[3:6], items[6:]], list(map(len, pages)))
+
+    def test_a_local_index_fetches_what_it_lacks(self) -> None:
+        items = [key(number) | {"l": {"N": str(-number)}, "v": {"S": f"v{number}"}} for number in (3, 2, 1)]
+        for item in items:
+            self.call("PutItem", Item=item)
+        self.assertEqual(self.call("Query", IndexName="local", Select="ALL_ATTRIBUTES", **ALL_OF_A)["Items"], items)
+        self.assertEqual(self.call("Query", IndexName="local", ProjectionExpression="v", **ALL_OF_A)["Items"], [{"v": i["v"]} for i in items])
+
+    def test_a_local_index_returns_items_that_move_during_the_query(self) -> None:
+        def move(rounds: int) -> None:
+            writer, draw = signed_by("app", host=ADDRESSES[1]), random.Random(1)
+            for _ in range(rounds):
+                puts = [{"PutRequest": {"Item": key(number) | {"l": {"N": str(draw.random())}}}} for number in range(10)]
+                writer.call("BatchWriteItem", RequestItems={self.table: puts})
+
+        move(1)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            moving = pool.submit(move, 100)
+            while not moving.done():
+                places = [float(item["l"]["N"]) for item in self.call("Query", IndexName="local", Select="ALL_ATTRIBUTES", **ALL_OF_A)["Items"]]
+                self.assertEqual((len(places), places), (10, sorted(places)))
+            moving.result()
+
+    def test_an_expression_cannot_search_a_long_list_very_often(self) -> None:
+        self.call("PutItem", Item=key() | {"a": {"L": [{"S": ""}] * 100_000}})
+        for operation, parameter in (("Scan", "FilterExpression"), ("DeleteItem", "ConditionExpression")):
+            request = {parameter: f"s IN ({', '.join(['size(a)'] * 90)})"}
+            self.assertIn("too often", self.send(operation, Key=key(), **request).get("message", ""))
+        self.assertEqual(self.call("Scan", Select="COUNT", FilterExpression="s < size(a)")["Count"], 1)
+
+    def test_a_table_that_lacks_items_stays_creating_until_a_restore_completes_it(self) -> None:
+        items = [key() | {"p": {"S": letter}} for letter in "abcdefghijkl"]
+        for item in items:
+            self.call("PutItem", Item=item)
+        with tempfile.TemporaryDirectory() as folder:
+            self.cluster.administer("backup", "create", f"file://{folder}")
+            restore = ("backup", "restore", f"file://{folder}", "--table", self.table)
+            for index in sorted(pathlib.Path(folder).glob("indexes/*/*")):
+                self.send("DeleteTable")
+                wait_until(lambda: "error" in self.send("DescribeTable"))
+                hidden = index.rename(index.with_suffix(".hidden"))
+                printed = self.cluster.ctl(*restore, "--admin", f"{ADDRESSES[0]}:{ADMIN_PORT}")
+                hidden.rename(index)
+                if "stays CREATING" in printed.stdout + printed.stderr:
+                    break
+            self.assertEqual(self.call("DescribeTable")["Table"]["TableStatus"], "CREATING")
+            self.cluster.administer(*restore)
+        self.assertCountEqual(self.call("Scan")["Items"], items)
+
+    def test_ttl_deletes_an_item_with_its_index_entries(self) -> None:
+        self.node.add_index(self.table, "global", l="N")
+        now = int(time.time())
+        for number, expiry in enumerate((now - 1, now + 3600, 1)):
+            self.call("PutItem", Item=key(number) | {"l": {"N": str(expiry)}})
+        self.call("UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "l"})
+        wait_until(lambda: self.node.indexes_are_active(self.table))
+        for index in (None, "local", "global"):
+            wait_until(lambda index=index: self.call("Scan", IndexName=index)["Count"] < 3)
+            self.assertCountEqual([item["s"]["N"] for item in self.call("Scan", IndexName=index)["Items"]], "12")
+
+    def test_a_restore_creates_a_table_with_its_indexes(self) -> None:
+        self.node.add_index(self.table, "global", l="N")
+        items = [{"p": {"S": f"é{number}"}, "s": {"N": "1"}, "l": {"N": str(number)}} for number in range(40)]
+        for item in items:
+            self.call("PutItem", Item=item)
+        with tempfile.TemporaryDirectory() as folder:
+            self.cluster.administer("backup", "create", f"file://{folder}")
+            restore = ("backup", "restore", f"file://{folder}", "--table", self.table)
+            self.assertRaisesRegex(RuntimeError, "name is in use", self.cluster.administer, *restore)
+            self.cluster.administer(*restore, "--as", "copy")
+        wait_until(lambda: len(self.node.scan(TableName="copy", IndexName="global")) >= len(items))
+        for index in (None, "local", "global"):
+            self.assertCountEqual(self.node.scan(TableName="copy", IndexName=index), items)
+        self.assertIn("copy", self.cluster.administer("table", "list").split())
+        self.assertIn("global, ACTIVE: l (HASH)", self.cluster.administer("table", "describe", "copy"))
+
+    def test_another_node_sees_a_table_that_is_created_again_with_other_keys(self) -> None:
+        other = signed_by("app", host=ADDRESSES[1])
+        other.call("PutItem", TableName=self.table, Item=key())
+        self.call("DeleteTable")
+        wait_until(lambda: "error" in self.send("DescribeTable"))
+        self.node.create_table(self.table, q="B")
+        other.call("PutItem", TableName=self.table, Item={"q": {"B": "AA=="}})
+        self.assertEqual(self.call("Scan")["Items"], [{"q": {"B": "AA=="}}])
+
+    def test_questions_of_tools_get_true_answers(self) -> None:
+        self.assertEqual(self.node.call("DescribeEndpoints")["Endpoints"][0]["Address"], f"{ADDRESSES[0]}:{DYNAMODB_PORT}")
+        self.assertIn("TableMaxReadCapacityUnits", self.node.call("DescribeLimits"))
+        backups = self.call("DescribeContinuousBackups")["ContinuousBackupsDescription"]
+        self.assertEqual(backups["PointInTimeRecoveryDescription"], {"PointInTimeRecoveryStatus": "DISABLED"})
+
+
+def main() -> int:
+    make_botocore_importable()
+    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, WITH_DYNAMODB) as Tables.cluster:
+        require_signatures(Tables.cluster, *(user(name, name, table="granted") for name in ("read", "write", "manage")))
+        return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

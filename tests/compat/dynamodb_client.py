@@ -1,0 +1,83 @@
+"""A client of the DynamoDB API that sends any JSON, checks nothing and repeats nothing."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import zlib
+from collections.abc import Callable, Iterator
+from typing import Any
+
+DYNAMODB_PORT = 8000
+WITH_DYNAMODB = ("--dynamodb-port", str(DYNAMODB_PORT))
+Json = dict[str, Any]
+
+# A server without users checks only the form of the signature.
+_HEADERS = {
+    "Content-Type": "application/x-amz-json-1.0",
+    "X-Amz-Date": "20260101T000000Z",
+    "Authorization": "AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
+}
+
+
+class Refused(Exception):
+    def __init__(self, answer: Json) -> None:
+        super().__init__(answer)
+        self.kind = answer["error"]
+
+
+def key_schema(*names: str) -> list[Json]:
+    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"))]
+
+
+def attribute_definitions(**types: str) -> list[Json]:
+    return [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]
+
+
+class TableClient:
+    def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers) -> None:
+        self._sign = sign
+        self._connection = http.client.HTTPConnection(host, DYNAMODB_PORT, timeout=60)
+
+    def send(self, operation: str, request: Json) -> Json:
+        """The answer to a refused request has the members "error", which is the type without its prefix, and "message"."""
+        headers, sent = {**_HEADERS, "X-Amz-Target": f"DynamoDB_20120810.{operation}"}, json.dumps(request).encode()
+        self._connection.request("POST", "/", sent, self._sign(headers, sent))
+        response = self._connection.getresponse()
+        body = response.read()
+        assert response.getheader("x-amz-crc32") == str(zlib.crc32(body)), body
+        answer: Json = json.loads(body or b"{}")
+        if response.status != 200:
+            answer["error"] = answer.pop("__type").rpartition("#")[2]
+            answer["message"] = answer.pop("Message", answer.get("message", ""))
+        return answer
+
+    def call(self, operation: str, **request: Any) -> Json:
+        answer = self.send(operation, request)
+        if "error" in answer:
+            raise Refused(answer)
+        return answer
+
+    def create_table(self, name: str, **key_types: str) -> None:
+        self.call("CreateTable", TableName=name, KeySchema=key_schema(*key_types),
+                  AttributeDefinitions=attribute_definitions(**key_types), BillingMode="PAY_PER_REQUEST")  # fmt: skip
+
+    def add_index(self, table: str, name: str, **key_types: str) -> None:
+        index = {"IndexName": name, "KeySchema": key_schema(*key_types), "Projection": {"ProjectionType": "ALL"}}
+        self.call("UpdateTable", TableName=table, AttributeDefinitions=attribute_definitions(**key_types),
+                  GlobalSecondaryIndexUpdates=[{"Create": index}])  # fmt: skip
+
+    def indexes_are_active(self, table: str) -> bool:
+        indexes = self.call("DescribeTable", TableName=table)["Table"].get("GlobalSecondaryIndexes", [])
+        return all(index["IndexStatus"] == "ACTIVE" for index in indexes)
+
+    def pages(self, operation: str, **request: Any) -> Iterator[Json]:
+        while True:
+            page = self.call(operation, **request)
+            yield page
+            if "LastEvaluatedKey" not in page:
+                return
+            request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+
+    def scan(self, **request: Any) -> list[Json]:
+        return [item for page in self.pages("Scan", **request) for item in page["Items"]]

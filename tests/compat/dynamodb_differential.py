@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""Sends the same random requests to Dynoxide and to a random one of three nodes, and compares the answers.
+
+Prints how often each known difference (dynamodb_differences.py) has occurred. The exit code is 1 after any other.
+"""
+
+from __future__ import annotations
+
+import argparse
+import collections
+import json
+import pathlib
+import random
+import sys
+import time
+from typing import Any
+
+from dynamodb_client import WITH_DYNAMODB, Json, Refused, TableClient
+from dynamodb_differences import Case, reason_for
+from dynamodb_peers import dynoxide, serving
+from dynamodb_requests import ON_ITEMS, Requests
+from nodes import Cluster, wait_until
+
+ADDRESSES, REFERENCE = ["127.0.31.1", "127.0.31.2", "127.0.31.3"], "127.0.31.9"
+REQUESTS_OF_A_TABLE = 500
+INDEX_DELAY_SECONDS_MAX = 10
+# Lists whose order the API leaves open.
+UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "Responses", "ItemCollectionMetrics"}
+# Ids and times; the states of changes, which take no time in one store and some in the other; and what Dynoxide lacks.
+NOT_COMPARED = {"TableId", "TableArn", "IndexArn", "CreationDateTime", "LastIncreaseDateTime", "LastDecreaseDateTime",
+                "NumberOfDecreasesToday", "LastUpdateToPayPerRequestDateTime", "TableStatus", "IndexStatus", "Backfilling",
+                "TableThroughputModeSummary", "WarmThroughput"}  # fmt: skip
+
+
+def in_order(values: list[Any]) -> list[Any]:
+    return sorted(values, key=lambda value: json.dumps(value, sort_keys=True))
+
+
+def normal(node: Any, name: str = "", parent: str = "") -> Any:
+    if isinstance(node, list):
+        elements = [normal(element) for element in node]
+        return in_order(elements) if name in UNORDERED or parent in UNORDERED else elements
+    if not isinstance(node, dict):
+        return node
+    if "TableStatus" in node:
+        node.setdefault("DeletionProtectionEnabled", False)
+    return {key: normal(value, key, name) for key, value in node.items() if key not in NOT_COMPARED}
+
+
+def all_pages(client: TableClient, operation: str, request: Json) -> Json:
+    """The order of a Scan, and of items with equal index keys, is open. So all pages of all segments are compared."""
+    first = client.send(operation, request)
+    if "error" in first or request.get("ExclusiveStartKey") or (request.get("TotalSegments") or 1) > 3:
+        return first if "error" in first else {}
+    parts = [request | {"Segment": segment} for segment in range(request.get("TotalSegments") or 0)]
+    pages = [first] if not parts and "LastEvaluatedKey" not in first else [page for part in parts or [request] for page in client.pages(operation, **part)]
+    assert all(page["ScannedCount"] == request["Limit"] for page in pages if "LastEvaluatedKey" in page)
+    items = normal([item for page in pages for item in page.get("Items", [])])
+    whole: Json = {name: sum(page[name] for page in pages) for name in ("Count", "ScannedCount")} | {"Items": in_order(items)}
+    if operation == "Query" and request["IndexName"] == "local":
+        whole["order"] = [item.get("lk") for item in items]
+    return whole | ({"ConsumedCapacity": first.get("ConsumedCapacity")} if len(pages) == 1 else {})
+
+
+def answer_of(client: TableClient, operation: str, request: Json) -> Json:
+    if operation == "Scan" or (operation == "Query" and request.get("IndexName")):
+        try:
+            return all_pages(client, operation, request)
+        except Refused as at_a_later_page:
+            return dict(at_a_later_page.args[0])
+    answer = client.send(operation, request)
+    if operation == "UpdateTable" and "error" not in answer:
+        wait_until(lambda: client.indexes_are_active(request["TableName"]))
+        answer = client.call("DescribeTable", TableName=request["TableName"])
+    if operation == "DeleteTable" and "error" not in answer:
+        wait_until(lambda: "error" in client.send("DescribeTable", request))
+    return dict(normal(answer))
+
+
+def drop_tables(client: TableClient, keep: str = "") -> None:
+    for table in client.call("ListTables")["TableNames"]:
+        if table != keep:
+            client.call("UpdateTable", TableName=table, DeletionProtectionEnabled=False)
+            answer_of(client, "DeleteTable", {"TableName": table})
+
+
+class Comparison:
+    def __init__(self) -> None:
+        self.nodes, self.reference = [TableClient(address) for address in ADDRESSES], TableClient(REFERENCE)
+        self.outcomes: collections.Counter[str] = collections.Counter()
+        self.unknown: list[Case] = []
+
+    def run_table(self, seed: int) -> None:
+        requests, chooser = Requests(seed), random.Random(seed)
+        for client in (self.nodes[0], self.reference):
+            drop_tables(client)
+            client.call("CreateTable", **requests.definition)
+        for _ in range(REQUESTS_OF_A_TABLE):
+            case = self.compare(chooser.choice(self.nodes), requests.definition, *requests.next())
+            if case.ours == case.theirs:
+                self.outcomes["equal errors" if "error" in case.ours else "equal results"] += 1
+                continue
+            if reason := reason_for(case):
+                self.outcomes[reason] += 1
+            else:
+                self.unknown.append(case)
+            if "error" not in case.ours or "error" not in case.theirs:
+                self.align(requests, case.operation)
+
+    def compare(self, node: TableClient, table: Json, operation: str, request: Json) -> Case:
+        theirs = answer_of(self.reference, operation, request)
+        deadline = time.monotonic() + INDEX_DELAY_SECONDS_MAX
+        while True:
+            case = Case(operation, request, answer_of(node, operation, request), theirs, table)
+            may_be_behind = request.get("IndexName") == "global" and "error" not in case.ours and "error" not in theirs
+            if case.ours == theirs or not may_be_behind or reason_for(case) or time.monotonic() > deadline:
+                return case
+
+    def align(self, requests: Requests, operation: str) -> None:
+        """Removes what the two stores may now hold differently."""
+        both = (self.nodes[0], self.reference)
+        if operation not in ON_ITEMS:
+            for client in both:
+                drop_tables(client, keep=requests.table)
+        elif operation not in ("GetItem", "BatchGetItem", "Query", "Scan"):
+            ours, theirs = (normal(client.scan(TableName=requests.table)) for client in both)
+            for item in (item for item in ours + theirs if item not in ours or item not in theirs):
+                for client in both:
+                    client.call("DeleteItem", TableName=requests.table, Key={name: item[name] for name in requests.keys[""]})
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binaries", type=pathlib.Path)
+    parser.add_argument("--requests", type=int, default=5000)
+    parser.add_argument("--seed", type=int, default=0)
+    arguments = parser.parse_args()
+    with serving(dynoxide(), REFERENCE), Cluster(arguments.binaries.resolve(), ADDRESSES, 8, WITH_DYNAMODB):
+        comparison = Comparison()
+        for table in range(arguments.requests // REQUESTS_OF_A_TABLE):
+            comparison.run_table(arguments.seed + table)
+    for case in comparison.unknown:
+        print(json.dumps(case._asdict()), file=sys.stderr)
+    for outcome, count in comparison.outcomes.most_common():
+        print(f"{count:7} {outcome}")
+    print(f"{comparison.outcomes.total() + len(comparison.unknown)} requests, {len(comparison.unknown)} unknown differences")
+    return 1 if comparison.unknown else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

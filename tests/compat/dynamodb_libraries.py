@@ -1,0 +1,86 @@
+"""The unchanged libraries for DynamoDB: how each is installed and run. All of them sign their requests, and repeat none."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import sys
+from collections.abc import Callable
+
+from clients import HERE, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install, shell
+from dynamodb_client import DYNAMODB_PORT, Json
+from nodes import Cluster
+
+TABLE_STEPS = ("table", "item", "condition", "query", "batch")
+SECRET = "the-secret-of-all-test-users"
+Words = list[str | pathlib.Path]
+
+
+def user(name: str, *permissions: str, table: str = "") -> Json:
+    """The name is also the id of the access key."""
+    grant = {"permissions": [f"dynamodb.{each}" for each in permissions], "on": {"type": "tables"} | ({"bucket": table} if table else {})}
+    return {"name": name, "access_keys": [{"id": name, "secret": SECRET}], "grants": [grant]}
+
+
+def require_signatures(cluster: Cluster, *others: Json) -> None:
+    """Restarts the nodes with the user "app", who may do everything."""
+    users = cluster.nodes[0].data_directory.parent / "users.yaml"
+    users.write_text(json.dumps({"users": [user("app", "read", "write", "manage"), *others]}))
+    for node in cluster.nodes:
+        node.options += ["--auth-users-file", str(users), "--auth-allow-plaintext", "true"]
+    cluster.restart(cluster.nodes)
+
+
+def library(name: str, folder: str, inputs: list[pathlib.Path], make: Callable[[pathlib.Path], None],
+            program: Callable[[pathlib.Path], Words], steps: tuple[str, ...]) -> Client:  # fmt: skip
+    """The program gets the endpoint and the name for a new table."""
+
+    def command(installed: pathlib.Path, host: str, prefix: str) -> Words:
+        endpoint = f"http://{host}:{DYNAMODB_PORT}"
+        return ["env", f"AWS_ENDPOINT_URL={endpoint}", "AWS_ACCESS_KEY_ID=app", f"AWS_SECRET_ACCESS_KEY={SECRET}", "AWS_REGION=us-east-1",
+                "AWS_DEFAULT_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1",
+                *program(installed), endpoint, prefix]  # fmt: skip
+
+    return Client(name, folder, inputs, make, command, steps or TABLE_STEPS)
+
+
+def make_venv(folder: pathlib.Path) -> None:
+    shell(sys.executable, "-m", "venv", folder / "venv")
+    pip_install(folder, "--no-compile", "boto3", "pynamodb", "celery", "aws-lambda-powertools")
+
+
+def python(name: str, *steps: str, origin: str = "PyPI") -> Client:
+    return library(f"{origin} {name}", "dynamodb-python", [], make_venv,
+                   lambda folder: [folder / "venv" / "bin" / "python", PYTHON / "table_client.py", name], steps)  # fmt: skip
+
+
+def node(name: str, *steps: str) -> Client:
+    inputs = [*sorted((HERE / "node-dynamodb").iterdir()), HERE / "node" / "steps.cjs"]
+    return library(f"npm {name}", "dynamodb-node", inputs, lambda folder: make_node_modules(folder, inputs),
+                   lambda folder: ["node", folder / "client.js", name], steps)  # fmt: skip
+
+
+def java(name: str, *steps: str) -> Client:
+    return library(f"Maven {name}", "dynamodb-java", sorted((HERE / "java-dynamodb").rglob("*.*")), lambda folder: make_java(folder, "java-dynamodb"),
+                   lambda folder: ["java", "-cp", f"{folder}/target/classes:{folder}/target/dependency/*", "TableCompat", name], steps)  # fmt: skip
+
+
+BOTO3 = python("boto3")
+TABLE_CLIENTS = [
+    python("awscli", "table", "item", "query", origin="Debian"),
+    BOTO3,
+    python("pynamodb"),
+    python("celery", "item"),
+    python("aws-lambda-powertools", "table", "condition"),
+    node("@aws-sdk/lib-dynamodb"),
+    node("electrodb"),
+    node("connect-dynamodb", "item"),
+    java("awssdk", "table", "item", "condition", "query"),
+    java("dynamodb-lock-client", "table", "condition"),
+    library("Go aws-sdk-go-v2", "dynamodb-go", sorted((HERE / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
+            lambda folder: [folder / "client"], ("table", "item", "condition", "query")),
+]  # fmt: skip
+
+
+def make_botocore_importable() -> None:
+    sys.path[:0] = map(str, install_all([BOTO3])[BOTO3.name].glob("venv/lib/*/site-packages"))

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""Checks the generator of requests and a node against botocore's model of DynamoDB.
+
+usage: tests/compat/dynamodb_model.py BINARIES
+
+The generator must send every parameter of the supported operations. The node must notice a wrong JSON type in each
+parameter, which shows that it ignores none, and must refuse each other operation by name.
+"""
+
+from __future__ import annotations
+
+import collections
+import pathlib
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from dynamodb_client import WITH_DYNAMODB, TableClient
+from dynamodb_libraries import make_botocore_importable
+from dynamodb_requests import NOT_OFFERED, Requests
+from nodes import Cluster
+
+ADDRESS = "127.0.32.1"
+# Dynoxide lacks these operations; dynamodb_cases.py sends them.
+NOT_GENERATED = {"DescribeContinuousBackups", "DescribeLimits", "DescribeEndpoints"}
+ELEMENT, ENTRY = "[]", "any"
+Path = tuple[str, ...]
+
+
+def children(shape: Any) -> dict[str, Any]:
+    if shape.type_name == "structure":
+        return dict(shape.members) if shape.name != "AttributeValue" else {}
+    return {ELEMENT: shape.member} if shape.type_name == "list" else {ENTRY: shape.value} if shape.type_name == "map" else {}
+
+
+def parameters(shape: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
+    for name, child in children(shape).items():
+        yield (*path, name), child.name if child.name == "AttributeValue" else child.type_name
+        yield from parameters(child, (*path, name))
+
+
+def has(node: Any, path: Path) -> bool:
+    if not path or not isinstance(node, list if path[0] == ELEMENT else dict):
+        return not path and node is not None
+    inner = node if path[0] == ELEMENT else node.values() if path[0] == ENTRY else [node.get(path[0])]
+    return any(has(each, path[1:]) for each in inner)
+
+
+def only(path: Path, value: Any) -> Any:
+    for name in reversed(path):
+        value = [value] if name == ELEMENT else {name: value}
+    return value
+
+
+def faults_of(operation: Any, generated: list[Any], node: TableClient) -> Iterator[str]:
+    name = operation.name
+    if not generated:
+        if name not in NOT_GENERATED and node.send(name, {}).get("message") != f"{name} is not supported":
+            yield f"{name} is neither generated nor refused by name"
+        return
+    for path, kind in parameters(operation.input_shape):
+        if path[0] in NOT_OFFERED.get(name, ()) and len(path) > 1:
+            continue
+        if not any(has(request, path) for request in generated):
+            yield f"the generator lacks {name} {'.'.join(path)}"
+        if kind == "AttributeValue":  # The node reads values only after the other parameters are valid.
+            continue
+        answer = node.send(name, {"TableName": "table"} | only(path, 7 if kind in ("structure", "list", "map") else [7]))
+        if answer.get("error") != "SerializationException" and answer.get("message") != f"{path[0]} is not supported":
+            yield f"the node ignores {name} {'.'.join(path)}: {answer}"
+
+
+def main() -> int:
+    make_botocore_importable()
+    import botocore.session
+
+    model = botocore.session.get_session().get_service_model("dynamodb")
+    generated = collections.defaultdict(list)
+    for requests in map(Requests, range(20)):
+        for operation, request in (make() for make in (requests.next, requests.on_tables) for _ in range(200)):
+            generated[operation].append(request)
+    count = sum(len(list(parameters(model.operation_model(name).input_shape))) for name in generated)
+    print(f"{len(generated)} operations with {count} parameters are generated")
+    with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS, "127.0.32.2", "127.0.32.3"], 8, WITH_DYNAMODB):
+        node = TableClient(ADDRESS)
+        faults = [fault for name in model.operation_names for fault in faults_of(model.operation_model(name), generated[name], node)]
+    print(*faults, f"{len(faults)} differences from the model", sep="\n")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

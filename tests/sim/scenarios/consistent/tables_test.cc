@@ -1,0 +1,246 @@
+// The rules of docs/dev/tables.md that storms need many seeds for, and tables beside backups, full disks and
+// minorities.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "node/service/values/table/table_calls.h"
+#include "tests/lib/table_items.h"
+#include "tests/sim/cluster/table_workload.h"
+#include "tests/sim/scenarios/backup_jobs.h"
+#include "tests/sim/scenarios/consistent/consistent_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Has the table Orders with its global index. Calls go through the node `at`.
+class OrdersCluster : public TestCluster {
+ public:
+  explicit OrdersCluster(std::string_view bug = kNoBug, size_t members = 3, uint32_t n_val = 3)
+      : TestCluster(ConfigWith(bug, members)) {
+    Must(CreateType(this, {kTablesType, {ConflictPolicy::kConsistent, n_val}}));
+    table::Definition definition = table::Orders();
+    definition.schema.indexes.push_back(table::ByTag());
+    Must(On(tables().Create(definition)));
+    orders = Must(On(tables().Load("orders")));
+  }
+
+  table::Tables& tables() { return ShardOf(*this, at).values().tables(); }
+  template <class T>
+  T On(Async<T> call) {
+    return world().Await(node(at).scope(0), std::move(call));
+  }
+
+  static table::Item Order(int number, const std::string& tag = "tag", size_t bytes = 1, uint64_t ttl = 0) {
+    return table::ItemWith({{"pk", table::Text("ann")},
+                            {"sk", table::Text(std::to_string(number))},
+                            {"tag", table::Text(tag)},
+                            {"text", table::Text(std::string(bytes, 'x'))},
+                            {"ttl", table::Number(std::to_string(ttl))}});
+  }
+  table::Written::Outcome Write(table::Item item, table::WriteItem::Kind kind = table::WriteItem::Kind::kPut) {
+    return Must(On(tables().Write(orders, {kind, std::move(item)}))).outcome;
+  }
+  const table::Index* global() const { return &orders->schema().indexes.back(); }
+  std::vector<table::Item> Scan(const table::Index* index = nullptr) {
+    return Must(On(ReadAllPages(
+        &tables(), orders, {orders->layout.Segment(orders->schema(), index), {index != nullptr ? index->id : 0}})));
+  }
+  ObjectKey KeyOf(const table::Item& item, const table::Index* index = nullptr) {
+    const table::KeyName name = orders->layout.NameOf(orders->schema(), index, item).value();
+    return {kTablesType, name.bucket, name.key};
+  }
+  // A tag whose index entry has another first owner than the items, and than the catalog.
+  std::string TagElsewhere() {
+    const table::KeyName catalog = orders->layout.CatalogHead();
+    for (std::string tag = "t";; tag += 't') {
+      const size_t owner = WalkOf(KeyOf(Order(0, tag), global()))[0];
+      if (owner != WalkOf(KeyOf(Order(0)))[0] && owner != WalkOf({kTablesType, catalog.bucket, catalog.key})[0])
+        return tag;
+    }
+  }
+  void DeleteTable() {
+    table::Definition next = orders->definition;
+    next.state = table::State::kDeleting;
+    Must(On(tables().Replace(orders, next)));
+  }
+  bool Stores(const ObjectKey& key) {
+    const Bytes* stored = StoredAt(WalkOf(key)[0], key);
+    return stored != nullptr && !Must(table::ValueOfObject(*stored)).empty();
+  }
+
+  size_t at = 0;
+  table::TablePtr orders;
+
+ private:
+  static SimClusterConfig ConfigWith(std::string_view bug, size_t members) {
+    SimClusterConfig config = ConsistentCluster::Config(members);
+    config.planted = bug;
+    config.service.fetches_before_catch_up = UINT32_MAX;
+    return config;
+  }
+};
+
+void TablesHoldOnlyWithout(std::string_view bug, bool (*holds)(OrdersCluster&), uint32_t n_val = 3) {
+  for (const std::string_view planted : {kNoBug, bug}) {
+    OrdersCluster cluster(planted, 3, n_val);
+    EXPECT_EQ(holds(cluster), planted == kNoBug) << planted;
+  }
+}
+
+Async<bool> ExpireNow(OrdersCluster* cluster, ObjectKey key) {
+  co_await cluster->tables().Expire(PlaceOnRing(std::move(key), *cluster->NewestTopology()));
+  co_return true;
+}
+
+TEST(Tables, RenewedItemDoesNotExpire) {
+  TablesHoldOnlyWithout("expiry-not-checked", [](OrdersCluster& cluster) {
+    const table::Item renewed = cluster.Order(1, "tag", 1, cluster.client_clock().WallNow() / 1'000'000 + 3600);
+    cluster.Write(renewed);
+    // As an owner would that has missed the renewal.
+    cluster.On(ExpireNow(&cluster, cluster.KeyOf(renewed)));
+    return cluster.Scan().size() == 1;
+  });
+}
+
+TEST(Tables, LateCopyOfADeliveryChangesNothing) {
+  TablesHoldOnlyWithout("mark-not-stored", [](OrdersCluster& cluster) {
+    const table::Item item = cluster.Order(1);
+    cluster.Write(item);
+    cluster.Write(item, table::WriteItem::Kind::kDelete);
+    cluster.RunFor(1s);
+    const table::Layout layout = cluster.orders->layout;
+    const ObjectKey source = cluster.KeyOf(item), target = cluster.KeyOf(item, cluster.global());
+    const PartitionId from = PartitionIn(source.bucket, source.key);
+    const table::Deliver late{{{item, {{target.bucket, target.key}}, layout.FeedEntry(from, 1).key}}};
+    Must(cluster.Await(cluster.RunInGroup(
+        0, table::CallOn({layout.Mark(PartitionIn(target.bucket, target.key), from)}, late), 5s, 6s)));
+    return cluster.Scan(cluster.global()).empty();
+  });
+}
+
+TEST(Tables, EntryThatArrivesAfterDeleteTableIsDeleted) {
+  const auto holds = [](OrdersCluster& cluster) {
+    for (int attempt = 0; attempt < 8; ++attempt) {
+      const table::Item item = cluster.Order(1, cluster.TagElsewhere());
+      const ObjectKey entry = cluster.KeyOf(item, cluster.global());
+      const size_t source = cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+      cluster.CutLink(source, cluster.WalkOf(entry)[0]);
+      cluster.Write(item);
+      cluster.DeleteTable();
+      cluster.RunFor(5s);
+      cluster.network().HealAll();
+      cluster.RunFor(30s);
+      if (cluster.Stores(entry)) return false;
+      table::Definition again = table::Orders();
+      again.schema.indexes.push_back(table::ByTag());
+      Must(cluster.On(cluster.tables().Create(again)));
+      cluster.orders = Must(cluster.On(cluster.tables().Load("orders")));
+    }
+    return true;
+  };
+  TablesHoldOnlyWithout("purge-before-feeds", holds, /*n_val=*/1);
+}
+
+TEST(Tables, LeaderThatMissedManyChangesReadsWholePages) {
+  TablesHoldOnlyWithout("range-of-own-names", [](OrdersCluster& cluster) {
+    const std::vector<size_t> walk = cluster.WalkOf(cluster.KeyOf(cluster.Order(0)));
+    cluster.at = walk[1];
+    for (int i = 100; i < 400; ++i) cluster.Write(cluster.Order(i));
+    cluster.Crash({walk[0]});
+    for (int i = 100; i < 400; ++i) cluster.Write(cluster.Order(i), table::WriteItem::Kind::kDelete);
+    std::vector<table::Item> large;
+    for (int i = 400; i < 430; ++i) cluster.Write(large.emplace_back(cluster.Order(i, "tag", 400'000)));
+    cluster.StartAll();
+    cluster.RunFor(30s);
+    const table::PageRequest by_twos{cluster.orders->layout.Segment(cluster.orders->schema(), nullptr), {}, 2};
+    return Must(cluster.On(ReadAllPages(&cluster.tables(), cluster.orders, by_twos))) == large;
+  });
+}
+
+TEST(Tables, LateFeedRefusesWritesUntilItIsDelivered) {
+  OrdersCluster cluster(kNoBug, 3, /*n_val=*/1);
+  const table::Item item = cluster.Order(1, cluster.TagElsewhere());
+  cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+  cluster.Crash({cluster.WalkOf(cluster.KeyOf(item, cluster.global()))[0]});
+  EXPECT_EQ(cluster.Write(item), table::Written::Outcome::kDone);
+  cluster.RunFor(70s);
+  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kIndexesBehind);
+  cluster.StartAll();
+  cluster.RunFor(10s);
+  EXPECT_EQ(cluster.Scan(cluster.global()), std::vector{item});
+  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kDone);
+}
+
+TEST(Tables, MinorityAnswersOnlyReadsThatNeedNotBeConsistent) {
+  OrdersCluster cluster;
+  const table::Item item = cluster.Order(1);
+  cluster.Write(item);
+  cluster.RunFor(1s);
+  cluster.Crash({1, 2});
+  EXPECT_EQ(cluster.Scan(), std::vector{item});
+  EXPECT_EQ(cluster.On(cluster.tables().Get(cluster.orders, item, {}, /*consistent=*/true)).error().code,
+            Errc::kUnavailable);
+}
+
+TEST(Tables, NodeKnowsAllTablesWithoutTheCatalogAlsoAfterAnotherWasDeleted) {
+  OrdersCluster cluster;
+  table::Definition kept = table::Orders();
+  kept.name = "kept";
+  Must(cluster.On(cluster.tables().Create(kept)));
+  cluster.RunFor(6s);
+  cluster.DeleteTable();
+  cluster.RunFor(6s);
+  cluster.Crash({1, 2});
+  EXPECT_EQ(cluster.tables().Cached("orders"), nullptr);
+  cluster.orders = cluster.tables().Cached("kept");
+  ASSERT_NE(cluster.orders, nullptr);
+  EXPECT_TRUE(cluster.Scan().empty());
+}
+
+TEST(Tables, AreDeletedFromFullDisks) {
+  OrdersCluster cluster;
+  for (int i = 0; i < 2; ++i) cluster.Write(cluster.Order(i));
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
+  cluster.RunFor(10s);
+  EXPECT_EQ(cluster.On(cluster.tables().Write(cluster.orders, {{}, cluster.Order(5)})).error().code, Errc::kReadOnly);
+  EXPECT_EQ(cluster.Write(cluster.Order(0), table::WriteItem::Kind::kDelete), table::Written::Outcome::kDone);
+  cluster.DeleteTable();
+  cluster.RunFor(30s);
+  EXPECT_FALSE(cluster.Stores(cluster.KeyOf(cluster.Order(1))));
+  EXPECT_TRUE(Must(cluster.On(cluster.tables().Tasks())).empty());
+}
+
+TEST(Tables, SizeIsCountedOnceTheTableIsAMinuteOld) {
+  OrdersCluster cluster;
+  for (int i = 0; i < 3; ++i) cluster.Write(cluster.Order(i));
+  for (const uint64_t items : {0, 0, 3}) {
+    EXPECT_EQ(cluster.tables().SizeOf(cluster.orders, 0).items, items);
+    cluster.RunFor(61s);
+  }
+}
+
+TEST(Tables, RestoreBuildsTheIndexesAgainAndRefusesANameInUse) {
+  OrdersCluster cluster(kNoBug, 5);
+  for (int i = 0; i < 20; ++i) cluster.Write(cluster.Order(i));
+  const std::vector<table::Item> items = cluster.Scan();
+  ASSERT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).state, BackupProgress::State::kDone);
+  cluster.Write(cluster.Order(99));
+  BackupJob restore = JobOf(BackupJob::Kind::kRestore);
+  EXPECT_THAT(RunJob(cluster, 1, restore).gaps,
+              ::testing::ElementsAre(::testing::HasSubstr("table orders: the name is in use")));
+  restore.type = kTablesType;
+  restore.bucket = "orders";
+  EXPECT_EQ(RunJob(cluster, 1, restore).state, BackupProgress::State::kFailed);
+  restore.as = "copy";
+  EXPECT_THAT(RunJob(cluster, 1, restore).gaps, ::testing::IsEmpty());
+  cluster.RunFor(1s);
+  cluster.orders = Must(cluster.On(cluster.tables().Load("copy")));
+  EXPECT_TRUE(cluster.orders->definition.settled());
+  EXPECT_EQ(cluster.Scan(), items);
+  for (const table::Index& index : cluster.orders->schema().indexes) EXPECT_EQ(cluster.Scan(&index), items);
+}
+
+}  // namespace
+}  // namespace dynamo::sim

@@ -1,0 +1,1 @@
+dynamo_test(table_test USES dynamo_table LABELS unit)
