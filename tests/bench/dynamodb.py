@@ -95,12 +95,17 @@ def show_index_delay(store: Store, writes_per_second: float) -> None:
             key, began = {"S": f"probe {len(delays)}"}, time.monotonic()
             node.call("PutItem", TableName=TABLE, Item={"pk": key, "sk": key})
             written = asked = time.monotonic()
-            while not node.call("Query", TableName=TABLE, IndexName=INDEX, KeyConditionExpression="sk = :k", ExpressionAttributeValues={":k": key})["Count"]:
+            while not node.call("Query", TableName=TABLE, IndexName=INDEX, KeyConditionExpression="sk = :k", ExpressionAttributeValues={":k": key})[
+                "Count"
+            ]:
                 asked = time.monotonic()
             latencies.append(written - began)
             delays.append(asked - written)
         load.result()
-    print(f"medians at half load: PutItem {1e6 * statistics.median(latencies):,.0f} us, index delay {1e6 * statistics.median(delays):,.0f} us", flush=True)
+    print(
+        f"medians at half load: PutItem {1e6 * statistics.median(latencies):,.0f} us, index delay {1e6 * statistics.median(delays):,.0f} us",
+        flush=True,
+    )
 
 
 def show_memory(store: Store, _: float) -> None:

@@ -59,7 +59,8 @@ class Tables(unittest.TestCase):
     def test_only_a_right_signature_is_accepted(self) -> None:
         unsigned = TableClient(ADDRESSES[0], lambda headers, _: {"X-Amz-Target": headers["X-Amz-Target"]})
         for client, error in ((unsigned, "MissingAuthenticationToken"), (signed_by("unknown"), "UnrecognizedClient"),
-                              (signed_by("app", "wrong"), "InvalidSignature"), (signed_by("app", other_body=b" {}"), "InvalidSignature")):  # fmt: skip
+                              (signed_by("app", "wrong"), "InvalidSignature"),
+                              (signed_by("app", other_body=b" {}"), "InvalidSignature")):  # fmt: skip
             self.assertEqual(client.send("ListTables", {}).get("error"), f"{error}Exception")
 
     def test_each_operation_needs_its_permission_on_each_table(self) -> None:

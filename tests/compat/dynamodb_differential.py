@@ -53,7 +53,11 @@ def all_pages(client: TableClient, operation: str, request: Json) -> Json:
     if "error" in first or request.get("ExclusiveStartKey") or (request.get("TotalSegments") or 1) > 3:
         return first if "error" in first else {}
     parts = [request | {"Segment": segment} for segment in range(request.get("TotalSegments") or 0)]
-    pages = [first] if not parts and "LastEvaluatedKey" not in first else [page for part in parts or [request] for page in client.pages(operation, **part)]
+    pages = (
+        [first]
+        if not parts and "LastEvaluatedKey" not in first
+        else [page for part in parts or [request] for page in client.pages(operation, **part)]
+    )
     assert all(page["ScannedCount"] == request["Limit"] for page in pages if "LastEvaluatedKey" in page)
     items = normal([item for page in pages for item in page.get("Items", [])])
     whole: Json = {name: sum(page[name] for page in pages) for name in ("Count", "ScannedCount")} | {"Items": in_order(items)}

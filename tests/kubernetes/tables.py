@@ -24,11 +24,23 @@ CONFIG = {"dynamodb-port": 8000}
 
 
 def run_pod(kube: Kubernetes, secret: str) -> str:
-    container = {"name": "app", "image": "localhost/app:1", "command": ["python3", "-c", PROGRAM], "envFrom": [{"secretRef": {"name": secret}}],
-                 "env": [{"name": "AWS_EC2_METADATA_DISABLED", "value": "true"}],
-                 "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "allowPrivilegeEscalation": False,
-                                     "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}}
-    kube.apply(json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": secret}, "spec": {"restartPolicy": "Never", "containers": [container]}}))
+    container = {
+        "name": "app",
+        "image": "localhost/app:1",
+        "command": ["python3", "-c", PROGRAM],
+        "envFrom": [{"secretRef": {"name": secret}}],
+        "env": [{"name": "AWS_EC2_METADATA_DISABLED", "value": "true"}],
+        "securityContext": {
+            "runAsNonRoot": True,
+            "runAsUser": 65532,
+            "allowPrivilegeEscalation": False,
+            "capabilities": {"drop": ["ALL"]},
+            "seccompProfile": {"type": "RuntimeDefault"},
+        },
+    }
+    kube.apply(
+        json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": secret}, "spec": {"restartPolicy": "Never", "containers": [container]}})
+    )
     wait_for("the pod to end", 180, lambda: kube.get("pods", secret)["status"]["phase"] in ("Succeeded", "Failed"))
     printed = kube.kubectl("logs", secret).strip()
     if not printed.startswith("milk from"):
@@ -55,8 +67,11 @@ def setup(kube: Kubernetes) -> None:
     clusters.install(kube)
     kube.apply(clusters.cluster("demo", config=CONFIG))
     kube.apply(resource("DynamoUser", "shop", cluster="closed", grants=[{"permissions": ["dynamodb.read", "dynamodb.write", "dynamodb.manage"]}]))
-    kube.apply(clusters.cluster("closed", replicas=1, racks=[{"name": "a"}], replication={"factor": 1}, config=CONFIG,
-                                tls={"clients": "Optional"}, auth={"enabled": True}))
+    kube.apply(
+        clusters.cluster(
+            "closed", replicas=1, racks=[{"name": "a"}], replication={"factor": 1}, config=CONFIG, tls={"clients": "Optional"}, auth={"enabled": True}
+        )
+    )
 
 
 def teardown(kube: Kubernetes) -> None:

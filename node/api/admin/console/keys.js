@@ -33,7 +33,8 @@ export function forgetKeys() {
   seen.buckets = seen.keys = seen.object = seen.where = null;
 }
 
-const typesOfKeys = () => known.topology.types.filter(({ name, policy }) => name !== 'tables' || policy !== 'consistent');
+const typesOfKeys = () =>
+  known.topology.types.filter(({ name, policy }) => name !== 'tables' || policy !== 'consistent');
 const typeCalled = (type) => known.topology?.types.find(({ name }) => encode(name) === type);
 const isConsistent = (type) => typeCalled(type)?.policy === 'consistent';
 
@@ -660,7 +661,12 @@ export function keysView(address, changed) {
     changed();
   };
   if ([seen.buckets, seen.keys, seen.object].some((answer) => answer?.problem?.who === 'user')) {
-    return h('div', { class: 'keys', 'data-key': 'sign-in' }, h('h1', null, 'Keys'), signIn(() => readAgain(changed)));
+    return h(
+      'div',
+      { class: 'keys', 'data-key': 'sign-in' },
+      h('h1', null, 'Keys'),
+      signIn(() => readAgain(changed)),
+    );
   }
   return h(
     'div',

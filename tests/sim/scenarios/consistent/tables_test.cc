@@ -60,6 +60,18 @@ class OrdersCluster : public TestCluster {
         return tag;
     }
   }
+  // With one copy: returns an item whose fence the catalog's node cannot raise. Calls then go through that node.
+  table::Item CutAnItemFromTheCatalog() {
+    const table::KeyName catalog = orders->layout.CatalogHead();
+    at = WalkOf({kTablesType, catalog.bucket, catalog.key})[0];
+    for (std::string key = "k";; key += 'k') {
+      table::Item item =
+          table::ItemWith({{"pk", table::Text(key)}, {"sk", table::Text(key)}, {"tag", table::Text(key)}});
+      if (WalkOf(KeyOf(item))[0] == at) continue;
+      CutLink(at, WalkOf(KeyOf(item))[0]);
+      return item;
+    }
+  }
   void DeleteTable() {
     table::Definition next = orders->definition;
     next.state = table::State::kDeleting;
@@ -102,6 +114,35 @@ TEST(Tables, RenewedItemDoesNotExpire) {
     cluster.On(ExpireNow(&cluster, cluster.KeyOf(renewed)));
     return cluster.Scan().size() == 1;
   });
+}
+
+TEST(Tables, NameIsNotFreeWhileAPartitionTakesWrites) {
+  const auto holds = [](OrdersCluster& cluster) {
+    const table::Item item = cluster.CutAnItemFromTheCatalog();
+    cluster.DeleteTable();
+    const bool exists = cluster.On(cluster.tables().Load("orders")).has_value();
+    cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+    return cluster.Write(item) == table::Written::Outcome::kDone && exists;
+  };
+  TablesHoldOnlyWithout("name-freed-before-fence", holds, /*n_val=*/1);
+}
+
+TEST(Tables, DeleteWithAnOldDefinitionLeavesNoEntryInANewIndex) {
+  const auto holds = [](OrdersCluster& cluster) {
+    const table::Item item = cluster.CutAnItemFromTheCatalog();
+    table::Definition next = cluster.orders->definition;
+    next.schema.indexes.emplace_back(table::ByTag()).name = "added";
+    Must(cluster.On(cluster.tables().Replace(cluster.orders, next)));
+    const table::TablePtr newer = Must(cluster.On(cluster.tables().Load("orders")));
+    cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+    Must(cluster.On(cluster.tables().Write(newer, {{}, item})));
+    cluster.Write(item, table::WriteItem::Kind::kDelete);
+    cluster.network().HealAll();
+    cluster.RunFor(30s);
+    cluster.orders = newer;
+    return cluster.Scan(cluster.global()).empty();
+  };
+  TablesHoldOnlyWithout("index-before-fence", holds, /*n_val=*/1);
 }
 
 TEST(Tables, LateCopyOfADeliveryChangesNothing) {
