@@ -182,6 +182,16 @@ class Tables(unittest.TestCase):
         other.call("PutItem", TableName=self.table, Item={"q": {"B": "AA=="}})
         self.assertEqual(self.call("Scan")["Items"], [{"q": {"B": "AA=="}}])
 
+    def test_a_batch_over_two_tables_finds_one_that_is_created_again(self) -> None:
+        other, put = signed_by("app", host=ADDRESSES[1]), [{"PutRequest": {"Item": key()}}]
+        other.create_table("beside", p="S", s="N")
+        other.scan(TableName=self.table)
+        self.call("DeleteTable")
+        wait_until(lambda: "error" in self.send("DescribeTable"))
+        self.node.create_table(self.table, p="S", s="N")
+        self.assertEqual(other.call("BatchWriteItem", RequestItems={"beside": put, self.table: put})["UnprocessedItems"], {})
+        self.assertEqual(self.call("Scan")["Items"], [key()])
+
     def test_questions_of_tools_get_true_answers(self) -> None:
         self.assertEqual(self.node.call("DescribeEndpoints")["Endpoints"][0]["Address"], f"{ADDRESSES[0]}:{DYNAMODB_PORT}")
         self.assertIn("TableMaxReadCapacityUnits", self.node.call("DescribeLimits"))

@@ -131,6 +131,20 @@ Async<Result<table::Got>> GetOfBatch(const Request& request, const TableBatch& b
                              batch.given["ConsistentRead"].flag());
 }
 
+Async<Result<table::Written>> WriteOfBatch(Request* request, table::TablePtr table, Parameter entry, table::Item item) {
+  using enum table::WriteItem::Kind;
+  return request->tables->Write(std::move(table), {entry["PutRequest"] ? kPut : kDelete, std::move(item)});
+}
+
+// Another table may have the name by now. Repeating the whole batch would write the items of other tables twice.
+Async<Result<table::Written>> WriteToSuccessor(Request* request, table::TablePtr deleted, Parameter entry) {
+  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, deleted->definition.name);
+  if (!table) co_return Fail(table.error());
+  Result<table::Item> item = ItemOfEntry(**table, entry, /*writes=*/true);
+  if (!item) co_return Fail(std::move(item.error()));
+  co_return co_await WriteOfBatch(request, *table, entry, *std::move(item));
+}
+
 }  // namespace
 
 Async<Answer> BatchGetItem(Request* request) {
@@ -154,6 +168,8 @@ Async<Answer> BatchGetItem(Request* request) {
           goes_on && out.size() + table::kItemSizeMax <= kBatchAnswerBytesMax && request->GrowMemory(2 * out.size());
       if (goes_on && !got && got.error().code == Errc::kTooLarge) {
         got = co_await GetOfBatch(*request, batch, i, SIZE_MAX);
+        if (got && got->item && !request->GrowMemory(2 * out.size() + MeasureJson(table::AsMap(*got->item))))
+          got = Fail(Errc::kOverloaded, kTooManyBodies);
         goes_on = got.has_value();
       }
       if (!got && got.error().code == Errc::kNotFound) co_return Fail(std::move(got.error()));
@@ -177,17 +193,16 @@ Async<Answer> BatchWriteItem(Request* request) {
   WriteCollectionMetrics(*request, *batches, &out);
   std::vector<Async<Result<table::Written>>> writes;
   for (TableBatch& batch : *batches) {
-    for (size_t i = 0; i < batch.items.size(); ++i) {
-      using enum table::WriteItem::Kind;
-      writes.push_back(request->tables->Write(
-          batch.table, {Parameter(batch.entries[i])["PutRequest"] ? kPut : kDelete, std::move(batch.items[i])}));
-    }
+    for (size_t i = 0; i < batch.items.size(); ++i)
+      writes.push_back(WriteOfBatch(request, batch.table, batch.entries[i], std::move(batch.items[i])));
   }
   std::vector<Result<table::Written>> results = co_await AwaitAll(request->env->scope, std::move(writes));
   auto result = results.begin();
   Error failure;
   for (TableBatch& batch : *batches) {
     for (const json::value& entry : batch.entries) {
+      if (!*result && result->error().code == Errc::kNotFound)
+        *result = co_await WriteToSuccessor(request, batch.table, entry);
       if (const Result<table::Written> written = Succeeded(std::move(*result++))) {
         batch.capacity.Add(*written);
       } else {

@@ -63,7 +63,9 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Connection> connection, Ht
   }
   const std::string_view target = request[kTargetHeader];
   HttpAnswer answer = Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller));
-  answer.has_only_read = dynamodb::Dispatcher::OnlyReads(target);
+  // A larger answer has waited for its memory, and a refusal would waste the work.
+  answer.has_only_read = dynamodb::Dispatcher::OnlyReads(target) &&
+                         answer.response.body().size() <= 2 * dynamodb::Request::kLargeAnswerBytes;
   co_return answer;
 }
 

@@ -153,7 +153,8 @@ size_t MeasureJson(table::Value value) {
   constexpr size_t kAroundAnElement = 12, kOfAnEscape = 5;
   if (value.type == Type::kNumber) return table::NumberText(value.payload).size();
   if (value.type == Type::kString)
-    return value.payload.size() + kOfAnEscape * static_cast<size_t>(std::ranges::count_if(value.payload, NeedsEscape));
+    return value.payload.size() + kOfAnEscape * static_cast<size_t>(std::ranges::count_if(
+                                                    value.payload.substr(PlainPrefixOf(value.payload)), NeedsEscape));
   size_t bytes = value.type == Type::kBinary ? value.payload.size() * 4 / 3 : 0;
   for (const auto& [name, element] : table::Elements(value))
     bytes += kAroundAnElement + MeasureJson({Type::kString, name}) + MeasureJson(element);

@@ -71,7 +71,7 @@ Async<Answer> ChangeItem(Request* request) {
     *Member("ItemCollectionMetrics", &out) += CollectionMetricsOf(schema, write->item);
   Result<table::Written> written = co_await request->tables->Write(*table, *std::move(write));
   if (written && written->attributes.size() > kSmallItemBytes) {
-    if (Status room = co_await request->AwaitMemoryForJson(written->attributes); !room) {
+    if (Status room = co_await request->AwaitMemoryForJson(table::AsMap(written->attributes)); !room) {
       co_return written->outcome != table::Written::Outcome::kDone
           ? Fail(std::move(room.error()))
           : Fail(Errc::kTimeout, "The item was written, but the node has no memory to return it");
@@ -102,7 +102,8 @@ Async<Answer> GetItem(Request* request) {
     if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
     get.bytes_max = SIZE_MAX;
     got = co_await request->tables->Get(*table, *key, get, consistent);
-    if (Status room = got && got->item ? co_await request->AwaitMemoryForJson(*got->item) : Status{}; !room)
+    if (Status room = got && got->item ? co_await request->AwaitMemoryForJson(table::AsMap(*got->item)) : Status{};
+        !room)
       co_return Fail(std::move(room.error()));
   }
   if (!got) co_return Fail(std::move(got.error()));

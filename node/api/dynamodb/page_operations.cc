@@ -9,9 +9,6 @@
 namespace dynamo::dynamodb {
 namespace {
 
-// Only one page of a shard is written at a time. Numbers like 1E125 make its JSON forty times its size.
-constexpr size_t kPageJsonBytesUncounted = 8 * table::kPageSizeMax;
-
 bool IsQuery(const Request& request) { return request.operation == "Query"; }
 
 Status CheckSelect(const Request& request) {
@@ -139,9 +136,6 @@ Answer PageJson(Request* request, const table::Index* index, const table::ItemPa
     out.reserve(JsonBytesFor(selected.items.size()));
     *Member("Items", &out) += '[';
     for (const table::Element& item : table::Elements({table::Type::kList, selected.items})) {
-      if (out.size() > kPageJsonBytesUncounted) {
-        if (Status room = request->GrowMemory(out.capacity()); !room) return Fail(std::move(room.error()));
-      }
       WriteItem(item.value.payload, Next(&out));
     }
     out += ']';
@@ -173,6 +167,8 @@ Async<Answer> ReadItems(Request* request) {
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
   const Result<table::ItemPage> page = co_await request->tables->Read(*table, *std::move(plan));
   if (!page) co_return Fail(page.error());
+  if (Status room = co_await request->AwaitMemoryForJson({table::Type::kList, page->selected.items}); !room)
+    co_return Fail(std::move(room.error()));
   co_return PageJson(request, index, *page);
 }
 

@@ -55,9 +55,9 @@ Async<Status> Request::AwaitMemory(size_t bytes) {
   co_return Status{};
 }
 
-Async<Status> Request::AwaitMemoryForJson(std::string_view item) {
+Async<Status> Request::AwaitMemoryForJson(table::Value value) {
   const BodyBudget* const budget = env->limits.response_memory;
-  const size_t bytes = MeasureJson(table::AsMap(item));
+  const size_t bytes = MeasureJson(value);
   if (budget == nullptr || bytes <= 2 * memory_bytes_) co_return Status{};
   if (co_await json_memory_.Await(env->scope->executor(), std::min(bytes, budget->bytes_max() / 2))) co_return Status{};
   co_return Fail(Errc::kOverloaded, kTooManyBodies);

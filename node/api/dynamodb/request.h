@@ -61,7 +61,7 @@ class Request {
   // After AwaitMemory: holds at least so many bytes. kOverloaded: they are not free now.
   Status GrowMemory(size_t bytes);
   // After AwaitMemory, with its errors. Numbers and escapes can make the JSON of an item forty times as long.
-  Async<Status> AwaitMemoryForJson(std::string_view item);
+  Async<Status> AwaitMemoryForJson(table::Value value);
 
  private:
   std::vector<table::TablePtr> opened_;

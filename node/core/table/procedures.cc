@@ -32,6 +32,18 @@ Item Returned(const WriteItem& write, std::string_view before, std::string_view 
   return Project(item, targets);
 }
 
+// The attributes that any index names, so that a wide item is searched once and not for each index.
+std::vector<Path> IndexedPaths(const Schema& schema) {
+  if (schema.indexes.empty()) return {};
+  Index all;
+  all.projects_all = false;
+  for (const Index& index : schema.indexes) {
+    all.key.insert(all.key.end(), index.key.begin(), index.key.end());
+    all.included.insert(all.included.end(), index.included.begin(), index.included.end());
+  }
+  return ProjectedPaths(schema, all);
+}
+
 // One run of a procedure.
 class ProcedureRun {
  public:
@@ -99,17 +111,21 @@ class ProcedureRun {
     const std::string_view updated = write.kind != Kind::kUpdate ? "" : old->item.empty() ? write.item : old->item;
     if (write.kind == Kind::kUpdate) next = Update(write.update, updated);
     if (!next) return Fail(std::move(next.error()));
+    const std::vector<Path> indexed = IndexedPaths(schema_);
+    const Item old_indexed = Project(old->item, indexed), new_indexed = Project(*next, indexed);
     // A backup may have items that are older than an index.
-    if (Status valid = CheckIndexKeys(schema_, updated, *next); !valid && write.kind != Kind::kRestore)
+    if (Status valid = CheckIndexKeys(schema_, Project(updated, indexed), new_indexed);
+        !valid && write.kind != Kind::kRestore)
       return Fail(std::move(valid.error()));
 
-    StoredItem after;
-    after.item = *next;
+    StoredItem before = *old, after;
+    before.item = old_indexed;
+    after.item = new_indexed;
     after.size = ItemSize(*next);
     Written written{.attributes = Returned(write, old->item, *next),
                     .units = WriteUnits(std::max(old->size, after.size))};
     if (*next == old->item) return written;
-    if (!ChangeIndexes(*old, after, &written)) return Written{Written::Outcome::kIndexesBehind};
+    if (!ChangeIndexes(before, after, *next, &written)) return Written{Written::Outcome::kIndexesBehind};
     if (next->empty()) {
       view_->UseReserve();
       view_->Delete(1);
@@ -129,8 +145,8 @@ class ProcedureRun {
     return false;
   }
 
-  // False: nothing was written, because the feed is late.
-  bool ChangeIndexes(const StoredItem& before, const StoredItem& after, Written* written) {
+  // `before` and `after` have only the indexed attributes. False: nothing was written, because the feed is late.
+  bool ChangeIndexes(const StoredItem& before, const StoredItem& after, std::string_view whole, Written* written) {
     std::vector<IndexChange> local, global;
     for (const Index& index : schema_.indexes) {
       // Rule 4.
@@ -143,8 +159,8 @@ class ProcedureRun {
       if (units > 0) written->indexes.push_back({index.name, index.global, units});
     }
     if (!global.empty() && surroundings_->feed_is_late) return false;
-    Apply(local, after.item);
-    Append(std::move(global), after.item);
+    Apply(local, whole);
+    Append(std::move(global), whole);
     return true;
   }
 

@@ -121,8 +121,8 @@ void World::MakePlace(const Object& set, const std::string& name) {
     const std::string value = VariableOf(made_of, variable);
     if (!value.empty()) variables.push_back(Object{{"name", variable}, {"value", value}});
   }
-  for (const auto& [api, port] : ClientAccessOf(made_of).ports)
-    ports.push_back(Object{{"name", api}, {"containerPort", port}});
+  for (const auto& [protocol, port] : ClientAccessOf(made_of).ports)
+    ports.push_back(Object{{"name", protocol}, {"containerPort", port}});
   for (const json::value& volume : kube::ArrayAt(made_of, "spec.volumes")) {
     if (volume.get_object().contains("secret")) volumes.push_back(volume);
   }

@@ -17,6 +17,9 @@ namespace {
 // Of all that an update computes or assigns. An encoding has at most three times the size that DynamoDB counts.
 constexpr size_t kComputedBytesMax = 12 * kItemSizeMax;
 
+// PathFinder searches only small containers element by element.
+constexpr size_t kWorkOfAPathStepMax = 256;
+
 Error UpdateTooLarge() { return {Errc::kInvalidArgument, "Item size to update has exceeded the maximum allowed size"}; }
 
 Value Truth(bool holds) { return {Type::kBool, holds ? "\1" : ""}; }
@@ -79,6 +82,7 @@ class Machine {
     stack_.reserve(4);
     for (const auto& [op, argument] : expression.code) {
       if (op == Op::kPath && argument < expression.paths.size()) {
+        work_ += expression.paths[argument].size() * std::min(item.size() / 8, kWorkOfAPathStepMax);
         stack_.push_back({finder_.Find(expression.paths[argument]), &expression.paths[argument]});
       } else if (op == Op::kConstant && argument < expression.constants.size()) {
         stack_.push_back({Value(expression.constants[argument])});

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "tests/unit/operator/resource_world.h"
 
