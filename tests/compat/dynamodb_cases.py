@@ -133,7 +133,7 @@ class Tables(unittest.TestCase):
             self.call("PutItem", Item=item)
         with tempfile.TemporaryDirectory() as folder:
             self.cluster.administer("backup", "create", f"file://{folder}")
-            restore = ("backup", "restore", f"file://{folder}", "--table", self.table)
+            restore = ("backup", "restore", f"file://{folder}", "--table", self.table, "--as", self.table)
             for index in sorted(pathlib.Path(folder).glob("indexes/*/*")):
                 self.send("DeleteTable")
                 wait_until(lambda: "error" in self.send("DescribeTable"))

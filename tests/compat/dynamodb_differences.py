@@ -27,7 +27,7 @@ PARTLY_CHECKED = "(" + "|".join([
     "set  may not be empty", "sets should not be empty", "contains duplicates", "AttributeValue is empty", "more than one datatypes",
     "Null attribute value", "numeric value", "Number (over|under)flow", "38 significant", "BETWEEN (operator|condition)", "must be of same type",
     "is not valid for \\w+ AttributeValue type", "unused in expressions", UNDEFINED, "part of the key", "starting key",
-    "failed to satisfy constraint", "ProvisionedThroughput", "TimeToLive is already enabled",
+    "failed to satisfy constraint", "(Provisioned|OnDemand)Throughput", "TimeToLive is already enabled",
 ]) + ")"  # fmt: skip
 
 # The reason, and patterns for the store's answer and for that of Dynoxide.

@@ -23,7 +23,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const auto& [name, value] : attributes) placeholders[':' + name] = {value};
 
   if (auto condition = ParseExpression(text, Grammar::kCondition, &placeholders)) {
-    const Result<bool> holds = Holds(Decode<Expression>(Encode(*condition)).value(), item);
+    const auto holds = Holds(Decode<Expression>(Encode(*condition)).value(), item);
     condition->Add(Op::kNot, 1);
     DYNAMO_CHECK(!holds || Holds(*condition, item).value_or(!*holds) != *holds);
   }

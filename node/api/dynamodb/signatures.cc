@@ -22,6 +22,11 @@ std::string_view TakePart(std::string_view* text, char separator) {
   return part;
 }
 
+bool IsRegionName(std::string_view name) {
+  return !name.empty() && name.size() <= kScopeBytesMax &&
+         std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~' && c != ':'; });
+}
+
 struct Authorization {
   std::string_view key_id, scope, region, signed_headers, signature;
 };
@@ -97,7 +102,7 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   const std::string_view header = request[boost::beast::http::field::authorization];
   const Authorization given = ParseAuthorization(header);
   Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
-  if (table::IsValidName(given.region)) caller.region = given.region;
+  if (IsRegionName(given.region)) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
   if (header.empty()) return Refuse("MissingAuthenticationTokenException", "Request is missing Authentication Token");
   if (given.scope.empty() || given.signature.empty())

@@ -68,8 +68,12 @@ Status ApplySettings(Parameter request, bool creates, json::value* settings) {
   if (Status valid = CheckThroughputs(request, *settings, provisioned, creates); !valid) return valid;
   json::object& members = settings->get_object();
   if (provisioned != IsProvisioned(*settings)) {
-    for (const char* of_other_mode : {"ProvisionedThroughput", "OnDemandThroughput", "Indexes"})
+    for (const char* of_other_mode : {"ProvisionedThroughput", "OnDemandThroughput"}) {
       members.erase(of_other_mode);
+      for (json::key_value_pair& index : ObjectIn(settings, "Indexes")) {
+        if (index.value().is_object()) index.value().get_object().erase(of_other_mode);
+      }
+    }
   }
   for (const char* name : {"BillingMode", "TableClass", "DeletionProtectionEnabled"}) {
     if (request[name]) members[name] = *request[name];
@@ -83,6 +87,11 @@ Status ApplyIndexSettings(Parameter index, json::value* settings) {
   if (index["ProvisionedThroughput"] && !IsProvisioned(*settings))
     return InvalidValues(
         "ProvisionedThroughput should not be specified for index: {} when BillingMode is PAY_PER_REQUEST", name);
+  for (const ShapeMember& maximum : shapes::kOfOnDemand) {
+    if (const int64_t given = index["OnDemandThroughput"][maximum.name].number(1); given < 1 && given != kNoMaximum)
+      return InvalidValues("Requested {} for OnDemandThroughput for index {} is outside of valid range", maximum.name,
+                           name);
+  }
   CopyThroughputs(index, &ObjectIn(settings, "Indexes")[name]);
   return {};
 }

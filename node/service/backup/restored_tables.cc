@@ -47,6 +47,8 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   return definition;
 }
 
+bool AcceptsGaps(const BackupJob& job) { return !job.as.empty() && job.replace; }
+
 bool GoesOnWith(const table::Definition& there, const table::Definition& wanted) {
   return there.restored_by == wanted.restored_by ||
          (there.state == table::State::kCreating && there.restored_from == wanted.restored_from);
@@ -100,11 +102,11 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   for (const table::Definition& backed_up : *definitions) {
     if (!job.bucket.empty() && job.bucket != backed_up.name) continue;
     if (backed_up.state == table::State::kCreating) {
-      AddGap(progress.get(),
-             fmt::format(
-                 "table {} was itself being restored when the backup was made; only a restore with --as creates it",
-                 backed_up.name));
-      if (job.as.empty()) continue;
+      AddGap(progress.get(), fmt::format("table {} was itself being restored when the backup was made; only a restore "
+                                         "with --as and --replace creates it",
+                                         backed_up.name));
+      if (!AcceptsGaps(job) && !job.bucket.empty()) co_return Fail(Errc::kConflict, progress->gaps.back());
+      if (!AcceptsGaps(job)) continue;
     }
     const table::Definition definition = ForRestore(backed_up, job, run->id());
     const Result<uint64_t> id = co_await CreateOrResume(shard, tables, definition, job.dry_run);
@@ -121,7 +123,7 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
     ++progress->objects;
   }
   if (!job.bucket.empty() && run->tables().empty())
-    co_return Fail(Errc::kNotFound, fmt::format("backup {} has no complete table {}", job.backup, job.bucket));
+    co_return Fail(Errc::kNotFound, fmt::format("backup {} has no table {}", job.backup, job.bucket));
   co_return Status{};
 }
 
@@ -129,9 +131,9 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, B
                                const peer::RestoreRun* run, bool complete) {
   const TimePoint until = shard->Now() + kTryCatalogFor;
   for (const peer::RestoredTable& restored : run->tables()) {
-    if (!complete && progress->job.as.empty()) {
+    if (!complete && !AcceptsGaps(progress->job)) {
       AddGap(progress.get(), fmt::format("table {0} stays CREATING, because it may lack items; to accept that, repeat "
-                                         "the restore with --table {0} --as {0}",
+                                         "the restore with --table, --as and --replace",
                                          restored.name()));
       continue;
     }

@@ -13,7 +13,7 @@ namespace dynamo {
 // error if the job names it: kNotFound, or kConflict for a name in use. All pointers outlive the calls.
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
                                    BackupProgressPtr progress, peer::RestoreRun* run);
-// Unless all items were restored, this activates only a table whose name the job gives.
+// Unless all items were restored, this activates a table only if the job has `as` and `replace`.
 Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
                                const peer::RestoreRun* run, bool complete);
 bool HasAllItems(const peer::BackupManifest& manifest);
