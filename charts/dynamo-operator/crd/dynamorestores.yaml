@@ -43,7 +43,7 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.replace) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key, replace, table and newName"}
+                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key, table, newName and replace"}
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}

@@ -103,8 +103,9 @@ std::string RefusalOf(const Combination& combination) {
 TEST(Combination, AllProtocolsWriteConditionallyAndOnlyRedisIncrements) {
   for (const std::string_view protocol : {"riak", "http", "redis", "redis-wait", "cassandra", "etcd"}) {
     EXPECT_EQ(RefusalOf({protocol, WriteKind::kConditional}), "");
-    EXPECT_EQ(RefusalOf({protocol, WriteKind::kIncrement}),
-              protocol.starts_with("redis") ? "" : "--writes increment needs the protocol redis or redis-wait");
+    EXPECT_EQ(
+        RefusalOf({protocol, WriteKind::kIncrement}),
+        protocol.starts_with("redis") ? "" : "--writes increment needs the protocol redis or redis-wait, or dynamodb");
   }
 }
 
