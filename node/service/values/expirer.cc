@@ -17,7 +17,7 @@ constexpr Duration kInterval{5'000'000};
 constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
 // Each owner reads the values of a round again, and deletes the first records of large keys with them.
 constexpr size_t kReapBytesAtOnce = 16u << 20;
-constexpr size_t kReadsAtOnce = 8;
+constexpr size_t kExpiryReadsAtOnce = 8;
 // Rounds hold each name several times, so a longer one counts as several keys.
 constexpr size_t kNameBytesOfAKey = 128;
 // Owners that hold different states for so long are not waited for.
@@ -104,7 +104,7 @@ Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
     for (DueKey& key : keys.first(std::min(width, keys.size()))) reads.push_back(Examine(&key));
     keys = keys.subspan(reads.size());
     const std::vector<size_t> bytes = co_await AwaitAll(shard_->env.scope, std::move(reads));
-    width = std::ranges::max(bytes) > ValueRoom::kSmallBytes ? 1 : std::min(width + 1, kReadsAtOnce);
+    width = std::ranges::max(bytes) > ValueRoom::kSmallBytes ? 1 : std::min(width + 1, kExpiryReadsAtOnce);
     if (expired_keys_ >= kReapAtOnce) co_await ReapExpired();
   }
 }

@@ -45,8 +45,8 @@ Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   Result<Definition> definition = Decode<Definition>(record.value);
   if (!definition) return Fail(std::move(definition.error()));
   Bytes encoded = Encode(revision, definition->schema);
-  const auto table = std::make_shared<const Table>(*std::move(definition), calls_->layout(), revision, record.version,
-                                                   std::move(encoded));
+  auto table = std::make_shared<const Table>(*std::move(definition), calls_->layout(), revision, record.version,
+                                             std::move(encoded));
   if (table->definition.state != State::kDeleting) cache_[table->definition.name] = table;
   return table;
 }
