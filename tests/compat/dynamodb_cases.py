@@ -20,7 +20,7 @@ from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, att
 from dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
 from nodes import ADMIN_PORT, Cluster, wait_until
 
-ADDRESSES = [f"127.0.34.{number}" for number in range(1, 4)]
+ADDRESSES = [f"127.0.72.{number}" for number in range(1, 4)]
 
 
 def signed_by(name: str, secret: str = SECRET, host: str = ADDRESSES[0], other_body: bytes | None = None) -> TableClient:

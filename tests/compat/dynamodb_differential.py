@@ -21,7 +21,7 @@ from dynamodb_peers import dynoxide, serving
 from dynamodb_requests import ON_ITEMS, Requests
 from nodes import Cluster, wait_until
 
-ADDRESSES, REFERENCE = ["127.0.31.1", "127.0.31.2", "127.0.31.3"], "127.0.31.9"
+ADDRESSES, REFERENCE = ["127.0.69.1", "127.0.69.2", "127.0.69.3"], "127.0.69.9"
 REQUESTS_OF_A_TABLE = 500
 INDEX_DELAY_SECONDS_MAX = 10
 # Lists whose order the API leaves open.

@@ -20,7 +20,7 @@ from dynamodb_libraries import make_botocore_importable
 from dynamodb_requests import NOT_OFFERED, Requests
 from nodes import Cluster
 
-ADDRESS = "127.0.32.1"
+ADDRESS = "127.0.70.1"
 # Dynoxide lacks these operations; dynamodb_cases.py sends them.
 NOT_GENERATED = {"DescribeContinuousBackups", "DescribeLimits", "DescribeEndpoints"}
 ELEMENT, ENTRY = "[]", "any"
@@ -81,7 +81,7 @@ def main() -> int:
             generated[operation].append(request)
     count = sum(len(list(parameters(model.operation_model(name).input_shape))) for name in generated)
     print(f"{len(generated)} operations with {count} parameters are generated")
-    with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS, "127.0.32.2", "127.0.32.3"], 8, WITH_DYNAMODB):
+    with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS, "127.0.70.2", "127.0.70.3"], 8, WITH_DYNAMODB):
         node = TableClient(ADDRESS)
         faults = [fault for name in model.operation_names for fault in faults_of(model.operation_model(name), generated[name], node)]
     print(*faults, f"{len(faults)} differences from the model", sep="\n")

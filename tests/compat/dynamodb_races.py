@@ -18,7 +18,7 @@ from dynamodb_client import WITH_DYNAMODB, Json, TableClient
 from nine_nodes import expect
 from nodes import Cluster, wait_until
 
-*ADDRESSES, JOINER = (f"127.0.33.{number}" for number in range(1, 11))
+*ADDRESSES, JOINER = (f"127.0.71.{number}" for number in range(1, 11))
 CLIENTS, COUNTERS, SEATS_BETWEEN_EVENTS = 100, 5, 15
 NOT_APPLIED = ("ThrottlingException", "ServiceUnavailable")
 
