@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import concurrent.futures
 import decimal
+import json
 import pathlib
 import random
+import subprocess
 import sys
 import tempfile
 import time
@@ -192,6 +194,13 @@ class Tables(unittest.TestCase):
         self.assertEqual(other.call("BatchWriteItem", RequestItems={"beside": put, self.table: put})["UnprocessedItems"], {})
         self.assertEqual(self.call("Scan")["Items"], [key()])
 
+    def test_queries_that_wait_for_memory_are_answered(self) -> None:
+        load = ["--protocol", "dynamodb", "--endpoints", f"{ADDRESSES[0]}:{DYNAMODB_PORT}", "--connections", "100", "--reads", "100",
+                "--keys", "100", "--collection", "100", "--query", "100", "--seconds", "1", "--warm-up", "0", "--quiet", "-o", "json"]  # fmt: skip
+        (secret := self.cluster.nodes[0].data_directory.parent / "secret").write_text(SECRET)
+        printed = subprocess.check_output([self.cluster.nodes[0].binaries / "dynamo-bench", *load, "--user", "app", "--password-file", secret])
+        self.assertEqual(json.loads(printed)["errors"], 0)
+
     def test_questions_of_tools_get_true_answers(self) -> None:
         self.assertEqual(self.node.call("DescribeEndpoints")["Endpoints"][0]["Address"], f"{ADDRESSES[0]}:{DYNAMODB_PORT}")
         self.assertIn("TableMaxReadCapacityUnits", self.node.call("DescribeLimits"))
@@ -201,7 +210,7 @@ class Tables(unittest.TestCase):
 
 def main() -> int:
     make_botocore_importable()
-    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, WITH_DYNAMODB) as Tables.cluster:
+    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, (*WITH_DYNAMODB, "--memory-budget-bytes", "256Mi")) as Tables.cluster:
         require_signatures(Tables.cluster, *(user(name, name, table="granted") for name in ("read", "write", "manage")))
         return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
 

@@ -62,11 +62,8 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Connection> connection, Ht
     co_return Respond(Fail(caller.error()));
   }
   const std::string_view target = request[kTargetHeader];
-  HttpAnswer answer = Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller));
-  // A larger answer has waited for its memory, and a refusal would waste the work.
-  answer.has_only_read = dynamodb::Dispatcher::OnlyReads(target) &&
-                         answer.response.body().size() <= 2 * dynamodb::Request::kLargeAnswerBytes;
-  co_return answer;
+  // A large answer has waited for its memory, so the server sends it in any case, as after any POST.
+  co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller));
 }
 
 HttpResponse DynamodbApi::Respond(Result<std::string> answer) {

@@ -111,6 +111,9 @@ Async<Answer> GetItem(Request* request) {
   if (got->item) {
     out.reserve(JsonBytesFor(got->item->size()));
     WriteItem(*got->item, Member("Item", &out));
+    // The JSON of a small item can be large.
+    if (Status room = get.bytes_max == kSmallItemBytes ? request->GrowMemory(out.size()) : Status{}; !room)
+      co_return Fail(std::move(room.error()));
   }
   Capacity capacity;
   capacity.AddRead(table::ReadUnits(got->size), consistent);

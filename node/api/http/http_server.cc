@@ -160,7 +160,7 @@ class HttpSession {
     HttpResponse& response = answer.response;
     // Responses to writes are always sent, since the client must learn the result.
     BodyReservation response_memory(limits_.response_memory);
-    if (!head && !reads && !answer.has_only_read) {
+    if (!head && !reads) {
       response_memory.Overdraw(response.body().size());
     } else if (!response_memory.TakeForResponse(head ? 0 : response.body().size())) {
       answer = Worded(Overload(kTooManyBodies));

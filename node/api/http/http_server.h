@@ -43,7 +43,6 @@ struct HttpAnswer {
 
   HttpResponse response;
   std::function<Async<BodyPart>()> next;
-  bool has_only_read = false;  // As after GET, a lack of memory may replace the response.
 };
 
 // Answers one request; errors are responses too. May throw std::length_error if a stored value does not fit
