@@ -210,7 +210,8 @@ class Tables(unittest.TestCase):
 
 def main() -> int:
     make_botocore_importable()
-    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, (*WITH_DYNAMODB, "--memory-budget-bytes", "256Mi")) as Tables.cluster:
+    # With this budget, the Queries in progress take exactly all memory for answers.
+    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, (*WITH_DYNAMODB, "--memory-budget-bytes", "512Mi")) as Tables.cluster:
         require_signatures(Tables.cluster, *(user(name, name, table="granted") for name in ("read", "write", "manage")))
         return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
 
