@@ -25,7 +25,7 @@ from nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, PB_PORT, REDIS_PORT, WITH_R
 
 NETWORK = "127.0.15"
 ADDRESSES = [f"{NETWORK}.{number}" for number in range(1, 4)]
-PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT, "dynamodb": DYNAMODB_PORT}
+PORTS = {"riak": PB_PORT, "http": HTTP_PORT, "redis": REDIS_PORT}  # Of the protocols for keys and values.
 KEYS = 100_000
 CASSANDRA_WARM_UP, CASSANDRA_LWT_WARM_UP = 300, 120  # Seconds.
 NO_ANTI_ENTROPY = ("--anti-entropy-interval-ms", "0", "--anti-entropy-rescan-ms", "0", "--reap-interval-ms", "0")
@@ -146,7 +146,8 @@ def relay(binaries: pathlib.Path) -> Iterator[Store]:
 
 
 def store_of(binaries: pathlib.Path, nodes: list[Node], protocol: str = "riak", keys: int = KEYS) -> Store:
-    endpoints = [f"{node.address}:{PORTS[protocol]}" for node in nodes]
+    port = DYNAMODB_PORT if protocol == "dynamodb" else PORTS[protocol]
+    endpoints = [f"{node.address}:{port}" for node in nodes]
     return Store(binaries, protocol, endpoints, [node.pid for node in nodes], keys, nodes=nodes)
 
 
