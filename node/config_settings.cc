@@ -160,6 +160,8 @@ std::vector<Setting> HandoffSettings() {
   return {
       Common("hint-bytes-max", DYNAMO_FIELD(service.hint_bytes_max),
              "Maximum size of the hints stored for unreachable nodes, in bytes; further hints are rejected"),
+      Advanced("stream-retention-ms", DYNAMO_FIELD(service.stream_retention),
+               "Time for which the streams of tables keep their records, in milliseconds", 1000, kMostMs),
       Advanced(
           "hint-retry-ms", DYNAMO_FIELD(service.hint_retry),
           "Time between attempts to deliver hints, in milliseconds. The time grows up to 16-fold while deliveries fail",

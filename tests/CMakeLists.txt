@@ -33,7 +33,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/redis_beside_clients.py" "${PROJECT_BINARY_DIR}/bin")
   dynamo_program_test(redis_cluster compat NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/redis_cluster.py" "${PROJECT_BINARY_DIR}/bin")
-  foreach(test IN ITEMS model cases differential)
+  foreach(test IN ITEMS model cases differential import kinesis)
     dynamo_program_test(dynamodb_${test} compat NEEDS programs PROPERTIES RUN_SERIAL ON
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/dynamodb_${test}.py" "${PROJECT_BINARY_DIR}/bin")
   endforeach()

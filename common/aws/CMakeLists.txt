@@ -1,1 +1,1 @@
-dynamo_layer(aws USES dynamo_http dynamo_base OpenSSL::Crypto)
+dynamo_layer(aws USES dynamo_base OpenSSL::Crypto)

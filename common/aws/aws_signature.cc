@@ -66,7 +66,8 @@ std::string AwsSignature(const MacKey& key, std::string_view time, std::string_v
       HmacSha256(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, ToHex(Sha256Of(canonical_request)))));
 }
 
-http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::time_t now, S3Request request) {
+http::Request SignForAws(std::string_view service, const AwsKeys& keys, const std::string& region, std::time_t now,
+                         AwsRequest request) {
   const std::string time = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(now)), day = time.substr(0, 8);
   const std::string body_digest = ToHex(Sha256Of(request.body));
   request.headers["x-amz-date"] = time;
@@ -81,7 +82,7 @@ http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::tim
   const std::string path = EncodeAwsPath(request.path), query = EncodeQuery(request.query);
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, query, headers, names, body_digest);
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
+  const std::string scope = fmt::format("{}/{}/{}/aws4_request", day, region, service);
   const std::string signature = AwsSignature(AwsSigningKey(keys.secret, scope), time, scope, canonical);
   request.headers["authorization"] =
       fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}", keys.id, scope, names, signature);

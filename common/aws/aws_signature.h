@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/base/mac.h"
-#include "common/http/curl_client.h"
+#include "common/http/message.h"
 
 namespace dynamo {
 
@@ -19,7 +19,7 @@ struct AwsKeys {
   friend bool operator==(const AwsKeys&, const AwsKeys&) = default;
 };
 
-struct S3Request {
+struct AwsRequest {
   std::string method;
   std::string path;                            // Not encoded.
   std::map<std::string, std::string> query;    // Not encoded.
@@ -38,6 +38,7 @@ std::string AwsSignature(const MacKey& key, std::string_view time, std::string_v
                          std::string_view canonical_request);
 
 // The request with the headers that sign its body and all headers that it has.
-http::Request SignForS3(const AwsKeys& keys, const std::string& region, std::time_t now, S3Request request);
+http::Request SignForAws(std::string_view service, const AwsKeys& keys, const std::string& region, std::time_t now,
+                         AwsRequest request);
 
 }  // namespace dynamo

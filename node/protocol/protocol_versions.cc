@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 7};
+constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 8};
 
 }  // namespace dynamo

@@ -45,6 +45,9 @@ inline constexpr uint8_t kConsistentVersion = 6;
 // The first version whose releases have ordered buckets and tables.
 inline constexpr uint8_t kTablesVersion = 7;
 
+// The first version whose releases have the transactions and streams of tables.
+inline constexpr uint8_t kTransactionsVersion = 8;
+
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);
 bool HasRedisKeys(const Topology& topology);

@@ -150,7 +150,7 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
   // A cluster has no binding until its ring is formed. The earlier address stays for so long.
   const Object& address = binding.empty() ? before : binding;
   for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt", kAwsEndpointField,
-                            "AWS_REGION", "AWS_DEFAULT_REGION"}) {
+                            kAwsStreamsEndpointField, "AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
   }
   if (std::string secret = Held(before, kAwsSecretField); !secret.empty() || data.contains(kAwsEndpointField)) {

@@ -33,8 +33,10 @@ Through 64 connections, GetItem and conditional PutItem of the DynamoDB API:
   table                 three nodes; also says what a Scan and the deletion of an empty table cost
   table-consistent, table-signed   with ConsistentRead; with a user
   table-index           with a global index; also says how late the index is
+  table-stream          with a stream of new and old images
+  table-transaction     each write is a transaction of two items, with a token; also says how transactions delay other calls
   query, query-million  each read is a Query of 100 items, in collections of 100 or in one of a million; the latter also says how
-                        much memory a Scan and a new index take
+                        much memory an export, an import and a new index take
   dynoxide, dynalite    one process with one copy on disk; they are installed with cargo and npm
 
 With 1.3 million keys, ten times a node's memory budget of 128 MiB, without anti-entropy, and with the tables in the page cache:

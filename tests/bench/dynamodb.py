@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import dataclasses
+import json
+import os
 import pathlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -16,19 +20,18 @@ from stores import CONDITIONAL, KEYS, Setup, Store, measured
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
 import dynamodb_peers  # noqa: E402
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, TableClient  # noqa: E402
+from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, stream_of  # noqa: E402
 from dynamodb_libraries import SECRET, require_signatures  # noqa: E402
-from nodes import Cluster, wait_until  # noqa: E402
+from nodes import HTTP_PORT, Cluster, wait_until  # noqa: E402
 
 TABLE, INDEX = "bench", "by-sk"
 BUDGET_MIB = 512
-MILLION, QUERIED_ITEMS = 1_000_000, 100
+MILLION, QUERIED_ITEMS, BATCH = 1_000_000, 100, 25
 
 
 def build_index(node: TableClient) -> None:
     node.add_index(TABLE, INDEX, sk="S")
-    while not node.indexes_are_active(TABLE):  # A large table takes longer than wait_until waits.
-        time.sleep(0.2)
+    wait_until(lambda: node.indexes_are_active(TABLE), every=0.2, minutes=120)
 
 
 @contextlib.contextmanager
@@ -44,6 +47,15 @@ def table(setup: Setup, arguments: Sequence[str] = (), signed: bool = False, ind
             arguments = [*arguments, "--user", "app", "--password-file", str(secret)]
         store = measured(setup, cluster.nodes, "dynamodb")
         store.arguments += [*CONDITIONAL, *arguments]
+        yield store
+
+
+@contextlib.contextmanager
+def streamed(setup: Setup) -> Iterator[Store]:
+    with table(setup) as store:
+        node = TableClient(store.nodes[0].address)
+        node.call("UpdateTable", TableName=TABLE, **stream_of())
+        wait_until(lambda: node.stream(TABLE)["StreamStatus"] == "ENABLED")
         yield store
 
 
@@ -108,11 +120,55 @@ def show_index_delay(store: Store, writes_per_second: float) -> None:
     )
 
 
-def show_memory(store: Store, _: float) -> None:
-    node = TableClient(store.nodes[0].address)
+def show_neighbours(store: Store, _: float) -> None:
+    """The latency of GetItem and PutItem beside 20 transactions a second: on items with the same partition key, and with others."""
+    nodes, ratios = [TableClient(node.address) for node in store.nodes], []
+    times: dict[tuple[str, bool], list[float]] = {(operation, near): [] for operation in ("GetItem", "PutItem") for near in (True, False)}
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        load = pool.submit(store.run, 0, "--no-load", "--seconds", "10", "--warm-up", "0", "--rate", "20", "--collection", str(2**63))
+        while not load.done():
+            for (operation, near), taken in times.items():
+                key: Json = {"pk": {"S": "0" if near else "far"}, "sk": {"S": "probe"}}
+                client, began = nodes[len(taken) % len(nodes)], time.monotonic()
+                client.call(operation, TableName=TABLE, Key=key, Item=key | {"n": {"N": str(began)}})
+                taken.append(time.monotonic() - began)
+        load.result()
+    for operation in ("GetItem", "PutItem"):
+        ratios.append(f"{operation} {statistics.mean(times[operation, True]) / statistics.mean(times[operation, False]):.2f}")
+    print(f"mean latency in the partition of the transactions, against that in others: {', '.join(ratios)}", flush=True)
+
+
+def show_import(store: Store, folder: str) -> None:
+    """The batches also go to one collection, and through as many connections as the import has."""
+    batches = dataclasses.replace(store, endpoints=store.endpoints[:1])
+    rate = BATCH * batches.run(0, "--no-load", "--seconds", "10", "--connections", "16", "--batch", str(BATCH), "--bucket", "batches")["writes"]["count"] / 10
+    seconds, mib = run_ctl(store, "import", folder, "--table", "imported")
+    print(f"the import writes {items_in(folder) / seconds:,.0f} items a second in {mib} MiB, and BatchWriteItem {rate:,.0f}", flush=True)
+
+
+def items_in(folder: str) -> int:
+    return int(json.loads(pathlib.Path(folder, "manifest-summary.json").read_text())["itemCount"])
+
+
+def run_ctl(store: Store, *arguments: str) -> tuple[float, int]:
+    """Returns the seconds and the most resident MiB."""
+    began, node = time.monotonic(), store.nodes[0]
+    with subprocess.Popen([node.binaries / "dynamoctl", *arguments, "--http", f"{node.address}:{HTTP_PORT}"]) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    assert status == 0, f"dynamoctl {arguments[0]} has failed"
+    return time.monotonic() - began, usage.ru_maxrss // 1024
+
+
+def show_large_table(store: Store, _: float) -> None:
+    with tempfile.TemporaryDirectory(prefix="dynamo-export-") as folder:
+        show_memory(store, folder)
+
+
+def show_memory(store: Store, folder: str) -> None:
     works: dict[str, Callable[[], object]] = {
-        "a Scan": lambda: sum(page["Count"] for page in node.pages("Scan", TableName=TABLE)),
-        "building an index": lambda: build_index(node),
+        "an export by Scans": lambda: run_ctl(store, "export", folder, "--table", TABLE),
+        "an import": lambda: show_import(store, folder),
+        "building an index": lambda: build_index(TableClient(store.nodes[0].address)),
     }
     for name, work in works.items():
         for pid in store.pids:
@@ -124,4 +180,4 @@ def show_memory(store: Store, _: float) -> None:
 
 
 # By row. Each gets the rate of the row's writes.
-FURTHER_FIGURES = {"table": show_costs_of_empty_tables, "table-index": show_index_delay, "query-million": show_memory}
+FURTHER_FIGURES = {"table": show_costs_of_empty_tables, "table-index": show_index_delay, "table-transaction": show_neighbours, "query-million": show_large_table}

@@ -50,6 +50,8 @@ VARIANTS: dict[str, Start] = {
     "table-consistent": partial(dynamodb.table, arguments=["--consistent-reads"]),
     "table-signed": partial(dynamodb.table, signed=True),
     "table-index": partial(dynamodb.table, indexed=True),
+    "table-stream": dynamodb.streamed,
+    "table-transaction": partial(dynamodb.table, arguments=["--transaction", "2"]),
     "query": partial(dynamodb.queried, collection=dynamodb.QUERIED_ITEMS),
     "query-million": partial(dynamodb.queried, collection=dynamodb.MILLION),
     "dynoxide": partial(dynamodb.peer, name="dynoxide"),

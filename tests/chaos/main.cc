@@ -104,7 +104,8 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"smoke", "normal", "long"}));
   app.add_option("--seconds", options.seconds, "Duration in seconds, instead of --form");
   app.add_option("--only", options.only, "Inject only these kinds of faults: KIND,...")->delimiter(',');
-  app.add_option("--linearizable", options.linearizable, "Also run this build of tests/chaos/linearizable");
+  app.add_option("--linearizable", options.linearizable,
+                 "Also run this build of tests/chaos/linearizable, or tests/chaos/bank.py");
   app.add_flag("--ordinary-types", options.ordinary_types, "Give that program ordinary bucket types");
   app.add_option("--summary", options.summary, "Write the report as JSON to this file");
   app.add_option("--folder", options.parent, "Directory for the disk images");

@@ -130,7 +130,8 @@ class ChaosRun {
                                      .arguments = {"--seeds", seeds, "--memory-budget-bytes", kMemoryBudget},
                                      .binary = settings_.tools.node,
                                      .network_namespace = Network::NamespaceOf(node)};
-      if (!settings_.linearizable.empty()) place.arguments.insert(place.arguments.end(), {"--redis-port", "6379"});
+      if (!settings_.linearizable.empty())
+        place.arguments.insert(place.arguments.end(), {"--redis-port", "6379", "--dynamodb-port", "8000"});
       if (machine_.kinds.contains(Kind::kClock)) {
         if (Status right = clocks_.Step(node, 0); !right) return right;
         place.environment = clocks_.EnvironmentOf(node);
@@ -205,7 +206,7 @@ class ChaosRun {
 
   void Judge() {
     if (!linearizable_.Finish() && !settings_.ordinary_types)
-      report_.violations.emplace_back("P20: the calls were not found linearizable");
+      report_.violations.emplace_back("P20, P22: the check of " + settings_.linearizable + " has failed");
     if (const uint64_t failed = load_->ReadAll(kNodes); failed > 0) {
       report_.violations.push_back(fmt::format("{} final reads failed", failed));
     }

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import decimal
+import itertools
 import json
 import pathlib
 import random
@@ -18,7 +19,7 @@ import time
 import unittest
 from typing import Any
 
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema
+from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema, stream_of, with_stream
 from dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
 from nodes import ADMIN_PORT, Cluster, wait_until
 
@@ -66,7 +67,9 @@ class Tables(unittest.TestCase):
             self.assertEqual(client.send("ListTables", {}).get("error"), f"{error}Exception")
 
     def test_each_operation_needs_its_permission_on_each_table(self) -> None:
-        self.node.create_table("granted", p="S", s="N")
+        self.node.call("CreateTable", **with_stream("granted", 1, p="S", s="N"))
+        one, where = {"TableName": "granted", "Key": key()}, "FROM granted WHERE p = 'a' AND s = 0"
+        inserts = [{"Statement": f"INSERT INTO {table} VALUE {{'p': 'a', 's': 1}}"} for table in ("granted", self.table)]
         put = [{"PutRequest": {"Item": key(7)}}]
         for operation, request, allowed in (
             ("GetItem", {"Key": key()}, {"read"}), ("Query", ALL_OF_A, {"read"}), ("Scan", {}, {"read"}),
@@ -74,12 +77,64 @@ class Tables(unittest.TestCase):
             ("PutItem", {"Item": key()}, {"write"}), ("UpdateItem", {"Key": key()}, {"write"}), ("DeleteItem", {"Key": key()}, {"write"}),
             ("DeleteItem", {"Key": key(), "ReturnValues": "ALL_OLD"}, set()), ("DescribeTable", {}, {"read", "write", "manage"}),
             ("BatchWriteItem", {"RequestItems": {"granted": put, self.table: put}}, set()), ("UpdateTable", {"TableClass": "STANDARD"}, {"manage"}),
+            ("TransactGetItems", {"TransactItems": [{"Get": one}]}, {"read"}), ("TransactWriteItems", {"TransactItems": [{"Delete": one}]}, {"write"}),
+            ("TransactWriteItems", {"TransactItems": [{"Delete": one | {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}}]}, set()),
+            ("ExecuteStatement", {"Statement": f"SELECT * {where}"}, {"read"}), ("ExecuteStatement", {"Statement": f"DELETE {where}"}, {"write"}),
+            ("ExecuteStatement", {"Statement": f"DELETE {where} RETURNING ALL OLD *"}, set()),
+            ("BatchExecuteStatement", {"Statements": inserts}, set()), ("ExecuteTransaction", {"TransactStatements": inserts}, set()),
+            ("GetRecords", {"ShardIterator": self.node.iterators("granted")[0]}, {"read"}),
         ):  # fmt: skip
             for name in ("read", "write", "manage"):
                 error = signed_by(name).send(operation, {"TableName": "granted", **request}).get("error")
                 self.assertEqual(error, None if name in allowed else "AccessDeniedException", (name, operation))
         self.assertEqual(self.node.scan(TableName="granted"), [])
         self.assertEqual(signed_by("read").call("ListTables")["TableNames"], ["granted"])
+
+    def test_transactions_on_two_hot_items_and_plain_writes_all_get_their_turn(self) -> None:
+        add = {"TableName": self.table, "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
+        both = [add | {"Key": key() | {"p": {"S": name}}} for name in "ab"]
+
+        def work(number: int) -> None:
+            client = signed_by("app", host=ADDRESSES[number % 3])
+            for _ in range(5):
+                while answer := client.send("TransactWriteItems", {"TransactItems": [{"Update": each} for each in both]}):
+                    self.assertIn("TransactionConflict", answer["message"])
+                client.call("UpdateItem", **both[number % 2])
+
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            list(pool.map(work, range(12)))
+        self.assertEqual([item["n"] for item in self.call("Scan")["Items"]], [{"N": "90"}] * 2)
+
+    def test_a_transaction_has_4_mib_also_in_one_collection(self) -> None:
+        self.call("UpdateTable", **stream_of())
+        puts = [{"Put": {"TableName": self.table, "Item": key(number) | {"v": {"S": "x" * 400_000}}}} for number in range(11)]
+        gets = [{"Get": {"TableName": self.table, "Key": key(number)}} for number in range(11)]
+        self.assertIn("4 MB", self.send("TransactWriteItems", TransactItems=puts)["message"])
+        self.call("TransactWriteItems", TransactItems=puts[:10])
+        self.assertEqual([len(each) for each in self.call("TransactGetItems", TransactItems=gets)["Responses"]], [1] * 10 + [0])
+        self.call("TransactWriteItems", TransactItems=puts[10:])
+        self.assertIn("4 MB", self.send("TransactGetItems", TransactItems=gets)["message"])
+
+    def test_an_iterator_goes_on_at_any_node_from_its_place(self) -> None:
+        self.node.call("CreateTable", **with_stream("followed", 1, p="S", s="N"))
+        for number in range(4):
+            self.node.call("PutItem", TableName="followed", Item=key(number))
+        wait_until(lambda: len(list(self.node.records(*self.node.iterators("followed")))) == 4)
+        latest = self.node.iterators("followed", "LATEST")
+        self.node.call("DeleteItem", TableName="followed", Key=key())
+        records, other = self.node.close_and_read_stream("followed"), signed_by("app", host=ADDRESSES[1])
+        self.assertEqual([record["eventName"] for record in other.records(*latest)], ["REMOVE"])
+        for kind, first in (("AT", 1), ("AFTER", 2)):
+            iterators = self.node.iterators("followed", f"{kind}_SEQUENCE_NUMBER", SequenceNumber=records[1]["dynamodb"]["SequenceNumber"])
+            self.assertEqual(list(other.records(*iterators, limit=1)), records[first:])
+
+    def test_a_select_pages_through_several_collections_in_its_order(self) -> None:
+        for letter, number in itertools.product("abc", range(6)):
+            self.call("PutItem", Item=key(number) | {"p": {"S": letter}})
+        select = f"SELECT * FROM {self.table} WHERE p IN ['a', 'c', 'a'] AND (s < 2 OR s BETWEEN 1 AND 2 OR s = 5) ORDER BY p DESC, s "
+        for limit, (order, wanted) in itertools.product((1, 3, 100), (("ASC", "c0c1c2c5a0a1a2a5"), ("DESC", "c5c2c1c0a5a2a1a0"))):
+            pages = self.node.pages("ExecuteStatement", Statement=select + order, Limit=limit)
+            self.assertEqual("".join(item["p"]["S"] + item["s"]["N"] for page in pages for item in page["Items"]), wanted)
 
     def test_sums_are_exact_or_refused(self) -> None:
         draw, exact = random.Random(1), decimal.Context(prec=300)
@@ -153,11 +208,15 @@ class Tables(unittest.TestCase):
         now = int(time.time())
         for number, expiry in enumerate((now - 1, now + 3600, 1)):
             self.call("PutItem", Item=key(number) | {"l": {"N": str(expiry)}})
+        self.call("UpdateTable", **stream_of("KEYS_ONLY"))
+        wait_until(lambda: self.node.stream(self.table)["StreamStatus"] == "ENABLED")
         self.call("UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "l"})
         wait_until(lambda: self.node.indexes_are_active(self.table))
         for index in (None, "local", "global"):
             wait_until(lambda index=index: self.call("Scan", IndexName=index)["Count"] < 3)
             self.assertCountEqual([item["s"]["N"] for item in self.call("Scan", IndexName=index)["Items"]], "12")
+        records = [(each["eventName"], each["userIdentity"]["PrincipalId"]) for each in self.node.close_and_read_stream(self.table)]
+        self.assertEqual(records, [("REMOVE", "dynamodb.amazonaws.com")])
 
     def test_a_restore_creates_a_table_with_its_indexes(self) -> None:
         self.node.add_index(self.table, "global", l="N")

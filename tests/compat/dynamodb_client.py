@@ -8,8 +8,11 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from nodes import wait_until
+
 DYNAMODB_PORT = 8000
 WITH_DYNAMODB = ("--dynamodb-port", str(DYNAMODB_PORT))
+ON_STREAMS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
 Json = dict[str, Any]
 
 # A server without users checks only the form of the signature.
@@ -34,14 +37,28 @@ def attribute_definitions(**types: str) -> list[Json]:
     return [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]
 
 
+def table_with(name: str, **key_types: str) -> Json:
+    return {"TableName": name, "KeySchema": key_schema(*key_types), "AttributeDefinitions": attribute_definitions(**key_types),
+            "BillingMode": "PAY_PER_REQUEST"}  # fmt: skip
+
+
+def stream_of(view: str = "NEW_AND_OLD_IMAGES") -> Json:
+    return {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": view}}
+
+
+def with_stream(name: str, shards: int, **key_types: str) -> Json:
+    return table_with(name, **key_types) | stream_of() | {"Tags": [{"Key": "dynamo:stream-shards", "Value": str(shards)}]}
+
+
 class TableClient:
-    def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers) -> None:
+    def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers, timeout: float = 60) -> None:
         self._sign = sign
-        self._connection = http.client.HTTPConnection(host, DYNAMODB_PORT, timeout=60)
+        self._connection = http.client.HTTPConnection(host, DYNAMODB_PORT, timeout=timeout)
 
     def send(self, operation: str, request: Json) -> Json:
         """The answer to a refused request has the members "error", which is the type without its prefix, and "message"."""
-        headers, sent = {**_HEADERS, "X-Amz-Target": f"DynamoDB_20120810.{operation}"}, json.dumps(request).encode()
+        service = "DynamoDBStreams" if operation in ON_STREAMS else "DynamoDB"
+        headers, sent = {**_HEADERS, "X-Amz-Target": f"{service}_20120810.{operation}"}, json.dumps(request).encode()
         self._connection.request("POST", "/", sent, self._sign(headers, sent))
         response = self._connection.getresponse()
         body = response.read()
@@ -59,8 +76,7 @@ class TableClient:
         return answer
 
     def create_table(self, name: str, **key_types: str) -> None:
-        self.call("CreateTable", TableName=name, KeySchema=key_schema(*key_types),
-                  AttributeDefinitions=attribute_definitions(**key_types), BillingMode="PAY_PER_REQUEST")  # fmt: skip
+        self.call("CreateTable", **table_with(name, **key_types))
 
     def add_index(self, table: str, name: str, **key_types: str) -> None:
         index = {"IndexName": name, "KeySchema": key_schema(*key_types), "Projection": {"ProjectionType": "ALL"}}
@@ -75,9 +91,32 @@ class TableClient:
         while True:
             page = self.call(operation, **request)
             yield page
-            if "LastEvaluatedKey" not in page:
+            given, sent = ("NextToken", "NextToken") if operation == "ExecuteStatement" else ("LastEvaluatedKey", "ExclusiveStartKey")
+            if given not in page:
                 return
-            request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+            request[sent] = page[given]
 
     def scan(self, **request: Any) -> list[Json]:
         return [item for page in self.pages("Scan", **request) for item in page["Items"]]
+
+    def stream(self, table: str) -> Json:
+        arn = self.call("DescribeTable", TableName=table)["Table"]["LatestStreamArn"]
+        return dict(self.call("DescribeStream", StreamArn=arn)["StreamDescription"])
+
+    def iterators(self, table: str, kind: str = "TRIM_HORIZON", **more: str) -> list[str]:
+        stream = self.stream(table)
+        return [self.call("GetShardIterator", StreamArn=stream["StreamArn"], ShardId=shard["ShardId"], ShardIteratorType=kind, **more)["ShardIterator"]
+                for shard in stream["Shards"]]  # fmt: skip
+
+    def records(self, *iterators: str, limit: int = 1000) -> Iterator[Json]:
+        """Those that have arrived."""
+        for iterator in iterators:
+            page: Json = {"NextShardIterator": iterator}
+            while page.get("NextShardIterator") and page.get("Records") != []:
+                page = self.call("GetRecords", ShardIterator=page["NextShardIterator"], Limit=limit)
+                yield from page["Records"]
+
+    def close_and_read_stream(self, table: str) -> list[Json]:
+        self.send("UpdateTable", {"TableName": table, "StreamSpecification": {"StreamEnabled": False}})
+        wait_until(lambda: self.stream(table)["StreamStatus"] == "DISABLED")
+        return list(self.records(*self.iterators(table)))

@@ -13,9 +13,11 @@ import pathlib
 import random
 import sys
 import time
+from collections.abc import Iterable
 from typing import Any
 
-from dynamodb_client import WITH_DYNAMODB, Json, Refused, TableClient
+from dynamodb_client import ON_STREAMS, WITH_DYNAMODB, Json, Refused, TableClient
+from dynamodb_compound_requests import COMPOUND, ITERATOR, SEQUENCE_NUMBER, SHARD_ID, STREAM_ARN, CompoundRequests
 from dynamodb_differences import Case, reason_for
 from dynamodb_peers import dynoxide, serving
 from dynamodb_requests import ON_ITEMS, Requests
@@ -25,11 +27,15 @@ ADDRESSES, REFERENCE = ["127.0.69.1", "127.0.69.2", "127.0.69.3"], "127.0.69.9"
 REQUESTS_OF_A_TABLE = 500
 INDEX_DELAY_SECONDS_MAX = 10
 # Lists whose order the API leaves open.
-UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "Responses", "ItemCollectionMetrics"}
+UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "ItemCollectionMetrics"}
 # Ids and times; the states of changes, which take no time in one store and some in the other; and what Dynoxide lacks.
 NOT_COMPARED = {"TableId", "TableArn", "IndexArn", "CreationDateTime", "LastIncreaseDateTime", "LastDecreaseDateTime",
                 "NumberOfDecreasesToday", "LastUpdateToPayPerRequestDateTime", "TableStatus", "IndexStatus", "Backfilling",
                 "TableThroughputModeSummary", "WarmThroughput"}  # fmt: skip
+# Each server makes these up.
+ONLY_PRESENT = {"LatestStreamArn", "LatestStreamLabel", "StreamArn", "StreamLabel", "CreationRequestDateTime", "ShardId", "ShardIterator",
+                "NextShardIterator", "StartingSequenceNumber", "SequenceNumber", "eventID", "awsRegion", "ApproximateCreationDateTime",
+                "Records"}  # fmt: skip
 
 
 def in_order(values: list[Any]) -> list[Any]:
@@ -39,12 +45,12 @@ def in_order(values: list[Any]) -> list[Any]:
 def normal(node: Any, name: str = "", parent: str = "") -> Any:
     if isinstance(node, list):
         elements = [normal(element) for element in node]
-        return in_order(elements) if name in UNORDERED or parent in UNORDERED else elements
+        return in_order(elements) if name in UNORDERED or parent in (*UNORDERED, "Responses") else elements
     if not isinstance(node, dict):
         return node
     if "TableStatus" in node:
         node.setdefault("DeletionProtectionEnabled", False)
-    return {key: normal(value, key, name) for key, value in node.items() if key not in NOT_COMPARED}
+    return {key: key in ONLY_PRESENT or normal(value, key, name) for key, value in node.items() if key not in NOT_COMPARED}
 
 
 def all_pages(client: TableClient, operation: str, request: Json) -> Json:
@@ -66,10 +72,36 @@ def all_pages(client: TableClient, operation: str, request: Json) -> Json:
     return whole | ({"ConsumedCapacity": first.get("ConsumedCapacity")} if len(pages) == 1 else {})
 
 
-def answer_of(client: TableClient, operation: str, request: Json) -> Json:
-    if operation == "Scan" or (operation == "Query" and request.get("IndexName")):
+def all_rows(client: TableClient, request: Json) -> Json:
+    pages = list(client.pages("ExecuteStatement", **request))
+    rows = normal([row for page in pages for row in page.get("Items", [])])
+    whole = {"Items": rows if "ORDER BY" in request["Statement"] else in_order(rows)}
+    return whole | ({} if "Limit" in request else {"ConsumedCapacity": pages[0].get("ConsumedCapacity")})
+
+
+def with_own_names(client: TableClient, table: str, request: Json) -> Json:
+    stream, text = client.stream(table), json.dumps(request)
+    shard = stream["Shards"][0]
+    for name, own in ((STREAM_ARN, stream["StreamArn"]), (SHARD_ID, shard["ShardId"]), (ITERATOR, client.iterators(table, "LATEST")[0]),
+                      (SEQUENCE_NUMBER, shard["SequenceNumberRange"]["StartingSequenceNumber"])):  # fmt: skip
+        text = text.replace(name, own)
+    return dict(json.loads(text))
+
+
+def records_by_key(records: Iterable[Json]) -> dict[str, list[Json]]:
+    """The order of the records of different items is open."""
+    histories = collections.defaultdict(list)
+    for record in map(normal, records):
+        histories[json.dumps(record["dynamodb"]["Keys"], sort_keys=True)].append(record)
+    return histories
+
+
+def answer_of(client: TableClient, operation: str, request: Json, table: str = "") -> Json:
+    if operation in ON_STREAMS:
+        request = with_own_names(client, table, request)
+    if operation in ("Scan", "ExecuteStatement") or (operation == "Query" and request.get("IndexName")):
         try:
-            return all_pages(client, operation, request)
+            return all_rows(client, request) if operation == "ExecuteStatement" else all_pages(client, operation, request)
         except Refused as at_a_later_page:
             return dict(at_a_later_page.args[0])
     answer = client.send(operation, request)
@@ -93,44 +125,56 @@ class Comparison:
         self.nodes, self.reference = [TableClient(address) for address in ADDRESSES], TableClient(REFERENCE)
         self.outcomes: collections.Counter[str] = collections.Counter()
         self.unknown: list[Case] = []
+        self.diverged: set[str] = set()  # The keys of the items whose histories differ for a known reason.
 
     def run_table(self, seed: int) -> None:
-        requests, chooser = Requests(seed), random.Random(seed)
+        requests, chooser = CompoundRequests(seed), random.Random(seed)
+        self.diverged.clear()
         for client in (self.nodes[0], self.reference):
             drop_tables(client)
             client.call("CreateTable", **requests.definition)
         for _ in range(REQUESTS_OF_A_TABLE):
             case = self.compare(chooser.choice(self.nodes), requests.definition, *requests.next())
-            if case.ours == case.theirs:
-                self.outcomes["equal errors" if "error" in case.ours else "equal results"] += 1
-                continue
-            if reason := reason_for(case):
-                self.outcomes[reason] += 1
-            else:
-                self.unknown.append(case)
-            if "error" not in case.ours or "error" not in case.theirs:
+            self.count(case)
+            if case.ours != case.theirs and ("error" not in case.ours or "error" not in case.theirs):
                 self.align(requests, case.operation)
+        if "StreamSpecification" in requests.definition:
+            ours = records_by_key(self.nodes[0].close_and_read_stream(requests.table))
+            theirs = records_by_key(self.reference.records(*self.reference.iterators(requests.table)))
+            for key in sorted({*ours, *theirs} - self.diverged):
+                self.count(Case("history", {"Key": key}, {"Records": ours[key]}, {"Records": theirs[key]}, requests.definition))
+
+    def count(self, case: Case) -> None:
+        if case.ours == case.theirs:
+            self.outcomes["equal errors" if "error" in case.ours else "equal results"] += 1
+        elif reason := reason_for(case):
+            self.outcomes[reason] += 1
+        else:
+            self.unknown.append(case)
 
     def compare(self, node: TableClient, table: Json, operation: str, request: Json) -> Case:
-        theirs = answer_of(self.reference, operation, request)
+        theirs = answer_of(self.reference, operation, request, table["TableName"])
         deadline = time.monotonic() + INDEX_DELAY_SECONDS_MAX
         while True:
-            case = Case(operation, request, answer_of(node, operation, request), theirs, table)
-            may_be_behind = request.get("IndexName") == "global" and "error" not in case.ours and "error" not in theirs
+            case = Case(operation, request, answer_of(node, operation, request, table["TableName"]), theirs, table)
+            reads_index = request.get("IndexName") == "global" or '."global"' in str(request.get("Statement"))
+            may_be_behind = reads_index and "error" not in case.ours and "error" not in theirs
             if case.ours == theirs or not may_be_behind or reason_for(case) or time.monotonic() > deadline:
                 return case
 
     def align(self, requests: Requests, operation: str) -> None:
         """Removes what the two stores may now hold differently."""
         both = (self.nodes[0], self.reference)
-        if operation not in ON_ITEMS:
+        if operation not in (*ON_ITEMS, *COMPOUND, *ON_STREAMS):
             for client in both:
                 drop_tables(client, keep=requests.table)
         elif operation not in ("GetItem", "BatchGetItem", "Query", "Scan"):
             ours, theirs = (normal(client.scan(TableName=requests.table)) for client in both)
             for item in (item for item in ours + theirs if item not in ours or item not in theirs):
+                key = {name: item[name] for name in requests.keys[""]}
+                self.diverged.add(json.dumps(key, sort_keys=True))
                 for client in both:
-                    client.call("DeleteItem", TableName=requests.table, Key={name: item[name] for name in requests.keys[""]})
+                    client.call("DeleteItem", TableName=requests.table, Key=key)
 
 
 def main() -> int:

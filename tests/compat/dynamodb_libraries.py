@@ -60,11 +60,12 @@ def node(name: str, *steps: str) -> Client:
                    lambda folder: ["node", folder / "client.js", name], steps)  # fmt: skip
 
 
-def java(name: str, *steps: str) -> Client:
-    return library(f"Maven {name}", "dynamodb-java", sorted((HERE / "java-dynamodb").rglob("*.*")), lambda folder: make_java(folder, "java-dynamodb"),
-                   lambda folder: ["java", "-cp", f"{folder}/target/classes:{folder}/target/dependency/*", "TableCompat", name], steps)  # fmt: skip
+def java(name: str, *steps: str, sources: str = "java-dynamodb", main: str = "TableCompat") -> Client:
+    return library(f"Maven {name}", sources, sorted((HERE / sources).rglob("*.*")), lambda folder: make_java(folder, sources),
+                   lambda folder: ["java", "-cp", f"{folder}/target/classes:{folder}/target/dependency/*", main, name], steps)  # fmt: skip
 
 
+KINESIS_ADAPTER = java("dynamodb-streams-kinesis-adapter", sources="java-streams", main="StreamReader")
 BOTO3 = python("boto3")
 TABLE_CLIENTS = [
     python("awscli", "table", "item", "query", origin="Debian"),

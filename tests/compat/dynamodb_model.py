@@ -16,8 +16,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from dynamodb_client import WITH_DYNAMODB, TableClient
+from dynamodb_compound_requests import CompoundRequests
 from dynamodb_libraries import make_botocore_importable
-from dynamodb_requests import NOT_OFFERED, Requests
+from dynamodb_requests import NOT_OFFERED
 from nodes import Cluster
 
 ADDRESS = "127.0.70.1"
@@ -74,16 +75,17 @@ def main() -> int:
     make_botocore_importable()
     import botocore.session
 
-    model = botocore.session.get_session().get_service_model("dynamodb")
+    models = map(botocore.session.get_session().get_service_model, ("dynamodb", "dynamodbstreams"))
+    operations = {name: model.operation_model(name) for model in models for name in model.operation_names}
     generated = collections.defaultdict(list)
-    for requests in map(Requests, range(20)):
+    for requests in map(CompoundRequests, range(40)):
         for operation, request in (make() for make in (requests.next, requests.on_tables) for _ in range(200)):
             generated[operation].append(request)
-    count = sum(len(list(parameters(model.operation_model(name).input_shape))) for name in generated)
+    count = sum(len(list(parameters(operations[name].input_shape))) for name in generated)
     print(f"{len(generated)} operations with {count} parameters are generated")
     with Cluster(pathlib.Path(sys.argv[1]).resolve(), [ADDRESS, "127.0.70.2", "127.0.70.3"], 8, WITH_DYNAMODB):
         node = TableClient(ADDRESS)
-        faults = [fault for name in model.operation_names for fault in faults_of(model.operation_model(name), generated[name], node)]
+        faults = [fault for name, operation in operations.items() for fault in faults_of(operation, generated[name], node)]
     print(*faults, f"{len(faults)} differences from the model", sep="\n")
     return 1 if faults else 0
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from dynamodb_client import Json, attribute_definitions, key_schema
+from dynamodb_client import Json, attribute_definitions, key_schema, stream_of
 
 SCALARS = {
     "S": ["a", "ab", "abc", "b", "é", "\U0001f600", "\uffee", 'q"\\\n', "a b", "Z"],
@@ -26,6 +26,7 @@ WRONG_VALUES = [{}, {"S": "a", "N": "1"}, {"N": "x"}, {"N": ""}, {"N": "1e126"},
                 {"SS": []}, {"NS": []}, {"BS": []}, {"SS": ["a", "a"]}, {"NS": ["1", "1.0"]}, {"BS": ["YQ==", "YQ=="]}, {"B": "?"},
                 {"S": ""}, {"B": ""}, {"S": "x" * 2049}, {"N": "9.9e125"}]  # fmt: skip
 WRONG_TOKENS = ["", "(", ")", ",", "=", "AND", "OR", "NOT", "SET", "name", "#none", ":none", "pk", "sk", "s", "size", "nothing", "!"]
+VIEW_TYPES = ["KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES"]
 _REPLICA = {"RegionName": "eu-west-1"}
 # Parameters that the store refuses by name, whatever they hold.
 NOT_OFFERED: dict[str, Json] = {
@@ -35,7 +36,6 @@ NOT_OFFERED: dict[str, Json] = {
                     "VectorIndexUpdates": [{"Delete": {"IndexName": "vectors"}}]},
 }  # fmt: skip
 for _parameters in NOT_OFFERED.values():
-    _parameters["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     _parameters["SSESpecification"] = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "key"}
     _parameters["GlobalTableSettingsReplicationMode"] = "ENABLED"
 
@@ -312,6 +312,8 @@ class Requests:
             ("TagResource", resource | {"Tags": self.tags()}), ("UntagResource", resource | {"TagKeys": self.some(["team", "cost"])}),
             ("ListTagsOfResource", resource | self.perhaps(0.1, NextToken=["next"])),
         ])  # fmt: skip
+        if operation in ("CreateTable", "UpdateTable") and self.chance(0.15):
+            request |= stream_of(self.pick(VIEW_TYPES)) if self.chance(0.7) else {"StreamSpecification": {"StreamEnabled": False}}
         if operation in NOT_OFFERED and self.chance(0.1):
             request |= dict([self.pick(NOT_OFFERED[operation].items())])
         return operation, request

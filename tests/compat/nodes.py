@@ -21,11 +21,11 @@ WITH_REDIS = ("--redis-port", str(REDIS_PORT))
 ORDINARY, CONSISTENT = ("--policy", "siblings", "--durability", "interval"), ("--policy", "consistent")
 
 
-def wait_until(done: Callable[[], bool], every: float = 0.05) -> None:
-    deadline = time.monotonic() + 600
+def wait_until(done: Callable[[], bool], every: float = 0.05, minutes: int = 10) -> None:
+    deadline = time.monotonic() + 60 * minutes
     while not done():
         if time.monotonic() > deadline:
-            raise RuntimeError("it takes longer than ten minutes")
+            raise RuntimeError(f"it takes longer than {minutes} minutes")
         time.sleep(every)
 
 

@@ -10,6 +10,7 @@
 #include "node/api/dynamodb/keys.h"
 #include "node/api/dynamodb/request_shapes.h"
 #include "node/api/dynamodb/table_changes.h"
+#include "node/api/dynamodb/tokens.h"
 #include "tests/lib/table_items.h"
 
 namespace dynamo::dynamodb {
@@ -37,12 +38,12 @@ void ReadItemRequest(json::value request, std::span<const ShapeMember> members, 
 }
 
 void ReadTableRequest(json::value request) {
-  if (Passes(CheckShape(shapes::Structure("", shapes::kCreateTable), &request))) Passes(NewDefinition(request));
+  if (Passes(CheckShape(shapes::Structure("", shapes::kCreateTable), &request))) Passes(NewDefinition(request, 0));
   if (!Passes(CheckShape(shapes::Structure("", shapes::kUpdateTable), &request)) || !Passes(CheckTableUpdate(request)))
     return;
   table::Definition definition = table::Orders();
   json::value settings = json::object();
-  Passes(UpdateDefinition(request, &definition, &settings));
+  Passes(UpdateDefinition(request, 0, &definition, &settings));
 }
 
 }  // namespace
@@ -50,6 +51,9 @@ void ReadTableRequest(json::value request) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dynamo::dynamodb;
+  const std::string token = dynamo::Base64Encode({reinterpret_cast<const char*>(data), size});
+  static_cast<void>(ReadToken<ShardIterator>(token));
+  static_cast<void>(ReadToken<SelectPlace>(token));
   boost::system::error_code error;
   const json::value request = json::parse(std::string_view(reinterpret_cast<const char*>(data), size), error);
   if (error) return 0;

@@ -39,4 +39,8 @@ inline Definition Orders() {
 }
 inline Index ByTag() { return {0, "global", /*global=*/true, {{"tag"}}, /*projects_all=*/true}; }
 
+inline Stream WithBothImages(std::string label, uint32_t shards = 1) {
+  return {0, std::move(label), true, true, shards};
+}
+
 }  // namespace dynamo::table

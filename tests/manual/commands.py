@@ -36,6 +36,7 @@ PAGES = {
     "docs/clients.md": "./quickstart",
     "docs/redis.md": "./quickstart",
     "docs/dynamodb.md": "./quickstart",
+    "docs/dynamodb-transactions.md": "./quickstart",
     "docs/moving-data.md": "./quickstart",
     "docs/configuration.md": "./quickstart",
     "docs/operations.md": "./quickstart",

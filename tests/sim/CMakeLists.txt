@@ -109,6 +109,7 @@ if(NOT DYNAMO_SANITIZE)
     COMMAND simulate_bugs --seeds 1..60 --only consistent=storm --only tables=always)
   dynamo_program_test(sim_short_finds_fence-not-read sim-short
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --only tables=always --plant fence-not-read --expect-violation)
+  dynamo_program_test(transaction_model sim-short COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/transaction_model.py")
   dynamo_program_test(sim_short_finds_no-fetch sim-short
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   # The next seeds, as many as CI has time for.

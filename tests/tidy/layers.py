@@ -43,7 +43,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "common/yaml": ("common/yaml",) + _BASE,
     "node/core": _CORE,
     **_rows("node/core", _BASE, "background ring version", "antientropy crdt redis", "transfer values", "topology",
-            "listing membership paxos reap replication", "consistent", "table/item", "table/expression", "table"),
+            "listing membership paxos reap replication", "consistent", "table/item", "table/expression", "table", "table/partiql"),
     "node/protocol": _PROTOCOL,
     "node/env": _ENV,
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <random>
 
 #include "common/aws/aws_signature.h"
 #include "common/base/bytes.h"
@@ -35,11 +36,9 @@ class Dynamodb : public HttpFraming {
                     R"("ExpressionAttributeValues":{{":p":{{"S":"{}"}},":s":{{"S":"{}"}}}})",
                     table_.consistent_reads, table_.query_items, first / table_.collection_items, KeyName(first)));
   }
-  std::string Put(std::string_view key, std::string_view value) const override {
-    return Call("PutItem", ItemOf(key, value));
-  }
+  std::string Put(std::string_view key, std::string_view value) const override { return Write(key, value, ""); }
   std::string PutIfAbsent(std::string_view key, std::string_view value) const override {
-    return Call("PutItem", ItemOf(key, value) + R"json(,"ConditionExpression":"attribute_not_exists(pk)")json");
+    return Write(key, value, R"json(,"ConditionExpression":"attribute_not_exists(pk)")json");
   }
   std::string Increment(std::string_view key) const override {
     return Call("UpdateItem", fmt::format(R"(,"Key":{{{}}},"UpdateExpression":"ADD n :one",)"
@@ -48,24 +47,45 @@ class Dynamodb : public HttpFraming {
   }
 
   std::optional<std::string> ErrorIn(std::string_view response) const override {
+    if (table_.batch_items > 0 && response.find("PutRequest") != std::string_view::npos) return "unprocessed items";
     if (StatusOf(response) == "200") return std::nullopt;
     return fmt::format("{} {}", StatusOf(response), BodyOf(response));
   }
   bool IsMiss(std::string_view response) const override { return response.find(R"("pk":)") == std::string_view::npos; }
 
  private:
-  std::string KeyOf(std::string_view key) const {
-    return fmt::format(R"("pk":{{"S":"{}"}},"sk":{{"S":"{}"}})", NumberOfKey(key) / table_.collection_items, key);
+  // `part`: the further items of a write share its collection, unless each item has one of its own.
+  std::string KeyOf(std::string_view key, size_t part = 0) const {
+    const std::string mark(part, '+');
+    return fmt::format(R"("pk":{{"S":"{}{}"}},"sk":{{"S":"{}{}"}})", NumberOfKey(key) / table_.collection_items,
+                       table_.collection_items == 1 ? mark : "", key, mark);
   }
 
-  // Base64 makes text of the random bytes.
-  std::string ItemOf(std::string_view key, std::string_view value) const {
-    return fmt::format(R"(,"Item":{{{},"v":{{"S":"{}"}}}})", KeyOf(key), Base64Encode(value).substr(0, value.size()));
+  std::string Write(std::string_view key, std::string_view value, std::string_view condition) const {
+    // Base64 makes text of the random bytes.
+    const std::string text = Base64Encode(value).substr(0, value.size()), table = Quoted(table_.name);
+    const auto item = [&](size_t part) {
+      return fmt::format(R"("Item":{{{},"v":{{"S":"{}"}}}})", KeyOf(key, part), text);
+    };
+    std::string list;
+    for (size_t part = 0; part < table_.batch_items; ++part)
+      list += fmt::format(R"(,{{"PutRequest":{{{}}}}})", item(part));
+    for (size_t part = 0; part < table_.transaction_items; ++part)
+      list += fmt::format(R"(,{{"Put":{{"TableName":{},{}{}}}}})", table, item(part), condition);
+    if (list.empty()) return Call("PutItem", fmt::format(",{}{}", item(0), condition));
+    if (table_.batch_items > 0)
+      return Post("BatchWriteItem", fmt::format(R"({{"RequestItems":{{{}:[{}]}}}})", table, list.substr(1)));
+    // The SDKs give each transaction a token.
+    return Post("TransactWriteItems",
+                fmt::format(R"({{"ClientRequestToken":"{}","TransactItems":[{}]}})", ++token_, list.substr(1)));
   }
 
   std::string Call(std::string_view operation, std::string_view members) const {
+    return Post(operation, fmt::format(R"({{"TableName":{}{}}})", Quoted(table_.name), members));
+  }
+
+  std::string Post(std::string_view operation, const std::string& body) const {
     constexpr std::string_view kSigned = "host;x-amz-date;x-amz-target";
-    const std::string body = fmt::format(R"({{"TableName":{}{}}})", Quoted(table_.name), members);
     if (const std::time_t now = std::time(nullptr); now != std::exchange(second_, now)) {
       time_ = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(now));
       scope_ = time_.substr(0, time_.find('T')) + "/us-east-1/dynamodb/aws4_request";
@@ -89,6 +109,7 @@ class Dynamodb : public HttpFraming {
   TableWorkload table_;
   User user_;
   bool has_table_ = false;
+  mutable uint64_t token_ = uint64_t{std::random_device()()} << 32;
   // What the requests of one second share.
   mutable std::time_t second_ = 0;
   mutable std::string time_, scope_;

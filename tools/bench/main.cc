@@ -75,6 +75,13 @@ void DeclareTable(CLI::App& app, TableWorkload* table) {
   app.add_option("--collection", table->collection_items, "For dynamodb: number of keys that share a partition key")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
+  app.add_option("--transaction", table->transaction_items,
+                 "For dynamodb: each write is a TransactWriteItems of so many items")
+      ->check(CLI::Range(1, 100));
+  app.add_option("--batch", table->batch_items,
+                 "For dynamodb: each write is a BatchWriteItem of so many items, without conditions")
+      ->check(CLI::Range(1, 25))
+      ->excludes("--transaction");
   app.add_option("--query", table->query_items,
                  "For dynamodb: each read is a Query of so many items; default: a GetItem")
       ->check(CLI::PositiveNumber);

@@ -77,6 +77,7 @@ struct TableWorkload {
   uint64_t collection_items = 1;  // So many neighbouring keys share a partition key.
   uint64_t query_items = 0;       // A read is a Query of so many items; 0: a GetItem.
   bool consistent_reads = false;
+  uint32_t transaction_items = 0, batch_items = 0;  // A write has so many items; both 0: it is a PutItem.
 };
 // Creates the table if there is none. `user`: the id and the secret of an access key.
 std::unique_ptr<Protocol> DynamodbProtocol(TableWorkload table, User user = {});

@@ -27,6 +27,15 @@ Status Flush(std::ostream& out, const std::string& name) {
   return CannotWrite(name);
 }
 
+bool SyncPath(const std::string& path) {
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const bool synced = file >= 0 && ::fsync(file) == 0;
+  const int reason = errno;
+  if (file >= 0) ::close(file);
+  errno = reason;
+  return synced;
+}
+
 bool IsStandardOutput(const std::string& path) {
   struct stat file = {}, output = {};
   return ::stat(path.c_str(), &file) == 0 && ::fstat(STDOUT_FILENO, &output) == 0 && file.st_dev == output.st_dev &&
@@ -59,12 +68,7 @@ Status OutputFile::Commit() {
   out_.close();
   if (!out_) return CannotWrite(from);
   if (direct_) return {};
-  const int file = ::open(from.c_str(), O_WRONLY | O_CLOEXEC);
-  const bool synced = file >= 0 && ::fsync(file) == 0;
-  const int reason = errno;
-  if (file >= 0) ::close(file);
-  errno = reason;
-  if (!synced || std::rename(from.c_str(), path_.c_str()) != 0) return CannotWrite(path_);
+  if (!SyncPath(from) || std::rename(from.c_str(), path_.c_str()) != 0) return CannotWrite(path_);
   return {};
 }
 

@@ -12,6 +12,9 @@ namespace dynamo::ctl {
 // kStorage: something could not be written to `out`. A reader that has enough and closes its pipe is no error.
 Status Flush(std::ostream& out, const std::string& name);
 
+// Stores a file or folder durably. False: errno has the reason.
+bool SyncPath(const std::string& path);
+
 // Whether the name leads to what this process has as its standard output, for example /dev/stdout.
 bool IsStandardOutput(const std::string& path);
 

@@ -37,6 +37,8 @@ void PrintDescription(std::ostream& out, const boost::json::value& answer) {
                        BytesText(table.at("TableSizeBytes").to_number<uint64_t>()));
   out << fmt::format("TTL    {}{}\n", TextAt(ttl, "TimeToLiveStatus"),
                      ttl.as_object().contains("AttributeName") ? " on " + TextAt(ttl, "AttributeName") : "");
+  if (const boost::json::value* stream = table.as_object().if_contains("StreamSpecification"))
+    out << fmt::format("Stream {}, {}\n", TextAt(table, "LatestStreamLabel"), TextAt(*stream, "StreamViewType"));
   for (const bool global : {false, true}) {
     const boost::json::value* indexes =
         table.as_object().if_contains(global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes");

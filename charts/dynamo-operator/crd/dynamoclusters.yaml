@@ -314,6 +314,7 @@ spec:
                     hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     requests-in-flight-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     anti-entropy-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     anti-entropy-rescan-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}

@@ -113,16 +113,16 @@ std::string S3Bucket::address() const {
 
 std::string S3Bucket::where() const { return fmt::format("s3://{}/{}", bucket_, prefix_); }
 
-S3Request S3Bucket::RequestFor(const char* method, const std::string& name) const {
+AwsRequest S3Bucket::RequestFor(const char* method, const std::string& name) const {
   return {method, path_ + prefix_ + name, {}, {{"host", client_.server().authority()}}, {}};
 }
 
-Result<http::Answer> S3Bucket::SendOnce(const S3Request& request, const Result<AwsKeys>& keys) {
+Result<http::Answer> S3Bucket::SendOnce(const AwsRequest& request, const Result<AwsKeys>& keys) {
   if (!keys) return Fail(keys.error());
-  return client_.Send(SignForS3(*keys, options_.region, std::time(nullptr), request));
+  return client_.Send(SignForAws("s3", *keys, options_.region, std::time(nullptr), request));
 }
 
-Result<http::Answer> S3Bucket::Send(const std::string& tried, const S3Request& request) {
+Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& request) {
   Rng rng(std::random_device{}());
   const auto begun = std::chrono::steady_clock::now();
   Duration wait = options_.wait_min;
@@ -170,7 +170,7 @@ tl::unexpected<Error> S3Bucket::Refused(const std::string& tried, const http::An
 
 Status S3Bucket::Put(const std::string& name, const Bytes& content) {
   const std::string tried = "write " + name + " to";
-  S3Request request = RequestFor("PUT", name);
+  AwsRequest request = RequestFor("PUT", name);
   request.headers["content-type"] = "application/octet-stream";
   request.headers.merge(ChecksumOf(content));
   request.headers.merge(EncryptionHeaders(options_.encryption));
@@ -183,7 +183,7 @@ Status S3Bucket::Put(const std::string& name, const Bytes& content) {
 
 Result<Bytes> S3Bucket::Get(const std::string& name, uint64_t offset, uint64_t bytes) {
   const std::string tried = "read " + name + " from";
-  S3Request request = RequestFor("GET", name);
+  AwsRequest request = RequestFor("GET", name);
   if (offset > 0 || bytes < kToTheEnd) request.headers["range"] = RangeOf(offset, bytes);
   Result<http::Answer> answer = Send(tried, request);
   if (!answer) return Fail(std::move(answer.error()));
@@ -204,7 +204,7 @@ Result<std::vector<std::string>> S3Bucket::List(const std::string& folder) {
   std::vector<std::string> names;
   std::string next;
   do {
-    S3Request request = RequestFor("GET", "");
+    AwsRequest request = RequestFor("GET", "");
     request.path = path_;
     request.query = {{"list-type", "2"}, {"prefix", prefix_ + folder + "/"}, {"encoding-type", "url"}};
     if (!next.empty()) request.query["continuation-token"] = next;

@@ -46,10 +46,10 @@ class S3Bucket {
   S3Bucket(std::string bucket, std::string prefix, S3Options options, std::shared_ptr<AwsCredentials> credentials,
            Url server, std::string path);
 
-  S3Request RequestFor(const char* method, const std::string& name) const;
+  AwsRequest RequestFor(const char* method, const std::string& name) const;
   // Sends the request until S3 accepts or refuses it.
-  Result<http::Answer> Send(const std::string& tried, const S3Request& request);
-  Result<http::Answer> SendOnce(const S3Request& request, const Result<AwsKeys>& keys);
+  Result<http::Answer> Send(const std::string& tried, const AwsRequest& request);
+  Result<http::Answer> SendOnce(const AwsRequest& request, const Result<AwsKeys>& keys);
   tl::unexpected<Error> Refused(const std::string& tried, const http::Answer& answer) const;
   // What may help, beside the meaning of the code itself.
   std::string AdviceFor(const std::string& code) const;

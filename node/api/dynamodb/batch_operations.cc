@@ -15,7 +15,7 @@
 namespace dynamo::dynamodb {
 namespace {
 
-constexpr size_t kBatchReadsMax = 100, kBatchWritesMax = 25, kBatchAnswerBytesMax = 16u << 20;
+constexpr size_t kBatchReadsMax = 100, kBatchWritesMax = 25;
 // Each call has a copy of its projection.
 constexpr size_t kProjectionsBytesMax = 4u << 20;
 
@@ -27,7 +27,6 @@ struct TableBatch {
   table::TablePtr table = nullptr;
   std::vector<table::Item> items = {};  // Of each entry, the key or the item.
   std::vector<table::Path> projection = {};
-  Capacity capacity = {};
   json::array unprocessed = {};
 };
 
@@ -92,7 +91,8 @@ void NoteFailure(const Error& error, Error* reported) {
 }
 
 // `out`: the members that only this kind of batch has.
-Answer FinishBatch(const Request& request, std::vector<TableBatch> batches, const Error& failure, std::string out) {
+Answer FinishBatch(const TableFigures& figures, std::vector<TableBatch> batches, const Error& failure,
+                   std::string out) {
   if (std::ranges::all_of(batches,
                           [](const TableBatch& batch) { return batch.unprocessed.size() == batch.entries.size(); }))
     return Fail(failure);
@@ -105,25 +105,8 @@ Answer FinishBatch(const Request& request, std::vector<TableBatch> batches, cons
     *Member(batch.name, &out) += json::serialize(again);
   }
   out += '}';
-  if (Capacity::IsAskedBy(request)) {
-    *Member("ConsumedCapacity", &out) += '[';
-    for (const TableBatch& batch : batches) batch.capacity.Write(request, batch.name, Next(&out));
-    out += ']';
-  }
+  figures.Report(&out);
   return std::move(out += '}');
-}
-
-void WriteCollectionMetrics(const Request& request, const std::vector<TableBatch>& batches, std::string* out) {
-  std::string all = "{";
-  for (const TableBatch& batch : batches) {
-    if (!AsksForCollectionMetrics(request, batch.table->schema())) continue;
-    std::set<std::string> collections;
-    for (const table::Item& item : batch.items) collections.insert(CollectionMetricsOf(batch.table->schema(), item));
-    *Member(batch.name, &all) += '[';
-    for (const std::string& collection : collections) *Next(&all) += collection;
-    all += ']';
-  }
-  if (all != "{") *Member("ItemCollectionMetrics", out) += all + '}';
 }
 
 Async<Result<table::Got>> GetOfBatch(const Request& request, const TableBatch& batch, size_t entry, size_t bytes_max) {
@@ -159,6 +142,7 @@ Async<Answer> BatchGetItem(Request* request) {
   auto result = results.begin();
   Error failure;
   bool goes_on = true;
+  TableFigures figures(request);
   std::string out = R"({"Responses":{)";
   for (TableBatch& batch : *batches) {
     *Member(batch.name, &out) += '[';
@@ -175,7 +159,7 @@ Async<Answer> BatchGetItem(Request* request) {
       if (!got && got.error().code == Errc::kNotFound) co_return Fail(std::move(got.error()));
       if (!got && got.error().code != Errc::kTooLarge) NoteFailure(got.error(), &failure);
       if (got && goes_on) {
-        batch.capacity.AddRead(table::ReadUnits(got->size), batch.given["ConsistentRead"].flag());
+        figures.Of(batch.name).AddRead(table::ReadUnits(got->size), batch.given["ConsistentRead"].flag());
         if (got->item) WriteItem(*got->item, Next(&out));
       } else {
         batch.unprocessed.push_back(batch.entries[i]);
@@ -183,16 +167,16 @@ Async<Answer> BatchGetItem(Request* request) {
     }
     out += ']';
   }
-  co_return FinishBatch(*request, *std::move(batches), failure, std::move(out += '}'));
+  co_return FinishBatch(figures, *std::move(batches), failure, std::move(out += '}'));
 }
 
 Async<Answer> BatchWriteItem(Request* request) {
   Result<std::vector<TableBatch>> batches = co_await ReadBatch(request, /*writes=*/true);
   if (!batches) co_return Fail(std::move(batches.error()));
-  std::string out = "{";
-  WriteCollectionMetrics(*request, *batches, &out);
+  TableFigures figures(request);
   std::vector<Async<Result<table::Written>>> writes;
   for (TableBatch& batch : *batches) {
+    for (const table::Item& item : batch.items) figures.AddCollection(batch.name, batch.table->schema(), item);
     for (size_t i = 0; i < batch.items.size(); ++i)
       writes.push_back(WriteOfBatch(request, batch.table, batch.entries[i], std::move(batch.items[i])));
   }
@@ -204,14 +188,14 @@ Async<Answer> BatchWriteItem(Request* request) {
       if (!*result && result->error().code == Errc::kNotFound)
         *result = co_await WriteToSuccessor(request, batch.table, entry);
       if (const Result<table::Written> written = Succeeded(std::move(*result++))) {
-        batch.capacity.Add(*written);
+        figures.Of(batch.name).Add(*written);
       } else {
         NoteFailure(written.error(), &failure);
         batch.unprocessed.push_back(entry);
       }
     }
   }
-  co_return FinishBatch(*request, *std::move(batches), failure, std::move(out));
+  co_return FinishBatch(figures, *std::move(batches), failure, "{");
 }
 
 }  // namespace dynamo::dynamodb

@@ -9,22 +9,21 @@
 namespace dynamo::dynamodb {
 namespace {
 
-constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.", kStreamsPrefix = "DynamoDBStreams_20120810.";
 constexpr size_t kSmallRequestBytes = 16u << 10;
 
-// The other operations of DynamoDB and DynamoDB Streams, which the metric counts by name.
+// The other operations of DynamoDB, which the metric counts by name.
 // clang-format off
 constexpr std::string_view kOperationsNotOffered[] = {
-    "BatchExecuteStatement", "CancelBulkOperation", "CreateBackup", "CreateGlobalTable", "DeleteBackup",
-    "DeleteResourcePolicy", "DescribeBackup", "DescribeBulkOperation", "DescribeContributorInsights", "DescribeExport",
-    "DescribeGlobalTable", "DescribeGlobalTableSettings", "DescribeImport", "DescribeKinesisStreamingDestination",
-    "DescribeStream", "DescribeTableReplicaAutoScaling", "DisableKinesisStreamingDestination",
-    "EnableKinesisStreamingDestination", "ExecuteStatement", "ExecuteTransaction", "ExportTableToPointInTime",
-    "GetRecords", "GetResourcePolicy", "GetShardIterator", "ImportTable", "ListBackups", "ListBulkOperations",
-    "ListContributorInsights", "ListExports", "ListGlobalTables", "ListImports", "ListStreams", "PutResourcePolicy",
-    "RestoreTableFromBackup", "RestoreTableToPointInTime", "SearchVectors", "StartBulkPutItems", "TransactGetItems",
-    "TransactWriteItems", "UpdateContinuousBackups", "UpdateContributorInsights", "UpdateGlobalTable",
-    "UpdateGlobalTableSettings", "UpdateKinesisStreamingDestination", "UpdateTableReplicaAutoScaling",
+    "CancelBulkOperation", "CreateBackup", "CreateGlobalTable", "DeleteBackup", "DeleteResourcePolicy",
+    "DescribeBackup", "DescribeBulkOperation", "DescribeContributorInsights", "DescribeExport", "DescribeGlobalTable",
+    "DescribeGlobalTableSettings", "DescribeImport", "DescribeKinesisStreamingDestination",
+    "DescribeTableReplicaAutoScaling", "DisableKinesisStreamingDestination", "EnableKinesisStreamingDestination",
+    "ExportTableToPointInTime", "GetResourcePolicy", "ImportTable", "ListBackups", "ListBulkOperations",
+    "ListContributorInsights", "ListExports", "ListGlobalTables", "ListImports", "PutResourcePolicy",
+    "RestoreTableFromBackup", "RestoreTableToPointInTime", "SearchVectors", "StartBulkPutItems",
+    "UpdateContinuousBackups", "UpdateContributorInsights", "UpdateGlobalTable", "UpdateGlobalTableSettings",
+    "UpdateKinesisStreamingDestination", "UpdateTableReplicaAutoScaling",
 };
 // clang-format on
 
@@ -80,6 +79,15 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"Scan", shapes::kScan, ReadItems, kReads},
       {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kReads},
       {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem},
+      {"TransactWriteItems", shapes::kTransactWriteItems, TransactWriteItems},
+      {"TransactGetItems", shapes::kTransactGetItems, TransactGetItems, kReads},
+      {"ExecuteStatement", shapes::kExecuteStatement, ExecuteStatement},
+      {"BatchExecuteStatement", shapes::kBatchExecuteStatement, BatchExecuteStatement},
+      {"ExecuteTransaction", shapes::kExecuteTransaction, ExecuteTransaction},
+      {"GetRecords", shapes::kGetRecords, GetRecords, kReads},
+      {"GetShardIterator", shapes::kGetShardIterator, GetShardIterator, kReads},
+      {"DescribeStream", shapes::kDescribeStream, DescribeStream, kReads},
+      {"ListStreams", shapes::kListStreams, ListStreams, kReads},
       {"CreateTable", shapes::kCreateTable, CreateTable},
       {"UpdateTable", shapes::kUpdateTable, UpdateTable},
       {"DeleteTable", shapes::kOnlyTable, DeleteTable},
@@ -94,8 +102,8 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"DescribeLimits", {}, DescribeLimits, kReads},
       {"DescribeEndpoints", {}, DescribeEndpoints, kReads},
   };
-  if (!target.starts_with(kTargetPrefix)) return nullptr;
-  const Operation* const found = std::ranges::find(kOperations, target.substr(kTargetPrefix.size()), &Operation::name);
+  if (!target.starts_with(kTargetPrefix) && !target.starts_with(kStreamsPrefix)) return nullptr;
+  const Operation* const found = std::ranges::find(kOperations, target.substr(target.find('.') + 1), &Operation::name);
   return found == std::end(kOperations) ? nullptr : found;
 }
 
@@ -133,9 +141,7 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
     co_return Fail(std::move(valid.error()));
   request.body = *parsed;
   Answer answer = co_await operation->run(&request);
-  const bool may_be_outdated =
-      !answer && (answer.error().code == Errc::kInvalidArgument || answer.error().code == Errc::kNotFound);
-  if (may_be_outdated && co_await request.HasUsedOutdatedTable()) answer = co_await operation->run(&request);
+  if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   co_return answer;
 }
 

@@ -12,10 +12,21 @@ constexpr size_t kMessageBytesMax = 16u << 10;
 std::string_view NamespaceOf(std::string_view type) {
   if (type == "ValidationException") return "com.amazon.coral.validate";
   if (type == "ThrottlingException") return "com.amazon.coral.availability";
-  for (const std::string_view own : {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table"}) {
+  for (const std::string_view own : {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table",
+                                     "Transaction", "Idempotent", "Duplicate", "Expired", "Trimmed"}) {
     if (type.starts_with(own)) return "com.amazonaws.dynamodb.v20120810";
   }
   return "com.amazon.coral.service";
+}
+
+// `body` ends with the name of the message.
+std::string WithDetails(std::string body, const Error& error) {
+  WriteString(ReplaceInvalidUtf8(error.message.substr(0, kMessageBytesMax)), &body);
+  if (const auto* exception = error.As<Exception>()) {
+    if (!exception->item.empty()) WriteItem(exception->item, Member("Item", &body));
+    if (!exception->reasons.empty()) *Member("CancellationReasons", &body) += exception->reasons;
+  }
+  return std::move(body += '}');
 }
 
 }  // namespace
@@ -43,11 +54,18 @@ unsigned HttpStatusOf(const Error& error) {
 }
 
 std::string ErrorJson(const Error& error) {
-  std::string body = fmt::format(R"({{"__type":"{}#{}","message":)", NamespaceOf(TypeOf(error)), TypeOf(error));
-  WriteString(ReplaceInvalidUtf8(error.message.substr(0, kMessageBytesMax)), &body);
-  if (const auto* exception = error.As<Exception>(); exception != nullptr && !exception->item.empty())
-    WriteItem(exception->item, Member("Item", &body));
-  return body + '}';
+  return WithDetails(fmt::format(R"({{"__type":"{}#{}","message":)", NamespaceOf(TypeOf(error)), TypeOf(error)), error);
+}
+
+std::string_view CodeOf(const Error& error) {
+  const std::string_view type = TypeOf(error);
+  if (type == "ValidationException") return "ValidationError";
+  if (type == "ThrottlingException") return "ThrottlingError";
+  return HttpStatusOf(error) >= 500 ? "InternalServerError" : type.substr(0, type.find("Exception"));
+}
+
+std::string ReasonJson(const Error& error) {
+  return WithDetails(fmt::format(R"({{"Code":"{}","Message":)", CodeOf(error)), error);
 }
 
 }  // namespace dynamo::dynamodb

@@ -12,12 +12,17 @@ namespace dynamo::dynamodb {
 
 // The detail of an Error whose code does not tell the type.
 struct Exception {
-  std::string_view type;  // A literal.
-  table::Item item = {};  // That has failed a condition.
+  std::string_view type;     // A literal.
+  table::Item item = {};     // That has failed a condition.
+  std::string reasons = {};  // Of a cancelled transaction, as JSON.
 };
 
 inline tl::unexpected<Error> Refuse(std::string_view type, std::string message) {
   return Fail({Errc::kUnsupported, std::move(message), Effect::kNone, Exception{type}});
+}
+
+inline tl::unexpected<Error> TransactionConflict() {
+  return Refuse("TransactionConflictException", "Transaction is ongoing for the item");
 }
 
 // These three make a ValidationException. DynamoDB begins some texts with a phrase, and others not.
@@ -39,5 +44,9 @@ inline tl::unexpected<Error> Detected(Error error) {
 std::string_view TypeOf(const Error& error);
 unsigned HttpStatusOf(const Error& error);
 std::string ErrorJson(const Error& error);
+
+// For one item of a transaction, or one statement of a batch: "ValidationError".
+std::string_view CodeOf(const Error& error);
+std::string ReasonJson(const Error& error);
 
 }  // namespace dynamo::dynamodb

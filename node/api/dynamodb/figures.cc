@@ -22,11 +22,22 @@ bool Capacity::IsAskedBy(const Request& request) {
   return asked && asked.text() != "NONE";
 }
 
-void Capacity::Write(const Request& request, std::string_view table, std::string* out) const {
+Capacity Capacity::OfPage(const Request& request, const table::Index* index, const table::ItemPage& page) {
+  Capacity capacity;
+  capacity.AddRead(table::ReadUnits(page.selected.size), request["ConsistentRead"].flag(), index);
+  capacity.AddRead(page.item_units, request["ConsistentRead"].flag());
+  return capacity;
+}
+
+void Capacity::Write(const Request& request, std::string_view table, std::string* out, std::string_view kind) const {
+  const auto end_with = [kind](double units, std::string* object) {
+    if (!kind.empty()) *Next(object) += fmt::format(R"("{}CapacityUnits":{:.1f})", kind, units);
+    *Next(object) += fmt::format(R"("CapacityUnits":{:.1f}}})", units);
+  };
   double total = 0;
   std::string parts = "{";
   const auto add = [&](std::string_view name, double units) {
-    *Member(name, &parts) += fmt::format(R"({{"CapacityUnits":{:.1f}}})", units);
+    end_with(units, &(*Member(name, &parts) += '{'));
     total += units;
   };
   add("Table", table_);
@@ -38,11 +49,32 @@ void Capacity::Write(const Request& request, std::string_view table, std::string
   }
   *out += request["ReturnConsumedCapacity"].text() == "INDEXES" ? parts : "{";
   WriteString(table, Member("TableName", out));
-  *Member("CapacityUnits", out) += fmt::format("{:.1f}}}", total);
+  end_with(total, out);
 }
 
-void Capacity::Report(const Request& request, std::string* out) const {
-  if (IsAskedBy(request)) Write(request, request["TableName"].text(), Member("ConsumedCapacity", out));
+void Capacity::Report(const Request& request, std::string_view table, std::string* out) const {
+  if (IsAskedBy(request)) Write(request, table, Member("ConsumedCapacity", out));
+}
+
+void TableFigures::AddCollection(std::string_view table, const table::Schema& schema, std::string_view item) {
+  if (AsksForCollectionMetrics(*request_, schema))
+    collections_[std::string(table)].insert(CollectionMetricsOf(schema, item));
+}
+
+void TableFigures::Report(std::string* out, std::string_view kind) const {
+  if (Capacity::IsAskedBy(*request_)) {
+    *Member("ConsumedCapacity", out) += '[';
+    for (const auto& [table, capacity] : capacities_) capacity.Write(*request_, table, Next(out), kind);
+    *out += ']';
+  }
+  if (collections_.empty()) return;
+  *Member("ItemCollectionMetrics", out) += '{';
+  for (const auto& [table, collections] : collections_) {
+    *Member(table, out) += '[';
+    for (const std::string& collection : collections) *Next(out) += collection;
+    *out += ']';
+  }
+  *out += '}';
 }
 
 bool AsksForCollectionMetrics(const Request& request, const table::Schema& schema) {

@@ -16,7 +16,6 @@ namespace {
 
 using table::Type;
 
-constexpr size_t kAttributeNameBytesMax = 65'535;
 constexpr char kTooLarge[] = "Item size has exceeded the maximum allowed size";
 
 Result<table::OwnedValue> ReadAtLevel(Parameter value, size_t level);
@@ -64,7 +63,7 @@ Result<Bytes> ReadDocument(Type type, Parameter document, size_t level) {
   Bytes payload;
   for (const auto& [name, part] : parts) {
     if (type == Type::kMap && name.empty()) return Invalid("Empty attribute name");
-    if (name.size() > kAttributeNameBytesMax)
+    if (name.size() > table::kAttributeNameBytesMax)
       return InvalidValues("Attribute name is too large, must be less than 65536 bytes");
     const Result<table::OwnedValue> value = ReadAtLevel(*part, level + 1);
     if (!value) return Fail(value.error());
@@ -145,7 +144,9 @@ void WritePayload(table::Value value, std::string* out) {
 
 }  // namespace
 
-Result<table::OwnedValue> ReadValue(Parameter value) { return ReadAtLevel(value, 1); }
+Result<table::OwnedValue> ReadValue(Parameter value, bool may_be_item) {
+  return ReadAtLevel(value, may_be_item ? 0 : 1);
+}
 
 Result<table::Item> ReadItem(Parameter attributes) { return ReadDocument(Type::kMap, attributes, 0); }
 

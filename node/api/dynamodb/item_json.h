@@ -10,12 +10,14 @@
 namespace dynamo::dynamodb {
 
 // These two fail with ValidationException or SerializationException.
-Result<table::OwnedValue> ReadValue(Parameter value);
+Result<table::OwnedValue> ReadValue(Parameter value, bool may_be_item = false);  // An item has one more level.
 Result<table::Item> ReadItem(Parameter attributes);
 
 // A guess for values of so many encoded bytes.
 inline size_t JsonBytesFor(size_t bytes) { return bytes + bytes / 4 + 256; }
 
+// Numbers and escapes can make the JSON so many times as long as the encoding.
+inline constexpr size_t kJsonGrowthMax = 40;
 // Close to the length, but takes a pass over the value.
 size_t MeasureJson(table::Value value);
 

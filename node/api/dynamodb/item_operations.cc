@@ -12,28 +12,32 @@ namespace {
 using WriteKind = table::WriteItem::Kind;
 using Returns = table::WriteItem::Returns;
 
-Result<table::WriteItem> ReadWrite(const Request& request) {
+}  // namespace
+
+Result<table::WriteItem> ReadWrite(std::string_view action, Parameter given, std::span<const ShapeMember> known) {
   constexpr std::string_view kReturns[] = {"NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"};
-  const WriteKind kind = request.operation == "PutItem"      ? WriteKind::kPut
-                         : request.operation == "UpdateItem" ? WriteKind::kUpdate
-                                                             : WriteKind::kDelete;
-  Result<table::Item> item = ReadItem(request[kind == WriteKind::kPut ? "Item" : "Key"]);
+  const WriteKind kind = action.starts_with("Put")      ? WriteKind::kPut
+                         : action.starts_with("Update") ? WriteKind::kUpdate
+                         : action.starts_with("Delete") ? WriteKind::kDelete
+                                                        : WriteKind::kCheck;
+  Result<table::Item> item = ReadItem(given[kind == WriteKind::kPut ? "Item" : "Key"]);
   if (!item) return Fail(std::move(item.error()));
-  const Parameter asked = request["ReturnValues"];
+  const Parameter asked = action.ends_with("Item") ? given["ReturnValues"] : Parameter();
   const auto returns = static_cast<Returns>(asked ? std::ranges::find(kReturns, asked.text()) - kReturns : 0);
   if (kind != WriteKind::kUpdate && returns > Returns::kAllOld)
     return Invalid("ReturnValues can only be ALL_OLD or NONE");
-  Result<Expressions> expressions = ReadExpressions(request.body, request.members);
+  Result<Expressions> expressions = ReadExpressions(given, known);
   if (!expressions) return Fail(std::move(expressions.error()));
-  return table::WriteItem{kind,
-                          *std::move(item),
-                          std::move(expressions->condition),
-                          std::move(expressions->update),
-                          returns,
-                          request["ReturnValuesOnConditionCheckFailure"].text() == "ALL_OLD"};
+  return table::WriteItem{
+      kind,    *std::move(item),       std::move(expressions->condition), std::move(expressions->update),
+      returns, ReturnsOnFailure(given)};
 }
 
-Status CheckWrite(const table::Schema& schema, const table::WriteItem& write) {
+Status CheckWrite(const Request& request, const table::Table& table, const table::WriteItem& write) {
+  if (write.may_return()) {
+    if (Status allowed = request.Authorize(Permission::kReadItems, table.definition.name); !allowed) return allowed;
+  }
+  const table::Schema& schema = table.schema();
   if (write.kind == WriteKind::kPut) return CheckItem(schema, write.item);
   if (Status valid = CheckKey(schema, write.item); !valid) return valid;
   for (const table::Path& target : write.update.Targets()) {
@@ -43,81 +47,85 @@ Status CheckWrite(const table::Schema& schema, const table::WriteItem& write) {
   return {};
 }
 
-}  // namespace
-
-Result<table::Written> Succeeded(Result<table::Written> written) {
+Result<table::Written> Succeeded(Result<table::Written> written, bool inserts) {
   if (!written || written->outcome == table::Written::Outcome::kDone) return written;
   if (written->outcome == table::Written::Outcome::kIndexesBehind)
     return Refuse("ProvisionedThroughputExceededException",
-                  "The global secondary indexes are more than a minute behind");
-  return Fail({Errc::kConflict, "The conditional request failed", Effect::kNone,
-               Exception{"ConditionalCheckFailedException", std::move(written->attributes)}});
+                  "The global secondary indexes or the streams are more than a minute behind");
+  if (written->outcome == table::Written::Outcome::kLocked) return TransactionConflict();
+  return Fail({Errc::kConflict, inserts ? "Duplicate primary key exists in table" : "The conditional request failed",
+               Effect::kNone,
+               Exception{inserts ? "DuplicateItemException" : "ConditionalCheckFailedException",
+                         std::move(written->attributes)}});
+}
+
+Async<Result<table::Written>> WriteAlone(Request* request, table::TableWrite write) {
+  Status ready = CheckWrite(*request, *write.table, write.write);
+  if (ready && write.write.may_return()) ready = co_await request->AwaitMemory(table::kItemSizeMax);
+  if (!ready) co_return Fail(std::move(ready.error()));
+  Result<table::Written> written = co_await request->tables->Write(std::move(write.table), std::move(write.write));
+  if (!written || written->attributes.size() <= kSmallItemBytes) co_return written;
+  Status room = co_await request->AwaitMemoryForJson(table::AsMap(written->attributes));
+  if (room) co_return written;
+  co_return written->outcome != table::Written::Outcome::kDone
+      ? Fail(std::move(room.error()))
+      : Fail(Errc::kTimeout, "The item was written, but the node has no memory to return it");
+}
+
+Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
+  if (Status valid = CheckKey(get.table->schema(), get.key); !valid) co_return Fail(std::move(valid.error()));
+  const bool consistent = (*request)["ConsistentRead"].flag();
+  table::GetItem call{std::move(get.projection), kSmallItemBytes};
+  Result<table::Got> got = co_await request->tables->Get(get.table, get.key, call, consistent);
+  if (!got && got.error().code == Errc::kTooLarge) {
+    if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
+    call.bytes_max = SIZE_MAX;
+    got = co_await request->tables->Get(get.table, get.key, call, consistent);
+  }
+  // The JSON of a small item can be large, too.
+  if (!got || !got->item || kJsonGrowthMax * got->item->size() <= BodyReservation::kUncountedBytesMax) co_return got;
+  Status room = co_await request->AwaitMemoryForJson(table::AsMap(*got->item));
+  co_return room ? std::move(got) : Fail(std::move(room.error()));
 }
 
 Async<Answer> ChangeItem(Request* request) {
-  Result<table::WriteItem> write = ReadWrite(*request);
+  Result<table::WriteItem> write = ReadWrite(request->operation, request->body, request->members);
   if (!write) co_return Detected(std::move(write.error()));
   const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, request->table_name());
   if (!table) co_return Fail(table.error());
-  const table::Schema& schema = (*table)->schema();
-  Status ready = CheckWrite(schema, *write);
-  if (write->returns != Returns::kNone || write->returns_on_failure) {
-    if (ready) ready = request->Authorize(Permission::kReadItems, (*table)->definition.name);
-    if (ready) ready = co_await request->AwaitMemory(table::kItemSizeMax);
-  }
-  if (!ready) co_return Fail(std::move(ready.error()));
+
   std::string out = "{";
-  if (AsksForCollectionMetrics(*request, schema))
-    *Member("ItemCollectionMetrics", &out) += CollectionMetricsOf(schema, write->item);
-  Result<table::Written> written = co_await request->tables->Write(*table, *std::move(write));
-  if (written && written->attributes.size() > kSmallItemBytes) {
-    if (Status room = co_await request->AwaitMemoryForJson(table::AsMap(written->attributes)); !room) {
-      co_return written->outcome != table::Written::Outcome::kDone
-          ? Fail(std::move(room.error()))
-          : Fail(Errc::kTimeout, "The item was written, but the node has no memory to return it");
-    }
-  }
-  written = Succeeded(std::move(written));
+  if (AsksForCollectionMetrics(*request, (*table)->schema()))
+    *Member("ItemCollectionMetrics", &out) += CollectionMetricsOf((*table)->schema(), write->item);
+  table::TableWrite call{*table, *std::move(write)};
+  const Result<table::Written> written = Succeeded(co_await WriteAlone(request, std::move(call)));
   if (!written) co_return Fail(written.error());
   if (!written->attributes.empty()) WriteItem(written->attributes, Member("Attributes", &out));
   Capacity capacity;
   capacity.Add(*written);
-  capacity.Report(*request, &out);
+  capacity.Report(*request, (*request)["TableName"].text(), &out);
   co_return std::move(out += '}');
 }
 
 Async<Answer> GetItem(Request* request) {
-  const Result<table::Item> key = ReadItem((*request)["Key"]);
+  Result<table::Item> key = ReadItem((*request)["Key"]);
   if (!key) co_return Fail(key.error());
   Result<Expressions> expressions = ReadExpressions(request->body, request->members);
   if (!expressions) co_return Fail(std::move(expressions.error()));
   const Result<table::TablePtr> table = co_await request->Open(Permission::kReadItems, request->table_name());
   if (!table) co_return Fail(table.error());
-  if (Status valid = CheckKey((*table)->schema(), *key); !valid) co_return Fail(std::move(valid.error()));
 
-  const bool consistent = (*request)["ConsistentRead"].flag();
-  table::GetItem get{std::move(expressions->projection.paths), kSmallItemBytes};
-  Result<table::Got> got = co_await request->tables->Get(*table, *key, get, consistent);
-  if (!got && got.error().code == Errc::kTooLarge) {
-    if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
-    get.bytes_max = SIZE_MAX;
-    got = co_await request->tables->Get(*table, *key, get, consistent);
-    if (Status room = got && got->item ? co_await request->AwaitMemoryForJson(table::AsMap(*got->item)) : Status{};
-        !room)
-      co_return Fail(std::move(room.error()));
-  }
-  if (!got) co_return Fail(std::move(got.error()));
+  table::TableGet call{*table, *std::move(key), std::move(expressions->projection.paths)};
+  const Result<table::Got> got = co_await GetAlone(request, std::move(call));
+  if (!got) co_return Fail(got.error());
   std::string out = "{";
   if (got->item) {
     out.reserve(JsonBytesFor(got->item->size()));
     WriteItem(*got->item, Member("Item", &out));
-    // The JSON of a small item can be large.
-    if (Status room = get.bytes_max == kSmallItemBytes ? request->GrowMemory(out.size()) : Status{}; !room)
-      co_return Fail(std::move(room.error()));
   }
   Capacity capacity;
-  capacity.AddRead(table::ReadUnits(got->size), consistent);
-  capacity.Report(*request, &out);
+  capacity.AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());
+  capacity.Report(*request, (*request)["TableName"].text(), &out);
   co_return std::move(out += '}');
 }
 

@@ -28,15 +28,6 @@ size_t CountOfAttributes(std::string_view item) {
   return count;
 }
 
-table::Op Mirrored(table::Op op) {
-  using enum table::Op;
-  return op == kLess             ? kGreater
-         : op == kGreater        ? kLess
-         : op == kLessOrEqual    ? kGreaterOrEqual
-         : op == kGreaterOrEqual ? kLessOrEqual
-                                 : op;
-}
-
 using KeyConditions = std::map<std::string_view, table::SortCondition>;
 
 Result<KeyConditions> ConditionsByAttribute(const table::Expression& condition) {

@@ -12,12 +12,23 @@ using Answer = Result<std::string>;
 
 // A read asks for an item up to this size without memory from the budget.
 inline constexpr size_t kSmallItemBytes = 16u << 10;
+inline constexpr size_t kBatchAnswerBytesMax = 16u << 20;
 
 // item_operations.cc. The first serves PutItem, UpdateItem and DeleteItem.
 Async<Answer> ChangeItem(Request* request);
 Async<Answer> GetItem(Request* request);
-// Turns an outcome other than kDone into its exception.
-Result<table::Written> Succeeded(Result<table::Written> written);
+// `action`: the operation, or the member of a transaction. `known`: the members of its shape.
+Result<table::WriteItem> ReadWrite(std::string_view action, Parameter given, std::span<const ShapeMember> known);
+inline bool ReturnsOnFailure(Parameter write) {
+  return write["ReturnValuesOnConditionCheckFailure"].text() == "ALL_OLD";
+}
+// Its key or item, and the permission to see what it returns.
+Status CheckWrite(const Request& request, const table::Table& table, const table::WriteItem& write);
+// These two check the call, and take the memory for its answer.
+Async<Result<table::Written>> WriteAlone(Request* request, table::TableWrite write);
+Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get);
+// Turns an outcome other than kDone into its exception. `inserts`: the write is an INSERT statement.
+Result<table::Written> Succeeded(Result<table::Written> written, bool inserts = false);
 
 // batch_operations.cc
 Async<Answer> BatchGetItem(Request* request);
@@ -25,6 +36,28 @@ Async<Answer> BatchWriteItem(Request* request);
 
 // page_operations.cc: Query and Scan.
 Async<Answer> ReadItems(Request* request);
+Result<const table::Index*> IndexNamed(const Request& request, const table::Schema& schema, std::string_view name);
+// A local index gets what it lacks from the items. In a global index such attributes are absent.
+Status PlanAttributes(bool wants_all, const table::Schema& schema, const table::Index& index, table::PageRequest* page);
+
+// transaction_operations.cc
+Async<Answer> TransactWriteItems(Request* request);
+Async<Answer> TransactGetItems(Request* request);
+Async<Answer> WriteTogether(Request* request, std::vector<table::TableWrite> writes);
+// Changes or drops the item of the get with this number.
+using ShapeItem = std::function<Status(size_t, std::optional<table::Item>*)>;
+Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, ShapeItem shape = nullptr);
+
+// statement_operations.cc
+Async<Answer> ExecuteStatement(Request* request);
+Async<Answer> BatchExecuteStatement(Request* request);
+Async<Answer> ExecuteTransaction(Request* request);
+
+// stream_operations.cc
+Async<Answer> ListStreams(Request* request);
+Async<Answer> DescribeStream(Request* request);
+Async<Answer> GetShardIterator(Request* request);
+Async<Answer> GetRecords(Request* request);
 
 // table_operations.cc
 Async<Answer> CreateTable(Request* request);

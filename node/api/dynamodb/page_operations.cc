@@ -41,20 +41,6 @@ Status CheckSegments(const Request& request) {
   return {};
 }
 
-// nullptr: the request reads the table itself.
-Result<const table::Index*> IndexOf(const Request& request, const table::Schema& schema) {
-  if (!request["IndexName"]) return nullptr;
-  const std::string_view name = request["IndexName"].text();
-  const auto index = std::ranges::find(schema.indexes, name, &table::Index::name);
-  if (index == schema.indexes.end() || index->state == table::State::kDeleting)
-    return Invalid("The table does not have the specified index: {}", name);
-  if (index->state == table::State::kCreating)
-    return Invalid("Cannot read from backfilling global secondary index: {}", name);
-  if (index->global && request["ConsistentRead"].flag())
-    return Invalid("Consistent reads are not supported on global secondary indexes");
-  return &*index;
-}
-
 Result<table::Range> RangeOf(const Request& request, const table::Table& table, const table::Index* index,
                              const table::Expression& key_condition) {
   Result<table::Range> range =
@@ -87,12 +73,59 @@ Status CheckQueryFilter(const table::KeySchema& key, const table::Expression& fi
   return {};
 }
 
-// A local index gets what it lacks from the items. In a global index such attributes are absent.
-Status PlanAttributes(const Request& request, const table::Schema& schema, const table::Index& index,
+Result<table::PageRequest> PlanPage(const Request& request, const table::Table& table, Expressions expressions) {
+  const Result<const table::Index*> index =
+      request["IndexName"] ? IndexNamed(request, table.schema(), request["IndexName"].text()) : nullptr;
+  if (!index) return Fail(index.error());
+  Result<table::Range> range = RangeOf(request, table, *index, expressions.key_condition);
+  if (!range) return Fail(std::move(range.error()));
+  table::PageRequest page{*std::move(range),
+                          {0, std::move(expressions.condition), std::move(expressions.projection.paths),
+                           request["Select"].text() == "COUNT"},
+                          static_cast<uint64_t>(request["Limit"].number(INT64_MAX)),
+                          request["ConsistentRead"].flag()};
+  Status valid;
+  if (IsQuery(request))
+    valid = CheckQueryFilter(*index != nullptr ? (*index)->key : table.schema().key, page.select.filter);
+  if (valid && *index != nullptr)
+    valid = PlanAttributes(request["Select"].text() == "ALL_ATTRIBUTES", table.schema(), **index, &page);
+  if (!valid) return Fail(std::move(valid.error()));
+  return page;
+}
+
+std::string PageJson(const Request& request, const table::Index* index, const table::ItemPage& page) {
+  const table::Selected& selected = page.selected;
+  std::string out = fmt::format(R"({{"Count":{},"ScannedCount":{})", selected.count, selected.scanned);
+  if (request["Select"].text() != "COUNT") {
+    out.reserve(JsonBytesFor(selected.items.size()));
+    *Member("Items", &out) += '[';
+    for (const table::Element& item : table::Elements({table::Type::kList, selected.items})) {
+      WriteItem(item.value.payload, Next(&out));
+    }
+    out += ']';
+  }
+  if (selected.through) WriteItem(selected.last_key, Member("LastEvaluatedKey", &out));
+  Capacity::OfPage(request, index, page).Report(request, request["TableName"].text(), &out);
+  return std::move(out += '}');
+}
+
+}  // namespace
+
+Result<const table::Index*> IndexNamed(const Request& request, const table::Schema& schema, std::string_view name) {
+  const auto index = std::ranges::find(schema.indexes, name, &table::Index::name);
+  if (index == schema.indexes.end() || index->state == table::State::kDeleting)
+    return Invalid("The table does not have the specified index: {}", name);
+  if (index->state == table::State::kCreating)
+    return Invalid("Cannot read from backfilling global secondary index: {}", name);
+  if (index->global && request["ConsistentRead"].flag())
+    return Invalid("Consistent reads are not supported on global secondary indexes");
+  return &*index;
+}
+
+Status PlanAttributes(bool wants_all, const table::Schema& schema, const table::Index& index,
                       table::PageRequest* page) {
   page->select.index_id = index.id;
   if (index.projects_all) return {};
-  const bool wants_all = request["Select"].text() == "ALL_ATTRIBUTES";
   if (index.global && wants_all) {
     return InvalidValues(
         "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its projection type is not "
@@ -110,45 +143,6 @@ Status PlanAttributes(const Request& request, const table::Schema& schema, const
   if (page->reads_items && !wants_all && select.projection.empty()) select.projection = std::move(projected);
   return {};
 }
-
-Result<table::PageRequest> PlanPage(const Request& request, const table::Table& table, Expressions expressions) {
-  const Result<const table::Index*> index = IndexOf(request, table.schema());
-  if (!index) return Fail(index.error());
-  Result<table::Range> range = RangeOf(request, table, *index, expressions.key_condition);
-  if (!range) return Fail(std::move(range.error()));
-  table::PageRequest page{*std::move(range),
-                          {0, std::move(expressions.condition), std::move(expressions.projection.paths),
-                           request["Select"].text() == "COUNT"},
-                          static_cast<uint64_t>(request["Limit"].number(INT64_MAX)),
-                          request["ConsistentRead"].flag()};
-  Status valid;
-  if (IsQuery(request))
-    valid = CheckQueryFilter(*index != nullptr ? (*index)->key : table.schema().key, page.select.filter);
-  if (valid && *index != nullptr) valid = PlanAttributes(request, table.schema(), **index, &page);
-  if (!valid) return Fail(std::move(valid.error()));
-  return page;
-}
-
-Answer PageJson(Request* request, const table::Index* index, const table::ItemPage& page) {
-  const table::Selected& selected = page.selected;
-  std::string out = fmt::format(R"({{"Count":{},"ScannedCount":{})", selected.count, selected.scanned);
-  if ((*request)["Select"].text() != "COUNT") {
-    out.reserve(JsonBytesFor(selected.items.size()));
-    *Member("Items", &out) += '[';
-    for (const table::Element& item : table::Elements({table::Type::kList, selected.items})) {
-      WriteItem(item.value.payload, Next(&out));
-    }
-    out += ']';
-  }
-  if (selected.through) WriteItem(selected.last_key, Member("LastEvaluatedKey", &out));
-  Capacity capacity;
-  capacity.AddRead(table::ReadUnits(selected.size), (*request)["ConsistentRead"].flag(), index);
-  capacity.AddRead(page.item_units, (*request)["ConsistentRead"].flag());
-  capacity.Report(*request, &out);
-  return std::move(out += '}');
-}
-
-}  // namespace
 
 Async<Answer> ReadItems(Request* request) {
   if (Status valid = CheckSelect(*request); !valid) co_return Detected(std::move(valid.error()));
@@ -169,7 +163,7 @@ Async<Answer> ReadItems(Request* request) {
   if (!page) co_return Fail(page.error());
   if (Status room = co_await request->AwaitMemoryForJson({table::Type::kList, page->selected.items}); !room)
     co_return Fail(std::move(room.error()));
-  co_return PageJson(request, index, *page);
+  co_return PageJson(*request, index, *page);
 }
 
 }  // namespace dynamo::dynamodb

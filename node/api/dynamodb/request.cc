@@ -16,6 +16,14 @@ bool Request::MaySee(std::string_view table) const {
          has(Permission::kManageTable);
 }
 
+WallMicros Request::now() const { return env->redis->CorrectedWallTime(); }
+
+Permission Request::PermissionToCheck(std::string_view table) const {
+  return caller->user != nullptr && caller->user->May(Permission::kWriteItems, {kTablesType, table})
+             ? Permission::kWriteItems
+             : Permission::kReadItems;
+}
+
 Status Request::Authorize(Permission permission, std::string_view table) const {
   if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
   env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
@@ -32,11 +40,12 @@ Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string 
   if (*table == nullptr && !table::IsValidName(name)) co_return Invalid("Invalid table name: {}", name);
   if (*table == nullptr) table = co_await tables->Load(std::move(name));
   if (table && (*table)->definition.state != table::State::kActive) co_return Fail(table::NoSuchTable());
-  if (table) opened_.push_back(*table);
+  if (table && std::ranges::count(opened_, *table) == 0) opened_.push_back(*table);
   co_return table;
 }
 
-Async<bool> Request::HasUsedOutdatedTable() {
+Async<bool> Request::MayBeOutdated(Errc code) {
+  if (code != Errc::kInvalidArgument && code != Errc::kNotFound) co_return false;
   bool outdated = false;
   const std::vector<table::TablePtr> opened = std::exchange(opened_, {});
   for (const table::TablePtr& used : opened) {
@@ -55,9 +64,17 @@ Async<Status> Request::AwaitMemory(size_t bytes) {
   co_return Status{};
 }
 
+Async<Status> Request::AwaitAtLeast(size_t bytes) {
+  co_return memory_bytes_ > 0 || bytes == 0 ? GrowMemory(bytes) : co_await AwaitMemory(bytes);
+}
+
 Async<Status> Request::AwaitMemoryForJson(table::Value value) {
+  return AwaitMemoryForJson(kJsonGrowthMax * value.payload.size() <= 2 * memory_bytes_ ? 0 : MeasureJson(value));
+}
+
+Async<Status> Request::AwaitMemoryForJson(size_t bytes) {
   const BodyBudget* const budget = env->limits.response_memory;
-  const size_t bytes = MeasureJson(value);
+
   if (budget == nullptr || bytes <= 2 * memory_bytes_) co_return Status{};
   if (co_await json_memory_.Await(env->scope->executor(), std::min(bytes, budget->bytes_max() / 2))) co_return Status{};
   co_return Fail(Errc::kOverloaded, kTooManyBodies);

@@ -36,6 +36,17 @@ class Request {
         memory_(env->limits.response_memory),
         json_memory_(env->limits.response_memory) {}
 
+  // A part of a batch, which holds the memory for all its parts.
+  Request(const Request& batch, Parameter part)
+      : env(batch.env),
+        tables(batch.tables),
+        caller(batch.caller),
+        operation(batch.operation),
+        body(part),
+        memory_(nullptr),
+        json_memory_(nullptr),
+        memory_bytes_(SIZE_MAX / 2) {}
+
   const ApiEnv* const env;
   table::TableHandler* const tables;
   const Caller* const caller;
@@ -46,22 +57,31 @@ class Request {
   Parameter operator[](std::string_view name) const { return body[name]; }
   std::string table_name() const { return std::string(TableNameIn(body["TableName"].text())); }
   std::string ArnOf(std::string_view table) const;
+  std::string ArnOfStream(std::string_view table, const std::string& label) const {
+    return ArnOf(table) + "/stream/" + label;
+  }
+  WallMicros now() const;
 
   // Each of the three permissions lets a user see a table's definition.
   bool MaySee(std::string_view table) const;
+  // A transaction's condition on an item that it does not change needs either the permission to read or to write.
+  Permission PermissionToCheck(std::string_view table) const;
   // AccessDeniedException.
   Status Authorize(Permission permission, std::string_view table) const;
   // Authorizes the request, and finds the active table, in the cache if possible.
   Async<Result<table::TablePtr>> Open(Permission permission, std::string name);
-  // Reads the definitions that Open has found again. True: one has changed, so an error may be out of date.
-  Async<bool> HasUsedOutdatedTable();
+  // Whether an error of this code may come from a definition that Open has found, and that has changed since.
+  Async<bool> MayBeOutdated(Errc code);
 
   // Takes memory from the node's budget, unless the request has some. kOverloaded: there was none in time.
   Async<Status> AwaitMemory(size_t bytes = kLargeAnswerBytes);
   // After AwaitMemory: holds at least so many bytes. kOverloaded: they are not free now.
   Status GrowMemory(size_t bytes);
-  // After AwaitMemory, with its errors. Numbers and escapes can make the JSON of an item forty times as long.
+  // Both of them.
+  Async<Status> AwaitAtLeast(size_t bytes);
+  // Takes more memory if the JSON of the answer is longer than AwaitMemory has assumed. Errors as there.
   Async<Status> AwaitMemoryForJson(table::Value value);
+  Async<Status> AwaitMemoryForJson(size_t bytes);
 
  private:
   std::vector<table::TablePtr> opened_;

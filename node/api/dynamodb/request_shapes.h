@@ -129,6 +129,85 @@ inline constexpr ShapeMember kBatchWriteItem[] = {{"RequestItems", &kBatchWrites
                                                   {"ReturnConsumedCapacity", &kCapacity},
                                                   {"ReturnItemCollectionMetrics", &kMetrics}};
 
+// ---- Transactions
+
+inline constexpr ShapeMember kOfActions[] = {{"TableName", &kTableName, kRequired},
+                                             {"ExpressionAttributeNames", &kNames},
+                                             {"ExpressionAttributeValues", &kAttributes},
+                                             {"ReturnValuesOnConditionCheckFailure", &kOnFailure}};
+inline constexpr ShapeMember kActionCondition{"ConditionExpression", &kText};
+inline constexpr auto kOfCheckAction = Joined({kOfDelete[0], {"ConditionExpression", &kText, kRequired}}, kOfActions);
+inline constexpr auto kOfPutAction = Joined({kOfPut[0], kActionCondition}, kOfActions);
+inline constexpr auto kOfDeleteAction = Joined({kOfDelete[0], kActionCondition}, kOfActions);
+inline constexpr auto kOfUpdateAction =
+    Joined({kOfDelete[0], {"UpdateExpression", &kText, kRequired}, kActionCondition}, kOfActions);
+inline constexpr Shape kCheckAction = Structure("ConditionCheck", kOfCheckAction),
+                       kPutAction = Structure("Put", kOfPutAction),
+                       kDeleteAction = Structure("Delete", kOfDeleteAction),
+                       kUpdateAction = Structure("Update", kOfUpdateAction);
+inline constexpr ShapeMember kOfTransactWrite[] = {
+    {"ConditionCheck", &kCheckAction}, {"Put", &kPutAction}, {"Delete", &kDeleteAction}, {"Update", &kUpdateAction}};
+inline constexpr Shape kTransactWrite = Structure("TransactWriteItem", kOfTransactWrite),
+                       kTransactWrites = ListOf(kTransactWrite, 1, 100), kRequestToken{kString, 1, 36};
+inline constexpr ShapeMember kTransactWriteItems[] = {{"TransactItems", &kTransactWrites, kRequired},
+                                                      {"ReturnConsumedCapacity", &kCapacity},
+                                                      {"ReturnItemCollectionMetrics", &kMetrics},
+                                                      {"ClientRequestToken", &kRequestToken}};
+
+inline constexpr ShapeMember kOfGet[] = {kOfDelete[0],
+                                         {"TableName", &kTableName, kRequired},
+                                         {"ProjectionExpression", &kText},
+                                         {"ExpressionAttributeNames", &kNames}};
+inline constexpr Shape kGet = Structure("Get", kOfGet);
+inline constexpr ShapeMember kOfTransactGet[] = {{"Get", &kGet, kRequired}};
+inline constexpr Shape kTransactGet = Structure("TransactGetItem", kOfTransactGet),
+                       kTransactGets = ListOf(kTransactGet, 1, 100);
+inline constexpr ShapeMember kTransactGetItems[] = {{"TransactItems", &kTransactGets, kRequired},
+                                                    {"ReturnConsumedCapacity", &kCapacity}};
+
+// ---- PartiQL
+
+inline constexpr Shape kStatementText{kString, 1, 8192}, kParameters = ListOf(kAttributeValue, 1),
+                                                         kNextToken{kString, 1, 32'768}, kPositive{kInteger, 1};
+inline constexpr ShapeMember kOfStatement[] = {{"Statement", &kStatementText, kRequired},
+                                               {"Parameters", &kParameters},
+                                               {"ReturnValuesOnConditionCheckFailure", &kOnFailure}};
+inline constexpr auto kExecuteStatement = Joined(kOfStatement, {{"ConsistentRead", &kFlag},
+                                                                {"NextToken", &kNextToken},
+                                                                {"ReturnConsumedCapacity", &kCapacity},
+                                                                {"Limit", &kPositive}});
+inline constexpr auto kOfBatchStatement = Joined(kOfStatement, {{"ConsistentRead", &kFlag}});
+inline constexpr Shape kBatchStatement = Structure("BatchStatementRequest", kOfBatchStatement),
+                       kBatchStatements = ListOf(kBatchStatement, 1, 25);
+inline constexpr ShapeMember kBatchExecuteStatement[] = {{"Statements", &kBatchStatements, kRequired},
+                                                         {"ReturnConsumedCapacity", &kCapacity}};
+inline constexpr Shape kStatement = Structure("ParameterizedStatement", kOfStatement),
+                       kStatements = ListOf(kStatement, 1, 100);
+inline constexpr ShapeMember kExecuteTransaction[] = {{"TransactStatements", &kStatements, kRequired},
+                                                      {"ClientRequestToken", &kRequestToken},
+                                                      {"ReturnConsumedCapacity", &kCapacity}};
+
+// ---- Streams
+
+inline constexpr Shape kStreamArn{kString, 37, 1024}, kShardId{kString, 28, 65}, kSequenceNumber{kString, 21, 40},
+    kIterator{kString, 1, 2048}, kRecordsLimit{kInteger, 1, 1000};
+inline constexpr Shape kIteratorType = Choice("AFTER_SEQUENCE_NUMBER, LATEST, AT_SEQUENCE_NUMBER, TRIM_HORIZON"),
+                       kFilterType = Choice("CHILD_SHARDS"),
+                       kViewType = Choice("OLD_IMAGE, KEYS_ONLY, NEW_AND_OLD_IMAGES, NEW_IMAGE");
+inline constexpr ShapeMember kOfShardFilter[] = {{"Type", &kFilterType, kRequired}, {"ShardId", &kShardId, kRequired}};
+inline constexpr Shape kShardFilter = Structure("ShardFilter", kOfShardFilter);
+inline constexpr ShapeMember kListStreams[] = {
+    {"TableName", &kTableName}, {"Limit", &kPositive}, {"ExclusiveStartStreamArn", &kStreamArn}};
+inline constexpr ShapeMember kDescribeStream[] = {{"StreamArn", &kStreamArn, kRequired},
+                                                  {"Limit", &kPositive},
+                                                  {"ExclusiveStartShardId", &kShardId},
+                                                  {"ShardFilter", &kShardFilter}};
+inline constexpr ShapeMember kGetShardIterator[] = {{"StreamArn", &kStreamArn, kRequired},
+                                                    {"ShardId", &kShardId, kRequired},
+                                                    {"ShardIteratorType", &kIteratorType, kRequired},
+                                                    {"SequenceNumber", &kSequenceNumber}};
+inline constexpr ShapeMember kGetRecords[] = {{"ShardIterator", &kIterator, kRequired}, {"Limit", &kRecordsLimit}};
+
 // ---- Tables
 
 inline constexpr Shape kNewTable{
@@ -162,7 +241,7 @@ inline constexpr ShapeMember kOfProvisioned[] = {{"WriteCapacityUnits", &kUnits,
                                                  {"ReadCapacityUnits", &kUnits, kRequired}};
 inline constexpr ShapeMember kOfOnDemand[] = {{"MaxReadRequestUnits", &kNumber}, {"MaxWriteRequestUnits", &kNumber}};
 inline constexpr ShapeMember kOfWarm[] = {{"ReadUnitsPerSecond", &kNumber}, {"WriteUnitsPerSecond", &kNumber}};
-inline constexpr ShapeMember kOfStream[] = {{"StreamEnabled", &kFlag, kRequired}, {"StreamViewType", &kText}};
+inline constexpr ShapeMember kOfStream[] = {{"StreamEnabled", &kFlag, kRequired}, {"StreamViewType", &kViewType}};
 inline constexpr ShapeMember kOfEncryption[] = {{"Enabled", &kFlag}, {"SSEType", &kText}, {"KMSMasterKeyId", &kText}};
 inline constexpr ShapeMember kOfTag[] = {{"Key", &kTagKey, kRequired}, {"Value", &kTagValue, kRequired}};
 inline constexpr Shape kDefinition = Structure("AttributeDefinition", kOfDefinition),

@@ -1,11 +1,13 @@
 #include "node/api/dynamodb/table_changes.h"
 
+#include <fmt/chrono.h>
 #include <fmt/ranges.h>
 
 #include <boost/json/serialize.hpp>
 #include <map>
 #include <set>
 
+#include "common/base/text.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/request_shapes.h"
 #include "node/api/dynamodb/table_settings.h"
@@ -137,9 +139,35 @@ Status ChangeIndex(Parameter change, Parameter definitions, table::Schema* schem
   return {};
 }
 
+Status ChangeStream(Parameter given, Parameter settings, WallMicros now, table::Definition* definition) {
+  std::optional<table::Stream>& stream = definition->schema.stream;
+  const bool enables = given["StreamEnabled"].flag(), creates_table = definition->schema.id == 0;
+  const std::string_view view = given["StreamViewType"].text();
+  if (enables && view.empty()) return InvalidValues("StreamViewType must be specified when StreamEnabled is true");
+  if (!given || (creates_table && !enables)) return {};
+  if (stream && stream->state != table::State::kActive)
+    return Fail(Errc::kAlreadyExists,
+                "Attempt to change a resource which is still in use: The stream is being enabled or disabled");
+  if (enables == stream.has_value())
+    return Invalid("Table {}: TableName: {}", enables ? "already has an enabled stream" : "has no stream to disable",
+                   definition->name);
+  if (!enables) {
+    stream->state = table::State::kDeleting;
+    return {};
+  }
+  const Parameter tag = settings["Tags"]["dynamo:stream-shards"];
+  const uint32_t shards = tag ? IntegerIn<uint32_t>(Trimmed(tag.text())).value_or(0) : 1;
+  if (shards < 1 || shards > table::Stream::kShardsMax)
+    return InvalidValues("The tag dynamo:stream-shards must be a number from 1 to {}", table::Stream::kShardsMax);
+  definition->latest_stream_label =
+      fmt::format("{:%FT%T}.{:03}", fmt::gmtime(static_cast<std::time_t>(now / 1'000'000)), now / 1000 % 1000);
+  stream = {0, definition->latest_stream_label, view.find("OLD") != view.npos, view.starts_with("NEW"), shards, now};
+  return {};
+}
+
 }  // namespace
 
-Result<table::Definition> NewDefinition(Parameter request) {
+Result<table::Definition> NewDefinition(Parameter request, WallMicros now) {
   json::value settings = json::object();
   Status valid = ApplySettings(request, /*creates=*/true, &settings);
   if (!valid) return Fail(std::move(valid.error()));
@@ -150,6 +178,7 @@ Result<table::Definition> NewDefinition(Parameter request) {
   if (valid) valid = AddIndexes(request, /*global=*/true, &definition.schema, &settings);
   if (valid) valid = CheckAllUsed(request["AttributeDefinitions"], definition.schema);
   if (valid) valid = AddTags(request["Tags"], &settings);
+  if (valid) valid = ChangeStream(request["StreamSpecification"], settings, now, &definition);
   if (!valid) return Fail(std::move(valid.error()));
   definition.settings = json::serialize(settings);
   return definition;
@@ -186,8 +215,9 @@ Status CheckTableUpdate(Parameter request) {
   return {};
 }
 
-Status UpdateDefinition(Parameter request, table::Definition* definition, json::value* settings) {
+Status UpdateDefinition(Parameter request, WallMicros now, table::Definition* definition, json::value* settings) {
   Status valid = ApplySettings(request, /*creates=*/false, settings);
+  if (valid) valid = ChangeStream(request["StreamSpecification"], *settings, now, definition);
   for (const Parameter change : request["GlobalSecondaryIndexUpdates"].elements()) {
     if (valid) valid = ChangeIndex(change, request["AttributeDefinitions"], &definition->schema, settings);
   }

@@ -6,10 +6,10 @@
 
 namespace dynamo::dynamodb {
 
-Result<table::Definition> NewDefinition(Parameter request);
+Result<table::Definition> NewDefinition(Parameter request, WallMicros now);
 
 // What DynamoDB checks before it looks for the table.
 Status CheckTableUpdate(Parameter request);
-Status UpdateDefinition(Parameter request, table::Definition* definition, json::value* settings);
+Status UpdateDefinition(Parameter request, WallMicros now, table::Definition* definition, json::value* settings);
 
 }  // namespace dynamo::dynamodb

@@ -14,13 +14,6 @@ const char* StatusText(table::State state) {
   return state == table::State::kActive ? "ACTIVE" : state == table::State::kCreating ? "CREATING" : "DELETING";
 }
 
-json::array KeySchemaJson(const table::KeySchema& key) {
-  json::array elements;
-  for (const auto& [name, type, sorts] : key)
-    elements.push_back(json::object{{"AttributeName", name}, {"KeyType", sorts ? "RANGE" : "HASH"}});
-  return elements;
-}
-
 void AddThroughputs(Parameter settings, json::object* out) {
   const Parameter units = settings["ProvisionedThroughput"], warm = settings["WarmThroughput"];
   const int64_t reads = units["ReadCapacityUnits"].number(), writes = units["WriteCapacityUnits"].number();
@@ -53,6 +46,18 @@ json::object IndexJson(const table::Index& index, const std::string& table_arn, 
   return out;
 }
 
+void AddStream(const Request& request, const table::Definition& definition, json::object* out) {
+  if (definition.latest_stream_label.empty()) return;
+  (*out)["LatestStreamLabel"] = definition.latest_stream_label;
+  (*out)["LatestStreamArn"] = request.ArnOfStream(definition.name, definition.latest_stream_label);
+  const std::optional<table::Stream>& stream = definition.schema.stream;
+  if (!stream) return;
+  if (stream->state != table::State::kDeleting)
+    (*out)["StreamSpecification"] = {{"StreamEnabled", true}, {"StreamViewType", ViewTypeOf(*stream)}};
+  if (stream->state != table::State::kActive && definition.state == table::State::kActive)
+    (*out)["TableStatus"] = "UPDATING";
+}
+
 std::string UuidOf(uint64_t id) {
   std::string text = ToHex(HashOf("", id));
   for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
@@ -60,6 +65,18 @@ std::string UuidOf(uint64_t id) {
 }
 
 }  // namespace
+
+json::array KeySchemaJson(const table::KeySchema& key) {
+  json::array elements;
+  for (const auto& [name, type, sorts] : key)
+    elements.push_back(json::object{{"AttributeName", name}, {"KeyType", sorts ? "RANGE" : "HASH"}});
+  return elements;
+}
+
+const char* ViewTypeOf(const table::Stream& stream) {
+  if (stream.has_new_images) return stream.has_old_images ? "NEW_AND_OLD_IMAGES" : "NEW_IMAGE";
+  return stream.has_old_images ? "OLD_IMAGE" : "KEYS_ONLY";
+}
 
 json::object DescriptionOf(const Request& request, const table::Definition& definition,
                            const table::TablePtr& counted) {
@@ -86,6 +103,7 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
                    {"TableSizeBytes", size.bytes},
                    {"DeletionProtectionEnabled", settings["DeletionProtectionEnabled"].flag()}};
   AddThroughputs(settings, &out);
+  AddStream(request, definition, &out);
   if (!IsProvisioned(settings)) out["BillingModeSummary"].emplace_object()["BillingMode"] = *settings["BillingMode"];
   if (settings["TableClass"]) out["TableClassSummary"].emplace_object()["TableClass"] = *settings["TableClass"];
   for (const table::Index& index : schema.indexes) {
@@ -106,9 +124,10 @@ json::object TtlDescriptionOf(const table::Definition& definition) {
 }
 
 json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema) {
-  constexpr const char* kKinds[] = {"delete-table", "delete-index", "build-index", "apply-ttl", "free-space"};
+  constexpr const char* kKinds[] = {"delete-table", "delete-index",  "build-index",    "apply-ttl",
+                                    "free-space",   "enable-stream", "disable-stream", "close-stream"};
   const table::Index* const index = schema.IndexWithId(task.index_id);
-  return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kPurge))]},
+  return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kCloseStream))]},
           {"index", index != nullptr ? index->name : ""},
           {"percent", 100 * PrefixOfKey(task.next_key) / kPrefixes}};
 }

@@ -11,6 +11,8 @@ namespace dynamo::dynamodb {
 json::object DescriptionOf(const Request& request, const table::Definition& definition,
                            const table::TablePtr& counted = nullptr);
 json::object TtlDescriptionOf(const table::Definition& definition);
+json::array KeySchemaJson(const table::KeySchema& key);
+const char* ViewTypeOf(const table::Stream& stream);
 // For the admin API.
 json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema);
 

@@ -89,7 +89,7 @@ Status SetTags(Parameter list, bool adds, table::Definition* /*definition*/, jso
 }  // namespace
 
 Async<Answer> CreateTable(Request* request) {
-  Result<table::Definition> definition = NewDefinition(request->body);
+  Result<table::Definition> definition = NewDefinition(request->body, request->now());
   if (!definition) co_return Fail(std::move(definition.error()));
   if (Status allowed = request->Authorize(Permission::kManageTable, definition->name); !allowed)
     co_return Fail(std::move(allowed.error()));
@@ -101,7 +101,8 @@ Async<Answer> CreateTable(Request* request) {
 
 Async<Answer> UpdateTable(Request* request) {
   if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
-  co_return Described(*request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body)));
+  co_return Described(
+      *request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body, request->now())));
 }
 
 Async<Answer> DeleteTable(Request* request) {

@@ -62,7 +62,6 @@ bool IsProvisioned(Parameter settings) { return settings["BillingMode"].text() !
 
 Status ApplySettings(Parameter request, bool creates, json::value* settings) {
   const Parameter encryption = request["SSESpecification"];
-  if (request["StreamSpecification"]["StreamEnabled"].flag()) return Invalid("StreamSpecification is not supported");
   if (encryption["Enabled"].flag() || encryption["KMSMasterKeyId"]) return Invalid("SSESpecification is not supported");
   const bool provisioned = IsProvisioned(request["BillingMode"] ? request : *settings);
   if (Status valid = CheckThroughputs(request, *settings, provisioned, creates); !valid) return valid;

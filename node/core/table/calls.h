@@ -6,12 +6,34 @@
 #include <vector>
 
 #include "node/core/table/indexes.h"
+#include "node/core/table/locks.h"
 
 namespace dynamo::table {
 
-// Begins the arguments. Up to kSweep, the caller's revision and schema follow, and the call's first key is the fence.
-// Those calls fail with kConflict if the revision is below the fence.
-enum class Verb : uint8_t { kWrite, kGet, kSelect, kSweep, kLook, kPurge, kRaiseFence, kDeliver, kSwap, kSaveTask };
+// Begins the arguments.
+enum class Verb : uint8_t {
+  kWrite,
+  kGet,
+  kSelect,
+  kSweep,
+  kLook,
+  kPurge,
+  kRaiseFence,
+  kDeliver,
+  kSwap,
+  kSaveTask,
+  kGetVersion,
+  kBegin,
+  kDecide,
+  kFinish,
+  kForget,
+  kTrim,
+  kEndStream
+};
+
+// After such a verb follow the caller's revision and schema, and the call's first key is the fence. The call fails with
+// kConflict if the revision is below the fence.
+constexpr bool IsFenced(Verb verb) { return verb <= Verb::kSweep || verb == Verb::kGetVersion; }
 
 struct Done {
   static auto Fields(auto&) { return std::tie(); }
@@ -20,8 +42,9 @@ struct Done {
 // ---- One item, which is the call's second key
 
 struct Written {
-  // kIndexesBehind: nothing was written, because the partition's feed is a minute late.
-  enum class Outcome : uint8_t { kDone, kConditionFailed, kIndexesBehind };
+  // kIndexesBehind: nothing was written, because the partition's feed is a minute late. kLocked: a transaction holds
+  // the item.
+  enum class Outcome : uint8_t { kDone, kConditionFailed, kIndexesBehind, kLocked };
   struct IndexUnits {
     std::string name;
     bool global = false;
@@ -36,12 +59,19 @@ struct Written {
   static auto Fields(auto& self) { return std::tie(self.outcome, self.attributes, self.units, self.indexes); }
 };
 
+struct PartOf {
+  TransactionId transaction;
+  bool waits = false;  // The caller repeats the write while the item is locked.
+
+  static auto Fields(auto& self) { return std::tie(self.transaction, self.waits); }
+};
+
 struct WriteItem {
   static constexpr Verb kVerb = Verb::kWrite;
   using Reply = Written;
   // kRestore puts the item if its key was never written. kExpire deletes the item if it has expired both at
-  // `expired_by` and by the leader's clock.
-  enum class Kind : uint8_t { kPut, kUpdate, kDelete, kRestore, kExpire };
+  // `expired_by` and by the leader's clock. kCheck only tests the condition.
+  enum class Kind : uint8_t { kPut, kUpdate, kDelete, kRestore, kExpire, kCheck };
   enum class Returns : uint8_t { kNone, kAllOld, kUpdatedOld, kAllNew, kUpdatedNew };
 
   Kind kind = Kind::kPut;
@@ -50,18 +80,22 @@ struct WriteItem {
   Returns returns = Returns::kNone;
   bool returns_on_failure = false;  // A failed condition returns the item.
   WallMicros expired_by = 0;
+  std::optional<PartOf> part_of = {};  // The write is only prepared, and the item is locked until a Finish.
+
+  bool may_return() const { return returns != Returns::kNone || returns_on_failure; }
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.item, self.condition, self.update, self.returns, self.returns_on_failure,
-                    self.expired_by);
+                    self.expired_by, self.part_of);
   }
 };
 
 struct Got {
   std::optional<Item> item;
-  size_t size = 0;  // Of the whole item.
+  size_t size = 0;               // Of the whole item.
+  std::vector<Lock> locks = {};  // Of a transaction that changes the item if it has committed.
 
-  static auto Fields(auto& self) { return std::tie(self.item, self.size); }
+  static auto Fields(auto& self) { return std::tie(self.item, self.size, self.locks); }
 };
 
 struct GetItem {
@@ -74,6 +108,18 @@ struct GetItem {
   static auto Fields(auto& self) { return std::tie(self.projection, self.bytes_max); }
 };
 
+struct GotVersion : Got {
+  uint64_t version = 0;  // Differs after each change, also if the item is absent again.
+  size_t bytes = 0;      // Of the projected item, which is left out if they exceed `bytes_max`.
+
+  static auto Fields(auto& self) { return std::tie(self.item, self.size, self.version, self.bytes, self.locks); }
+};
+
+struct GetVersion : GetItem {
+  static constexpr Verb kVerb = Verb::kGetVersion;
+  using Reply = GotVersion;
+};
+
 // ---- The page of the call's range
 
 struct Selected {
@@ -83,9 +129,11 @@ struct Selected {
   Item last_key;                   // Of the last item that was scanned.
   std::optional<Bytes> through;    // As in consistent::Page.
   uint64_t work = 0;               // Of the filter.
+  std::vector<Lock> locks = {};    // As in Got, for all of the table's items in the partition.
 
   static auto Fields(auto& self) {
-    return std::tie(self.items, self.count, self.scanned, self.size, self.last_key, self.through, self.work);
+    return std::tie(self.items, self.count, self.scanned, self.size, self.last_key, self.through, self.work,
+                    self.locks);
   }
 };
 
@@ -160,17 +208,23 @@ struct Look {
 
 // ---- Fences and feeds
 
+struct Raised {
+  std::vector<Lock> older;  // Taken under a lower fence.
+
+  static auto Fields(auto& self) { return std::tie(self.older); }
+};
+
 // Its key is the fence.
 struct RaiseFence {
   static constexpr Verb kVerb = Verb::kRaiseFence;
-  using Reply = Done;
+  using Reply = Raised;
 
   Revision revision = 0;
 
   static auto Fields(auto& self) { return std::tie(self.revision); }
 };
 
-// What one change of an item changes in global indexes. The relay needs no definition to deliver it.
+// What one change of an item changes in global indexes and in the stream. The relay needs no definition to deliver it.
 struct FeedEntry {
   Item item;  // The attributes that the changes project.
   std::vector<IndexChange> changes;
@@ -187,6 +241,96 @@ struct Deliver {
   std::vector<FeedEntry> entries;  // In order, and only with the changes of this partition.
 
   static auto Fields(auto& self) { return std::tie(self.entries); }
+};
+
+// What was stamped by a clock that was far ahead counts as old, too, or it would stay for good.
+inline bool AreApart(WallMicros a, WallMicros b, WallMicros age) { return std::max(a, b) - std::min(a, b) >= age; }
+
+// ---- Transactions
+
+// That of a cancelled transaction is deleted.
+struct TransactionStatus {
+  uint64_t attempt = 0;
+  uint64_t request_hash = 0;  // 0: the client gave no token.
+  bool committed = false;
+
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.request_hash, self.committed); }
+};
+
+// Its key is the status. Stores the status unless one has committed or has just begun, and returns the stored one.
+struct Begin : TransactionStatus {
+  static constexpr Verb kVerb = Verb::kBegin;
+  using Reply = TransactionStatus;
+};
+
+enum class Decision : uint8_t { kPending, kCommitted, kCancelled };
+
+// Its key is the status. Decides a pending transaction, and returns the decision that holds.
+struct Decide {
+  static constexpr Verb kVerb = Verb::kDecide;
+  using Reply = Decision;
+
+  uint64_t attempt = 0;
+  Decision wanted = Decision::kPending;
+
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.wanted); }
+};
+
+// Applies or drops a prepared write, and removes its lock. Its keys are the fence and the prepared write.
+struct Finish {
+  static constexpr Verb kVerb = Verb::kFinish;
+  using Reply = Done;
+
+  uint64_t attempt = 0, item = 0;
+  bool applies = false;
+
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.item, self.applies); }
+};
+
+// Deletes the statuses of the page that no lock and no token needs.
+struct Forget {
+  static constexpr Verb kVerb = Verb::kForget;
+  using Reply = Swept;
+
+  consistent::Version before = 0;   // Later statuses stay.
+  std::vector<uint64_t> held = {};  // The attempts that had locks after that version. Sorted.
+
+  static auto Fields(auto& self) { return std::tie(self.before, self.held); }
+};
+
+// ---- Streams
+
+struct StreamRecord {
+  enum class Event : uint8_t { kInsert, kModify, kRemove, kExpire };
+
+  Event event = Event::kInsert;
+  WallMicros written_us = 0;
+  Item key, new_image, old_image;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.event, self.written_us, self.key, self.new_image, self.old_image);
+  }
+};
+
+// Deletes the first records of the page that have this age both at `now` and by the leader's clock. Its key is the
+// shard.
+struct Trim {
+  static constexpr Verb kVerb = Verb::kTrim;
+  using Reply = Swept;
+
+  WallMicros age = 0, now = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.age, self.now); }
+};
+
+// Closes the stream whose entry is the call's key, or deletes that entry and adds a task that purges the shards.
+struct EndStream {
+  static constexpr Verb kVerb = Verb::kEndStream;
+  using Reply = Done;
+
+  bool deletes = false;
+
+  static auto Fields(auto& self) { return std::tie(self.deletes); }
 };
 
 // ---- The catalog

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -55,12 +56,41 @@ struct Index {
   }
 };
 
+struct Stream {
+  static constexpr uint32_t kShardsMax = 64;
+
+  uint64_t id = 0;    // As that of an index.
+  std::string label;  // Names the stream among those of its table's name.
+  bool has_old_images = false, has_new_images = false;
+  uint32_t shards = 1;
+  WallMicros created_us = 0;
+  State state = State::kActive;
+  // A partition adds records while its fence is in this interval, without `until` (rule 10).
+  Revision since = 0, until = UINT64_MAX;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.id, self.label, self.has_old_images, self.has_new_images, self.shards, self.created_us,
+                    self.state, self.since, self.until);
+  }
+};
+
+// The catalog's entry of a stream, which outlives the table.
+struct StreamEntry {
+  std::string table;
+  KeySchema key;
+  Stream stream;
+  WallMicros closed_us = 0;  // 0: records may still arrive.
+
+  static auto Fields(auto& self) { return std::tie(self.table, self.key, self.stream, self.closed_us); }
+};
+
 // What procedures need of a definition.
 struct Schema {
   uint64_t id = 0;
   KeySchema key;
   std::vector<Index> indexes = {};
   std::string ttl_attribute = {};  // Empty: items do not expire.
+  std::optional<Stream> stream = {};
 
   // Of the table and of its indexes, each once.
   std::vector<KeyAttribute> KeyAttributes() const {
@@ -77,7 +107,7 @@ struct Schema {
     const auto found = std::ranges::find(indexes, wanted, &Index::id);
     return found == indexes.end() ? nullptr : &*found;
   }
-  static auto Fields(auto& self) { return std::tie(self.id, self.key, self.indexes, self.ttl_attribute); }
+  static auto Fields(auto& self) { return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream); }
 };
 
 struct Definition {
@@ -89,32 +119,50 @@ struct Definition {
   Bytes settings = {};         // What only the API reads: tags, billing mode and the like.
   uint64_t restored_by = 0;    // The id of the restore that has created the table.
   uint64_t restored_from = 0;  // A hash of the backup and of the table in it.
+  std::string latest_stream_label = {};
 
   // No task for the table is left.
   bool settled() const {
     const auto is_active = [](const Index& index) { return index.state == State::kActive; };
-    return state == State::kActive && ttl_changing_since == 0 && std::ranges::all_of(schema.indexes, is_active);
+    return state == State::kActive && ttl_changing_since == 0 && std::ranges::all_of(schema.indexes, is_active) &&
+           (!schema.stream || schema.stream->state == State::kActive);
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
-                    self.restored_by, self.restored_from);
+                    self.restored_by, self.restored_from, self.latest_stream_label);
   }
 };
 
 // The work that a change of the catalog leaves.
 struct Task {
-  enum class Kind : uint8_t { kDropTable, kDropIndex, kBuildIndex, kApplyTtl, kPurge };
+  enum class Kind : uint8_t {
+    kDropTable,
+    kDropIndex,
+    kBuildIndex,
+    kApplyTtl,
+    kPurge,
+    kEnableStream,
+    kDisableStream,
+    kCloseStream
+  };
   Kind kind = Kind::kPurge;
   std::string table;
-  uint64_t table_id = 0, index_id = 0;
+  uint64_t table_id = 0;
+  uint64_t index_id = 0;  // Or the id of the stream.
   Revision revision = 0;  // Of the change.
   Bytes bucket = {};      // Whose keys the task walks through.
   bool fenced = false;    // All fences have reached the revision, or need not.
   Bytes next_key = {};
+  std::string stream_label = {};
+
+  bool ends_with_fences() const {
+    return kind == Kind::kDropTable || kind == Kind::kDropIndex || kind == Kind::kEnableStream ||
+           kind == Kind::kDisableStream;
+  }
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.table, self.table_id, self.index_id, self.revision, self.bucket, self.fenced,
-                    self.next_key);
+                    self.next_key, self.stream_label);
   }
 };
 

@@ -20,8 +20,9 @@ struct IndexChange {
   bool deletes = false;
   std::vector<Path> projection = {};  // Of the new item.
   uint32_t write_units = 0;
+  Bytes record = {};  // Not empty: the key is that of a shard, which gets this StreamRecord.
 
-  static auto Fields(auto& self) { return std::tie(self.bucket, self.key, self.deletes, self.projection); }
+  static auto Fields(auto& self) { return std::tie(self.bucket, self.key, self.deletes, self.projection, self.record); }
 };
 // None, one or two, for items that differ. An item whose attributes make no valid key of the index has no entry.
 std::vector<IndexChange> IndexChanges(const Layout& layout, const Schema& schema, const Index& index,

@@ -87,6 +87,30 @@ Range Layout::Segment(const Schema& schema, const Index* index, uint64_t segment
   return {Bucket(schema, index), first_key(segment), first_key(segment + 1)};
 }
 
+Bytes KeyInShard(Bytes shard, StreamPosition position) {
+  for (const uint64_t number : {position.version, position.count}) ByteWriter(&shard).U64(number);
+  return shard;
+}
+
+StreamPosition PositionInShard(std::string_view key) {
+  ByteReader in(key);
+  in.Raw(kPrefixBits / 8);
+  return {in.U64(), in.U64()};
+}
+
+KeyName Layout::Shard(uint64_t stream_id, uint32_t shard) const {
+  // This step, the golden section, spreads any number of shards evenly, and gives each its own prefix.
+  constexpr uint64_t kStep = 40'503;
+  KeyName name{Bucket(BucketKind::kStream), KeyOfPrefix((stream_id + shard * kStep) % kPrefixes)};
+  ByteWriter(&name.bucket).U64(stream_id);
+  return name;
+}
+
+Range Layout::ShardRecords(uint64_t stream_id, uint32_t shard, StreamPosition from) const {
+  const KeyName name = Shard(stream_id, shard);
+  return {name.bucket, KeyInShard(name.key, from), KeyInShard(name.key, {UINT64_MAX})};
+}
+
 KeyName Layout::InPartition(BucketKind kind, uint32_t partition, std::initializer_list<uint64_t> numbers) const {
   KeyName name{Bucket(kind), {}};
   name.key = FirstKeyIn(name.bucket, partition);

@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include "common/base/hash.h"
 #include "node/core/consistent/range.h"
 #include "node/core/consistent/step.h"
 #include "node/core/table/definition.h"
@@ -29,7 +30,10 @@ enum class BucketKind : char {
   kGlobalIndex = 'g',
   kFences = 'f',
   kFeeds = 'r',
-  kMarks = 'm'
+  kMarks = 'm',
+  kStream = 's',
+  kStatuses = 'x',
+  kPrepared = 'p'
 };
 BucketKind KindOf(std::string_view bucket);
 // Of a bucket of items or of an index.
@@ -40,6 +44,18 @@ struct SortCondition {
   Op op = Op::kEqual;  // A comparison other than kNotEqual, kBetween or kBeginsWith.
   Value value, upper = {};
 };
+
+// Of a record in its shard. The default precedes all records.
+struct StreamPosition {
+  consistent::Version version = 0;
+  uint64_t count = 0;
+
+  friend auto operator<=>(const StreamPosition&, const StreamPosition&) = default;
+  static auto Fields(auto& self) { return std::tie(self.version, self.count); }
+};
+// `shard`: the key that Layout::Shard returns.
+Bytes KeyInShard(Bytes shard, StreamPosition position);
+StreamPosition PositionInShard(std::string_view key);
 
 // `index`: nullptr for the table itself.
 class Layout {
@@ -65,6 +81,17 @@ class Layout {
   }
   KeyName Mark(uint32_t target, uint32_t source) const { return InPartition(BucketKind::kMarks, target, {source}); }
 
+  // Holds the key of the last trimmed record. The keys of the records begin with this key.
+  KeyName Shard(uint64_t stream_id, uint32_t shard) const;
+  Range ShardRecords(uint64_t stream_id, uint32_t shard, StreamPosition from = {}) const;
+
+  KeyName StatusOf(const Hash128& token) const { return {Bucket(BucketKind::kStatuses), ToBytes(token)}; }
+  KeyName Prepared(uint32_t partition, uint64_t transaction, uint64_t item) const {
+    return InPartition(BucketKind::kPrepared, partition, {transaction, item});
+  }
+
+  // `name`: the table's name, a slash and the label.
+  KeyName StreamEntryOf(std::string_view name) const { return InCatalog("stream/", name); }
   KeyName CatalogHead() const { return InCatalog("head", ""); }
   KeyName DefinitionOf(std::string_view table) const { return InCatalog("name/", table); }
   KeyName NameOfId(uint64_t table_id) const { return InCatalog("id/", std::to_string(table_id)); }

@@ -12,6 +12,28 @@ namespace dynamo::table {
 namespace {
 
 constexpr uint64_t kMicrosOfSecond = 1'000'000;
+// For so long, a pending transaction keeps its token from another request, and a committed one answers for its token.
+constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond, kTokenMicros = 600 * kMicrosOfSecond;
+
+// All that a write stores. A transaction keeps it until its decision.
+struct ItemChange {
+  Bytes bucket, key;
+  Item item;  // Empty: it is deleted.
+  uint64_t expiry_seconds = 0;
+  std::vector<IndexChange> local = {}, relayed = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.bucket, self.key, self.item, self.expiry_seconds, self.local, self.relayed);
+  }
+};
+
+// An upper bound for the objects that the change writes.
+size_t BytesOf(const ItemChange& change) {
+  size_t bytes = change.item.size();
+  for (const IndexChange& entry : change.local) bytes += entry.deletes ? 0 : change.item.size();
+  for (const IndexChange& entry : change.relayed) bytes += entry.record.size();
+  return bytes + (change.relayed.empty() ? 0 : change.item.size());
+}
 
 // DynamoDB ignores a time that is more than five years past. A time in milliseconds lies beyond the year 9999.
 uint64_t ExpiryOf(const Schema& schema, std::string_view item, WallMicros now) {
@@ -62,6 +84,13 @@ class ProcedureRun {
       case Verb::kDeliver: return Run<Deliver>(1);
       case Verb::kSwap: return Run<SwapDefinition>(2);
       case Verb::kSaveTask: return Run<SaveTask>(1);
+      case Verb::kGetVersion: return Run<GetVersion>(2);
+      case Verb::kBegin: return Run<Begin>(1);
+      case Verb::kDecide: return Run<Decide>(1);
+      case Verb::kFinish: return Run<Finish>(2);
+      case Verb::kForget: return Run<Forget>(0, /*needs_page=*/true);
+      case Verb::kTrim: return Run<Trim>(1, /*needs_page=*/true);
+      case Verb::kEndStream: return Run<EndStream>(1);
     }
     return Fail(MalformedRecord());
   }
@@ -70,7 +99,9 @@ class ProcedureRun {
   template <class Call>
   consistent::Reply Run(size_t keys, bool needs_page = false) {
     if (view_->names().size() < keys || (needs_page && view_->page() == nullptr)) return Fail(MalformedRecord());
-    if (Call::kVerb <= Verb::kSweep && !PassesFence())
+    const bool has_fence = IsFenced(Call::kVerb) || Call::kVerb == Verb::kRaiseFence || Call::kVerb == Verb::kFinish;
+    if (has_fence && !ReadAt(0, &fence_)) return Fail(MalformedRecord());
+    if (IsFenced(Call::kVerb) && !PassesFence())
       return Fail(Errc::kConflict, "the table's definition may have changed");
     Call call;
     ReadField(in_, &call);
@@ -87,51 +118,62 @@ class ProcedureRun {
   }
   consistent::Version VersionAt(size_t key) const { return ValueAt(key).empty() ? 0 : view_->Get(key).timestamp; }
   void PutAt(size_t key, Bytes value) { view_->Put(view_->names()[key], std::move(value)); }
-  Revision FenceRevision() const {
-    return ValueAt(0).empty() ? 0 : Decode<RaiseFence>(ValueAt(0)).value_or(RaiseFence{UINT64_MAX}).revision;
+  // Leaves the record as it is if the key is absent. False: malformed.
+  template <class T>
+  bool ReadAt(size_t key, T* record) const {
+    ByteReader in(ValueAt(key));
+    if (!in.at_end()) ReadField(in, record);
+    return in.at_end();
   }
+
+  uint32_t partition() const { return PartitionIn(view_->names().front().bucket, view_->names().front().key); }
 
   // Rule 2.
   bool PassesFence() {
     const Revision revision = in_.Varint();
     ReadField(in_, &schema_);
-    return revision >= FenceRevision();
+    return revision >= fence_.revision;
   }
 
   // ---- Items
 
   Result<Written> Serve(WriteItem write) {
     using Kind = WriteItem::Kind;
+    if (IsLocked(write)) return Written{Written::Outcome::kLocked};
     const Result<StoredItem> old = DecodeStoredItem(ValueAt(1));
     if (!old) return Fail(old.error());
     const Result<bool> allowed = IsAllowed(write, *old);
     if (!allowed) return Fail(allowed.error());
     if (!*allowed) return Written{Written::Outcome::kConditionFailed, Item(write.returns_on_failure ? old->item : "")};
-    Result<Item> next = write.kind == Kind::kDelete || write.kind == Kind::kExpire ? Item() : write.item;
+
     const std::string_view updated = write.kind != Kind::kUpdate ? "" : old->item.empty() ? write.item : old->item;
+    Result<Item> next;
     if (write.kind == Kind::kUpdate) next = Update(write.update, updated);
+    if (write.kind == Kind::kCheck) next = Item(old->item);
+    if (write.kind == Kind::kPut || write.kind == Kind::kRestore) next = std::move(write.item);
     if (!next) return Fail(std::move(next.error()));
+
     const std::vector<Path> indexed = IndexedPaths(schema_);
     const Item old_indexed = Project(old->item, indexed), new_indexed = Project(*next, indexed);
     // A backup may have items that are older than an index.
     if (Status valid = CheckIndexKeys(schema_, Project(updated, indexed), new_indexed);
-        !valid && write.kind != Kind::kRestore)
+        !valid && write.kind != Kind::kRestore && write.kind != Kind::kCheck)
       return Fail(std::move(valid.error()));
 
-    StoredItem before = *old, after;
-    before.item = old_indexed;
-    after.item = new_indexed;
-    after.size = ItemSize(*next);
+    const StoredItem before{0, old->size, old_indexed},
+        after{ExpiryOf(schema_, *next, view_->now()), ItemSize(*next), new_indexed};
     Written written{.attributes = Returned(write, old->item, *next),
                     .units = WriteUnits(std::max(old->size, after.size))};
-    if (*next == old->item) return written;
-    if (!ChangeIndexes(before, after, *next, &written)) return Written{Written::Outcome::kIndexesBehind};
-    if (next->empty()) {
-      view_->UseReserve();
-      view_->Delete(1);
-    } else {
-      PutAt(1, EncodeStoredItem(*next, ExpiryOf(schema_, *next, view_->now())));
+    std::optional<ItemChange> change;
+    if (*next != old->item) {
+      change = {view_->names()[1].bucket, view_->names()[1].key, *std::move(next), after.expiry_seconds};
+      PlanIndexes(before, after, &*change, &written);
+      PlanRecord(old->item, write.kind == Kind::kExpire, &*change);
+      if (!change->relayed.empty() && surroundings_->feed_is_late) return Written{Written::Outcome::kIndexesBehind};
     }
+    if (write.part_of)
+      return Prepare(write.part_of->transaction, change).map([&written] { return std::move(written); });
+    if (change) Store(*std::move(change));
     return written;
   }
 
@@ -145,29 +187,51 @@ class ProcedureRun {
     return false;
   }
 
-  // `before` and `after` have only the indexed attributes. False: nothing was written, because the feed is late.
-  bool ChangeIndexes(const StoredItem& before, const StoredItem& after, std::string_view whole, Written* written) {
-    std::vector<IndexChange> local, global;
+  // `before` and `after` have only the indexed attributes.
+  void PlanIndexes(const StoredItem& before, const StoredItem& after, ItemChange* planned, Written* written) const {
     for (const Index& index : schema_.indexes) {
       // Rule 4.
-      if (index.state == State::kDeleting || FenceRevision() < index.since) continue;
+      if (index.state == State::kDeleting || fence_.revision < index.since) continue;
       uint32_t units = 0;
       for (IndexChange& change : IndexChanges(layout_, schema_, index, before, after)) {
         units += change.write_units;
-        (index.global ? global : local).push_back(std::move(change));
+        (index.global ? planned->relayed : planned->local).push_back(std::move(change));
       }
       if (units > 0) written->indexes.push_back({index.name, index.global, units});
     }
-    if (!global.empty() && surroundings_->feed_is_late) return false;
-    Apply(local, whole);
-    Append(std::move(global), whole);
-    return true;
+  }
+
+  // Rule 10.
+  void PlanRecord(std::string_view old, bool expires, ItemChange* change) const {
+    using Event = StreamRecord::Event;
+    const std::optional<Stream>& stream = schema_.stream;
+    if (!stream || fence_.revision < stream->since || fence_.revision >= stream->until) return;
+    const Event event = old.empty()            ? Event::kInsert
+                        : expires              ? Event::kExpire
+                        : change->item.empty() ? Event::kRemove
+                                               : Event::kModify;
+    const StreamRecord record{event, view_->now(),
+                              Project(old.empty() ? change->item : old, KeyPaths(schema_, nullptr)),
+                              stream->has_new_images ? change->item : "", Item(stream->has_old_images ? old : "")};
+    const KeyName shard = layout_.Shard(stream->id, PrefixOfKey(change->key) * stream->shards / kPrefixes);
+    change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});
+  }
+
+  void Store(ItemChange change) {
+    Apply(change.local, change.item);
+    Append(std::move(change.relayed), change.item);
+    KeyName name{std::move(change.bucket), std::move(change.key)};
+    if (!change.item.empty()) return view_->Put(std::move(name), EncodeStoredItem(change.item, change.expiry_seconds));
+    view_->UseReserve();
+    view_->PutTombstone(std::move(name));
   }
 
   void Apply(const std::vector<IndexChange>& changes, std::string_view item) {
     for (const IndexChange& change : changes) {
       KeyName name{change.bucket, change.key};
-      if (change.deletes) {
+      if (!change.record.empty()) {
+        view_->Put({change.bucket, KeyInShard(change.key, {view_->version(), appended_++})}, change.record);
+      } else if (change.deletes) {
         view_->PutTombstone(std::move(name));
       } else {
         view_->Put(std::move(name), EncodeStoredItem(ProjectOrAll(item, change.projection)));
@@ -180,22 +244,150 @@ class ProcedureRun {
     std::vector<Path> needed;
     bool needs_all = false;
     for (const IndexChange& change : changes) {
-      needs_all |= !change.deletes && change.projection.empty();
+      needs_all |= !change.deletes && change.record.empty() && change.projection.empty();
       needed.insert(needed.end(), change.projection.begin(), change.projection.end());
     }
     std::ranges::sort(needed);
-    const KeyName& fence = view_->names().front();
-    view_->Put(layout_.FeedEntry(PartitionIn(fence.bucket, fence.key), view_->version(), surroundings_->appended++),
+    surroundings_->added_to_feed = true;
+    view_->Put(layout_.FeedEntry(partition(), view_->version(), appended_++),
                Encode(FeedEntry{needs_all ? Item(item) : Project(item, needed), std::move(changes)}));
   }
 
   Result<Got> Serve(const GetItem& get) const {
     const Result<StoredItem> stored = DecodeStoredItem(ValueAt(1));
     if (!stored) return Fail(stored.error());
-    if (stored->item.empty()) return Got();
+    std::vector<Lock> locks = fence_.ExclusiveLocks(&Lock::item, LockedItem(view_->names()[1]));
+    if (stored->item.empty()) return Got{{}, 0, std::move(locks)};
     Item item = ProjectOrAll(stored->item, get.projection);
     if (item.size() > get.bytes_max) return Fail(Errc::kTooLarge, "the item is larger than the caller has room for");
-    return Got{std::move(item), stored->size};
+    return Got{std::move(item), stored->size, std::move(locks)};
+  }
+
+  // Rule 17. An item that has come and gone leaves a tombstone or, after that, a higher reap generation.
+  Result<GotVersion> Serve(const GetVersion& get) const {
+    Result<Got> got = Serve(GetItem{get.projection});
+    if (!got) return Fail(std::move(got.error()));
+    const size_t bytes = got->item ? got->item->size() : 0;
+    if (bytes > get.bytes_max) got->item.reset();
+    const Object& object = view_->Get(1);
+    return GotVersion{*std::move(got), object.never_written() ? ~surroundings_->reap_generation : object.timestamp,
+                      bytes};
+  }
+
+  // ---- Transactions. A full disk takes all but their first steps, so that no lock stays.
+
+  // Rule 13.
+  bool IsLocked(const WriteItem& write) {
+    const uint64_t item = LockedItem(view_->names()[1]),
+                   attempt = write.part_of ? write.part_of->transaction.attempt : 0;
+    const bool held = std::ranges::any_of(fence_.locks, [&](const Lock& lock) {
+      return lock.item == item && !(lock.shared && write.kind == WriteItem::Kind::kCheck);
+    });
+    LockWaiters* const waiters = surroundings_->waiters;
+    if (waiters == nullptr) return held;
+    if (write.part_of && waiters->HasOtherThan(item, attempt)) return true;
+    if (!held) waiters->Remove(item, attempt);
+    if (held && (!write.part_of || write.part_of->waits)) waiters->Add(item, attempt);
+    return held;
+  }
+
+  Status Prepare(const TransactionId& transaction, const std::optional<ItemChange>& change) {
+    if (fence_.locks.size() >= Fence::kLocksMax)
+      return Fail(Errc::kOverloaded, "overload: too many transactions are in progress in the item's partition");
+    // After the commit, nothing may refuse the change.
+    if (change && BytesOf(*change) > consistent::kValueBytesMax)
+      return Fail(Errc::kInvalidArgument, "The item, its index entries and its stream record take more than 8 MiB");
+    Lock lock = LockOf(transaction, view_->names()[1]);
+    lock.fence = fence_.revision;
+    lock.shared = !change;
+    fence_.locks.push_back(lock);
+    PutAt(0, Encode(fence_));
+    if (change) view_->Put(layout_.Prepared(partition(), transaction.attempt, lock.item), Encode(*change));
+    surroundings_->added_lock = true;
+    return {};
+  }
+
+  Result<Done> Serve(const Finish& finish) {
+    view_->UseReserve();
+    if (surroundings_->waiters != nullptr) surroundings_->waiters->Remove(finish.item, finish.attempt);
+    const auto is_finished = [&finish](const Lock& lock) {
+      return lock.item == finish.item && lock.transaction.attempt == finish.attempt;
+    };
+    if (std::erase_if(fence_.locks, is_finished) == 0) return Done();
+    if (finish.applies && !ValueAt(1).empty()) {
+      ItemChange change;
+      if (!ReadAt(1, &change)) return Fail(MalformedRecord());
+      Store(std::move(change));
+    }
+    PutAt(0, Encode(fence_));
+    view_->Delete(1);
+    return Done();
+  }
+
+  // Rule 18. Replacing a pending status cancels its transaction.
+  Result<TransactionStatus> Serve(const Begin& begin) {
+    TransactionStatus there;
+    if (!ReadAt(0, &there)) return Fail(MalformedRecord());
+    if (there.committed || (there.attempt != 0 && !HasAge(view_->Get(0).siblings.front(), kPendingMicros)))
+      return there;
+    PutAt(0, Encode(begin));
+    return begin;
+  }
+
+  // Rule 14.
+  Result<Decision> Serve(const Decide& decide) {
+    TransactionStatus status;
+    if (!ReadAt(0, &status)) return Fail(MalformedRecord());
+    if (status.attempt != decide.attempt) return Decision::kCancelled;
+    if (status.committed) return Decision::kCommitted;
+    view_->UseReserve();
+    status.committed = decide.wanted == Decision::kCommitted;
+    if (status.committed) PutAt(0, Encode(status));
+    if (decide.wanted == Decision::kCancelled) view_->Delete(0);
+    return decide.wanted;
+  }
+
+  // Rule 19.
+  Result<Swept> Serve(const Forget& forget) {
+    for (const auto& [key, value] : view_->page()->values) {
+      const Result<TransactionStatus> status = Decode<TransactionStatus>(value.content.value);
+      if (!status) return Fail(status.error());
+      if (value.dot.counter >= forget.before || std::ranges::binary_search(forget.held, status->attempt)) continue;
+      if (HasAge(value, status->committed && status->request_hash != 0 ? kTokenMicros : kPendingMicros))
+        view_->PutTombstone({layout_.Bucket(BucketKind::kStatuses), key});
+    }
+    return SweptPage();
+  }
+
+  bool HasAge(const Sibling& value, WallMicros age) const {
+    return AreApart(value.last_modified_us, view_->now(), age);
+  }
+
+  // ---- Streams
+
+  Result<Swept> Serve(const Trim& trim) {
+    view_->UseReserve();
+    for (const auto& [key, value] : view_->page()->values) {
+      if (!HasAge(value, trim.age) || !AreApart(value.last_modified_us, trim.now, trim.age)) return Swept();
+      view_->PutTombstone({view_->names().front().bucket, key});
+      PutAt(0, key);
+    }
+    return SweptPage();
+  }
+
+  Result<Done> Serve(const EndStream& end) {
+    StreamEntry entry;
+    if (!ReadAt(0, &entry)) return Fail(MalformedRecord());
+    if (entry.table.empty()) return Done();
+    view_->UseReserve();
+    if (end.deletes) {
+      view_->Delete(0);
+      AddTask({.table = entry.table, .bucket = layout_.Shard(entry.stream.id, 0).bucket, .fenced = true});
+    } else if (entry.closed_us == 0) {
+      entry.closed_us = view_->now();
+      PutAt(0, Encode(entry));
+    }
+    return Done();
   }
 
   // ---- Pages
@@ -204,6 +396,7 @@ class ProcedureRun {
     const consistent::Page& page = *view_->page();
     Selected selected;
     selected.through = page.through;
+    selected.locks = fence_.ExclusiveLocks(&Lock::table, schema_.id);
     std::string_view last_item, last_key;
     for (const auto& [key, value] : page.values) {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
@@ -261,15 +454,18 @@ class ProcedureRun {
       found.records.push_back(
           {key, look.with_values ? value.content.value : "", value.dot.counter, value.last_modified_us});
     found.through = view_->page()->through;
+    if (!look.with_values && !found.records.empty())
+      surroundings_->probed_prefix = PrefixOfKey(found.records.back().key);
     return found;
   }
 
   // ---- Fences, feeds and the catalog. A full disk takes these writes, because a deletion needs them.
 
-  Result<Done> Serve(const RaiseFence& raise) {
+  Result<Raised> Serve(const RaiseFence& raise) {
     view_->UseReserve();
-    if (raise.revision > FenceRevision()) PutAt(0, Encode(raise));
-    return Done();
+    if (raise.revision > fence_.revision) PutAt(0, Encode(Fence{raise.revision, fence_.locks}));
+    std::erase_if(fence_.locks, [&raise](const Lock& lock) { return lock.fence >= raise.revision; });
+    return Raised{std::move(fence_.locks)};
   }
 
   // Rule 7.
@@ -295,18 +491,26 @@ class ProcedureRun {
       const Result<Definition> before = Decode<Definition>(ValueAt(1));
       if (!before) return Fail(before.error());
       view_->UseReserve();
-      uint64_t count = 0;
       for (const Task& task : TasksOfChange(layout_, view_->version(), *before, swap.next ? &*swap.next : nullptr))
-        view_->Put(layout_.TaskOf(view_->version(), count++), Encode(task));
-      surroundings_->added_tasks = count > 0;
+        AddTask(task);
       if (!swap.next) {
         --head->tables;
         view_->PutTombstone(layout_.NameOfId(before->schema.id));
       }
     }
+    if (swap.next && swap.next->schema.stream) {
+      StreamEntry entry{swap.next->name, swap.next->schema.key, *swap.next->schema.stream};
+      entry.stream.state = std::max(entry.stream.state, swap.next->state);
+      view_->Put(layout_.StreamEntryOf(entry.table + '/' + entry.stream.label), Encode(entry));
+    }
     PutAt(0, Encode(*head));
     swap.next ? PutAt(1, Encode(*swap.next)) : view_->Delete(1);
     return std::move(swap.next);
+  }
+
+  void AddTask(const Task& task) {
+    view_->Put(layout_.TaskOf(view_->version(), appended_++), Encode(task));
+    surroundings_->added_tasks = true;
   }
 
   Result<Done> Serve(const SaveTask& save) {
@@ -320,6 +524,8 @@ class ProcedureRun {
   Surroundings* surroundings_;
   Layout layout_;
   Schema schema_;
+  Fence fence_;
+  uint64_t appended_ = 0;  // Numbers the call's feed entries, records or tasks.
 };
 
 }  // namespace

@@ -11,9 +11,13 @@ namespace dynamo::table {
 // What a procedure learns from the leader's node, and tells it.
 struct Surroundings {
   Layout layout;
-  bool feed_is_late = false;  // Of the partition of the call's first key.
-  uint64_t appended = 0;      // Entries to that feed.
-  bool added_tasks = false;
+  // These three are of the partition of the call's first key.
+  bool feed_is_late = false;
+  uint64_t reap_generation = 0;
+  LockWaiters* waiters = nullptr;  // May be nullptr.
+
+  bool added_tasks = false, added_lock = false, added_to_feed = false;
+  std::optional<uint32_t> probed_prefix = {};  // A task has found a key there, and may wait for its deletion.
 };
 
 // `arguments` and the reply: see calls.h. kCorrupt: the arguments or an object are malformed.

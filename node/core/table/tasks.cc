@@ -2,6 +2,23 @@
 
 namespace dynamo::table {
 
+namespace {
+
+// `after`: nullptr if the table has no stream.
+std::optional<Task::Kind> TaskOfStream(Revision revision, const std::optional<Stream>& before, Stream* after) {
+  if (after == nullptr) return before ? std::optional(Task::Kind::kCloseStream) : std::nullopt;
+  if (!before) {
+    after->state = State::kCreating;
+    after->since = revision;
+    return Task::Kind::kEnableStream;
+  }
+  if (after->state != State::kDeleting || before->state == State::kDeleting) return std::nullopt;
+  after->until = revision;
+  return Task::Kind::kDisableStream;
+}
+
+}  // namespace
+
 std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const Definition& before, Definition* after) {
   using Kind = Task::Kind;
   std::vector<Task> tasks;
@@ -12,6 +29,12 @@ std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const D
   };
   for (const Index& index : before.schema.indexes) {
     if (after == nullptr || after->schema.IndexWithId(index.id) == nullptr) add(Kind::kPurge, &index);
+  }
+  Stream* const next = after != nullptr && after->schema.stream ? &*after->schema.stream : nullptr;
+  if (const std::optional<Kind> kind = TaskOfStream(revision, before.schema.stream, next)) {
+    const Stream& stream = next != nullptr ? *next : *before.schema.stream;
+    tasks.push_back(
+        {*kind, before.name, before.schema.id, stream.id, revision, {}, /*fenced=*/next == nullptr, {}, stream.label});
   }
   if (after == nullptr) {
     add(Kind::kPurge, nullptr);
@@ -39,6 +62,8 @@ bool IsWanted(const Task& task, const Definition& definition) {
   if (definition.schema.id != task.table_id) return false;
   if (definition.state == State::kDeleting) return task.kind == Task::Kind::kDropTable;
   if (task.kind == Task::Kind::kApplyTtl) return definition.ttl_changing_since == task.revision;
+  if (const std::optional<Stream>& stream = definition.schema.stream; stream && stream->id == task.index_id)
+    return stream->state == (task.kind == Task::Kind::kEnableStream ? State::kCreating : State::kDeleting);
   const Index* const index = definition.schema.IndexWithId(task.index_id);
   return index != nullptr &&
          index->state == (task.kind == Task::Kind::kBuildIndex ? State::kCreating : State::kDeleting);
@@ -51,6 +76,8 @@ std::optional<Definition> AfterTask(const Task& task, Definition definition) {
   if (task.kind == Task::Kind::kDropIndex) indexes.erase(index);
   if (task.kind == Task::Kind::kBuildIndex) index->state = State::kActive;
   if (task.kind == Task::Kind::kApplyTtl) definition.ttl_changing_since = 0;
+  if (task.kind == Task::Kind::kEnableStream) definition.schema.stream->state = State::kActive;
+  if (task.kind == Task::Kind::kDisableStream) definition.schema.stream.reset();
   return definition;
 }
 

@@ -30,6 +30,7 @@ struct PageRequest {
   uint64_t limit = UINT64_MAX;
   bool consistent = false;
   bool reads_items = false;  // The filter or the projection needs attributes that the local index lacks.
+  size_t size_max = kPageSizeMax;
 };
 
 struct ItemPage {
@@ -41,6 +42,50 @@ struct TableSize {
   uint64_t items = 0, bytes = 0;
 };
 
+inline constexpr size_t kTransactionSizeMax = 4u << 20;
+
+struct TableWrite {
+  TablePtr table;
+  WriteItem write;
+};
+
+struct TableGet {
+  TablePtr table;
+  Item key;
+  std::vector<Path> projection = {};
+};
+
+struct Transacted {
+  // The last three are about an earlier request with the same token.
+  enum class Outcome : uint8_t { kCommitted, kCancelled, kRepeated, kInProgress, kOtherRequest };
+
+  Outcome outcome = Outcome::kCommitted;
+  std::vector<Result<Written>> writes = {};  // With the first two outcomes. The errors are kInvalidArgument.
+};
+
+// A place in a shard of a stream.
+struct ShardCursor {
+  std::string table, label;
+  uint32_t shard = 0;
+  StreamPosition from = {};  // The default is the oldest record that is left.
+
+  static auto Fields(auto& self) { return std::tie(self.table, self.label, self.shard, self.from); }
+};
+
+struct ShardPage {
+  Stream stream;
+  std::vector<std::pair<StreamPosition, StreamRecord>> records = {};
+  std::optional<StreamPosition> next = {};  // nullopt: the shard is closed, and has no further record.
+  bool trimmed = false;                     // Records at or after the cursor are gone. Then the page has none.
+};
+
+struct ShardBounds {
+  StreamPosition last_trimmed, last;  // The default: there is none.
+};
+
+inline Error TransactionTooLarge() {
+  return {Errc::kInvalidArgument, "Transaction request cannot be larger than 4 MB"};
+}
 inline Error NoSuchTable() { return {Errc::kNotFound, "Requested resource not found"}; }
 inline Error WrongKey() { return {Errc::kInvalidArgument, "The provided key element does not match the schema"}; }
 
@@ -72,8 +117,20 @@ class TableHandler {
   // These go by the current definition, also if `table` is outdated.
   virtual Async<Result<Written>> Write(TablePtr table, WriteItem write) = 0;
   virtual Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent) = 0;
-  // Reads until the limit, kPageSizeMax or the end of the range.
+  // Reads until a limit or the end of the range.
   virtual Async<Result<ItemPage>> Read(TablePtr table, PageRequest request) = 0;
+
+  // All writes or none, which are of different items. `token`: empty, or it makes a repetition have no effect.
+  virtual Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token) = 0;
+  // The items at one moment, unless any is nullopt, because it kept changing. kTooLarge: they exceed `bytes_max`.
+  virtual Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max) = 0;
+
+  // A stream's name is that of its table, a slash and its label. `prefix` and `after` limit the names.
+  virtual Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit) = 0;
+  virtual Async<Result<StreamEntry>> LoadStream(std::string name) = 0;
+  virtual Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard) = 0;
+  // Up to about kPageSizeMax.
+  virtual Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit) = 0;
 };
 
 }  // namespace dynamo::table

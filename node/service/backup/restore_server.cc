@@ -221,16 +221,20 @@ Async<> RestoreServer::RestoreNext(RestoreServer* server, std::shared_ptr<Batch>
     } else if (!batch->dry_run) {
       outcome = co_await server->tables_->Restore(item.table_id, std::move(item.object));
     }
+    // The error of an item names its table.
+    const auto failure = [&] {
+      return (IsOrdered(item.key->key) ? "" : ToString(item.key->key) + ": ") + outcome.error().message;
+    };
     if (outcome) {
       Count(*outcome, bytes, &batch->counts);
       if (*outcome == RestoreOutcome::kRestored && !batch->dry_run) co_await server->throttle_.SpendForPeer(bytes);
     } else if (IsFinal(outcome.error())) {
       batch->counts.set_failed(batch->counts.failed() + 1);
       if (batch->counts.failure().empty()) {
-        batch->counts.set_failure(ToString(item.key->key) + ": " + outcome.error().message);
+        batch->counts.set_failure(failure());
       }
     } else {
-      batch->again = Error{outcome.error().code, ToString(item.key->key) + ": " + outcome.error().message};
+      batch->again = Error{outcome.error().code, failure()};
     }
   }
 }

@@ -38,6 +38,8 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   definition.restored_by = run;
   definition.restored_from = HashOf(table::Encode(job.backup, definition.schema.id)).low;
   definition.schema.id = 0;
+  definition.schema.stream.reset();
+  definition.latest_stream_label.clear();
   std::erase_if(definition.schema.indexes,
                 [](const table::Index& index) { return index.state == table::State::kDeleting; });
   for (table::Index& index : definition.schema.indexes) {

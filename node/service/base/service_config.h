@@ -36,6 +36,7 @@ struct ServiceConfig {
   Duration hint_retry{1'000'000};               // While deliveries fail, doubles up to 16 times this value.
   size_t hint_batch = 512;                      // Hints that are delivered together.
   size_t hint_batch_bytes = 1u << 20;
+  Duration stream_retention = std::chrono::hours(24);
   uint32_t requests_in_flight_max = 4096;  // Per shard; further requests are shed.
   uint32_t key_waiters_max = 1024;         // Writers queued for one key; further writes are shed.
   // A coordinator remembers the ids of forwarded requests, so that a duplicated frame has

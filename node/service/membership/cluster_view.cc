@@ -42,7 +42,7 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
     if (!reads) return reads;
   }
   if (HasTables(next)) {
-    Status orders = CheckSupport(view, HasTables(*view.topology) ? newcomers : next.members, kTablesVersion,
+    Status orders = CheckSupport(view, HasTables(*view.topology) ? newcomers : next.members, kTransactionsVersion,
                                  "the bucket type tables");
     if (!orders) return orders;
   }

@@ -50,8 +50,9 @@ ClusterSpec WithPortsInUse(const RenderInput& input) {
 
 // A signed request has no secret in it, so it needs TLS only if the nodes do.
 void AddAwsFields(const RenderInput& input, int port, Object* data) {
-  (*data)[kAwsEndpointField] =
-      fmt::format("{}://{}:{}", input.refuses_plaintext ? "https" : "http", input.spec->Endpoint(), port);
+  for (const char* field : {kAwsEndpointField, kAwsStreamsEndpointField})
+    (*data)[field] =
+        fmt::format("{}://{}:{}", input.refuses_plaintext ? "https" : "http", input.spec->Endpoint(), port);
   for (const char* region : {"AWS_REGION", "AWS_DEFAULT_REGION"}) (*data)[region] = "us-east-1";
   if (input.has_users) return;
   // Without any key, an SDK looks for credentials of AWS.

@@ -48,6 +48,7 @@ inline bool IsOptionalApi(std::string_view name) {
 
 // Fields of the binding Secrets, named as the variables that AWS's SDKs read.
 inline constexpr char kAwsEndpointField[] = "AWS_ENDPOINT_URL_DYNAMODB";
+inline constexpr char kAwsStreamsEndpointField[] = "AWS_ENDPOINT_URL_DYNAMODB_STREAMS";
 inline constexpr char kAwsKeyIdField[] = "AWS_ACCESS_KEY_ID", kAwsSecretField[] = "AWS_SECRET_ACCESS_KEY";
 
 struct ClusterSpec {

@@ -67,6 +67,8 @@ def sdk() -> Steps:
 
     def condition() -> None:
         fails_its_condition(lambda: orders.put_item(Item=key, ConditionExpression=Attr("customer").not_exists()))
+        check = {"TableName": TABLE, "Key": key, "ConditionExpression": "attribute_not_exists(tags)"}
+        fails_its_condition(lambda: service.meta.client.transact_write_items(TransactItems=[{"ConditionCheck": check}]))
         orders.delete_item(Key=key, ConditionExpression=Attr("tags").contains("é"))
 
     def batch() -> None:
@@ -85,7 +87,7 @@ def sdk() -> Steps:
 
 
 def pynamodb() -> Steps:
-    from pynamodb import attributes, indexes, models
+    from pynamodb import attributes, connection, indexes, models, transactions
 
     class ByPrice(indexes.LocalSecondaryIndex):
         class Meta:
@@ -111,7 +113,9 @@ def pynamodb() -> Steps:
 
     def condition() -> None:
         first, second = Order.get("bob", 1), Order.get("bob", 1)
-        first.save()
+        with transactions.TransactWrite(connection=connection.Connection(host=ENDPOINT, max_retry_attempts=0)) as transaction:
+            transaction.save(first)
+            transaction.save(Order("eve", 1, price=1))
         fails_its_condition(second.save)
 
     def batch() -> None:

@@ -48,7 +48,7 @@ bool IsSigned(const httplib::Request& in, const AwsKeys& keys) {
   const std::string given = in.get_header_value("authorization");
   const size_t from = given.find("SignedHeaders="), to = given.find(',', std::min(from, given.size()));
   if (from == std::string::npos || to == std::string::npos) return false;
-  S3Request request{in.method, in.path, {in.params.begin(), in.params.end()}, {}, in.body};
+  AwsRequest request{in.method, in.path, {in.params.begin(), in.params.end()}, {}, in.body};
   std::string names = given.substr(from + 14, to - from - 14) + ";";
   for (size_t end; (end = names.find(';')) != std::string::npos; names.erase(0, end + 1)) {
     request.headers[names.substr(0, end)] = in.get_header_value(names.substr(0, end));
@@ -57,7 +57,7 @@ bool IsSigned(const httplib::Request& in, const AwsKeys& keys) {
   if (strptime(in.get_header_value("x-amz-date").c_str(), "%Y%m%dT%H%M%SZ", &time) == nullptr) return false;
   const size_t region = given.find('/', given.find('/') + 1) + 1;
   const http::Request again =
-      SignForS3(keys, given.substr(region, given.find('/', region) - region), timegm(&time), std::move(request));
+      SignForAws("s3", keys, given.substr(region, given.find('/', region) - region), timegm(&time), std::move(request));
   const auto is_given = [&given](const auto& header) {
     return header == std::pair(std::string("authorization"), given);
   };

@@ -9,7 +9,7 @@ namespace dynamo::sim {
 namespace {
 
 constexpr int kFirstTableClient = 6001;  // Above the clients of the other workloads.
-constexpr int kTableClients = 6;
+constexpr int kTableClients = 6, kBankClients = 3;
 constexpr uint64_t kCollections = 4, kItemsOfCollection = 8, kTags = 50;
 constexpr Duration kTableCallMax = std::chrono::seconds(20), kTablesRestWithin = std::chrono::minutes(3);
 
@@ -23,17 +23,23 @@ std::map<std::string, table::OwnedValue> DrawTableKey(Rng& rng) {
   return TableKey(collection, rng.Below(1 + rng.Below(kItemsOfCollection)));
 }
 
-// Those of items, indexes and feeds of which any disk has an object.
+// Those of items, indexes, feeds and prepared writes of which any disk has an object.
 std::set<Bytes> StoredTableBuckets(SimCluster* cluster) {
   using enum table::BucketKind;
   std::set<Bytes> buckets;
   for (size_t node = 0; node < cluster->size(); ++node) {
     for (const auto& [storage_key, object] : cluster->node(node).disk().applied(ColumnFamily::kObjects)) {
       const Bytes bucket = ParseStorageKey(storage_key).value().bucket;
-      if (std::set{kItems, kLocalIndex, kGlobalIndex, kFeeds}.contains(table::KindOf(bucket))) buckets.insert(bucket);
+      if (std::set{kItems, kLocalIndex, kGlobalIndex, kFeeds, kPrepared}.contains(table::KindOf(bucket)))
+        buckets.insert(bucket);
     }
   }
   return buckets;
+}
+
+Async<Result<table::Written>> WriteInTransaction(table::TableHandler* tables, table::TableWrite write) {
+  const Result<table::Transacted> done = co_await tables->Transact(std::vector(1, std::move(write)), "");
+  co_return done ? done->writes.at(0) : Fail(done.error());
 }
 
 }  // namespace
@@ -55,12 +61,17 @@ Status TableWorkload::Create() {
 
 void TableWorkload::Start(Clients* clients) {
   if (plan_.tables)
-    clients->Start(kFirstTableClient, kTableClients, plan_.think_max, std::bind_front(&TableWorkload::Operate, this));
+    clients->Start(kFirstTableClient, kTableClients + kBankClients, plan_.think_max,
+                   std::bind_front(&TableWorkload::Operate, this));
 }
 
 Async<> TableWorkload::Operate(int id, Rng rng, std::string* changed) {
   *changed = kTablesType;
   const size_t node = rng.Below(cluster_->size());
+  if (id >= kFirstTableClient + kTableClients) {
+    static_cast<void>(co_await cluster_->OnTables(node, std::bind_front(&Bank::Use, &bank_, id, rng), kTableCallMax));
+    co_return;
+  }
   const auto work = id == kFirstTableClient ? &TableWorkload::Administer : &TableWorkload::Use;
   static_cast<void>(co_await cluster_->OnTables(node, std::bind_front(work, this, rng), kTableCallMax));
 }
@@ -86,8 +97,12 @@ Async<Status> TableWorkload::Administer(Rng rng, table::TableHandler* tables) {
   }
   table::Definition next = (*table)->definition;
   const bool has_index = next.schema.indexes.back().global;
-  if (next.state != table::State::kActive || !rng.Chance(has_index ? 0.04 : 0.2)) co_return Status{};
-  if (rng.Chance(has_index ? 0.4 : 0.1)) {
+  if (next.state != table::State::kActive || !rng.Chance(has_index ? 0.06 : 0.3)) co_return Status{};
+  if (rng.Chance(0.3)) {
+    std::optional<table::Stream>& stream = next.schema.stream;
+    if (stream && stream->state == table::State::kActive) stream->state = table::State::kDeleting;
+    if (!stream) stream = table::WithBothImages(std::to_string(++events_));
+  } else if (rng.Chance(has_index ? 0.4 : 0.1)) {
     next.state = table::State::kDeleting;
   } else if (has_index) {
     next.schema.indexes.back().state = table::State::kDeleting;
@@ -126,7 +141,9 @@ Async<Status> TableWorkload::Write(Rng rng, table::TableHandler* tables, table::
                          table::ItemWith(attributes)};
   const size_t place = writes.size();
   writes.push_back({deletes ? "" : write.item, expires, began});
-  const Result<table::Written> written = co_await tables->Write(table, std::move(write));
+  const Result<table::Written> written =
+      co_await (rng.Chance(0.25) ? WriteInTransaction(tables, {table, std::move(write)})
+                                 : tables->Write(table, std::move(write)));
   if (written && written->outcome == table::Written::Outcome::kDone) {
     ++counts_.writes_ok;
     writes[place].ended = ++events_;
@@ -191,7 +208,9 @@ Async<Status> TableWorkload::Inspect(table::TableHandler* tables) {
   for (const Bytes& bucket : StoredTableBuckets(cluster_)) {
     const table::PageRequest all{.range = {bucket}, .consistent = true};
     const Result<std::vector<table::Item>> items = co_await ReadAllPages(tables, *loaded, all);
-    if (!items) co_return Fail(Errc::kConflict, "a feed stays, or a bucket cannot be read: " + items.error().message);
+    if (!items)
+      co_return Fail(Errc::kConflict,
+                     "a feed or a prepared write stays, or a bucket cannot be read: " + items.error().message);
     if (!items->empty()) stored[bucket] = {items->begin(), items->end()};
   }
   const auto take = [&](const table::Index* index) {
@@ -211,6 +230,7 @@ Async<Status> TableWorkload::Inspect(table::TableHandler* tables) {
     if (take(&index) != tagged)
       co_return Fail(Errc::kConflict, fmt::format("the {} index differs from its table", index.name));
   }
+  if (Status whole = co_await bank_.Inspect(tables, &stored); !whole) co_return whole;
   co_return stored.empty() ? Status{} : Fail(Errc::kConflict, "objects of a deleted table or index stay");
 }
 

@@ -1,5 +1,5 @@
 // Clients that write, get and page through the items of one table, while the table is deleted and created again, and
-// its global index comes and goes (P21).
+// its global index and its stream come and go (P21). Further clients use a Bank (P22).
 #pragma once
 
 #include <map>
@@ -10,6 +10,7 @@
 
 #include "node/env/handler/table_handler.h"
 #include "tests/oracle/check.h"
+#include "tests/sim/cluster/bank.h"
 #include "tests/sim/cluster/clients.h"
 
 namespace dynamo::sim {
@@ -21,7 +22,8 @@ Async<Result<std::vector<table::Item>>> ReadAllPages(table::TableHandler* tables
 class TableWorkload {
  public:
   // Does nothing unless the plan has tables.
-  TableWorkload(SimCluster* cluster, const ConsistentPlan& plan) : cluster_(cluster), plan_(plan) {}
+  TableWorkload(SimCluster* cluster, const ConsistentPlan& plan)
+      : cluster_(cluster), plan_(plan), bank_(cluster, &violations_, &counts_) {}
 
   Status Create();
   // It outlives the clients and the nodes' calls.
@@ -71,6 +73,7 @@ class TableWorkload {
   std::map<uint64_t, TableHistory> histories_;  // By the table's id.
   std::vector<oracle::Violation> violations_;
   OperationCounts counts_;
+  Bank bank_;
 };
 
 }  // namespace dynamo::sim

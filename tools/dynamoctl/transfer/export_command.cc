@@ -25,6 +25,7 @@
 #include "tools/dynamoctl/progress.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/tables/table_transfer.h"
 #include "tools/dynamoctl/transfer/export_format.h"
 #include "tools/dynamoctl/transfer/store_reader.h"
 
@@ -35,6 +36,7 @@ constexpr size_t kReadsAtOnce = 64;
 
 struct ExportArguments {
   std::string file = "-", type, bucket;
+  TableTransfer dynamodb;
   int retry_seconds = 60;
 };
 
@@ -77,7 +79,7 @@ Result<Selection> SelectionOf(const Settings& settings, const ExportArguments& a
     if (type.name != kTablesType || type.policy != "consistent") {
       selection.types.push_back(type.name);
     } else {
-      *settings.err << "dynamoctl: warning: an export has no tables of the DynamoDB API; dynamoctl backup saves them\n";
+      *settings.err << "dynamoctl: warning: this export has no tables of the DynamoDB API; export each with --table\n";
     }
   }
   return selection;
@@ -182,6 +184,8 @@ Status ExportTo(const Settings& settings, const ExportArguments& arguments, cons
 }
 
 Status Export(const Settings& settings, const ExportArguments& arguments) {
+  if (!arguments.dynamodb.table.empty())
+    return ExportTable(settings, arguments.dynamodb, arguments.file, std::chrono::seconds(arguments.retry_seconds));
   const auto selection = SelectionOf(settings, arguments);
   if (!selection) return Fail(selection.error());
   WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
@@ -217,6 +221,9 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
                       "Bucket type; default: all types, or the type 'default' if --bucket is given");
   command->add_option("--bucket", arguments->bucket, "Bucket; default: all buckets");
   for (const char* selection : {"--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
+  AddTableOptions(command, &arguments->dynamodb,
+                  "Table to export in the format of DynamoDB; the output is then a folder");
+  command->get_option("--rate")->needs(command->get_option("--table")->excludes("--type", "--bucket"));
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();

@@ -27,6 +27,7 @@
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/tables/table_transfer.h"
 #include "tools/dynamoctl/transfer/export_format.h"
 #include "tools/dynamoctl/transfer/importer.h"
 #include "tools/dynamoctl/transfer/line_reader.h"
@@ -42,6 +43,7 @@ namespace json = boost::json;
 struct ImportArguments {
   std::string source, existing = "keep", into, type, bucket;
   TableArguments table;
+  TableTransfer dynamodb;
   std::string source_user, source_password_file;
   std::string source_certificate_file, source_key_file;
   uint16_t redis_port = 6379;
@@ -204,7 +206,7 @@ Status ImportFile(const Settings& settings, const ImportArguments& arguments, Im
     // An address may have a password.
     if (const size_t scheme = arguments.source.find("://"); !file && scheme != std::string::npos) {
       return Fail(Errc::kInvalidArgument,
-                  fmt::format("cannot import from {}://; use http://, https://, redis:// or rediss://",
+                  fmt::format("cannot import from {}://; use http://, https://, redis://, rediss:// or dynamodb://",
                               arguments.source.substr(0, scheme)));
     }
     if (!file) {
@@ -254,16 +256,18 @@ Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& sour
   return visited;
 }
 
-void PrintCounts(const Settings& settings, const ImportCounts& counts) {
+void PrintCounts(const Settings& settings, const ImportCounts& counts, std::string_view noun) {
   if (settings.json()) {
     json::object all{
         {"written", counts.written}, {"unchanged", counts.unchanged}, {"kept", counts.kept}, {"failed", counts.failed}};
     if (counts.expired > 0) all["expired"] = counts.expired;
     if (counts.gone > 0) all["gone"] = counts.gone;
+    if (counts.deleted > 0) all["deleted"] = counts.deleted;
     *settings.out << json::serialize(all) << '\n';
     return;
   }
-  *settings.out << fmt::format("Imported {}", CountText(counts.written, "object"));
+  *settings.out << fmt::format("Imported {}", CountText(counts.written, noun));
+  if (counts.deleted > 0) *settings.out << fmt::format("; {} deleted", counts.deleted);
   if (counts.unchanged > 0) *settings.out << fmt::format("; {} already existed", counts.unchanged);
   if (counts.kept > 0) {
     *settings.out << fmt::format("; {} (see --existing)", CountText(counts.kept, "has another value and keeps it",
@@ -277,12 +281,13 @@ void PrintCounts(const Settings& settings, const ImportCounts& counts) {
 }
 
 // Prints what was imported, and returns the error that the command ends with.
-Status Conclude(const Settings& settings, const ImportCounts& counts, const Status& state) {
-  if (state || counts.written + counts.unchanged + counts.kept > 0) PrintCounts(settings, counts);
+Status Conclude(const Settings& settings, const ImportCounts& counts, const Status& state,
+                const std::string& noun = "object") {
+  if (state || counts.written + counts.unchanged + counts.kept + counts.deleted > 0)
+    PrintCounts(settings, counts, noun);
   if (!state && IsTransient(state.error().code)) {
-    return Fail(state.error().code,
-                state.error().message +
-                    "\nRun the same command again to resume; objects that were already imported are skipped.");
+    return Fail(state.error().code, state.error().message + "\nRun the same command again to resume; " + noun +
+                                        "s that were already imported are skipped.");
   }
   if (!state) return state;
   if (counts.failed == 0) return {};
@@ -378,7 +383,32 @@ Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportO
   return {};
 }
 
+admin::Endpoint EndpointOfSource(const Settings& settings, const ImportArguments& arguments) {
+  admin::Endpoint source(arguments.source, TlsOfSource(settings, arguments));
+  source.with.user = arguments.source_user;
+  source.with.password_file = arguments.source_password_file;
+  return source;
+}
+
+Status ImportIntoTable(const Settings& settings, const ImportArguments& arguments) {
+  if (arguments.existing == "add" ||
+      !(arguments.into + arguments.type + arguments.bucket + arguments.table.key + arguments.table.value).empty())
+    return Fail(Errc::kInvalidArgument,
+                "--into, --type, --bucket, --key, --value and --existing add are not for tables");
+  const auto options = OptionsFrom(arguments);
+  if (!options) return Fail(options.error());
+  ImportCounts counts;
+  const Status done =
+      ImportTable(settings, arguments.dynamodb, EndpointOfSource(settings, arguments), *options, &counts);
+  return Conclude(settings, counts, done, "item");
+}
+
 Status Import(const Settings& settings, ImportArguments arguments) {
+  std::error_code ignored;
+  const bool is_folder = arguments.table.key.empty() && std::filesystem::is_directory(arguments.source, ignored);
+  if (is_folder || IsTableUrl(arguments.source) || !arguments.dynamodb.table.empty())
+    return ImportIntoTable(settings, arguments);
+  if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for tables");
   auto redis = ParseRedisUrl(arguments.source);
   if (!redis) return Fail(redis.error());
   if (*redis) return ImportFromRedis(settings, arguments, *std::move(*redis));
@@ -389,11 +419,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   options->clock_ahead = *clock_ahead;
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
   std::optional<admin::Endpoint> source;
-  if (IsStore(arguments.source)) {
-    source.emplace(arguments.source, TlsOfSource(settings, arguments));
-    source->with.user = arguments.source_user;
-    source->with.password_file = arguments.source_password_file;
-  }
+  if (IsStore(arguments.source)) source = EndpointOfSource(settings, arguments);
   WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
   Importer importer(settings, *options, source);
   const Status read = source ? ImportStore(arguments, *source, importer) : ImportFile(settings, arguments, importer);
@@ -407,11 +433,12 @@ Status Import(const Settings& settings, ImportArguments arguments) {
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   const auto arguments = std::make_shared<ImportArguments>();
   CLI::App* command = app.add_subcommand(
-      "import", "Import objects from an export file, a CSV file or a running Riak or Redis server; safe to repeat");
+      "import", "Import from an export, a CSV file or a running Riak, Redis or DynamoDB server; safe to repeat");
   command
       ->add_option("source", arguments->source,
                    "File to read; -: standard input; http://HOST:8098: a Riak node or a node of another cluster; "
-                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server")
+                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server; a folder: the export of a table; "
+                   "dynamodb://HOST[:PORT]/TABLE or dynamodbs://: a running table")
       ->required();
   command
       ->add_option("--existing", arguments->existing,
@@ -460,6 +487,8 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       ->transform(
           [](const std::string& port) { return port.starts_with("tcp://") ? port.substr(port.rfind(':') + 1) : port; })
       ->capture_default_str();
+  AddTableOptions(command, &arguments->dynamodb,
+                  "Table for the items; default: the name in the source. Required for AWS's exports");
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while a node does not respond")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();

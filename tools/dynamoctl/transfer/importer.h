@@ -31,7 +31,7 @@ struct ImportOptions {
 };
 
 struct ImportCounts {
-  uint64_t written = 0, unchanged = 0, kept = 0, failed = 0, expired = 0, gone = 0;
+  uint64_t written = 0, unchanged = 0, kept = 0, failed = 0, expired = 0, gone = 0, deleted = 0;
 };
 
 // Objects with the same key are written in their order. A failure is printed, and ends the import if it concerns all

@@ -20,7 +20,7 @@ std::strong_ordering CompareStep(const PathStep& step, const Element& element, u
 // All paths lead through the container, and are longer than `depth`.
 Bytes ProjectContainer(Value container, std::span<const Path> paths, size_t depth) {
   Bytes chosen;
-  if (!IsDocument(container.type)) return chosen;
+  if (!IsDocument(container.type) || paths.empty()) return chosen;
   uint32_t index = 0;
   for (const Element& element : Elements(container)) {
     const auto order = [&](const Path& path) { return CompareStep(path[depth], element, index); };

@@ -56,6 +56,16 @@ enum class Op : uint8_t {
   kDelete,
 };
 
+// The comparison with its operands swapped.
+inline Op Mirrored(Op op) {
+  using enum Op;
+  return op == kLess             ? kGreater
+         : op == kGreater        ? kLess
+         : op == kLessOrEqual    ? kGreaterOrEqual
+         : op == kGreaterOrEqual ? kLessOrEqual
+                                 : op;
+}
+
 struct Instruction {
   Op op = Op::kPath;
   uint32_t argument = 0;  // The place of the path or constant; otherwise the number of operands.

@@ -1,7 +1,8 @@
 // Encodes the structs of tables: definitions, tasks, feed entries, and the arguments and replies of procedures.
 //
 // A struct lists its members in `static auto Fields(auto& self)`. Its encoding begins with the number of members, which
-// serves as its version: a later release may append members, and reads an older struct with their defaults.
+// serves as its version: a later release may append members, and reads an older struct with their defaults. Empty
+// members at the end are left out, so an older release reads a struct that does not use the appended ones.
 #pragma once
 
 #include <optional>
@@ -15,14 +16,25 @@
 namespace dynamo::table {
 
 template <class T>
+bool IsEmptyField(const T& value) {
+  if constexpr (requires { value.has_value(); }) return !value.has_value();
+  if constexpr (requires { value.empty(); }) return value.empty();
+  return false;
+}
+
+template <class T>
 void WriteField(const T& value, ByteWriter& out) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     out.Varint(static_cast<uint64_t>(value));
   } else if constexpr (std::is_same_v<T, Bytes>) {
     out.String(value);
   } else if constexpr (requires { T::Fields(value); }) {
-    out.U8(std::tuple_size_v<decltype(T::Fields(value))>);
-    std::apply([&out](const auto&... fields) { (WriteField(fields, out), ...); }, T::Fields(value));
+    int seen = 0, left = 0;
+    std::apply([&](const auto&... fields) { ((++seen, left = IsEmptyField(fields) ? left : seen), ...); },
+               T::Fields(value));
+    out.U8(static_cast<uint8_t>(left));
+    std::apply([&](const auto&... fields) { ((left-- > 0 ? WriteField(fields, out) : void()), ...); },
+               T::Fields(value));
   } else if constexpr (requires { value.has_value(); }) {
     out.U8(value.has_value());
     if (value) WriteField(*value, out);

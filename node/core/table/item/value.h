@@ -20,6 +20,7 @@ namespace dynamo::table {
 
 inline constexpr size_t kItemSizeMax = 400 * 1024;
 inline constexpr size_t kNestingMax = 32;
+inline constexpr size_t kAttributeNameBytesMax = 65'535;
 
 // Stored as numbers.
 enum class Type : uint8_t { kString, kNumber, kBinary, kStringSet, kNumberSet, kBinarySet, kList, kMap, kBool, kNull };

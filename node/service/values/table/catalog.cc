@@ -7,8 +7,7 @@ namespace dynamo::table {
 
 namespace {
 
-Range RangeOfDefinitions(const Layout& layout) {
-  const KeyName first = layout.DefinitionOf("");
+Range RangeWithPrefix(const KeyName& first) {
   return {.bucket = first.bucket, .begin = first.key, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
 }
 
@@ -65,7 +64,7 @@ Async<Result<consistent::Version>> Catalog::RefreshIfNewerThan(consistent::Versi
   if (!head) co_return Fail(head.error());
   const consistent::Version changed = head->records.front().version;
   if (changed == known) co_return known;
-  Range range = RangeOfDefinitions(calls_->layout());
+  Range range = RangeWithPrefix(calls_->layout().DefinitionOf(""));
   for (size_t bytes = 0; bytes < kBytesMax; bytes += range.bytes_max) {
     const Result<Records> page = co_await calls_->ReadRecords(range);
     if (!page) co_return Fail(page.error());
@@ -97,17 +96,25 @@ Async<Result<std::vector<std::string>>> Catalog::List(std::string after, size_t 
   const Status there = co_await CheckType();
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (!there) co_return names;
-  Range range = RangeOfDefinitions(calls_->layout());
-  const Bytes prefix = range.begin;
-  for (std::optional<Bytes> through = prefix + after; through && names.size() < limit;) {
+  const KeyName prefix = calls_->layout().DefinitionOf("");
+  const auto records = co_await ListRecords(prefix, prefix.key + after, limit, {.with_values = false});
+  if (!records) co_return Fail(records.error());
+  for (const Record& record : *records) names.push_back(record.key.substr(prefix.key.size()));
+  co_return names;
+}
+
+Async<Result<std::vector<Record>>> Catalog::ListRecords(KeyName prefix, Bytes after, size_t limit, Look look) {
+  std::vector<Record> records;
+  Range range = RangeWithPrefix(prefix);
+  for (std::optional<Bytes> through = after; through && records.size() < limit;) {
     range.KeepAfter(*through);
-    range.keys_max = static_cast<uint32_t>(limit - names.size());
-    const Result<Records> page = co_await calls_->ReadRecords(range, {.with_values = false});
+    range.keys_max = static_cast<uint32_t>(limit - records.size());
+    Result<Records> page = co_await calls_->ReadRecords(range, look);
     if (!page) co_return Fail(page.error());
-    for (const Record& record : page->records) names.push_back(record.key.substr(prefix.size()));
+    std::ranges::move(page->records, std::back_inserter(records));
     through = page->through;
   }
-  co_return names;
+  co_return records;
 }
 
 Async<Result<std::map<Bytes, Task>>> Catalog::Tasks() {
@@ -142,23 +149,26 @@ Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated) {
   co_return co_await Load(outdated->definition.name);
 }
 
-Async<consistent::Reply> Catalog::RunFenced(TablePtr table, consistent::Call call, uint64_t index_id) {
+Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Call* call, uint64_t index_id) {
   const uint64_t id = table->schema().id;
-  call.keys.insert(call.keys.begin(), table->layout.Fence(call.group.partition));
-  const Bytes arguments = std::exchange(call.arguments, {});
+  const Bytes& arguments = call->arguments;
+  peer::GroupCall::Mode mode = call->mode;
   for (const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;;) {
     const Index* const index = table->schema().IndexWithId(index_id);
     const bool lacks_index = index_id != 0 && (index == nullptr || index->state == State::kDeleting);
     if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
       co_return Fail(NoSuchTable());
-    consistent::Call attempt = call;
+    consistent::Call attempt{call->group, {}, call->procedure, {}, mode, call->returns_values, call->range};
+    attempt.keys.reserve(1 + call->keys.size());
+    attempt.keys.push_back(table->layout.Fence(call->group.partition));
+    attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());
     attempt.arguments.reserve(arguments.size() + table->revision_and_schema.size());
     attempt.arguments.append(arguments, 0, 1).append(table->revision_and_schema).append(arguments, 1);
     consistent::Reply reply = co_await calls_->Run(std::move(attempt));
     if (reply) co_return reply;
     const Errc code = reply.error().code;
-    if (call.mode == peer::GroupCall::LEADER_READ && (code == Errc::kUnavailable || code == Errc::kTimeout)) {
-      call.mode = peer::GroupCall::STALE_READ;
+    if (mode == peer::GroupCall::LEADER_READ && (code == Errc::kUnavailable || code == Errc::kTimeout)) {
+      mode = peer::GroupCall::STALE_READ;
       continue;
     }
     if (code != Errc::kConflict) co_return reply;

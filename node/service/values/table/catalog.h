@@ -16,6 +16,8 @@ class Catalog {
   explicit Catalog(TableCalls* calls)
       : calls_(calls), shard_(calls->shard()), loading_(shard_->env.scope, kWaitingMax) {}
 
+  TableCalls* calls() const { return calls_; }
+
   // kNotFound: the cluster has no consistent bucket type for tables.
   Async<Status> CheckType();
 
@@ -27,13 +29,16 @@ class Catalog {
   // From the cache if possible.
   Async<Result<TablePtr>> FindById(uint64_t id);
   Async<Result<std::vector<std::string>>> List(std::string after, size_t limit);
+  // Those whose keys begin with that of `prefix`, and follow `after`.
+  Async<Result<std::vector<Record>>> ListRecords(KeyName prefix, Bytes after, size_t limit, Look look);
   // By their keys, the oldest first.
   Async<Result<std::map<Bytes, Task>>> Tasks();
   Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap);
 
   // Adds the fence, the revision and the schema to a call on items, and repeats the call with a newer definition while
   // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.
-  Async<consistent::Reply> RunFenced(TablePtr table, consistent::Call call, uint64_t index_id = 0);
+  // `call` outlives the coroutine.
+  Async<consistent::Reply> RunFenced(TablePtr table, const consistent::Call* call, uint64_t index_id = 0);
 
  private:
   static constexpr size_t kWaitingMax = 1u << 16;

@@ -2,10 +2,12 @@
 
 #include <map>
 
+#include "node/core/paxos/proposer.h"
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/procedures.h"
 #include "node/env/async/task_group.h"
+#include "node/service/values/table/lock_resolver.h"
 
 namespace dynamo::table {
 namespace {
@@ -14,6 +16,32 @@ constexpr size_t kItemsOfIndexAtOnce = 8;
 
 peer::GroupCall::Mode ReadMode(bool consistent) {
   return consistent ? peer::GroupCall::READ : peer::GroupCall::LEADER_READ;
+}
+
+// Rule 16.
+template <class Reply>
+Async<Result<Reply>> ReadPastLocks(Catalog* catalog, TablePtr table, consistent::Call call, uint64_t index_id = 0) {
+  if (call.mode == peer::GroupCall::READ) {
+    Result<Reply> first = (co_await catalog->RunFenced(table, &call, index_id)).and_then(Decode<Reply>);
+    if (!first) co_return first;
+    std::erase_if(first->locks, [&range = call.range](const Lock& lock) {
+      return range && (lock.prefix < PrefixOfKey(range->begin) ||
+                       (!range->end.empty() && KeyOfPrefix(lock.prefix) >= range->end));
+    });
+    if (first->locks.empty()) co_return first;
+    const Result<bool> decided = co_await ResolveLocks(catalog->calls(), std::move(first->locks), Decision::kPending);
+    if (!decided) co_return Fail(decided.error());
+    if (!*decided) co_return first;
+  }
+  co_return (co_await catalog->RunFenced(std::move(table), &call, index_id)).and_then(Decode<Reply>);
+}
+
+template <class Get>
+Async<Result<typename Get::Reply>> ReadOne(Catalog* catalog, TablePtr table, Item key, Get get, bool consistent) {
+  std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, key);
+  if (!name) co_return Fail(WrongKey());
+  consistent::Call call = CallOn({*std::move(name)}, get, ReadMode(consistent));
+  co_return co_await ReadPastLocks<typename Get::Reply>(catalog, std::move(table), std::move(call));
 }
 
 class PageReader {
@@ -27,8 +55,8 @@ class PageReader {
 
   Async<Result<ItemPage>> Read() {
     for (uint64_t width = 1; !IsFull() && !at_end_ && !request_.range.empty();) {
-      std::vector<Async<consistent::Reply>> calls = Ask(width);
-      std::vector<consistent::Reply> replies;
+      std::vector<Async<Result<Selected>>> calls = Ask(width);
+      std::vector<Result<Selected>> replies;
       if (calls.size() == 1) {
         replies.push_back(co_await std::move(calls.front()));
       } else {
@@ -37,7 +65,7 @@ class PageReader {
       const uint64_t size_before = all().size, scanned_before = all().scanned;
       size_t whole = 0;
       for (; whole < replies.size() && !IsFull(); ++whole) {
-        Result<Selected> part = replies[whole].and_then(Decode<Selected>);
+        Result<Selected> part = std::move(replies[whole]);
         if (!part) co_return Fail(std::move(part.error()));
         // It is asked again, for what the page has room for.
         if (whole > 0 && (part->scanned > ItemsLeft() || part->size > SizeLeft())) break;
@@ -73,7 +101,9 @@ class PageReader {
  private:
   Selected& all() { return page_.selected; }
   uint64_t ItemsLeft() const { return request_.limit - page_.selected.scanned; }
-  uint64_t SizeLeft() const { return kPageSizeMax - std::min(kPageSizeMax, page_.selected.size + size_of_items_); }
+  uint64_t SizeLeft() const {
+    return request_.size_max - std::min(request_.size_max, page_.selected.size + size_of_items_);
+  }
   bool IsFull() const { return ItemsLeft() == 0 || SizeLeft() == 0; }
   const Index* index() const { return table_->schema().IndexWithId(request_.select.index_id); }
   std::optional<KeyName> NameInRange(std::string_view item) const {
@@ -81,9 +111,9 @@ class PageReader {
   }
   PartitionId FirstPartition() const { return PartitionIn(request_.range.bucket, request_.range.begin); }
 
-  std::vector<Async<consistent::Reply>> Ask(uint64_t width) const {
+  std::vector<Async<Result<Selected>>> Ask(uint64_t width) const {
     SelectItems select = request_.reads_items ? SelectItems{request_.select.index_id} : request_.select;
-    std::vector<Async<consistent::Reply>> calls;
+    std::vector<Async<Result<Selected>>> calls;
     size_t argument_bytes = 0;
     for (PartitionId partition = FirstPartition(); calls.size() < width && partition < table_->layout.partitions();
          ++partition) {
@@ -95,7 +125,7 @@ class PageReader {
       part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
       consistent::Call call = CallOnRange(std::move(part), select, ReadMode(request_.consistent));
       argument_bytes += call.arguments.size();
-      calls.push_back(catalog_->RunFenced(table_, std::move(call), select.index_id));
+      calls.push_back(ReadPastLocks<Selected>(catalog_, table_, std::move(call), select.index_id));
     }
     return calls;
   }
@@ -168,20 +198,39 @@ class PageReader {
 
 }  // namespace
 
+Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, Duration patience) {
+  constexpr Duration kFirstWait = std::chrono::milliseconds(2), kLongestWait = std::chrono::milliseconds(50);
+  const ShardEnv& env = catalog->calls()->shard()->env;
+  const TimePoint until = env.clock->Now() + patience;
+  for (uint32_t attempt = 1;; ++attempt) {
+    Result<Written> written = (co_await catalog->RunFenced(table, &call)).and_then(Decode<Written>);
+    if (!written || written->outcome != Written::Outcome::kLocked || env.clock->Now() >= until) co_return written;
+    co_await SleepUntil(*env.scope, *env.clock,
+                        env.clock->Now() + RetryDelay(attempt, kFirstWait, kLongestWait, env.random->rng()));
+  }
+}
+
+consistent::Call CallOfWrite(KeyName name, const WriteItem& write) {
+  consistent::Call call = CallOn({std::move(name)}, write);
+  call.returns_values = write.may_return();
+  return call;
+}
+
 Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write) {
   std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, write.item);
   if (!name) co_return Fail(WrongKey());
-  consistent::Call call = CallOn({*std::move(name)}, write);
-  call.returns_values = write.returns != WriteItem::Returns::kNone || write.returns_on_failure;
+  consistent::Call call = CallOfWrite(*std::move(name), write);
   Item().swap(write.item);
-  co_return (co_await catalog->RunFenced(std::move(table), std::move(call))).and_then(Decode<Written>);
+  co_return co_await RunWrite(catalog, std::move(table), std::move(call),
+                              catalog->calls()->shard()->config->request_timeout);
 }
 
 Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent) {
-  std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, key);
-  if (!name) co_return Fail(WrongKey());
-  consistent::Call call = CallOn({*std::move(name)}, get, ReadMode(consistent));
-  co_return (co_await catalog->RunFenced(std::move(table), std::move(call))).and_then(Decode<Got>);
+  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), consistent);
+}
+
+Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get) {
+  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), /*consistent=*/true);
 }
 
 Async<Result<ItemPage>> ReadPage(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request) {

@@ -36,4 +36,15 @@ Async<> LeaderJob::Run() {
   running_ = false;
 }
 
+Async<> KeepRunning(LocalShard* shard, Duration pause, const char* event, std::function<Async<Status>()> work) {
+  for (FailureLog failures{LogLevel::kWarn, event};;) {
+    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + pause);
+    if (const Status done = co_await work()) {
+      failures.Worked(shard->env.log);
+    } else {
+      failures.Failed(shard->env.log, shard->Now(), "error=" + Quoted(done.error().message));
+    }
+  }
+}
+
 }  // namespace dynamo::table

@@ -36,4 +36,7 @@ class LeaderJob {
   bool running_ = false, woken_ = false;
 };
 
+// Runs the work after each pause, until the shard stops. `event`: a literal, under which failures are logged.
+Async<> KeepRunning(LocalShard* shard, Duration pause, const char* event, std::function<Async<Status>()> work);
+
 }  // namespace dynamo::table

@@ -5,17 +5,21 @@
 namespace dynamo::table {
 namespace {
 
-// So many delivered entries are deleted at once, and fewer within a second.
-constexpr size_t kEntriesDeletedAtOnce = 64;
+// So many delivered entries are deleted at once, and fewer within so many seconds.
+constexpr size_t kEntriesDeletedAtOnce = 64, kSecondsBetweenDeletions = 5;
 // Of the index entries of one batch, unless a single entry of the feed has more.
 constexpr size_t kDeliveredBytesMax = 2u << 20;
 
 }  // namespace
 
-void Relay::Review() {
-  job_.Review();
+void Relay::DeleteSoon() {
   deletion_due_ = to_delete_ > 0;
   if (deletion_due_) job_.Wake();
+}
+
+void Relay::Review() {
+  job_.Review();
+  if (++reviews_ % kSecondsBetweenDeletions == 0) DeleteSoon();
   if (!job_.running()) oldest_us_ = 0;
 }
 
@@ -62,7 +66,8 @@ Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueR
     const Record& record = records[count];
     Result<FeedEntry> entry = Decode<FeedEntry>(record.value);
     if (!entry) co_return Fail(std::move(entry.error()));
-    bytes += entry->item.size() * entry->changes.size();
+    for (const IndexChange& change : entry->changes)
+      bytes += (change.record.empty() ? entry->item : change.record).size();
     if (count > 0 && bytes > kDeliveredBytesMax) break;
     if (!room->Grow(bytes)) {
       if (count == 0) room_wanted_ = bytes;
@@ -71,7 +76,7 @@ Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueR
     for (IndexChange& change : entry->changes) {
       std::vector<FeedEntry>& entries = targets[PartitionIn(change.bucket, change.key)].entries;
       if (entries.empty() || entries.back().key != record.key) entries.push_back({{}, {}, record.key});
-      if (!change.deletes) entries.back().item = entry->item;
+      if (!change.deletes && change.record.empty()) entries.back().item = entry->item;
       entries.back().changes.push_back(std::move(change));
     }
   }
@@ -84,14 +89,12 @@ Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueR
 }
 
 Async<Status> Relay::DeleteDelivered() {
-  while (deleted_ != delivered_) {
-    Range range = FeedAfter(deleted_);
-    range.KeepThrough(delivered_);
-    const Purge purge{range.bucket};
-    const Result<Swept> swept = (co_await calls_->Run(CallOnRange(std::move(range), purge))).and_then(Decode<Swept>);
-    if (!swept) co_return Fail(swept.error());
-    deleted_ = swept->through.value_or(delivered_);
-  }
+  if (deleted_ == delivered_) co_return Status{};
+  Range range = FeedAfter(deleted_);
+  range.KeepThrough(delivered_);
+  const Purge purge{range.bucket};
+  if (Status swept = co_await calls_->SweepRange(CallOnRange(std::move(range), purge)); !swept) co_return swept;
+  deleted_ = delivered_;
   to_delete_ = 0;
   co_return Status{};
 }

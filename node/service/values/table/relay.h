@@ -1,4 +1,4 @@
-// Delivers the feed of one partition to the global indexes, each entry once and in order (rules 6 and 7).
+// Delivers the feed of one partition to the global indexes and streams, each entry once and in order (rules 6 and 7).
 #pragma once
 
 #include <span>
@@ -20,6 +20,8 @@ class Relay {
         job_(calls, failures, partition, [this] { return Turn(); }) {}
 
   void OnAppended() { job_.Wake(); }
+  // A task waits until the delivered entries are deleted.
+  void DeleteSoon();
   // Call it once a second.
   void Review();
   // The age of the oldest entry that this node is delivering; 0: there is none.
@@ -38,6 +40,7 @@ class Relay {
   LeaderJob job_;
   Bytes delivered_, deleted_;  // The last such keys. Only in memory: a new leader begins with the oldest entry.
   size_t to_delete_ = 0, room_wanted_ = 0;
+  uint32_t reviews_ = partition_;  // The partitions take turns.
   bool deletion_due_ = false, has_backlog_ = false;
   WallMicros oldest_us_ = 0;
 };

@@ -18,13 +18,18 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
                                                   std::move(work));
 }
 
-Async<> TableCalls::RunAmong(consistent::Call call, Status* all) {
+Async<> TableCalls::RunAmong(consistent::Call call, Result<std::vector<Bytes>>* all) {
   consistent::Reply reply = co_await Run(std::move(call));
   if (!reply) *all = Fail(std::move(reply.error()));
+  if (*all) (*all)->push_back(*std::move(reply));
 }
 
 Async<Status> TableCalls::RunAll(std::vector<consistent::Call> calls) {
-  Status all;
+  co_return (co_await Collect(std::move(calls))).map([](const auto&) {});
+}
+
+Async<Result<std::vector<Bytes>>> TableCalls::Collect(std::vector<consistent::Call> calls) {
+  Result<std::vector<Bytes>> all;
   TaskGroup running(shard_->env.scope);
   for (size_t i = 0; i < calls.size() && all; ++i) {
     running.Spawn(RunAmong(std::move(calls[i]), &all));
@@ -32,6 +37,16 @@ Async<Status> TableCalls::RunAll(std::vector<consistent::Call> calls) {
   }
   co_await running.WaitAll();
   co_return all;
+}
+
+Async<Status> TableCalls::SweepRange(consistent::Call call) {
+  while (!call.range->empty()) {
+    const Result<Swept> swept = (co_await Run(call)).and_then(Decode<Swept>);
+    if (!swept) co_return Fail(swept.error());
+    if (!swept->through) break;
+    call.range->KeepAfter(*swept->through);
+  }
+  co_return Status{};
 }
 
 Async<Result<Records>> TableCalls::ReadRecord(KeyName name) {

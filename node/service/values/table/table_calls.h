@@ -47,8 +47,12 @@ class TableCalls {
 
   // As Groups::Run, within the timeout of a request.
   Async<consistent::Reply> Run(consistent::Call call);
-  // Runs some at a time, and starts no more after a failure. Drops the replies.
+  // Runs some at a time, and starts no more after a failure. The replies are in any order.
+  Async<Result<std::vector<Bytes>>> Collect(std::vector<consistent::Call> calls);
+  // The same without the replies.
   Async<Status> RunAll(std::vector<consistent::Call> calls);
+  // Repeats a call whose reply is Swept for each page of its range.
+  Async<Status> SweepRange(consistent::Call call);
   // Linearizable reads. The page is empty only at the end of the range's part in its first partition.
   Async<Result<Records>> ReadRecord(KeyName name);
   Async<Result<Records>> ReadRecords(Range range, Look look = {});
@@ -57,7 +61,7 @@ class TableCalls {
 
  private:
   // `all` outlives the coroutine.
-  Async<> RunAmong(consistent::Call call, Status* all);
+  Async<> RunAmong(consistent::Call call, Result<std::vector<Bytes>>* all);
 
   LocalShard* shard_;
   consistent::Groups* groups_;

@@ -5,9 +5,13 @@
 #include "node/core/table/procedures.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/values/table/items.h"
+#include "node/service/values/table/lock_resolver.h"
 #include "node/service/values/table/relay.h"
+#include "node/service/values/table/status_cleanup.h"
+#include "node/service/values/table/streams.h"
 #include "node/service/values/table/table_sizes.h"
 #include "node/service/values/table/task_runner.h"
+#include "node/service/values/table/transactions.h"
 
 namespace dynamo::table {
 namespace {
@@ -34,7 +38,23 @@ struct Tables::Parts {
   ValueRoom relay_room;
   Counter& expired;
   FailureLog relay_failures{LogLevel::kWarn, "table_index_waits"};
-  std::map<PartitionId, Relay> relays;
+  FailureLog lock_failures{LogLevel::kWarn, "table_lock_waits"};
+
+  struct PartitionJobs {
+    PartitionJobs(Parts* parts, PartitionId partition)
+        : relay(&parts->calls, &parts->relay_room, &parts->relay_failures, partition),
+          locks(&parts->calls, &parts->lock_failures, partition) {}
+
+    Relay relay;
+    LockResolver locks;
+  };
+  // nullptr: the partition of the prefix is not of this shard.
+  PartitionJobs* JobsOf(uint32_t prefix) {
+    const auto found = jobs.find(prefix * calls.layout().partitions() / kPrefixes);
+    return found == jobs.end() ? nullptr : &found->second;
+  }
+
+  std::map<PartitionId, PartitionJobs> jobs;
   std::optional<TaskRunner> tasks;
 };
 
@@ -59,24 +79,33 @@ void Tables::OnView() {
   if (!HasTables(shard_->topology()) || std::exchange(started_, true)) return;
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
-    parts_->relays.try_emplace(partition, &parts_->calls, &parts_->relay_room, &parts_->relay_failures, partition);
+    parts_->jobs.try_emplace(partition, parts_.get(), partition);
     if (partition == kCatalogPartition) parts_->tasks.emplace(&parts_->calls, &parts_->catalog);
   }
   shard_->env.scope->Spawn(KeepReviewing());
   shard_->env.scope->Spawn(parts_->catalog.KeepRefreshing());
+  shard_->env.scope->Spawn(KeepDeletingStatuses(&parts_->calls));
+  if (parts_->tasks) shard_->env.scope->Spawn(KeepTrimmingStreams(&parts_->catalog));
 }
 
 Async<> Tables::KeepReviewing() {
-  Gauge& delay = shard_->env.metrics->gauge("dynamo_table_index_delay_seconds",
-                                            "Age of the oldest write that has not reached its global indexes.",
-                                            {{"shard", std::to_string(shard_->env.link->self())}});
+  Gauge& delay =
+      shard_->env.metrics->gauge("dynamo_table_index_delay_seconds",
+                                 "Age of the oldest write that has not reached its global indexes or its stream.",
+                                 {{"shard", std::to_string(shard_->env.link->self())}});
+  Gauge& lock_age =
+      shard_->env.metrics->gauge("dynamo_table_lock_age_seconds", "Age of the oldest lock of a transaction.",
+                                 {{"shard", std::to_string(shard_->env.link->self())}});
   for (;;) {
     co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + std::chrono::seconds(1));
-    Duration longest{0};
-    for (auto& [partition, relay] : parts_->relays) {
-      relay.Review();
-      longest = std::max(longest, relay.delay());
+    Duration longest{0}, oldest{0};
+    for (auto& [partition, jobs] : parts_->jobs) {
+      jobs.relay.Review();
+      jobs.locks.Review();
+      longest = std::max(longest, jobs.relay.delay());
+      oldest = std::max(oldest, jobs.locks.age());
     }
+    lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
     delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
     if (parts_->tasks) parts_->tasks->Review();
   }
@@ -84,12 +113,18 @@ Async<> Tables::KeepReviewing() {
 
 consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::View* view) {
   const std::vector<KeyName>& names = view->names();
-  const auto relay =
-      names.empty() ? parts_->relays.end() : parts_->relays.find(PartitionIn(names[0].bucket, names[0].key));
-  const bool has_relay = relay != parts_->relays.end();
-  Surroundings surroundings{parts_->calls.layout(), has_relay && relay->second.delay() > Relay::kDelayMax};
+  Surroundings surroundings{parts_->calls.layout()};
+  Parts::PartitionJobs* const jobs = names.empty() ? nullptr : parts_->JobsOf(PrefixOfKey(names[0].key));
+  if (jobs != nullptr) {
+    surroundings.feed_is_late = jobs->relay.delay() > Relay::kDelayMax;
+    surroundings.reap_generation = shard_->generations.Of(PartitionIn(names[0].bucket, names[0].key));
+    surroundings.waiters = jobs->locks.waiters();
+  }
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
-  if (surroundings.appended > 0 && has_relay) relay->second.OnAppended();
+  if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
+  if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
+  if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
+    probed->relay.DeleteSoon();
   if (surroundings.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
   return reply;
 }
@@ -120,9 +155,15 @@ TableSize Tables::SizeOf(const TablePtr& table, uint64_t index_id) { return part
 
 void Tables::DrawIds(Schema* schema) {
   if (schema->id == 0) schema->id = shard_->env.random->Secret() | 1;
+  if (schema->stream && schema->stream->id == 0) schema->stream->id = shard_->env.random->Secret() | 1;
   for (Index& index : schema->indexes) {
     if (index.id == 0) index.id = shard_->env.random->Secret() | 1;
   }
+}
+
+Status Tables::CheckMembersSupport(uint32_t version, std::string_view feature) const {
+  const Status supported = dynamo::CheckMembersSupport(*shard_->view(), version, feature, UnknownRelease::kIgnored);
+  return supported ? supported : Fail(supported.error().WithCode(Errc::kUnavailable));
 }
 
 Async<Status> Tables::CreateType() {
@@ -144,8 +185,9 @@ Async<Result<Definition>> Tables::Create(Definition definition) {
   Status ready = co_await parts_->catalog.CheckType();
   if (!ready && ready.error().code == Errc::kNotFound) ready = co_await CreateType();
   if (!ready) co_return Fail(std::move(ready.error()));
-  ready = CheckMembersSupport(*shard_->view(), kTablesVersion, "a table", UnknownRelease::kIgnored);
-  if (!ready) co_return Fail(ready.error().WithCode(Errc::kUnavailable));
+  ready = definition.schema.stream ? CheckMembersSupport(kTransactionsVersion, "a stream")
+                                   : CheckMembersSupport(kTablesVersion, "a table");
+  if (!ready) co_return Fail(std::move(ready.error()));
   DrawIds(&definition.schema);
   definition.created_us = shard_->CorrectedWallTime();
   const auto stored = co_await parts_->catalog.Swap(definition.name, SwapDefinition{0, definition});
@@ -156,6 +198,8 @@ Async<Result<Definition>> Tables::Create(Definition definition) {
 }
 
 Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next) {
+  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a stream"); !ready && next.schema.stream)
+    co_return Fail(std::move(ready.error()));
   DrawIds(&next.schema);
   auto stored = co_await parts_->catalog.Swap(next.name, SwapDefinition{table->version, next});
   if (!stored) co_return Fail(std::move(stored.error()));
@@ -203,23 +247,57 @@ Async<> Tables::Expire(KeyPtr key) {
       CallOn({{key->key.bucket, key->key.key}},
              WriteItem{.kind = WriteItem::Kind::kExpire, .item = {}, .expired_by = shard_->CorrectedWallTime()});
   const Result<Written> written =
-      (co_await parts_->catalog.RunFenced(*table, std::move(call))).and_then(Decode<Written>);
+      co_await RunWrite(&parts_->catalog, *table, std::move(call), shard_->config->request_timeout);
   if (written && written->outcome == Written::Outcome::kDone) parts_->expired.Add();
 }
 
 Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
+  const Result<TablePtr> table = co_await parts_->catalog.FindById(table_id);
+  if (!table)
+    co_return Fail(table.error().code, "cannot find a table that is being restored: " + table.error().message);
+  const auto fail = [&table](const Error& why) {
+    return Fail(why.code, fmt::format("an item of table {}: {}", (*table)->definition.name, why.message));
+  };
   const Result<Bytes> value = ValueOfObject(object);
   const Result<StoredItem> stored = value.and_then(DecodeStoredItem);
-  if (!stored) co_return Fail(stored.error());
-  if (!MeasureItem(stored->item)) co_return Fail(NestedTooDeeply());
-  const Result<TablePtr> table = co_await parts_->catalog.FindById(table_id);
-  if (!table) co_return Fail(table.error());
+  if (!stored) co_return fail(stored.error());
+  if (!MeasureItem(stored->item)) co_return fail(NestedTooDeeply());
   WriteItem write{WriteItem::Kind::kRestore, Item(stored->item)};
   const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write));
-  if (!written) co_return Fail(written.error());
+  if (!written) co_return fail(written.error());
   if (written->outcome == Written::Outcome::kIndexesBehind)
-    co_return Fail(Errc::kOverloaded, "the global indexes are behind");
+    co_return fail({Errc::kOverloaded, "the global indexes are behind"});
   co_return written->outcome == Written::Outcome::kDone ? RestoreOutcome::kRestored : RestoreOutcome::kDone;
+}
+
+// ---- Transactions and streams
+
+Async<Result<Transacted>> Tables::Transact(std::vector<TableWrite> writes, Bytes token) {
+  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a transaction"); !ready)
+    co_return Fail(std::move(ready.error()));
+  co_return co_await RunTransaction(&parts_->catalog, std::move(writes), std::move(token));
+}
+
+Async<Result<std::vector<std::optional<Got>>>> Tables::GetTogether(std::vector<TableGet> gets, size_t bytes_max) {
+  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a transaction"); !ready)
+    co_return Fail(std::move(ready.error()));
+  co_return co_await ReadAtOneMoment(&parts_->catalog, std::move(gets), bytes_max);
+}
+
+Async<Result<std::vector<StreamEntry>>> Tables::ListStreams(std::string prefix, std::string after, size_t limit) {
+  return ListStreamEntries(&parts_->catalog, std::move(prefix), std::move(after), limit);
+}
+
+Async<Result<StreamEntry>> Tables::LoadStream(std::string name) {
+  return LoadStreamEntry(&parts_->catalog, std::move(name));
+}
+
+Async<Result<ShardBounds>> Tables::BoundsOfShard(uint64_t stream_id, uint32_t shard) {
+  return ReadShardBounds(&parts_->calls, stream_id, shard);
+}
+
+Async<Result<ShardPage>> Tables::ReadShard(ShardCursor cursor, uint32_t limit) {
+  return ReadShardPage(&parts_->catalog, std::move(cursor), limit);
 }
 
 }  // namespace dynamo::table

@@ -35,6 +35,12 @@ class Tables final : public TableHandler {
   Async<Result<Written>> Write(TablePtr table, WriteItem write) override;
   Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent) override;
   Async<Result<ItemPage>> Read(TablePtr table, PageRequest request) override;
+  Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token) override;
+  Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max) override;
+  Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit) override;
+  Async<Result<StreamEntry>> LoadStream(std::string name) override;
+  Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard) override;
+  Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit) override;
 
   // Deletes the item as a client would, if it has expired by the current definition. Otherwise corrects its expiry.
   Async<> Expire(KeyPtr key);
@@ -48,6 +54,7 @@ class Tables final : public TableHandler {
   Async<> KeepReviewing();
   Async<Status> CreateType();
   void DrawIds(Schema* schema);
+  Status CheckMembersSupport(uint32_t version, std::string_view feature) const;
   // `error`: nullptr if there was none.
   void OnServed(Operation operation, const Error* error, TimePoint began);
 

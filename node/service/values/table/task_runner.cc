@@ -2,6 +2,7 @@
 
 #include "node/core/table/tasks.h"
 #include "node/env/async/task_group.h"
+#include "node/service/values/table/lock_resolver.h"
 
 namespace dynamo::table {
 namespace {
@@ -42,11 +43,17 @@ Async<Result<LeaderJob::Next>> TaskRunner::RaiseFences() {
   std::vector<consistent::Call> raises;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition)
     raises.push_back(CallOn({layout.Fence(partition)}, RaiseFence{tasks->rbegin()->second.revision}));
-  if (Status raised = co_await calls_->RunAll(std::move(raises)); !raised) co_return Fail(std::move(raised.error()));
+  const Result<std::vector<Bytes>> replies = co_await calls_->Collect(std::move(raises));
+  if (!replies) co_return Fail(replies.error());
+  // Rule 20.
+  for (const Bytes& reply : *replies) {
+    const Result<Raised> raised = Decode<Raised>(reply);
+    if (!raised) co_return Fail(raised.error());
+    if (Status ended = co_await AwaitUnlocked(calls_, raised->older); !ended) co_return Fail(std::move(ended.error()));
+  }
   for (auto& [key, task] : *tasks) {
     task.fenced = true;
-    const bool drops = task.kind == Task::Kind::kDropTable || task.kind == Task::Kind::kDropIndex;
-    const Status done = co_await (drops ? Finish(key, task) : Save(key, SaveTask{task}));
+    const Status done = co_await (task.ends_with_fences() ? Finish(key, task) : Save(key, SaveTask{task}));
     // A change whose outcome is unknown may have taken effect.
     walks_job_.Wake();
     if (!done) co_return Fail(done.error());
@@ -75,7 +82,12 @@ Async<Result<LeaderJob::Next>> TaskRunner::WalkAll() {
 Async<Result<LeaderJob::Next>> TaskRunner::WalkOne(Bytes key, Task task, Walk* walk) {
   const Result<TablePtr> table = co_await TableOf(task);
   if (!table) co_return Fail(table.error());
-  if (*table == nullptr && task.kind != Task::Kind::kPurge) *walk = {Walk::Stage::kEnded, {}};
+  if (task.kind == Task::Kind::kCloseStream) {
+    // Rule 11.
+    if (std::exchange(walk->stage, Walk::Stage::kEnded) == Walk::Stage::kNew) AwaitAllFeeds(walk);
+  } else if (*table == nullptr && task.kind != Task::Kind::kPurge) {
+    *walk = {Walk::Stage::kEnded, {}};
+  }
   if (walk->stage == Walk::Stage::kNew) {
     walk->stage = Walk::Stage::kWalking;
     // Rule 8.
@@ -113,9 +125,10 @@ Async<Status> TaskRunner::SweepSome(TablePtr table, Task* task, Walk* walk) {
       task->next_key = part.begin;
       if (bytes >= kBytesOfATurn) co_return Status{};
       if (builds) walk->feeds[partition] = kVersionUnknown;
+      const consistent::Call call =
+          table == nullptr ? CallOnRange(part, Purge{part.bucket}) : CallOnRange(part, Sweep{task->index_id});
       Async<consistent::Reply> sweep =
-          table == nullptr ? calls_->Run(CallOnRange(part, Purge{part.bucket}))
-                           : catalog_->RunFenced(table, CallOnRange(part, Sweep{task->index_id}), task->index_id);
+          table == nullptr ? calls_->Run(call) : catalog_->RunFenced(table, &call, task->index_id);
       const Result<Swept> swept = (co_await std::move(sweep)).and_then(Decode<Swept>);
       if (!swept) co_return Fail(swept.error());
       bytes += swept->bytes;
@@ -124,7 +137,7 @@ Async<Status> TaskRunner::SweepSome(TablePtr table, Task* task, Walk* walk) {
       if (more) part.KeepAfter(*swept->through);
     }
   }
-  // So few entries are deleted only after a second, and are no burden.
+  // So few entries are no burden.
   if (bytes < kSmallPageBytes) walk->feeds.clear();
   task->next_key = FirstKeyIn(task->bucket, end);
   if (end < calls_->layout().partitions()) co_return Status{};
@@ -167,7 +180,7 @@ Async<std::vector<Result<Records>>> TaskRunner::Probe(std::vector<Range> ranges)
 }
 
 Async<Result<TablePtr>> TaskRunner::TableOf(Task task) {
-  if (task.kind == Task::Kind::kPurge) co_return nullptr;
+  if (task.kind == Task::Kind::kPurge || task.kind == Task::Kind::kCloseStream) co_return nullptr;
   Result<TablePtr> table = co_await catalog_->Load(task.table);
   if (table ? !IsWanted(task, (*table)->definition) : table.error().code == Errc::kNotFound) co_return nullptr;
   co_return table;
@@ -180,6 +193,11 @@ Async<Status> TaskRunner::Finish(Bytes key, Task task) {
     SwapDefinition swap{(*table)->version, AfterTask(task, (*table)->definition)};
     if (auto swapped = co_await catalog_->Swap(task.table, std::move(swap)); !swapped)
       co_return Fail(std::move(swapped.error()));
+  }
+  if (task.kind == Task::Kind::kCloseStream) {
+    consistent::Call close =
+        CallOn({calls_->layout().StreamEntryOf(task.table + '/' + task.stream_label)}, EndStream());
+    if (auto closed = co_await calls_->Run(std::move(close)); !closed) co_return Fail(std::move(closed.error()));
   }
   co_return co_await Save(std::move(key), SaveTask());
 }

@@ -39,7 +39,7 @@ class TaskRunner {
   // Reads at most one key of each range.
   Async<std::vector<Result<Records>>> Probe(std::vector<Range> ranges);
 
-  // nullptr: the task is no longer wanted, or is a purge.
+  // nullptr: the task is no longer wanted, or needs no table.
   Async<Result<TablePtr>> TableOf(Task task);
   Async<Status> Finish(Bytes key, Task task);
   Async<Status> Save(Bytes key, SaveTask save);

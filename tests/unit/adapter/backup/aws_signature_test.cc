@@ -17,11 +17,11 @@ std::string HeaderOf(const http::Request& request, const std::string& name) {
 }
 
 // The examples of "Signature Calculations for the Authorization Header" in the documentation of S3.
-std::string AuthorizationOf(S3Request request) {
+std::string AuthorizationOf(AwsRequest request) {
   constexpr std::time_t kTime = 1369353600;  // 2013-05-24
   request.headers["host"] = "examplebucket.s3.amazonaws.com";
   const AwsKeys keys{"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", ""};
-  return HeaderOf(SignForS3(keys, "us-east-1", kTime, std::move(request)), "authorization");
+  return HeaderOf(SignForAws("s3", keys, "us-east-1", kTime, std::move(request)), "authorization");
 }
 
 TEST(AwsSignature, IsAsDocumentedForAGet) {
@@ -45,8 +45,8 @@ TEST(AwsSignature, IsAsDocumentedForAList) {
 }
 
 TEST(AwsSignature, CoversTheSessionToken) {
-  const http::Request request = SignForS3({"id", "secret", "token"}, "us-east-1", 0,
-                                          {"GET", "/a b/c", {{"d", "e f"}}, {{"host", "localhost"}}, ""});
+  const http::Request request = SignForAws("s3", {"id", "secret", "token"}, "us-east-1", 0,
+                                           {"GET", "/a b/c", {{"d", "e f"}}, {{"host", "localhost"}}, ""});
   EXPECT_EQ(request.target, "/a%20b/c?d=e%20f");
   EXPECT_EQ(HeaderOf(request, "x-amz-security-token"), "token");
   EXPECT_THAT(HeaderOf(request, "authorization"), ::testing::HasSubstr("x-amz-security-token"));

@@ -310,6 +310,7 @@ TEST(Objects, BindingHasAllThatAnSdkOfAwsNeeds) {
   };
   EXPECT_EQ(field(kAwsEndpointField), "http://" + spec.Endpoint() + ":8000");
   EXPECT_EQ(field(kAwsKeyIdField), "none");
+  EXPECT_EQ(field("AWS_ENDPOINT_URL_DYNAMODB_STREAMS"), field(kAwsEndpointField));
   input.refuses_plaintext = input.has_users = true;
   EXPECT_EQ(field(kAwsEndpointField), "https://" + spec.Endpoint() + ":8000");
   EXPECT_EQ(field(kAwsKeyIdField), "");

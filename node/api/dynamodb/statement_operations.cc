@@ -1,0 +1,313 @@
+// The operations of PartiQL. They have no procedure of their own.
+#include <set>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/figures.h"
+#include "node/api/dynamodb/item_json.h"
+#include "node/api/dynamodb/keys.h"
+#include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/tokens.h"
+#include "node/core/table/expression/evaluate.h"
+#include "node/core/table/partiql/plan.h"
+#include "node/env/async/task_group.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+using table::Statement;
+
+constexpr size_t kParametersMax = 4096, kParameterBytesMax = 2u << 20;
+
+bool IsSelect(const Statement& statement) { return statement.kind == Statement::Kind::kSelect; }
+
+Result<Statement> ReadStatement(Parameter given) {
+  std::vector<table::OwnedValue> parameters;
+  size_t bytes = 0;
+  for (const Parameter parameter : given["Parameters"].elements()) {
+    Result<table::OwnedValue> value = ReadValue(parameter, /*may_be_item=*/true);
+    if (!value) return Fail(std::move(value.error()));
+    bytes += parameters.emplace_back(*std::move(value)).payload.size();
+    if (bytes > kParameterBytesMax || parameters.size() > kParametersMax) return Invalid("Parameters exceeds max size");
+  }
+  return table::ParseStatement(given["Statement"].text(), parameters);
+}
+
+Async<std::vector<Result<Statement>>> ReadStatements(Request* request, Parameter list) {
+  std::vector<Result<Statement>> statements;
+  for (const Parameter given : list.elements()) {
+    statements.push_back(ReadStatement(given));
+    co_await request->env->scope->Yield();
+  }
+  co_return statements;
+}
+
+bool MixesReadsAndWrites(const std::vector<Result<Statement>>& statements) {
+  const auto has = [&](bool select) {
+    return std::ranges::any_of(statements, [select](const auto& each) { return each && IsSelect(*each) == select; });
+  };
+  return has(true) && has(false);
+}
+
+Async<Result<table::TablePtr>> OpenTableOf(Request* request, const Statement& statement) {
+  const std::string name(TableNameIn(statement.table));
+  return request->Open(IsSelect(statement)                          ? Permission::kReadItems
+                       : statement.kind == Statement::Kind::kExists ? request->PermissionToCheck(name)
+                                                                    : Permission::kWriteItems,
+                       name);
+}
+
+// ---- One item
+
+Async<Result<table::TableWrite>> PlanWrite(Request* request, Parameter given, Statement statement) {
+  const bool in_transaction = request->operation == "ExecuteTransaction";
+  if (statement.kind == Statement::Kind::kExists && !in_transaction)
+    co_return Invalid("EXISTS can only be used in ExecuteTransaction write requests.");
+  if (statement.returns != table::WriteItem::Returns::kNone && in_transaction)
+    co_return Invalid("RETURNING clause is not supported in ExecuteTransaction.");
+  const auto table = co_await OpenTableOf(request, statement);
+  if (!table) co_return Fail(table.error());
+  Result<table::WriteItem> write = WriteOfStatement((*table)->schema(), std::move(statement));
+  if (!write) co_return Fail(std::move(write.error()));
+  write->returns_on_failure = ReturnsOnFailure(given);
+  co_return table::TableWrite{*table, *std::move(write)};
+}
+
+// `select` outlives the call.
+Async<Result<table::TableGet>> PlanGet(Request* request, const Statement* select) {
+  const auto table = co_await OpenTableOf(request, *select);
+  if (!table) co_return Fail(table.error());
+  Result<table::Item> key = KeyOfWhere((*table)->schema(), select->where);
+  if (!key) co_return Fail(std::move(key.error()));
+  if (key->empty() || !select->index.empty())
+    co_return Invalid("Select statements within {} must specify the primary key in the where clause.",
+                      request->operation);
+  co_return table::TableGet{*table, *std::move(key)};
+}
+
+Status SelectFrom(const Statement& select, std::optional<table::Item>* item) {
+  if (!*item) return {};
+  return Holds(select.where, **item).map([&](bool holds) {
+    *item = holds ? std::optional(RowOf(select, **item)) : std::nullopt;
+  });
+}
+
+// Returns what the statement selects or returns. The pointers outlive the call.
+Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Statement* statement, Capacity* capacity) {
+  if (IsSelect(*statement)) {
+    Result<table::TableGet> get = co_await PlanGet(request, statement);
+    if (!get) co_return Fail(std::move(get.error()));
+    Result<table::Got> got = co_await GetAlone(request, *std::move(get));
+    if (!got) co_return Fail(std::move(got.error()));
+    capacity->AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());
+    co_return SelectFrom(*statement, &got->item).map([&got] { return std::move(got->item); });
+  }
+  Result<table::TableWrite> write = co_await PlanWrite(request, request->body, *statement);
+  if (!write) co_return Fail(std::move(write.error()));
+  Result<table::Written> written =
+      Succeeded(co_await WriteAlone(request, *std::move(write)), statement->kind == Statement::Kind::kInsert);
+  if (!written) co_return Fail(std::move(written.error()));
+  capacity->Add(*written);
+  co_return written->attributes.empty() ? std::nullopt : std::optional(std::move(written->attributes));
+}
+
+// Returns what refuses the whole batch: a missing permission, or two statements for one item.
+Async<Status> CheckBatch(Request* request, std::span<const Result<Statement>> statements) {
+  std::set<table::KeyName> names;
+  for (const Result<Statement>& statement : statements) {
+    if (!statement) continue;
+    const auto table = co_await OpenTableOf(request, *statement);
+    if (!table && table.error().code != Errc::kNotFound && table.error().code != Errc::kInvalidArgument)
+      co_return Fail(table.error());
+    if (!table) continue;
+    const table::Item key = KeyOfWhere((*table)->schema(), statement->where).value_or("");
+    const auto name = (*table)->layout.NameOf((*table)->schema(), nullptr, key.empty() ? statement->item : key);
+    if (name && !names.insert(*name).second) co_return Invalid("Provided list of item keys contains duplicates");
+  }
+  co_return Status{};
+}
+
+// A statement of a batch fails alone, so it is a request of its own. The pointers outlive the call.
+Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement> statement, TableFigures* figures,
+                              size_t* answer_bytes) {
+  if (!statement) co_return fmt::format(R"({{"Error":{}}})", ReasonJson(statement.error()));
+  Request request(*batch, given);
+  Capacity* const capacity = &figures->Of(statement->table);
+  auto item = co_await RunOnItem(&request, &*statement, capacity);
+  if (!item && co_await request.MayBeOutdated(item.error().code))
+    item = co_await RunOnItem(&request, &*statement, capacity);
+
+  const Exception* const exception = item ? nullptr : item.error().As<Exception>();
+  const size_t bytes = MeasureJson(table::AsMap(item && *item          ? **item
+                                                : exception != nullptr ? std::string_view(exception->item)
+                                                                       : ""));
+  if (bytes > 0 && (*answer_bytes > kBatchAnswerBytesMax || !batch->GrowMemory(*answer_bytes + bytes))) {
+    item = Fail(item && !IsSelect(*statement) ? Errc::kTimeout : Errc::kOverloaded,
+                "The answer of the batch has no room for the item");
+  } else {
+    *answer_bytes += bytes;
+  }
+  std::string out = "{";
+  if (!item) *Member("Error", &out) += ReasonJson(item.error());
+  if (item && *item) WriteItem(**item, Member("Item", &out));
+  WriteString(statement->table, Member("TableName", &out));
+  co_return std::move(out += '}');
+}
+
+// ---- Pages
+
+Result<table::PageRequest> PlanSelect(const Request& request, const table::Schema& schema, const table::Index* index,
+                                      const Statement& select) {
+  table::PageRequest page{{},
+                          {0, select.where, AttributesOfColumns(select)},
+                          static_cast<uint64_t>(request["Limit"].number(INT64_MAX)),
+                          request["ConsistentRead"].flag()};
+  if (index == nullptr) return page;
+  if (index->global && !index->projects_all) {
+    const std::vector<table::Path> projected = ProjectedPaths(schema, *index);
+    std::string lacking;
+    for (const table::Path& path : page.select.projection) {
+      if (!std::ranges::binary_search(projected, path)) lacking += (lacking.empty() ? "" : ", ") + path.front().name;
+    }
+    if (!lacking.empty()) return InvalidValues("Global secondary index {} does not project [{}]", index->name, lacking);
+  }
+  return PlanAttributes(/*wants_all=*/false, schema, *index, &page).map([&page] { return std::move(page); });
+}
+
+// Reads ranges until the page is full. Leaves `place`, which outlives the call, at what follows.
+Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr table, table::PageRequest plan,
+                                          std::span<const table::Range> ranges, SelectPlace* place) {
+  constexpr size_t kBytesOfAReadUnit = 4096;
+  table::ItemPage all;
+  for (; place->range < ranges.size() && plan.size_max > 0 && all.selected.work < table::kWorkOfAPageMax;
+       *place = {place->range + 1}) {
+    plan.range = ranges[place->range];
+    if (!place->after.empty()) plan.range.KeepAfter(place->after);
+    const Result<table::ItemPage> page = co_await request->tables->Read(table, plan);
+    if (!page) co_return Fail(page.error());
+    all.selected.items += page->selected.items;
+    all.selected.size += page->selected.size;
+    all.selected.work += page->selected.work;
+    all.item_units += page->item_units;
+    if (page->selected.through) {
+      place->after = *page->selected.through;
+      all.selected.last_key = page->selected.last_key;
+      break;
+    }
+    plan.limit -= page->selected.scanned;
+    plan.size_max -= std::min(plan.size_max, page->selected.size + kBytesOfAReadUnit * page->item_units);
+  }
+  co_return all;
+}
+
+Async<Answer> SelectPage(Request* request, Statement select) {
+  const auto table = co_await OpenTableOf(request, select);
+  if (!table) co_return Fail(table.error());
+  const table::Schema& schema = (*table)->schema();
+  const Result<const table::Index*> index = select.index.empty() ? nullptr : IndexNamed(*request, schema, select.index);
+  if (!index) co_return Fail(index.error());
+  const auto ranges = RangesOfSelect((*table)->layout, schema, *index, select);
+  if (!ranges) co_return Fail(ranges.error());
+  Result<table::PageRequest> plan = PlanSelect(*request, schema, *index, select);
+  if (!plan) co_return Fail(std::move(plan.error()));
+  const uint64_t hash =
+      HashOf(table::Encode(Bytes((*request)["Statement"].text()), select.where, plan->select.index_id), schema.id).low;
+  std::optional<SelectPlace> place =
+      (*request)["NextToken"] ? ReadToken<SelectPlace>((*request)["NextToken"].text(), hash) : SelectPlace();
+  if (!place) co_return Invalid("NextToken does not match request");
+
+  if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
+  const Result<table::ItemPage> page = co_await ReadRanges(request, *table, *std::move(plan), *ranges, &*place);
+  if (!page) co_return Fail(page.error());
+  const table::Value items{table::Type::kList, page->selected.items};
+  if (Status room = co_await request->AwaitMemoryForJson(items); !room) co_return Fail(std::move(room.error()));
+  std::string out = R"({"Items":[)";
+  size_t work = 0;
+  for (const table::Element& item : table::Elements(items)) {
+    WriteItem(RowOf(select, item.value.payload), Next(&out));
+    work += select.columns.size() * item.value.payload.size();
+    if (work < table::kWorkOfATurn) continue;
+    work = 0;
+    co_await request->env->scope->Yield();
+  }
+  out += ']';
+  if (place->range < ranges->size()) WriteString(TokenOf(*place, hash), Member("NextToken", &out));
+  if (!page->selected.last_key.empty()) WriteItem(page->selected.last_key, Member("LastEvaluatedKey", &out));
+  Capacity::OfPage(*request, *index, *page).Report(*request, select.table, &out);
+  co_return std::move(out += '}');
+}
+
+tl::unexpected<Error> InStatement(size_t number, Error error) {
+  if (error.code == Errc::kInvalidArgument)
+    error.message.insert(0, fmt::format("Validation failed in TransactStatements[{}]: ", number));
+  return Fail(std::move(error));
+}
+
+}  // namespace
+
+Async<Answer> ExecuteStatement(Request* request) {
+  Result<Statement> statement = ReadStatement(request->body);
+  if (!statement) co_return Fail(std::move(statement.error()));
+  if (IsSelect(*statement)) co_return co_await SelectPage(request, *std::move(statement));
+  if ((*request)["NextToken"]) co_return Invalid("NextToken is only valid for SELECT statements");
+  Capacity capacity;
+  const auto item = co_await RunOnItem(request, &*statement, &capacity);
+  if (!item) co_return Fail(item.error());
+  std::string out = R"({"Items":[)";
+  if (*item) WriteItem(**item, &out);
+  capacity.Report(*request, statement->table, &(out += ']'));
+  co_return std::move(out += '}');
+}
+
+Async<Answer> BatchExecuteStatement(Request* request) {
+  const Parameter given = (*request)["Statements"];
+  std::vector<Result<Statement>> statements = co_await ReadStatements(request, given);
+  if (MixesReadsAndWrites(statements))
+    co_return Invalid("Read and write requests together in the same batch is not supported.");
+  if (Status valid = co_await CheckBatch(request, statements); !valid) co_return Fail(std::move(valid.error()));
+  size_t returned = 0;
+  for (size_t i = 0; i < statements.size(); ++i) {
+    const bool returns =
+        statements[i] && (IsSelect(*statements[i]) || statements[i]->returns != table::WriteItem::Returns::kNone);
+    if (returns || ReturnsOnFailure(given.elements()[i])) returned += table::kItemSizeMax;
+  }
+  if (Status room = co_await request->AwaitAtLeast(returned); !room) co_return Fail(std::move(room.error()));
+  TableFigures figures(request);
+  size_t answer_bytes = 0;
+  std::vector<Async<std::string>> runs;
+  for (Result<Statement>& statement : statements)
+    runs.push_back(RunInBatch(request, given.elements()[runs.size()], std::move(statement), &figures, &answer_bytes));
+  const std::vector<std::string> responses = co_await AwaitAll(request->env->scope, std::move(runs));
+  std::string out = R"({"Responses":[)";
+  out.reserve(JsonBytesFor(answer_bytes));
+  for (const std::string& response : responses) *Next(&out) += response;
+  figures.Report(&(out += ']'));
+  co_return std::move(out += '}');
+}
+
+Async<Answer> ExecuteTransaction(Request* request) {
+  const Parameter given = (*request)["TransactStatements"];
+  std::vector<Result<Statement>> statements = co_await ReadStatements(request, given);
+  if (MixesReadsAndWrites(statements))
+    co_return Invalid("ExecuteTransaction API does not support both read and write operations in the same request.");
+  std::vector<table::TableGet> gets;
+  std::vector<table::TableWrite> writes;
+  for (size_t i = 0; i < statements.size(); ++i) {
+    if (!statements[i]) co_return InStatement(i, std::move(statements[i].error()));
+    if (IsSelect(*statements[i])) {
+      Result<table::TableGet> get = co_await PlanGet(request, &*statements[i]);
+      if (!get) co_return InStatement(i, std::move(get.error()));
+      gets.push_back(*std::move(get));
+    } else {
+      Result<table::TableWrite> write = co_await PlanWrite(request, given.elements()[i], *std::move(statements[i]));
+      if (!write) co_return InStatement(i, std::move(write.error()));
+      writes.push_back(*std::move(write));
+    }
+  }
+  if (gets.empty()) co_return co_await WriteTogether(request, std::move(writes));
+  const ShapeItem select = [&statements](size_t i, std::optional<table::Item>* item) {
+    return SelectFrom(*statements[i], item);
+  };
+  co_return co_await GetTogether(request, std::move(gets), select);
+}
+
+}  // namespace dynamo::dynamodb

@@ -1,0 +1,224 @@
+// The operations of DynamoDB Streams.
+#include <boost/json/serialize.hpp>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/item_json.h"
+#include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/table_description.h"
+#include "node/api/dynamodb/tokens.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+constexpr WallMicros kIteratorValidMicros = 900'000'000;
+constexpr int64_t kListedStreamsMax = 100, kRecordsMax = 1000;
+
+struct StreamName {
+  std::string table, label;
+
+  std::string text() const { return table + '/' + label; }
+};
+
+Result<StreamName> StreamNameIn(std::string_view arn) {
+  constexpr std::string_view kMiddle = "/stream/";
+  const std::string_view resource = TableNameIn(arn);
+  const size_t middle = resource.find(kMiddle);
+  if (resource == arn || middle == std::string_view::npos || !table::IsValidName(resource.substr(0, middle)))
+    return Invalid("Invalid StreamArn");
+  return StreamName{std::string(resource.substr(0, middle)), std::string(resource.substr(middle + kMiddle.size()))};
+}
+
+// The Kinesis adapter takes the first number as the shard's time of creation.
+std::string ShardIdOf(const table::Stream& stream, uint32_t shard) {
+  return fmt::format("shardId-{:020}-{:06x}{:02x}", stream.created_us / 1000, stream.id >> 40, shard);
+}
+
+// All have 25 digits and no leading zero, so they sort as numbers and as texts.
+std::string SequenceNumberOf(table::StreamPosition position) {
+  return fmt::format("1{:019}{:05}", position.version, position.count);
+}
+
+std::optional<table::StreamPosition> PositionOf(std::string_view number) {
+  constexpr size_t kCountAt = 20;
+  if (number.size() <= kCountAt) return std::nullopt;
+  const table::StreamPosition position{IntegerIn<uint64_t>(number.substr(1, kCountAt - 1)).value_or(0),
+                                       IntegerIn<uint16_t>(number.substr(kCountAt)).value_or(0)};
+  return SequenceNumberOf(position) == number ? std::optional(position) : std::nullopt;
+}
+
+tl::unexpected<Error> TrimmedData() {
+  return Refuse("TrimmedDataAccessException",
+                "The operation attempted to read past the oldest stream record in a shard");
+}
+
+std::string IteratorAt(const Request& request, table::ShardCursor cursor) {
+  return TokenOf(ShardIterator{std::move(cursor), request.now()});
+}
+
+Async<Result<table::StreamEntry>> LoadNamedStream(Request* request, bool reads) {
+  const std::string_view arn = (*request)["StreamArn"].text();
+  const Result<StreamName> name = StreamNameIn(arn);
+  if (!name) co_return Fail(name.error());
+  if (reads || !request->MaySee(name->table)) {
+    if (Status allowed = request->Authorize(Permission::kReadItems, name->table); !allowed)
+      co_return Fail(std::move(allowed.error()));
+  }
+  Result<table::StreamEntry> entry = co_await request->tables->LoadStream(name->text());
+  if (!entry && entry.error().code == Errc::kNotFound)
+    entry.error().message += fmt::format(": Stream: {} not found", arn);
+  co_return entry;
+}
+
+json::object StreamNamesJson(const Request& request, const table::StreamEntry& entry) {
+  return {{"StreamArn", request.ArnOfStream(entry.table, entry.stream.label)},
+          {"StreamLabel", entry.stream.label},
+          {"TableName", entry.table}};
+}
+
+const char* StreamStatusOf(const table::StreamEntry& entry) {
+  if (entry.closed_us != 0) return "DISABLED";
+  return entry.stream.state == table::State::kActive     ? "ENABLED"
+         : entry.stream.state == table::State::kCreating ? "ENABLING"
+                                                         : "DISABLING";
+}
+
+Result<table::StreamPosition> StartOfIterator(const Request& request, const table::ShardBounds& bounds) {
+  const std::string_view type = request["ShardIteratorType"].text();
+  const Parameter number = request["SequenceNumber"];
+  if (type.ends_with("NUMBER") == !number)
+    return Invalid("SequenceNumber {} for the ShardIteratorType {}", number ? "is not allowed" : "is required", type);
+  if (type == "TRIM_HORIZON") return {};
+  std::optional<table::StreamPosition> from = number ? PositionOf(number.text()) : bounds.last;
+  if (!from || *from > bounds.last) return Invalid("Invalid SequenceNumber for the shard");
+  if (type != "AT_SEQUENCE_NUMBER") ++from->count;
+  if (*from != table::StreamPosition() && *from <= bounds.last_trimmed) return TrimmedData();
+  return *from;
+}
+
+void WriteRecord(const Request& request, const table::Stream& stream, uint32_t shard, table::StreamPosition position,
+                 const table::StreamRecord& record, std::string* out) {
+  using enum table::StreamRecord::Event;
+  *out += fmt::format(R"({{"eventID":"{}","eventName":"{}","eventVersion":"1.1","eventSource":"aws:dynamodb")",
+                      ToHex(HashOf(table::Encode(shard, position), stream.id)),
+                      record.event == kInsert   ? "INSERT"
+                      : record.event == kModify ? "MODIFY"
+                                                : "REMOVE");
+  WriteString(request.caller->region, Member("awsRegion", out));
+  if (record.event == kExpire)
+    *Member("userIdentity", out) += R"({"Type":"Service","PrincipalId":"dynamodb.amazonaws.com"})";
+  *Member("dynamodb", out) +=
+      fmt::format(R"({{"ApproximateCreationDateTime":{},"SequenceNumber":"{}","StreamViewType":"{}","SizeBytes":{})",
+                  record.written_us / 1'000'000, SequenceNumberOf(position), ViewTypeOf(stream),
+                  table::ItemSize(record.key) + table::ItemSize(record.new_image) + table::ItemSize(record.old_image));
+  WriteItem(record.key, Member("Keys", out));
+  if (!record.new_image.empty()) WriteItem(record.new_image, Member("NewImage", out));
+  if (!record.old_image.empty()) WriteItem(record.old_image, Member("OldImage", out));
+  *out += "}}";
+}
+
+}  // namespace
+
+Async<Answer> ListStreams(Request* request) {
+  const auto limit = static_cast<size_t>(std::min((*request)["Limit"].number(kListedStreamsMax), kListedStreamsMax));
+  const std::string prefix = (*request)["TableName"] ? request->table_name() + '/' : "";
+  const Parameter start = (*request)["ExclusiveStartStreamArn"];
+  Result<std::string> after = start ? StreamNameIn(start.text()).map(&StreamName::text) : "";
+  if (!after) co_return Fail(std::move(after.error()));
+  json::array streams;
+  for (bool more = true; more && streams.size() <= limit;) {
+    const auto entries = co_await request->tables->ListStreams(prefix, *after, kListedStreamsMax + 1);
+    if (!entries) co_return Fail(entries.error());
+    for (const table::StreamEntry& entry : *entries) {
+      if (request->MaySee(entry.table)) streams.push_back(StreamNamesJson(*request, entry));
+      *after = StreamName{entry.table, entry.stream.label}.text();
+    }
+    more = std::ssize(*entries) > kListedStreamsMax;
+  }
+  json::object out;
+  if (streams.size() > limit) {
+    streams.resize(limit);
+    out["LastEvaluatedStreamArn"] = streams.back().at("StreamArn");
+  }
+  out["Streams"] = std::move(streams);
+  co_return json::serialize(out);
+}
+
+Async<Answer> DescribeStream(Request* request) {
+  const Result<table::StreamEntry> entry = co_await LoadNamedStream(request, /*reads=*/false);
+  if (!entry) co_return Fail(entry.error());
+  const table::Stream& stream = entry->stream;
+  json::object out = StreamNamesJson(*request, *entry);
+  out["StreamStatus"] = StreamStatusOf(*entry);
+  out["StreamViewType"] = ViewTypeOf(stream);
+  out["CreationRequestDateTime"] = stream.created_us / 1'000'000;
+  out["KeySchema"] = KeySchemaJson(entry->key);
+  json::array shards;
+  // The only filter asks for the children of a shard, and shards never split.
+  for (uint32_t shard = 0; shard < stream.shards && !(*request)["ShardFilter"]; ++shard) {
+    if (ShardIdOf(stream, shard) <= (*request)["ExclusiveStartShardId"].text()) continue;
+    if (std::ssize(shards) == (*request)["Limit"].number(INT64_MAX)) {
+      out["LastEvaluatedShardId"] = shards.back().at("ShardId");
+      break;
+    }
+    json::object range;
+    range["StartingSequenceNumber"] = SequenceNumberOf({});
+    if (entry->closed_us != 0) {
+      const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(stream.id, shard);
+      if (!bounds) co_return Fail(bounds.error());
+      range["EndingSequenceNumber"] = SequenceNumberOf(bounds->last);
+    }
+    shards.push_back(json::object{{"ShardId", ShardIdOf(stream, shard)}, {"SequenceNumberRange", std::move(range)}});
+  }
+  out["Shards"] = std::move(shards);
+  co_return fmt::format(R"({{"StreamDescription":{}}})", json::serialize(out));
+}
+
+Async<Answer> GetShardIterator(Request* request) {
+  const Result<table::StreamEntry> entry = co_await LoadNamedStream(request, /*reads=*/true);
+  if (!entry) co_return Fail(entry.error());
+  uint32_t shard = 0;
+  while (shard < entry->stream.shards && ShardIdOf(entry->stream, shard) != (*request)["ShardId"].text()) ++shard;
+  if (shard == entry->stream.shards)
+    co_return Fail(Errc::kNotFound, "Requested resource not found: Shard does not exist");
+  const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(entry->stream.id, shard);
+  if (!bounds) co_return Fail(bounds.error());
+  const Result<table::StreamPosition> from = StartOfIterator(*request, *bounds);
+  if (!from) co_return Fail(from.error());
+  co_return fmt::format(R"({{"ShardIterator":"{}"}})",
+                        IteratorAt(*request, {entry->table, entry->stream.label, shard, *from}));
+}
+
+Async<Answer> GetRecords(Request* request) {
+  std::optional<ShardIterator> iterator = ReadToken<ShardIterator>((*request)["ShardIterator"].text());
+  if (!iterator || !table::IsValidName(iterator->cursor.table)) co_return Invalid("Invalid ShardIterator");
+  table::ShardCursor& cursor = iterator->cursor;
+  if (Status allowed = request->Authorize(Permission::kReadItems, cursor.table); !allowed)
+    co_return Fail(std::move(allowed.error()));
+  if (iterator->issued_us + kIteratorValidMicros < request->now())
+    co_return Refuse("ExpiredIteratorException",
+                     "The shard iterator has expired, because it is more than 15 minutes old");
+  if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
+  const auto page =
+      co_await request->tables->ReadShard(cursor, static_cast<uint32_t>((*request)["Limit"].number(kRecordsMax)));
+  if (!page) co_return Fail(page.error());
+  if (page->trimmed) co_return TrimmedData();
+
+  size_t bytes = 0;
+  for (const auto& [position, record] : page->records) {
+    for (const table::Item* part : {&record.key, &record.new_image, &record.old_image})
+      bytes += MeasureJson(table::AsMap(*part));
+  }
+  if (Status room = co_await request->AwaitMemoryForJson(bytes); !room) co_return Fail(std::move(room.error()));
+  std::string out = R"({"Records":[)";
+  out.reserve(JsonBytesFor(bytes));
+  for (const auto& [position, record] : page->records)
+    WriteRecord(*request, page->stream, cursor.shard, position, record, Next(&out));
+  out += ']';
+  if (page->next) {
+    cursor.from = *page->next;
+    WriteString(IteratorAt(*request, cursor), Member("NextShardIterator", &out));
+  }
+  co_return std::move(out += '}');
+}
+
+}  // namespace dynamo::dynamodb

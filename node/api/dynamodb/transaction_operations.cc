@@ -1,0 +1,202 @@
+// TransactWriteItems and TransactGetItems, and what ExecuteTransaction shares with them.
+#include <set>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/expressions.h"
+#include "node/api/dynamodb/figures.h"
+#include "node/api/dynamodb/item_json.h"
+#include "node/api/dynamodb/keys.h"
+#include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/request_shapes.h"
+#include "node/core/table/item/codec.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+// A transaction counts each read and write twice.
+constexpr uint32_t kUnitsInTransaction = 2;
+
+class DistinctItems {
+ public:
+  Status Add(const table::Table& table, std::string_view item) {
+    if (names_.insert(table.layout.NameOf(table.schema(), nullptr, item)).second) return {};
+    return Invalid("Transaction request cannot include multiple operations on one item");
+  }
+
+ private:
+  std::set<std::optional<table::KeyName>> names_;
+};
+
+tl::unexpected<Error> Cancelled(const std::vector<Status>& reasons) {
+  std::string codes, list = "[";
+  for (const Status& reason : reasons) {
+    codes.append(codes.empty() ? "" : ", ").append(reason ? "None" : CodeOf(reason.error()));
+    *Next(&list) += reason ? R"({"Code":"None"})" : ReasonJson(reason.error());
+  }
+  return Fail({Errc::kConflict,
+               fmt::format("Transaction cancelled, please refer cancellation reasons for specific reasons [{}]", codes),
+               Effect::kNone, Exception{"TransactionCanceledException", {}, std::move(list += ']')}});
+}
+
+size_t SizeOfWrite(const table::WriteItem& write) {
+  size_t size = table::ItemSize(write.item);
+  for (const table::Expression* expression : {&write.condition, &write.update}) {
+    for (const table::OwnedValue& constant : expression->constants) size += constant.payload.size();
+  }
+  return size;
+}
+
+Async<Status> AdmitWrites(Request* request, std::span<const table::TableWrite> writes) {
+  DistinctItems distinct;
+  size_t size = 0, returned = 0;
+  for (const auto& [table, write] : writes) {
+    Status valid = CheckWrite(*request, *table, write);
+    if (valid) valid = distinct.Add(*table, write.item);
+    if (!valid) co_return valid;
+    size += SizeOfWrite(write);
+    returned += write.returns_on_failure ? table::kItemSizeMax : 0;
+  }
+  if (size > table::kTransactionSizeMax) co_return Fail(table::TransactionTooLarge());
+  co_return co_await request->AwaitAtLeast(2 * returned);
+}
+
+// What the answer needs of a write.
+struct WriteSummary {
+  std::string table;
+  bool inserts = false;
+  size_t size = 0;
+};
+
+Async<Answer> ExplainCancellation(Request* request, std::vector<WriteSummary> writes,
+                                  std::vector<Result<table::Written>> results) {
+  std::vector<Status> reasons;
+  size_t bytes = 0;
+  for (size_t i = 0; i < writes.size(); ++i) {
+    if (results[i]) bytes += MeasureJson(table::AsMap(results[i]->attributes));
+    reasons.push_back(Succeeded(std::move(results[i]), writes[i].inserts).map([](const auto&) {}));
+  }
+  if (bytes > 4 * table::kTransactionSizeMax)
+    co_return Invalid(
+        "The transaction was cancelled, and the items that failed their conditions are too large to return");
+  if (Status room = co_await request->AwaitMemoryForJson(2 * bytes); !room) co_return Fail(std::move(room.error()));
+  co_return Cancelled(reasons);
+}
+
+}  // namespace
+
+Async<Answer> WriteTogether(Request* request, std::vector<table::TableWrite> writes) {
+  using enum table::Transacted::Outcome;
+  if (Status admitted = co_await AdmitWrites(request, writes); !admitted) co_return Fail(std::move(admitted.error()));
+  const bool of_statements = request->operation == "ExecuteTransaction";
+  std::vector<WriteSummary> summaries;
+  TableFigures figures(request);
+  for (const auto& [table, write] : writes) {
+    summaries.push_back({table->definition.name, of_statements && write.kind == table::WriteItem::Kind::kPut,
+                         table::ItemSize(write.item)});
+    if (write.kind != table::WriteItem::Kind::kCheck)
+      figures.AddCollection(table->definition.name, table->schema(), write.item);
+  }
+  Bytes token((*request)["ClientRequestToken"].text());
+  if (!token.empty() && request->caller->user != nullptr) token = table::Encode(request->caller->user->name, token);
+
+  Result<table::Transacted> done = co_await request->tables->Transact(std::move(writes), std::move(token));
+  if (!done) co_return Fail(std::move(done.error()));
+  if (done->outcome == kCancelled)
+    co_return co_await ExplainCancellation(request, std::move(summaries), std::move(done->writes));
+  if (done->outcome == kInProgress)
+    co_return Refuse("TransactionInProgressException",
+                     "The transaction with the given request token is already in progress");
+  if (done->outcome == kOtherRequest)
+    co_return Refuse("IdempotentParameterMismatchException",
+                     "The request token was used with other parameters within ten minutes");
+  for (size_t i = 0; i < summaries.size(); ++i) {
+    Capacity& capacity = figures.Of(summaries[i].table);
+    if (done->outcome == kRepeated) {
+      capacity.AddRead(uint64_t{kUnitsInTransaction} * table::ReadUnits(summaries[i].size), /*consistent=*/true);
+    } else {
+      done->writes[i]->units *= kUnitsInTransaction;
+      capacity.Add(*done->writes[i]);
+    }
+  }
+  std::string out = of_statements ? R"({"Responses":[])" : "{";
+  figures.Report(&out, done->outcome == kRepeated ? "Read" : "Write");
+  co_return std::move(out += '}');
+}
+
+Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, ShapeItem shape) {
+  DistinctItems distinct;
+  for (const table::TableGet& get : gets) {
+    Status valid = CheckKey(get.table->schema(), get.key);
+    if (valid) valid = distinct.Add(*get.table, get.key);
+    if (!valid) co_return Fail(std::move(valid.error()));
+  }
+  auto items = co_await request->tables->GetTogether(gets, 2 * kSmallItemBytes);
+  if (!items && items.error().code == Errc::kTooLarge) {
+    if (Status room = co_await request->AwaitAtLeast(2 * table::kTransactionSizeMax); !room)
+      co_return Fail(std::move(room.error()));
+    items = co_await request->tables->GetTogether(gets, SIZE_MAX);
+  }
+  if (!items) co_return Fail(std::move(items.error()));
+  std::vector<Status> reasons;
+  size_t bytes = 0;
+  for (std::optional<table::Got>& got : *items) {
+    if (Status shaped = got && shape ? shape(reasons.size(), &got->item) : Status{}; !shaped)
+      co_return Fail(std::move(shaped.error()));
+    reasons.push_back(got ? Status{} : TransactionConflict());
+    if (got && got->item) bytes += MeasureJson(table::AsMap(*got->item));
+  }
+  if (!std::ranges::all_of(reasons, &Status::has_value)) co_return Cancelled(reasons);
+  if (Status room = co_await request->AwaitMemoryForJson(bytes); !room) co_return Fail(std::move(room.error()));
+
+  TableFigures figures(request);
+  std::string out = R"({"Responses":[)";
+  out.reserve(bytes);
+  for (size_t i = 0; i < gets.size(); ++i) {
+    const table::Got got = *std::move((*items)[i]);
+    figures.Of(gets[i].table->definition.name)
+        .AddRead(uint64_t{kUnitsInTransaction} * table::ReadUnits(got.size), /*consistent=*/true);
+    *Next(&out) += '{';
+    if (got.item && !got.item->empty()) WriteItem(*got.item, Member("Item", &out));
+    out += '}';
+    if (got.size > kSmallItemBytes) co_await request->env->scope->Yield();
+  }
+  figures.Report(&(out += ']'), "Read");
+  co_return std::move(out += '}');
+}
+
+Async<Answer> TransactWriteItems(Request* request) {
+  std::vector<table::TableWrite> writes;
+  for (const Parameter entry : (*request)["TransactItems"].elements()) {
+    const auto is_given = [entry](const ShapeMember& action) { return static_cast<bool>(entry[action.name]); };
+    if (std::ranges::count_if(shapes::kOfTransactWrite, is_given) != 1)
+      co_return Invalid("TransactItems can only contain one of Check, Put, Update or Delete");
+    const ShapeMember& action = *std::ranges::find_if(shapes::kOfTransactWrite, is_given);
+    Result<table::WriteItem> write = ReadWrite(action.name, entry[action.name], action.shape->members);
+    if (!write) co_return Fail(std::move(write.error()));
+    const std::string name(TableNameIn(entry[action.name]["TableName"].text()));
+    const auto table = co_await request->Open(
+        write->kind == table::WriteItem::Kind::kCheck ? request->PermissionToCheck(name) : Permission::kWriteItems,
+        name);
+    if (!table) co_return Fail(table.error());
+    writes.push_back({*table, *std::move(write)});
+    if (writes.back().write.item.size() > kSmallItemBytes) co_await request->env->scope->Yield();
+  }
+  co_return co_await WriteTogether(request, std::move(writes));
+}
+
+Async<Answer> TransactGetItems(Request* request) {
+  std::vector<table::TableGet> gets;
+  for (const Parameter entry : (*request)["TransactItems"].elements()) {
+    Result<table::Item> key = ReadItem(entry["Get"]["Key"]);
+    if (!key) co_return Fail(std::move(key.error()));
+    Result<Expressions> expressions = ReadExpressions(entry["Get"], shapes::kOfGet);
+    if (!expressions) co_return Fail(std::move(expressions.error()));
+    const auto table =
+        co_await request->Open(Permission::kReadItems, std::string(TableNameIn(entry["Get"]["TableName"].text())));
+    if (!table) co_return Fail(table.error());
+    gets.push_back({*table, *std::move(key), std::move(expressions->projection.paths)});
+  }
+  co_return co_await GetTogether(request, std::move(gets));
+}
+
+}  // namespace dynamo::dynamodb

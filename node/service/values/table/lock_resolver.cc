@@ -1,0 +1,103 @@
+#include "node/service/values/table/lock_resolver.h"
+
+#include "node/env/async/task_group.h"
+
+namespace dynamo::table {
+namespace {
+
+// With the second until a lock is first seen, this stays below the timeout of a write that waits for the lock.
+constexpr Duration kCancelledAfter = std::chrono::milliseconds(2500);
+
+PartitionId PartitionOf(const Layout& layout, const Lock& lock) {
+  return lock.prefix * layout.partitions() / kPrefixes;
+}
+
+Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted) {
+  const Result<Decision> decision = co_await DecideTransaction(calls, locks.front().transaction, wanted);
+  if (!decision) co_return Fail(decision.error());
+  if (*decision == Decision::kPending) co_return false;
+  std::vector<consistent::Call> finishes;
+  for (const Lock& lock : locks) finishes.push_back(CallOfFinish(calls->layout(), lock, *decision));
+  co_return (co_await calls->RunAll(std::move(finishes))).map([] { return true; });
+}
+
+}  // namespace
+
+Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted) {
+  consistent::Call call = CallOn({calls->layout().StatusOf(transaction.token)}, Decide{transaction.attempt, wanted},
+                                 wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
+  co_return (co_await calls->Run(std::move(call))).and_then(Decode<Decision>);
+}
+
+consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision) {
+  const PartitionId partition = PartitionOf(layout, lock);
+  return CallOn({layout.Fence(partition), layout.Prepared(partition, lock.transaction.attempt, lock.item)},
+                Finish{lock.transaction.attempt, lock.item, decision == Decision::kCommitted});
+}
+
+Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted) {
+  std::map<TransactionId, std::vector<Lock>> by_transaction;
+  for (const Lock& lock : locks) by_transaction[lock.transaction].push_back(lock);
+  std::vector<Async<Result<bool>>> each;
+  for (auto& [transaction, own] : by_transaction) each.push_back(ResolveTransaction(calls, std::move(own), wanted));
+  const std::vector<Result<bool>> results = co_await AwaitAll(calls->shard()->env.scope, std::move(each));
+  bool any = false;
+  for (const Result<bool>& decided : results) {
+    if (!decided) co_return decided;
+    any |= *decided;
+  }
+  co_return any;
+}
+
+Async<Status> AwaitUnlocked(TableCalls* calls, std::vector<Lock> locks) {
+  constexpr Duration kLookEvery = std::chrono::milliseconds(20);
+  LocalShard* const shard = calls->shard();
+  for (const TimePoint until = shard->Now() + shard->config->request_timeout; !locks.empty();) {
+    if (shard->Now() >= until) co_return Fail(Errc::kUnavailable, "a transaction does not end");
+    const auto held = (co_await calls->ReadRecord(calls->layout().Fence(PartitionOf(calls->layout(), locks.front()))))
+                          .and_then(LocksIn);
+    if (!held) co_return Fail(held.error());
+    std::erase_if(locks, [&held](const Lock& lock) {
+      return std::ranges::count(*held, lock.transaction, &Lock::transaction) == 0;
+    });
+    if (!locks.empty()) co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookEvery);
+  }
+  co_return Status{};
+}
+
+Result<std::vector<Lock>> LocksIn(const Records& fence) {
+  if (fence.records.size() != 1) return Fail(MalformedRecord());
+  if (fence.records.front().value.empty()) return {};
+  return Decode<Fence>(fence.records.front().value).map([](Fence decoded) { return std::move(decoded.locks); });
+}
+
+void LockResolver::Review() {
+  waiters_.Tick();
+  job_.Review();
+  if (!first_seen_.empty() && !calls_->TermLed(partition_)) first_seen_.clear();
+  if (std::exchange(may_have_locks_, false) || !first_seen_.empty()) job_.Wake();
+}
+
+Duration LockResolver::age() const {
+  Duration oldest{0};
+  for (const auto& [attempt, seen] : first_seen_) oldest = std::max(oldest, calls_->shard()->Now() - seen);
+  return oldest;
+}
+
+Async<Result<LeaderJob::Next>> LockResolver::Turn() {
+  const auto locks = (co_await calls_->ReadRecord(calls_->layout().Fence(partition_))).and_then(LocksIn);
+  if (!locks) co_return Fail(locks.error());
+  const TimePoint now = calls_->shard()->Now();
+  const std::map<uint64_t, TimePoint> earlier = std::exchange(first_seen_, {});
+  std::vector<Lock> slow, abandoned;
+  for (const Lock& lock : *locks) {
+    const auto seen = earlier.find(lock.transaction.attempt);
+    first_seen_[lock.transaction.attempt] = seen == earlier.end() ? now : seen->second;
+    if (seen != earlier.end()) (now - seen->second < kCancelledAfter ? slow : abandoned).push_back(lock);
+  }
+  const Result<bool> asked = co_await ResolveLocks(calls_, std::move(slow), Decision::kPending);
+  const Result<bool> cancelled = co_await ResolveLocks(calls_, std::move(abandoned), Decision::kCancelled);
+  co_return (asked ? cancelled : asked).map([](bool) { return LeaderJob::Next::kWhenWoken; });
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,182 @@
+#include "node/service/values/table/transactions.h"
+
+#include "node/env/async/task_group.h"
+#include "node/service/values/table/items.h"
+#include "node/service/values/table/lock_resolver.h"
+
+namespace dynamo::table {
+namespace {
+
+// Also ends a deadlock of two waiting transactions.
+constexpr Duration kLockAwaitedFor = std::chrono::milliseconds(200);
+constexpr int kReadsOfAnItemMax = 4;
+
+bool HasOutcome(const Result<Written>& written, Written::Outcome outcome) {
+  return written && written->outcome == outcome;
+}
+
+// Before the commit, a call whose outcome is unknown changes no item.
+tl::unexpected<Error> NotApplied(const Error& error) {
+  return Fail(error.code == Errc::kTimeout ? Errc::kUnavailable : error.code, error.message);
+}
+
+class Transaction {
+ public:
+  Transaction(Catalog* catalog, std::vector<TableWrite> writes)
+      : catalog_(catalog), calls_(catalog->calls()), env_(calls_->shard()->env), writes_(std::move(writes)) {}
+
+  Async<Result<Transacted>> Run(Bytes token) {
+    using Outcome = Transacted::Outcome;
+    uint64_t hash = 0;
+    for (const auto& [table, write] : writes_) {
+      std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, write.item);
+      if (!name) co_return Fail(WrongKey());
+      names_.push_back(*std::move(name));
+      if (!token.empty()) hash = HashOf(Encode(table->definition.name, write), hash).low | 1;
+    }
+    id_.attempt = env_.random->Secret() | 1;
+    id_.token = token.empty() ? HashOf("", id_.attempt) : HashOf(token);
+
+    // Rule 12.
+    consistent::Call begin = CallOn({calls_->layout().StatusOf(id_.token)}, Begin{{id_.attempt, hash}});
+    const auto status = (co_await calls_->Run(std::move(begin))).and_then(Decode<TransactionStatus>);
+    if (!status) co_return NotApplied(status.error());
+    if (status->attempt == id_.attempt) co_return co_await PrepareAndDecide();
+    if (status->request_hash != hash) co_return Transacted{Outcome::kOtherRequest};
+    if (!status->committed) co_return Transacted{Outcome::kInProgress};
+    id_.attempt = status->attempt;
+    co_return co_await ApplyAll(Outcome::kRepeated);
+  }
+
+ private:
+  Async<Result<Transacted>> PrepareAndDecide() {
+    results_.assign(writes_.size(), Written{Written::Outcome::kLocked});
+    co_await PrepareRest();
+    waits_ = HasRightOfWay();
+    if (waits_) co_await PrepareRest();
+
+    Status usable = CheckResults();
+    const bool prepared = usable && Count(Written::Outcome::kDone) == results_.size();
+    if (prepared) {
+      const Result<Decision> decision = co_await DecideTransaction(calls_, id_, Decision::kCommitted);
+      if (decision == Decision::kCommitted) co_return co_await ApplyAll(Transacted::Outcome::kCommitted);
+      // Rule 15: the transaction may have committed, so its locks are left to their leaders.
+      if (!decision && decision.error().effect != Effect::kNone)
+        co_return Fail(decision.error().WithCode(Errc::kTimeout));
+      usable = Fail(decision ? Error{Errc::kOverloaded, "overload: the transaction took too long, and was cancelled"}
+                             : decision.error());
+    }
+    co_await DropAll();
+    if (!usable) co_return NotApplied(usable.error());
+    co_return Transacted{Transacted::Outcome::kCancelled, std::move(results_)};
+  }
+
+  Async<> PrepareRest() {
+    std::vector<Async<Result<Written>>> prepares;
+    for (size_t i = 0; i < writes_.size(); ++i) {
+      if (!HasOutcome(results_[i], Written::Outcome::kLocked)) continue;
+      writes_[i].write.part_of = {id_, waits_};
+      prepares.push_back(RunWrite(catalog_, writes_[i].table, CallOfWrite(names_[i], writes_[i].write),
+                                  waits_ ? kLockAwaitedFor : Duration(0)));
+    }
+    std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
+    auto answer = answers.begin();
+    for (Result<Written>& result : results_) {
+      if (HasOutcome(result, Written::Outcome::kLocked)) result = std::move(*answer++);
+    }
+  }
+
+  size_t Count(Written::Outcome outcome) const {
+    return static_cast<size_t>(
+        std::ranges::count_if(results_, [outcome](const auto& each) { return HasOutcome(each, outcome); }));
+  }
+
+  // Transactions on the same items could cancel each other for good. The one that holds the first changed item waits.
+  bool HasRightOfWay() const {
+    const auto rank = [this](size_t i) {
+      return std::pair<bool, const KeyName&>(writes_[i].write.kind == WriteItem::Kind::kCheck, names_[i]);
+    };
+    size_t first = 0;
+    for (size_t i = 1; i < writes_.size(); ++i) first = rank(i) < rank(first) ? i : first;
+    const size_t locked = Count(Written::Outcome::kLocked);
+    return locked > 0 && locked + Count(Written::Outcome::kDone) == results_.size() &&
+           HasOutcome(results_[first], Written::Outcome::kDone);
+  }
+
+  // Returns an error that is not the fault of one item.
+  Status CheckResults() const {
+    for (const Result<Written>& result : results_) {
+      if (!result && result.error().code != Errc::kInvalidArgument) return Fail(result.error());
+    }
+    return {};
+  }
+
+  // Rule 18.
+  Async<Result<Transacted>> ApplyAll(Transacted::Outcome outcome) {
+    std::vector<consistent::Call> finishes;
+    for (const KeyName& name : names_)
+      finishes.push_back(CallOfFinish(calls_->layout(), LockOf(id_, name), Decision::kCommitted));
+    const Status applied = co_await calls_->RunAll(std::move(finishes));
+    if (!applied)
+      co_return Fail(Errc::kTimeout,
+                     "the transaction has committed, but is not yet applied: " + applied.error().message);
+    co_return Transacted{outcome, std::move(results_)};
+  }
+
+  // Only the coordinator commits, so it need not wait for the status. The leaders remove what this leaves.
+  Async<> DropAll() {
+    std::vector<consistent::Call> drops{
+        CallOn({calls_->layout().StatusOf(id_.token)}, Decide{id_.attempt, Decision::kCancelled})};
+    for (size_t i = 0; i < names_.size(); ++i) {
+      if (HasOutcome(results_[i], Written::Outcome::kDone) || (waits_ && results_[i]))
+        drops.push_back(CallOfFinish(calls_->layout(), LockOf(id_, names_[i]), Decision::kCancelled));
+    }
+    static_cast<void>(co_await calls_->RunAll(std::move(drops)));
+  }
+
+  Catalog* catalog_;
+  TableCalls* calls_;
+  const ShardEnv& env_;
+  std::vector<TableWrite> writes_;
+  std::vector<KeyName> names_;
+  std::vector<Result<Written>> results_;
+  TransactionId id_;
+  bool waits_ = false;
+};
+
+}  // namespace
+
+Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token) {
+  Transaction transaction(catalog, std::move(writes));
+  co_return co_await transaction.Run(std::move(token));
+}
+
+// Rule 17. Each round asks for as many bytes as the round before has found, so the first brings no item.
+Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog, std::vector<TableGet> gets,
+                                                               size_t bytes_max) {
+  std::vector<std::pair<uint64_t, size_t>> known(gets.size());  // The version and the bytes.
+  for (int round = 1;; ++round) {
+    std::vector<Async<Result<GotVersion>>> reads;
+    for (size_t i = 0; i < gets.size(); ++i)
+      reads.push_back(GetOneVersion(catalog, gets[i].table, gets[i].key, {{gets[i].projection, known[i].second}}));
+    std::vector<Result<GotVersion>> found = co_await AwaitAll(catalog->calls()->shard()->env.scope, std::move(reads));
+
+    std::vector<std::optional<Got>> items(gets.size());
+    size_t size = 0, bytes = 0, unchanged = 0;
+    for (size_t i = 0; i < gets.size(); ++i) {
+      if (!found[i]) co_return Fail(std::move(found[i].error()));
+      GotVersion& got = *found[i];
+      size += got.size;
+      bytes += got.bytes;
+      const uint64_t earlier = std::exchange(known[i], {got.version, got.bytes}).first;
+      if (round == 1 || earlier != got.version) continue;
+      items[i] = Got{std::move(got.item), got.size};
+      ++unchanged;
+    }
+    if (size > kTransactionSizeMax) co_return Fail(TransactionTooLarge());
+    if (bytes > bytes_max) co_return Fail(Errc::kTooLarge, "the items are larger than the caller has room for");
+    if (unchanged == gets.size() || round == kReadsOfAnItemMax) co_return items;
+  }
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+"""Tests the import and export of tables on three nodes, with Dynoxide as the running source.
+
+usage: tests/compat/dynamodb_import.py BINARIES [TEST...]
+"""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import hashlib
+import json
+import os
+import pathlib
+import sys
+import tempfile
+import unittest
+
+from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient
+from dynamodb_differential import normal
+from dynamodb_peers import dynoxide, serving
+from dynamodb_requests import Requests
+from nodes import HTTP_PORT, Cluster
+
+*ADDRESSES, SOURCE = (f"127.0.74.{number}" for number in range(1, 5))
+
+
+def item(number: int, text: str = "é") -> Json:
+    return {"id": {"N": str(number)}, "text": {"S": text}}
+
+
+def write_export(folder: pathlib.Path, *files: list[Json], **summary: str) -> pathlib.Path:
+    """As AWS lays it out. Returns the folder of the data."""
+    data = (folder.parent if summary.get("exportType") == "INCREMENTAL_EXPORT" else folder) / "data"
+    for each in (folder, data):
+        each.mkdir(parents=True, exist_ok=True)
+    listed = []
+    for number, records in enumerate(files):
+        (data / f"{number}.json.gz").write_bytes(packed := gzip.compress("".join(f"{json.dumps(record)}\n" for record in records).encode()))
+        md5 = base64.b64encode(hashlib.md5(packed).digest()).decode()
+        listed.append(json.dumps({"itemCount": len(records), "md5Checksum": md5, "dataFileS3Key": f"AWSDynamoDB/data/{number}.json.gz"}))
+    (folder / "manifest-files.json").write_text("\n".join(listed))
+    (folder / "manifest-summary.json").write_text(json.dumps({"itemCount": sum(map(len, files)), "outputFormat": "DYNAMODB_JSON"} | summary))
+    return data
+
+
+class Transfers(unittest.TestCase):
+    cluster: Cluster
+
+    def setUp(self) -> None:
+        self.node, self.table = TableClient(ADDRESSES[1]), self.id().rpartition(".")[2]
+        self.node.create_table(self.table, id="N")
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def ctl(self, *arguments: object, code: int = 0) -> str:
+        done = self.cluster.ctl(*map(str, arguments), "--http", f"{ADDRESSES[0]}:{HTTP_PORT}")
+        self.assertEqual(done.returncode, code, done)
+        return (done.stderr + done.stdout).strip()
+
+    def load(self, *options: str, below: str = "", code: int = 0) -> str:
+        return self.ctl("import", self.folder / below, "--table", self.table, *options, code=code)
+
+    def test_a_full_and_an_incremental_export_give_the_table(self) -> None:
+        write_export(self.folder / "AWSDynamoDB" / "1", [{"Item": item(number)} for number in range(60)], [])
+        self.assertEqual(self.load(), "Imported 60 items")
+        changes = [{"Keys": {"id": {"N": "0"}}, "OldImage": item(0)}, {"Keys": {"id": {"N": "1"}}, "NewImage": item(1, "new")}]
+        write_export(self.folder / "AWSDynamoDB" / "2", changes, exportType="INCREMENTAL_EXPORT")
+        self.assertIn("several exports", self.load(code=1))
+        self.assertEqual(self.load(below="AWSDynamoDB/2"), "Imported 1 item; 1 deleted")
+        self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "new"), *map(item, range(2, 60))])
+        self.assertIn("Imported 1 item; 58 already existed; 1 has another value", self.load(below="AWSDynamoDB/1"))
+
+    def test_each_item_is_copied_or_named_and_counted(self) -> None:
+        wrong = [{"Item": {"id": {"S": "seven"}}}, {"Item": item(8, "x" * 500_000)}, {"Other": {}}, {"Item": item(9) | {"b": {"B": "?"}}}]
+        data = write_export(self.folder, [{"Item": item(1)}, *wrong, {"Item": item(2)}], [{"Item": item(3)}] * 5, [{"Item": item(4)}])
+        (data / "1.json.gz").write_bytes(b"")
+        (data / "2.json.gz").unlink()
+        for existing in ("keep", "replace"):
+            printed = self.load("--existing", existing, code=1)
+            for part in ('line 2: item {"id":{"S":"seven"}}', "line 3", "line 4", "line 5", "its checksum", "2.json.gz", "Imported 2 items; 10 failed"):
+                self.assertIn(part, printed)
+            self.assertCountEqual(self.node.scan(TableName=self.table), [item(1), item(2)])
+
+    def test_ion_and_a_cut_manifest_are_refused(self) -> None:
+        write_export(self.folder, [{"Item": item(1)}], outputFormat="ION")
+        self.assertIn("DYNAMODB_JSON", self.load(code=1))
+        write_export(self.folder, [{"Item": item(1)}])
+        (self.folder / "manifest-files.json").write_text("")
+        self.assertIn("it lists 0 items", self.load(code=1))
+
+    def test_a_running_table_and_its_export_arrive_with_indexes_and_ttl(self) -> None:
+        requests = next(each for each in map(Requests, range(100)) if len(each.keys) == 3)
+        deep: Json = {"S": ""}
+        for _ in range(31):
+            deep = {"L": [deep]}
+        with serving(dynoxide(), SOURCE):
+            source, url = TableClient(SOURCE), f"dynamodb://{SOURCE}:{DYNAMODB_PORT}/{requests.table}"
+            source.call("CreateTable", **requests.definition)
+            source.call("UpdateTimeToLive", TableName=requests.table, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"})
+            for _ in range(100):
+                source.call("PutItem", TableName=requests.table, Item=requests.item() | {"deep": deep})
+            wanted = {index: normal(source.scan(TableName=requests.table, IndexName=index)) for index in (None, "local")}
+            self.assertEqual(self.ctl("import", url, "--rate", 20), f"Imported {len(wanted[None])} items")
+            self.assertEqual(self.ctl("import", url), f"Imported 0 items; {len(wanted[None])} already existed")
+            self.assertIn("has the key id (N)", self.ctl("import", url, "--table", self.table, code=1))
+        self.ctl("export", self.folder, "--table", requests.table)
+        self.assertIn("not empty", self.ctl("export", self.folder, "--table", requests.table, code=1))
+        self.ctl("import", self.folder, "--table", "copy")
+        for index, items in wanted.items():
+            self.assertCountEqual(normal(self.node.scan(TableName="copy", IndexName=index)), items)
+        self.assertRegex(self.cluster.administer("table", "describe", "copy"), "(?s)on ends.*global, ACTIVE")
+
+
+def main() -> int:
+    os.environ.update(AWS_ACCESS_KEY_ID="none", AWS_SECRET_ACCESS_KEY="none", AWS_SESSION_TOKEN="", AWS_EC2_METADATA_DISABLED="true")
+    with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, WITH_DYNAMODB) as Transfers.cluster:
+        return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

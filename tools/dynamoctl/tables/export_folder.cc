@@ -1,0 +1,248 @@
+#include "tools/dynamoctl/tables/export_folder.h"
+
+#include <fmt/chrono.h>
+#include <fmt/ranges.h>
+#include <openssl/evp.h>
+#include <zlib.h>
+
+#include <boost/json/serialize.hpp>
+#include <cstring>
+#include <fstream>
+#include <set>
+#include <sstream>
+
+#include "common/base/bytes.h"
+#include "common/base/small_file.h"
+#include "common/base/text.h"
+#include "tools/dynamoctl/output_file.h"
+
+namespace dynamo::ctl {
+namespace {
+
+namespace fs = std::filesystem;
+namespace json = boost::json;
+
+constexpr char kSummaryName[] = "manifest-summary.json", kFilesName[] = "manifest-files.json",
+               kDefinitionName[] = "table-definition.json";
+constexpr size_t kManifestBytesMax = 256u << 20, kItemLineBytesMax = 64u << 20, kDataFileBytes = 1u << 30,
+                 kReadAtOnce = 64u << 10;
+
+tl::unexpected<Error> Damaged(const fs::path& path, std::string_view why) {
+  return Fail(Errc::kCorrupt, fmt::format("{}: {}", path.string(), why));
+}
+
+tl::unexpected<Error> Cannot(std::string_view action, const fs::path& path) {
+  return Fail(Errc::kStorage, fmt::format("cannot {} {}: {}", action, path.string(), std::strerror(errno)));
+}
+
+bool IsThere(const fs::path& path) {
+  std::error_code ignored;
+  return fs::exists(path, ignored);
+}
+
+Result<Bytes> Md5OfFile(const fs::path& path) {
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  if (EVP_DigestInit(context.get(), EVP_md5()) != 1)
+    return Fail(Errc::kUnsupported, "this host's OpenSSL offers no MD5, which exports use");
+  std::ifstream in(path, std::ios::binary);
+  for (Bytes piece(kReadAtOnce, '\0'); in.read(piece.data(), std::ssize(piece)).gcount() > 0;)
+    EVP_DigestUpdate(context.get(), piece.data(), static_cast<size_t>(in.gcount()));
+  if (!in.eof()) return Cannot("read", path);
+  Bytes digest(16, '\0');
+  EVP_DigestFinal(context.get(), reinterpret_cast<unsigned char*>(digest.data()), nullptr);
+  return digest;
+}
+
+Result<std::string> ReadManifestText(const fs::path& path) {
+  return ReadSmallFile(path, kManifestBytesMax).and_then([&path](const std::string& bytes) {
+    return DecodeText(bytes, path);
+  });
+}
+
+Result<json::value> ReadDocumentFile(const fs::path& path) {
+  const Result<std::string> text = ReadManifestText(path);
+  if (!text) return Fail(text.error());
+  Result<json::value> document = ParseDocument(*text);
+  return document ? std::move(document) : Damaged(path, document.error().message);
+}
+
+std::optional<uint64_t> ItemCountIn(const json::value& manifest) {
+  return IntegerIn<uint64_t>(json::serialize(MemberOf(manifest, "itemCount")));
+}
+
+Result<fs::path> FindExport(const fs::path& folder) {
+  constexpr int kLevelsMax = 4;
+  if (IsThere(folder / kSummaryName)) return folder;
+  std::set<std::string> found;
+  std::error_code error;
+  for (fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied, error), end;
+       !error && entry != end; entry.increment(error)) {
+    if (entry.depth() >= kLevelsMax) entry.disable_recursion_pending();
+    if (entry->path().filename() == kSummaryName) found.insert(entry->path().parent_path());
+  }
+  if (error) return Damaged(folder, "cannot read it as the folder of an export: " + error.message());
+  if (found.size() == 1) return *found.begin();
+  return Damaged(folder, found.empty()
+                             ? fmt::format("there is no {}, so this is no complete export of a table", kSummaryName)
+                             : fmt::format("there are several exports; import them one by one, the oldest first: {}",
+                                           fmt::join(found, ", ")));
+}
+
+Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
+  const Result<std::string> text = ReadManifestText(folder / kFilesName);
+  if (!text) return Fail(text.error());
+  std::istringstream lines(*text);
+  std::set<fs::path> names;
+  size_t number = 1;
+  for (std::string line; std::getline(lines, line); ++number) {
+    if (Trimmed(line).empty()) continue;
+    const json::value entry = ParseDocument(line).value_or(nullptr);
+    const fs::path name = fs::path(StringIn(entry, "dataFileS3Key")).filename();
+    const std::optional<uint64_t> items = ItemCountIn(entry);
+    if (name.empty() || !items || !names.insert(name).second)
+      return Damaged(folder / kFilesName,
+                     fmt::format("line {} must be a JSON object with itemCount and its own dataFileS3Key", number));
+    // Incremental exports share one folder of data.
+    const bool is_shared = manifest->incremental && !IsThere(folder / "data" / name);
+    manifest->files.push_back(
+        {folder / (is_shared ? "../data" : "data") / name, *items, StringIn(entry, "md5Checksum")});
+    manifest->items += *items;
+  }
+  return {};
+}
+
+Result<ItemChange> ChangeOfLine(std::string_view line, bool incremental, const std::string& origin) {
+  Result<json::value> record = ParseDocument(line);
+  if (!record) return Fail(Errc::kCorrupt, origin + record.error().message);
+  const bool deletes = incremental && !record->get_object().contains("NewImage");
+  const char* const member = deletes ? "Keys" : incremental ? "NewImage" : "Item";
+  if (!MemberOf(*record, member).is_object())
+    return Fail(Errc::kCorrupt, fmt::format("{}it lacks the object {}", origin, member));
+  return ItemChange{std::move(record->get_object()[member]), deletes, origin};
+}
+
+Status WriteWhole(const fs::path& path, const std::string& text) {
+  OutputFile file(path);
+  if (Status opened = file.Open(); !opened) return opened;
+  file.stream() << text;
+  return file.Commit();
+}
+
+std::string TimeOfManifest() { return fmt::format("{:%FT%T}.000Z", fmt::gmtime(std::time(nullptr))); }
+
+}  // namespace
+
+Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
+  const Result<fs::path> found = FindExport(folder);
+  if (!found) return Fail(found.error());
+  const Result<json::value> summary = ReadDocumentFile(*found / kSummaryName);
+  if (!summary) return Fail(summary.error());
+  if (const std::string format = StringIn(*summary, "outputFormat"); format != "DYNAMODB_JSON")
+    return Damaged(*found / kSummaryName,
+                   fmt::format("the outputFormat is '{}'; export the table as DYNAMODB_JSON", format));
+  ExportManifest manifest;
+  manifest.incremental = StringIn(*summary, "exportType") == "INCREMENTAL_EXPORT";
+  if (Status listed = ReadFileList(*found, &manifest); !listed) return Fail(std::move(listed.error()));
+  if (ItemCountIn(*summary) != manifest.items)
+    return Damaged(*found / kFilesName,
+                   fmt::format("it lists {}, but the itemCount of {} is {}", CountText(manifest.items, "item"),
+                               kSummaryName, json::serialize(MemberOf(*summary, "itemCount"))));
+  if (!IsThere(*found / kDefinitionName)) return manifest;
+  Result<json::value> definition = ReadDocumentFile(*found / kDefinitionName);
+  if (!definition) return Fail(std::move(definition.error()));
+  manifest.definition = *std::move(definition);
+  return manifest;
+}
+
+Status ReadExportFile(const ExportManifest::File& file, bool incremental,
+                      const std::function<bool(Result<ItemChange>)>& take) {
+  const Result<Bytes> md5 = Md5OfFile(file.path);
+  if (!md5) return Fail(md5.error());
+  if (Base64Encode(*md5) != file.md5)
+    return Damaged(file.path, "its checksum differs from that in the manifest; copy the file again");
+  const std::unique_ptr<gzFile_s, int (*)(gzFile)> in(gzopen(file.path.c_str(), "rb"), gzclose);
+  if (in == nullptr) return Cannot("read", file.path);
+
+  uint64_t number = 0, items = 0;
+  std::string text;
+  for (int read = 1; read > 0;) {
+    const size_t kept = text.size();
+    if (kept > kItemLineBytesMax) return Damaged(file.path, fmt::format("line {} is too long", number + 1));
+    text.resize(kept + kReadAtOnce);
+    read = gzread(in.get(), text.data() + kept, kReadAtOnce);
+    int error = Z_OK;
+    if (const char* why = gzerror(in.get(), &error); error != Z_OK) return Fail(Errc::kCorrupt, why);
+    text.resize(kept + static_cast<size_t>(read));
+    if (read == 0) text += '\n';
+    size_t begin = 0;
+    for (size_t end = kept; (end = text.find('\n', end)) != std::string::npos; begin = ++end) {
+      const std::string_view line = Trimmed(std::string_view(text).substr(begin, end - begin));
+      ++number;
+      if (line.empty()) continue;
+      ++items;
+      if (!take(ChangeOfLine(line, incremental, fmt::format("{}, line {}: ", file.path.filename().string(), number))))
+        return {};
+    }
+    text.erase(0, begin);
+  }
+  if (items == file.items) return {};
+  return Damaged(file.path, fmt::format("it has {}, but the manifest says {}", CountText(items, "item"), file.items));
+}
+
+ExportFolderWriter::ExportFolderWriter(fs::path folder) : folder_(std::move(folder)), file_(nullptr, gzclose) {}
+
+Status ExportFolderWriter::Open(const json::value& definition) {
+  std::error_code error;
+  const bool was_interrupted = IsThere(folder_ / kDefinitionName) && !IsThere(folder_ / kSummaryName);
+  if (IsThere(folder_) && !fs::is_empty(folder_, error) && !was_interrupted)
+    return Fail(Errc::kAlreadyExists, folder_.string() + " is not empty; name a new folder");
+  fs::create_directories(folder_ / "data", error);
+  if (error) return Fail(Errc::kStorage, fmt::format("cannot create {}: {}", folder_.string(), error.message()));
+  const json::value& table = MemberOf(definition, "Table");
+  summary_ = {{"version", "2020-06-30"},
+              {"tableArn", StringIn(table, "TableArn")},
+              {"tableId", StringIn(table, "TableId")},
+              {"startTime", TimeOfManifest()},
+              {"manifestFilesS3Key", kFilesName},
+              {"outputFormat", "DYNAMODB_JSON"},
+              {"exportType", "FULL_EXPORT"}};
+  return WriteWhole(folder_ / kDefinitionName, json::serialize(definition) + '\n');
+}
+
+std::string ExportFolderWriter::FileName() const { return fmt::format("data/{:06}.json.gz", files_); }
+
+Status ExportFolderWriter::Add(const json::value& item) {
+  if (file_ == nullptr) file_.reset(gzopen((folder_ / FileName()).c_str(), "wb1"));
+  const std::string line = fmt::format("{{\"Item\":{}}}\n", json::serialize(item));
+  if (file_ == nullptr || gzfwrite(line.data(), line.size(), 1, file_.get()) != 1)
+    return Cannot("write", folder_ / FileName());
+  ++items_;
+  ++items_of_file_;
+  return static_cast<size_t>(gztell(file_.get())) >= kDataFileBytes ? EndFile() : Status();
+}
+
+Status ExportFolderWriter::EndFile() {
+  if (file_ == nullptr) return {};
+  const fs::path path = folder_ / FileName();
+  if (gzclose(file_.release()) != Z_OK || !SyncPath(path) || !SyncPath(path.parent_path()))
+    return Cannot("write", path);
+  const Result<Bytes> md5 = Md5OfFile(path);
+  if (!md5) return Fail(md5.error());
+  listed_ += json::serialize(json::object{{"itemCount", std::exchange(items_of_file_, 0)},
+                                          {"md5Checksum", Base64Encode(*md5)},
+                                          {"etag", ToHex(*md5)},
+                                          {"dataFileS3Key", FileName()}}) +
+             '\n';
+  ++files_;
+  return {};
+}
+
+Status ExportFolderWriter::Commit() {
+  summary_["endTime"] = TimeOfManifest();
+  summary_["itemCount"] = items_;
+  Status done = EndFile();
+  if (done) done = WriteWhole(folder_ / kFilesName, listed_);
+  return done ? WriteWhole(folder_ / kSummaryName, json::serialize(summary_) + '\n') : done;
+}
+
+}  // namespace dynamo::ctl

@@ -1,0 +1,55 @@
+// Reads and writes the folder of a DynamoDB export: two manifests, and gzipped files with one item on each line.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+
+#include "tools/dynamoctl/tables/item_writer.h"
+
+struct gzFile_s;
+
+namespace dynamo::ctl {
+
+struct ExportManifest {
+  struct File {
+    std::filesystem::path path;
+    uint64_t items = 0;
+    std::string md5;  // In Base64.
+  };
+
+  std::vector<File> files;
+  uint64_t items = 0;
+  bool incremental = false;
+  boost::json::value definition;  // Only dynamoctl exports one.
+};
+
+// `folder` has the manifests, or has exactly one export somewhere below.
+Result<ExportManifest> ReadExportManifest(const std::filesystem::path& folder);
+
+// Checks the file, and then passes on each line, or why that line is invalid, while `take` returns true.
+Status ReadExportFile(const ExportManifest::File& file, bool incremental,
+                      const std::function<bool(Result<ItemChange>)>& take);
+
+// The manifests are written last, so an import refuses an export that was interrupted.
+class ExportFolderWriter {
+ public:
+  explicit ExportFolderWriter(std::filesystem::path folder);
+
+  // The folder must be new, empty, or have an interrupted export.
+  Status Open(const boost::json::value& definition);
+  Status Add(const boost::json::value& item);
+  Status Commit();
+  uint64_t items() const { return items_; }
+
+ private:
+  std::string FileName() const;
+  Status EndFile();
+
+  std::filesystem::path folder_;
+  std::unique_ptr<gzFile_s, int (*)(gzFile_s*)> file_;
+  boost::json::object summary_;
+  std::string listed_;  // The lines of manifest-files.json.
+  uint64_t files_ = 0, items_ = 0, items_of_file_ = 0;
+};
+
+}  // namespace dynamo::ctl

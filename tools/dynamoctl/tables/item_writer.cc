@@ -1,0 +1,199 @@
+#include "tools/dynamoctl/tables/item_writer.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/serialize.hpp>
+
+#include "node/core/table/item/number.h"
+
+namespace dynamo::ctl {
+namespace {
+
+namespace json = boost::json;
+
+constexpr size_t kBatchesAtOnce = 16, kItemsOfABatch = 25, kBytesOfABatch = 512u << 10;
+
+size_t MemoryOf(const json::value& value) {
+  size_t bytes = sizeof(value) + (value.is_string() ? value.get_string().size() : 0);
+  if (const json::array* list = value.if_array()) {
+    for (const json::value& element : *list) bytes += MemoryOf(element);
+  } else if (const json::object* object = value.if_object()) {
+    for (const json::key_value_pair& member : *object) bytes += member.key().size() + MemoryOf(member.value());
+  }
+  return bytes;
+}
+
+// Equal items become equal, whatever the order of their sets and the spelling of their numbers.
+json::value Comparable(json::value value, std::string_view name = {}) {
+  if (value.is_string() && (name == "N" || name == "NS")) value = table::ParseNumber(value.get_string()).value_or("");
+  if (json::object* object = value.if_object()) {
+    for (json::key_value_pair& member : *object) member.value() = Comparable(std::move(member.value()), member.key());
+  } else if (json::array* list = value.if_array()) {
+    for (json::value& element : *list) element = Comparable(std::move(element), name);
+    if (std::ranges::all_of(*list, &json::value::is_string))
+      std::ranges::sort(*list, {}, [](const json::value& member) { return std::string_view(member.get_string()); });
+  }
+  return value;
+}
+
+json::object ObjectWith(std::string_view name, json::value value) {
+  json::object object;
+  object[name] = std::move(value);
+  return object;
+}
+
+tl::unexpected<Error> LeftUnprocessed() {
+  return Fail(Errc::kOverloaded, "the node leaves items unprocessed; see dynamoctl status");
+}
+
+}  // namespace
+
+ItemWriter::ItemWriter(const Settings* settings, const TableAddress* target, const json::value& description,
+                       bool replaces, Retries* retries, ImportCounts* counts)
+    : settings_(settings),
+      replaces_(replaces),
+      retries_(retries),
+      counts_(counts),
+      progress_(settings->terminal, "items"),
+      writes_(
+          kBatchesAtOnce, [=] { return TableClient(target, retries); },
+          [this](const BatchOutcome& outcome) { Take(outcome); }) {
+  for (const json::value& attribute : ArrayIn(description, "KeySchema"))
+    key_.push_back(StringIn(attribute, "AttributeName"));
+}
+
+Status ItemWriter::Add(ItemChange change, double share) {
+  progress_.Step(share);
+  batch_bytes_ += MemoryOf(change.item);
+  batch_.push_back(std::move(change));
+  if (batch_.size() == kItemsOfABatch || batch_bytes_ >= kBytesOfABatch) Flush();
+  return state_;
+}
+
+Status ItemWriter::Finish() {
+  if (!batch_.empty() && state_) Flush();
+  writes_.Finish();
+  progress_.Clear();
+  return state_;
+}
+
+void ItemWriter::AddFailure(std::string_view message, uint64_t items) {
+  progress_.Clear();
+  *settings_->err << "dynamoctl: " << message << '\n';
+  counts_->failed += items;
+}
+
+void ItemWriter::Flush() {
+  writes_.Add(std::to_string(++batches_), std::exchange(batch_bytes_, 0),
+              [this, batch = std::exchange(batch_, {})](TableClient& client) mutable {
+                BatchOutcome outcome;
+                Write(client, std::move(batch), &outcome);
+                return outcome;
+              });
+}
+
+void ItemWriter::Take(const BatchOutcome& outcome) {
+  for (const auto count :
+       {&ImportCounts::written, &ImportCounts::unchanged, &ImportCounts::kept, &ImportCounts::deleted})
+    counts_->*count += outcome.counts.*count;
+  for (const std::string& failure : outcome.failures) AddFailure(failure);
+  if (state_) state_ = outcome.state;
+}
+
+void ItemWriter::Write(TableClient& client, Batch batch, BatchOutcome* outcome) const {
+  Batch existing;
+  Status done = retries_->Run(
+      [&] { return replaces_ ? Replace(client, &batch, outcome) : Insert(client, &batch, &existing, outcome); });
+  if (!done && done.error().code == Errc::kCorrupt) {
+    // One invalid item makes a whole batch invalid.
+    for (const ItemChange& change : batch)
+      batch.size() == 1 ? outcome->failures.push_back(FailureText(change, done.error().message))
+                        : Write(client, Batch(1, change), outcome);
+    done = {};
+  }
+  if (done && !existing.empty()) done = retries_->Run([&] { return Compare(client, &existing, outcome); });
+  if (!done) outcome->state = Fail(retries_->gave_up().value_or(done.error()));
+}
+
+Status ItemWriter::Replace(TableClient& client, Batch* batch, BatchOutcome* outcome) {
+  json::array writes;
+  for (const ItemChange& change : *batch)
+    writes.push_back(ObjectWith(change.deletes ? "DeleteRequest" : "PutRequest",
+                                ObjectWith(change.deletes ? "Key" : "Item", change.item)));
+  const auto answer = client.SendOnce("BatchWriteItem", ObjectWith("RequestItems", ObjectWith(client.table(), writes)));
+  if (!answer) return Fail(answer.error());
+  const json::array& unprocessed = ArrayIn(MemberOf(*answer, "UnprocessedItems"), client.table());
+  const json::value* write = writes.begin();
+  for (ItemChange& change : std::exchange(*batch, {})) {
+    if (std::ranges::count(unprocessed, *write++) > 0) {
+      batch->push_back(std::move(change));
+    } else {
+      ++(change.deletes ? outcome->counts.deleted : outcome->counts.written);
+    }
+  }
+  return batch->empty() ? Status() : LeftUnprocessed();
+}
+
+Status ItemWriter::Insert(TableClient& client, Batch* batch, Batch* existing, BatchOutcome* outcome) const {
+  json::array statements;
+  for (const ItemChange& change : *batch) {
+    json::object statement =
+        ObjectWith("Statement", json::string(fmt::format(R"(INSERT INTO "{}" VALUE ?)", client.table())));
+    statement["Parameters"].emplace_array().push_back(ObjectWith("M", change.item));
+    statements.push_back(std::move(statement));
+  }
+  const auto answer = client.SendOnce("BatchExecuteStatement", ObjectWith("Statements", std::move(statements)));
+  if (!answer) return Fail(answer.error());
+  if (ArrayIn(*answer, "Responses").size() != batch->size())
+    return Fail(Errc::kUnsupported, "the answer to a batch lacks statements");
+  Status all;
+  const json::value* response = ArrayIn(*answer, "Responses").begin();
+  for (ItemChange& change : std::exchange(*batch, {})) {
+    const json::value& error = MemberOf(*response++, "Error");
+    const std::string code = StringIn(error, "Code"), message = StringIn(error, "Message");
+    if (error.is_null()) {
+      ++outcome->counts.written;
+    } else if (code == "DuplicateItem") {
+      existing->push_back(std::move(change));
+    } else if (code == "ValidationError" || code == "Serialization") {
+      outcome->failures.push_back(FailureText(change, message));
+    } else {
+      all = Fail(code == "ResourceNotFound" ? Errc::kNotFound : Errc::kUnavailable,
+                 fmt::format("table {}: {}", client.table(), message));
+      batch->push_back(std::move(change));
+    }
+  }
+  return all;
+}
+
+Status ItemWriter::Compare(TableClient& client, Batch* existing, BatchOutcome* outcome) const {
+  json::object reads = ObjectWith("ConsistentRead", true);
+  json::array& keys = reads["Keys"].emplace_array();
+  for (const ItemChange& change : *existing) keys.push_back(KeyOf(change.item));
+  const auto answer =
+      client.SendOnce("BatchGetItem", ObjectWith("RequestItems", ObjectWith(client.table(), std::move(reads))));
+  if (!answer) return Fail(answer.error());
+  const json::value there = Comparable(ArrayIn(MemberOf(*answer, "Responses"), client.table()));
+  const json::array& unprocessed = ArrayIn(MemberOf(MemberOf(*answer, "UnprocessedKeys"), client.table()), "Keys");
+  for (ItemChange& change : std::exchange(*existing, {})) {
+    if (std::ranges::count(unprocessed, KeyOf(change.item)) > 0) {
+      existing->push_back(std::move(change));
+    } else {
+      ++(std::ranges::count(there.get_array(), Comparable(std::move(change.item))) > 0 ? outcome->counts.unchanged
+                                                                                       : outcome->counts.kept);
+    }
+  }
+  return existing->empty() ? Status() : LeftUnprocessed();
+}
+
+json::value ItemWriter::KeyOf(const json::value& item) const {
+  json::object key;
+  for (const std::string& name : key_) key[name] = MemberOf(item, name);
+  return key;
+}
+
+std::string ItemWriter::FailureText(const ItemChange& change, std::string_view why) const {
+  return fmt::format("{}item {}: {}", change.origin, json::serialize(KeyOf(change.item)), why);
+}
+
+}  // namespace dynamo::ctl

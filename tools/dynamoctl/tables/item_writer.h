@@ -1,0 +1,58 @@
+// Writes items into a table of the store, many batches at once, and counts what becomes of them.
+#pragma once
+
+#include "tools/dynamoctl/tables/table_client.h"
+#include "tools/dynamoctl/transfer/importer.h"
+
+namespace dynamo::ctl {
+
+struct ItemChange {
+  boost::json::value item;  // Or the key of a deleted item.
+  bool deletes = false;
+  std::string origin = {};  // For messages.
+};
+
+// No two changes may concern one item. A change that the table refuses is printed with its key, and counts as failed.
+class ItemWriter {
+ public:
+  // `description`: the table's, from DescribeTable. Only a writer that replaces can delete. The pointers outlive it.
+  ItemWriter(const Settings* settings, const TableAddress* target, const boost::json::value& description, bool replaces,
+             Retries* retries, ImportCounts* counts);
+
+  // These two return the error that has ended the import. `share`: as in Progress.
+  Status Add(ItemChange change, double share);
+  Status Finish();
+  void AddFailure(std::string_view message, uint64_t items = 1);
+
+ private:
+  using Batch = std::vector<ItemChange>;
+  struct BatchOutcome {
+    ImportCounts counts;
+    std::vector<std::string> failures;
+    Status state;
+    size_t bytes = 0;
+  };
+
+  void Flush();
+  void Take(const BatchOutcome& outcome);
+  // These run in the threads. The last three remove from the batch what is done.
+  void Write(TableClient& client, Batch batch, BatchOutcome* outcome) const;
+  static Status Replace(TableClient& client, Batch* batch, BatchOutcome* outcome);
+  Status Insert(TableClient& client, Batch* batch, Batch* existing, BatchOutcome* outcome) const;
+  Status Compare(TableClient& client, Batch* existing, BatchOutcome* outcome) const;
+  boost::json::value KeyOf(const boost::json::value& item) const;
+  std::string FailureText(const ItemChange& change, std::string_view why) const;
+
+  const Settings* settings_;
+  std::vector<std::string> key_;
+  bool replaces_;
+  Retries* retries_;
+  ImportCounts* counts_;
+  Progress progress_;
+  Status state_;
+  Batch batch_;
+  size_t batch_bytes_ = 0, batches_ = 0;
+  OrderedWork<TableClient, BatchOutcome> writes_;  // Last, since its threads use the others.
+};
+
+}  // namespace dynamo::ctl

@@ -1,0 +1,160 @@
+#include "tools/dynamoctl/tables/table_client.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <deque>
+#include <future>
+
+#include "common/base/small_file.h"
+#include "common/base/text.h"
+
+namespace dynamo::ctl {
+namespace {
+
+namespace json = boost::json;
+
+std::string Variable(const char* name, std::string_view otherwise) {
+  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no other thread runs yet.
+  return std::string(value == nullptr || Trimmed(value).empty() ? otherwise : Trimmed(value));
+}
+
+// AWS's hosts are named dynamodb.REGION.DOMAIN, and its regions end with a digit.
+std::string RegionOf(const std::string& host) {
+  const size_t begin = host.find('.') + 1, end = host.find('.', begin);
+  if (host.starts_with("dynamodb") && end != std::string::npos && IntegerIn<int>(host.substr(end - 1, 1)))
+    return host.substr(begin, end - begin);
+  return Variable("AWS_REGION", Variable("AWS_DEFAULT_REGION", "us-east-1"));
+}
+
+Errc CodeOfException(int status, std::string_view type) {
+  if (type == "ValidationException" || type == "SerializationException" || status == 413) return Errc::kCorrupt;
+  if (type == "ResourceNotFoundException") return Errc::kNotFound;
+  for (const std::string_view passing :
+       {"Throttling", "ProvisionedThroughput", "RequestLimit", "TransactionConflict"}) {
+    if (type.starts_with(passing)) return Errc::kOverloaded;
+  }
+  return status >= 500 || status == 429 ? Errc::kUnavailable : Errc::kUnsupported;
+}
+
+}  // namespace
+
+const json::value& MemberOf(const json::value& object, std::string_view name) {
+  static const json::value kAbsent;
+  const json::value* const member = object.is_object() ? object.get_object().if_contains(name) : nullptr;
+  return member != nullptr ? *member : kAbsent;
+}
+
+const json::array& ArrayIn(const json::value& object, std::string_view name) {
+  static const json::array kEmpty;
+  const json::array* const array = MemberOf(object, name).if_array();
+  return array != nullptr ? *array : kEmpty;
+}
+
+std::string StringIn(const json::value& object, std::string_view name) {
+  const json::string* const text = MemberOf(object, name).if_string();
+  return text != nullptr ? std::string(*text) : "";
+}
+
+Result<json::value> ParseDocument(std::string_view text) {
+  json::parse_options options;
+  options.max_depth = 128;
+  boost::system::error_code error;
+  json::value document = json::parse(text, error, {}, options);
+  if (document.is_object()) return document;
+  return Fail(Errc::kCorrupt, "it is no JSON object" + (error ? ": " + error.message() : ""));
+}
+
+Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table) {
+  AwsKeys keys{Variable("AWS_ACCESS_KEY_ID", "none"), Variable("AWS_SECRET_ACCESS_KEY", "none"),
+               Variable("AWS_SESSION_TOKEN", "")};
+  if (!with.user.empty()) {
+    Result<std::string> secret = ReadPassword(with.password_file);
+    if (!secret) return Fail(std::move(secret.error()));
+    keys = {std::exchange(with.user, ""), *std::move(secret), ""};
+  }
+  std::string region = RegionOf(server.host);
+  return TableAddress{std::move(server), std::move(with), std::move(keys), std::move(region), std::move(table)};
+}
+
+Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table) {
+  Result<Url> server = admin::ParseAddress(settings.http.url);
+  if (!server) return Fail(std::move(server.error()));
+  server->port = port;
+  Result<TableAddress> address = AddressOfTable(*std::move(server), settings.http.with, std::move(table));
+  if (address) address->keys.session_token.clear();
+  return address;
+}
+
+Result<json::value> TableClient::SendOnce(std::string_view operation, const json::object& request) {
+  const std::string body = json::serialize(request);
+  AwsRequest plain{"POST",
+                   "/",
+                   {},
+                   {{"host", address_->server.authority()},
+                    {"content-type", "application/x-amz-json-1.0"},
+                    {"x-amz-target", fmt::format("DynamoDB_20120810.{}", operation)}},
+                   body};
+  http::Request sent = SignForAws("dynamodb", address_->keys, address_->region, std::time(nullptr), std::move(plain));
+  std::erase_if(sent.headers, [](const auto& header) { return header.first == "host"; });
+  const Result<http::Answer> answer = http_.Send(sent);
+  if (!answer) return Fail(answer.error());
+  Result<json::value> document = ParseDocument(answer->body);
+  if (answer->ok() && document) return document;
+
+  const json::value refusal = document.value_or(nullptr);
+  std::string type = StringIn(refusal, "__type");
+  type.erase(0, type.find('#') + 1);
+  const std::string why =
+      type.empty() ? fmt::format("HTTP status {}, without an answer of the DynamoDB API", answer->status)
+                   : fmt::format("{}: {}{}", type, StringIn(refusal, "message"), StringIn(refusal, "Message"));
+  return Fail(CodeOfException(answer->status, type),
+              fmt::format("{} at {}: {}", operation, address_->server.text(), why));
+}
+
+Result<json::value> TableClient::Call(std::string_view operation, json::object request) {
+  request["TableName"] = table();
+  return retries_->Run([&] { return SendOnce(operation, request); });
+}
+
+Status ScanTable(const TableAddress& address, Retries* retries, double rate,
+                 const std::function<Status(json::value)>& take) {
+  constexpr size_t kSegments = 8;
+  std::deque<TableClient> clients;
+  std::deque<std::pair<size_t, std::future<Result<json::value>>>> pages;  // With their segments.
+  const auto ask = [&](size_t segment, const json::value& start) {
+    json::object request{{"ConsistentRead", true}, {"Segment", segment}, {"TotalSegments", kSegments}};
+    if (!start.is_null()) request["ExclusiveStartKey"] = start;
+    if (rate > 0) request["Limit"] = static_cast<int>(std::clamp(rate / kSegments, 1.0, 1e6));
+    pages.emplace_back(
+        segment, std::async(std::launch::async, &TableClient::Call, &clients[segment], "Scan", std::move(request)));
+  };
+  for (size_t segment = 0; segment < kSegments; ++segment) {
+    clients.emplace_back(&address, retries);
+    ask(segment, nullptr);
+  }
+  for (Pace pace(rate); !pages.empty(); pages.pop_front()) {
+    Result<json::value> page = pages.front().second.get();
+    if (!page) return Fail(retries->gave_up().value_or(page.error()));
+    if (!MemberOf(*page, "Items").is_array())
+      return Fail(Errc::kCorrupt, fmt::format("Scan at {}: the answer has no items", address.server.text()));
+    if (const json::value& last = MemberOf(*page, "LastEvaluatedKey"); !last.is_null() && last != json::object())
+      ask(pages.front().first, last);
+    for (json::value& item : page->get_object()["Items"].get_array()) {
+      pace.AwaitTurn();
+      if (Status taken = take(std::move(item)); !taken) return taken;
+    }
+  }
+  return {};
+}
+
+void Pace::AwaitTurn() {
+  // After a stall, only so much time is made up for.
+  constexpr std::chrono::milliseconds kBurst{100};
+  next_ = std::max(next_, std::chrono::steady_clock::now() - kBurst) +
+          std::chrono::ceil<std::chrono::nanoseconds>(interval_);
+  std::this_thread::sleep_until(next_);
+}
+
+}  // namespace dynamo::ctl

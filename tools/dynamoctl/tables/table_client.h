@@ -1,0 +1,70 @@
+// A client of the DynamoDB API, for a node or for any other server.
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <functional>
+#include <string>
+
+#include "common/aws/aws_signature.h"
+#include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/settings.h"
+
+namespace dynamo::ctl {
+
+// These read JSON of unknown shape. What is absent or of another type is null, or empty.
+const boost::json::value& MemberOf(const boost::json::value& object, std::string_view name);
+const boost::json::array& ArrayIn(const boost::json::value& object, std::string_view name);
+std::string StringIn(const boost::json::value& object, std::string_view name);
+// Deep enough for any item. kCorrupt: it is no JSON object.
+Result<boost::json::value> ParseDocument(std::string_view text);
+
+struct TableAddress {
+  Url server;
+  admin::Credentials tls;
+  AwsKeys keys;
+  std::string region, table;
+};
+
+// The keys are the user and password of `with`, or else those of AWS's variables.
+Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table);
+// At the node that --http names.
+Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table);
+
+class TableClient {
+ public:
+  // Both outlive it.
+  TableClient(const TableAddress* address, Retries* retries)
+      : address_(address), retries_(retries), http_({address->server.text(), address->tls}) {}
+
+  const std::string& table() const { return address_->table; }
+  // kCorrupt: the request is invalid. kNotFound: there is no such table. kUnsupported: the server refuses the keys or
+  // the operation. All others are transient.
+  Result<boost::json::value> SendOnce(std::string_view operation, const boost::json::object& request);
+  // The same with retries, and with the member TableName.
+  Result<boost::json::value> Call(std::string_view operation, boost::json::object request = {});
+
+ private:
+  const TableAddress* address_;
+  Retries* retries_;
+  admin::HttpClient http_;
+};
+
+// Scans several segments at once by consistent reads, and passes each item to `take` in the calling thread.
+// `rate`: items per second; 0: no limit.
+Status ScanTable(const TableAddress& address, Retries* retries, double rate,
+                 const std::function<Status(boost::json::value)>& take);
+
+// Spreads work over time.
+class Pace {
+ public:
+  // 0: no limit.
+  explicit Pace(double per_second) : interval_(per_second > 0 ? 1 / per_second : 0) {}
+
+  void AwaitTurn();
+
+ private:
+  std::chrono::duration<double> interval_;
+  std::chrono::steady_clock::time_point next_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace dynamo::ctl

@@ -1,0 +1,215 @@
+#include "tools/dynamoctl/tables/table_transfer.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <map>
+
+#include "common/base/text.h"
+#include "node/core/table/definition.h"
+#include "tools/dynamoctl/tables/export_folder.h"
+
+namespace dynamo::ctl {
+namespace {
+
+namespace json = boost::json;
+
+// dynamodb://HOST[:PORT]/TABLE has TLS without a port, as AWS needs it. dynamodbs:// always has.
+Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
+  std::string_view rest = Trimmed(source.url);
+  const bool asks_for_tls = SameWord(rest.substr(0, rest.find(':')), "dynamodbs");
+  rest.remove_prefix(rest.find("://") + 3);
+  if (rest.ends_with('/')) rest.remove_suffix(1);
+  const size_t slash = rest.find('/');
+  if (slash == std::string_view::npos || rest.find('@') != std::string_view::npos ||
+      !table::IsValidName(rest.substr(slash + 1)))
+    return Fail(Errc::kInvalidArgument, "the source must have the form dynamodb://HOST[:PORT]/TABLE");
+  const Result<HostPort> with_port = ParseHostPort(rest.substr(0, slash));
+  const bool has_tls = asks_for_tls || !with_port || with_port->port == 443;
+  Result<Url> server = admin::ParseAddress(fmt::format("http{}://{}", has_tls ? "s" : "", rest.substr(0, slash)));
+  if (!server) return Fail(std::move(server.error()));
+  admin::Credentials with = source.with;
+  // The authority of the store has not signed AWS's certificates.
+  if (!asks_for_tls) with.ca_file.clear();
+  return AddressOfTable(*std::move(server), std::move(with), std::string(rest.substr(slash + 1)));
+}
+
+// The answers to DescribeTable and DescribeTimeToLive, in one object.
+Result<json::value> DefinitionAt(const TableAddress& address, Retries* retries) {
+  TableClient client(&address, retries);
+  Result<json::value> definition = client.Call("DescribeTable");
+  if (!definition) return definition;
+  Result<json::value> ttl = client.Call("DescribeTimeToLive");
+  if (!ttl) return ttl;
+  definition->get_object()["TimeToLiveDescription"] = MemberOf(*ttl, "TimeToLiveDescription");
+  return definition;
+}
+
+json::object MembersOf(const json::value& object, std::initializer_list<std::string_view> names) {
+  json::object chosen;
+  for (const std::string_view name : names) chosen[name] = MemberOf(object, name);
+  return chosen;
+}
+
+json::object CreationOf(const json::value& table) {
+  json::object request = MembersOf(table, {"KeySchema", "AttributeDefinitions"});
+  request["BillingMode"] = "PAY_PER_REQUEST";
+  for (const char* kind : {"LocalSecondaryIndexes", "GlobalSecondaryIndexes"}) {
+    json::array indexes;
+    for (const json::value& index : ArrayIn(table, kind))
+      indexes.push_back(MembersOf(index, {"IndexName", "KeySchema", "Projection"}));
+    if (!indexes.empty()) request[kind] = std::move(indexes);
+  }
+  return request;
+}
+
+// "customer (S), placed (N)"
+std::string KeyTextOf(const json::value& table) {
+  std::map<std::string, std::string> types;
+  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions"))
+    types[StringIn(defined, "AttributeName")] = StringIn(defined, "AttributeType");
+  std::string text;
+  for (const json::value& key : ArrayIn(table, "KeySchema"))
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", StringIn(key, "AttributeName"),
+                        types[StringIn(key, "AttributeName")]);
+  return text;
+}
+
+// Returns the definition in the store. `like`: the source's table; null: unknown.
+Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, const json::value& like) {
+  Result<json::value> there = DefinitionAt(target, retries);
+  if (!there && there.error().code == Errc::kNotFound) {
+    if (like.is_null())
+      return Fail(
+          Errc::kNotFound,
+          fmt::format("there is no table {}; create it first, because the export does not name its key", target.table));
+    Result<json::value> created = TableClient(&target, retries).Call("CreateTable", CreationOf(like));
+    there = DefinitionAt(target, retries);
+    if (!there && !created) return created;
+  }
+  if (!there || like.is_null() || KeyTextOf(like) == KeyTextOf(MemberOf(*there, "Table"))) return there;
+  return Fail(Errc::kConflict, fmt::format("table {} has the key {}, but the source has the key {}", target.table,
+                                           KeyTextOf(MemberOf(*there, "Table")), KeyTextOf(like)));
+}
+
+// Empty: items do not expire.
+std::string TtlAttributeOf(const json::value& definition) {
+  const json::value& ttl = MemberOf(definition, "TimeToLiveDescription");
+  return StringIn(ttl, "TimeToLiveStatus").starts_with("ENABL") ? StringIn(ttl, "AttributeName") : "";
+}
+
+Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer) {
+  Status state;
+  Pace pace(rate);
+  uint64_t done = 0;
+  for (const ExportManifest::File& file : manifest.files) {
+    const uint64_t end = done + file.items;
+    const Status read = ReadExportFile(file, manifest.incremental, [&](Result<ItemChange> change) {
+      pace.AwaitTurn();
+      done = std::min(done + 1, end);
+      if (!change) writer->AddFailure(change.error().message);
+      if (change)
+        state = writer->Add(*std::move(change), static_cast<double>(done) / static_cast<double>(manifest.items + 1));
+      return state.has_value();
+    });
+    if (!state) break;
+    if (!read)
+      writer->AddFailure(fmt::format("{} ({} not imported)", read.error().message, CountText(end - done, "item")),
+                         std::max<uint64_t>(1, end - done));
+    done = end;
+  }
+  return state;
+}
+
+// A running table or an export.
+struct TableSource {
+  std::optional<TableAddress> address;
+  ExportManifest manifest;  // Of a running table, only the definition.
+};
+
+Result<TableSource> OpenSource(const admin::Endpoint& source, Retries* retries) {
+  if (!IsTableUrl(source.url))
+    return ReadExportManifest(source.url).map([](ExportManifest read) { return TableSource{{}, std::move(read)}; });
+  const Result<TableAddress> address = AddressOfSource(source);
+  if (!address) return Fail(address.error());
+  return DefinitionAt(*address, retries).map([&](json::value read) {
+    return TableSource{*address, {.files = {}, .definition = std::move(read)}};
+  });
+}
+
+}  // namespace
+
+void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::string& help_of_table) {
+  command->add_option("--table", transfer->table, help_of_table)->check([](const std::string& name) {
+    return table::IsValidName(name) ? ""
+                                    : "the name of a table has 3 to 255 letters, digits, dots, dashes and underscores";
+  });
+  command->add_option("--dynamodb-port", transfer->port, "DynamoDB port of the node given by --http; used for tables")
+      ->capture_default_str();
+  command->add_option("--rate", transfer->rate, "For a table: the most items per second; default: no limit")
+      ->check(CLI::Range(1, INT32_MAX));
+}
+
+bool IsTableUrl(std::string_view source) {
+  const std::string text = ToLower(Trimmed(source));
+  return text.starts_with("dynamodb://") || text.starts_with("dynamodbs://");
+}
+
+Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
+                   const ImportOptions& options, ImportCounts* counts) {
+  Retries of_source(options.retry), of_store(options.retry);
+  const Result<TableSource> opened = OpenSource(source, &of_source);
+  if (!opened) return Fail(opened.error());
+  const auto& [address, manifest] = *opened;
+  const json::value& like = MemberOf(manifest.definition, "Table");
+  if (transfer.table.empty()) transfer.table = address ? address->table : StringIn(like, "TableName");
+  if (transfer.table.empty())
+    return Fail(Errc::kInvalidArgument, "--table must name the table for the items of the export");
+  const Result<TableAddress> target = AddressInStore(settings, transfer.port, transfer.table);
+  if (!target) return Fail(target.error());
+  const Result<json::value> there = FindOrCreate(*target, &of_store, like);
+  if (!there) return Fail(there.error());
+
+  ItemWriter writer(&settings, &*target, MemberOf(*there, "Table"),
+                    manifest.incremental || options.existing == Existing::kReplace, &of_store, counts);
+  const Status read = address ? ScanTable(*address, &of_source, transfer.rate,
+                                          [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
+                              : CopyFiles(manifest, transfer.rate, &writer);
+  if (const Status written = writer.Finish(); !written || !read) return written ? read : written;
+  if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
+      MemberOf(MemberOf(*there, "Table"), "StreamSpecification").is_null())
+    *settings.err << fmt::format(
+        "dynamoctl: the source has a stream; enable one on {} with UpdateTable before you switch over\n",
+        transfer.table);
+  const std::string ttl = TtlAttributeOf(manifest.definition);
+  if (ttl.empty() || !TtlAttributeOf(*there).empty()) return {};
+  json::object request;
+  request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", ttl}};
+  return TableClient(&*target, &of_store).Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
+}
+
+Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,
+                   std::chrono::seconds retry) {
+  if (folder == "-" || folder.empty())
+    return Fail(Errc::kInvalidArgument, "the export of a table is a folder: dynamoctl export FOLDER --table TABLE");
+  const Result<TableAddress> address = AddressInStore(settings, transfer.port, transfer.table);
+  if (!address) return Fail(address.error());
+  Retries retries(retry);
+  const Result<json::value> definition = DefinitionAt(*address, &retries);
+  if (!definition) return Fail(definition.error());
+  ExportFolderWriter writer(folder);
+  if (Status opened = writer.Open(*definition); !opened) return opened;
+  Progress progress(settings.terminal, "items");
+  Status done = ScanTable(*address, &retries, transfer.rate, [&](const json::value& item) {
+    progress.Step();
+    return writer.Add(item);
+  });
+  progress.Clear();
+  if (done) done = writer.Commit();
+  if (!done) return Fail(done.error().code, "the export is incomplete: " + done.error().message);
+  if (settings.json()) return PrintJson(settings, json::object{{"items", writer.items()}});
+  *settings.out << fmt::format("Exported {} to {}\n", CountText(writer.items(), "item"), folder);
+  return {};
+}
+
+}  // namespace dynamo::ctl

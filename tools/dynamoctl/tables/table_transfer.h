@@ -1,0 +1,29 @@
+// Imports and exports one table through the DynamoDB API. Both can be repeated.
+#pragma once
+
+#include <string>
+
+#include "tools/dynamoctl/commands.h"
+#include "tools/dynamoctl/transfer/importer.h"
+
+namespace dynamo::ctl {
+
+struct TableTransfer {
+  std::string table;  // In the store.
+  uint16_t port = 8000;
+  double rate = 0;
+};
+
+// Adds --table, --dynamodb-port and --rate. `transfer` outlives the parsing.
+void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::string& help_of_table);
+
+bool IsTableUrl(std::string_view source);
+
+// `source`: such a URL with its credentials, or a folder. Prints each item that fails, and counts it. An error means
+// that the import has stopped.
+Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
+                   const ImportOptions& options, ImportCounts* counts);
+Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,
+                   std::chrono::seconds retry);
+
+}  // namespace dynamo::ctl
