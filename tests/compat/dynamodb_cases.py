@@ -120,13 +120,30 @@ class Tables(unittest.TestCase):
         for number in range(4):
             self.node.call("PutItem", TableName="followed", Item=key(number))
         wait_until(lambda: len(list(self.node.records(*self.node.iterators("followed")))) == 4)
-        latest = self.node.iterators("followed", "LATEST")
+        latest, now = self.node.iterators("followed", "LATEST"), time.time()
+        wait_until(lambda: time.time() > now + 1.1)
         self.node.call("DeleteItem", TableName="followed", Key=key())
         records, other = self.node.close_and_read_stream("followed"), signed_by("app", host=ADDRESSES[1])
         self.assertEqual([record["eventName"] for record in other.records(*latest)], ["REMOVE"])
         for kind, first in (("AT", 1), ("AFTER", 2)):
             iterators = self.node.iterators("followed", f"{kind}_SEQUENCE_NUMBER", SequenceNumber=records[1]["dynamodb"]["SequenceNumber"])
             self.assertEqual(list(other.records(*iterators, limit=1)), records[first:])
+        for second in {record["dynamodb"]["ApproximateCreationDateTime"] for record in records}:
+            later = [record for record in records if record["dynamodb"]["ApproximateCreationDateTime"] >= second]
+            self.assertEqual(list(other.records(*other.iterators("followed", "AT_TIMESTAMP", Timestamp=second + 0.5))), later)
+
+    def test_statements_that_dynoxide_lacks(self) -> None:
+        def run(*statements: str) -> Json:
+            return self.send("ExecuteTransaction", TransactStatements=[{"Statement": text} for text in statements])
+
+        self.call("ExecuteStatement", Statement=f"insert into {self.table} value {{'p': 'a', 's': 0, 'v': [?, 2, 3]}};", Parameters=[{"N": "1"}])
+        update = f"""UPDATE {self.table} -- a comment\r\n SET n = if_not_exists(n, 4) + "v"[0] REMOVE v[1], v[2] WHERE p = 'a' AND s = 0"""
+        exists = f"EXISTS(SELECT * FROM {self.table} WHERE p = 'a' AND s = 1 AND n IS MISSING)"
+        self.assertIn("[None, ConditionalCheckFailed]", run(update, exists)["message"])
+        self.call("PutItem", Item=key(1))
+        self.assertEqual(run(update, exists), {"Responses": []})
+        found = run(*(f"SELECT n, v FROM {self.table} WHERE p = 'a' AND s = {number} AND n > 4" for number in (0, 1)))
+        self.assertEqual(found["Responses"], [{"Item": {"n": {"N": "5"}, "v": {"L": [{"N": "1"}]}}}, {}])
 
     def test_a_select_pages_through_several_collections_in_its_order(self) -> None:
         for letter, number in itertools.product("abc", range(6)):

@@ -103,7 +103,7 @@ class TableClient:
         arn = self.call("DescribeTable", TableName=table)["Table"]["LatestStreamArn"]
         return dict(self.call("DescribeStream", StreamArn=arn)["StreamDescription"])
 
-    def iterators(self, table: str, kind: str = "TRIM_HORIZON", **more: str) -> list[str]:
+    def iterators(self, table: str, kind: str = "TRIM_HORIZON", **more: object) -> list[str]:
         stream = self.stream(table)
         return [self.call("GetShardIterator", StreamArn=stream["StreamArn"], ShardId=shard["ShardId"], ShardIteratorType=kind, **more)["ShardIterator"]
                 for shard in stream["Shards"]]  # fmt: skip

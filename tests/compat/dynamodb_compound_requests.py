@@ -1,4 +1,7 @@
-"""Adds transactions, PartiQL and Streams to the random requests."""
+"""Adds transactions, PartiQL and Streams to the random requests.
+
+Most statements keep to the PartiQL that Dynoxide has. dynamodb_cases.py tests the rest.
+"""
 
 from __future__ import annotations
 
@@ -45,40 +48,45 @@ class CompoundRequests(Requests):
 
     # ---- PartiQL
 
-    def literal(self, value: Json, parameters: list[Json]) -> str:
+    def literal(self, value: Json) -> str:
         ((kind, content),) = value.items()
-        if kind in ("B", "BS") or self.chance(0.3):
-            parameters.append(value)
-            return "?"
         if kind == "M":
-            return "{" + ", ".join(f"'{name}': {self.literal(each, parameters)}" for name, each in content.items()) + "}"
+            return "{" + ", ".join(f"'{name}': {self.literal(each)}" for name, each in content.items()) + "}"
         if kind == "L":
-            return f"[{', '.join(self.literal(each, parameters) for each in content)}]"
+            return f"[{', '.join(map(self.literal, content))}]"
         if kind in ("SS", "NS"):
             return "<<" + ", ".join(f"'{each}'" if kind == "SS" else each for each in content) + ">>"
         return f"'{content}'" if kind == "S" else "NULL" if kind == "NULL" else str(content).lower()
+
+    def operand(self, value: Json, parameters: list[Json]) -> str:
+        if self.chance(0.7) and not re.search("'BS?'", str(value)):
+            return self.literal(value)
+        parameters.append(value)
+        return "?"
 
     def statement(self, text: str) -> Json:
         """Turns the placeholders and functions of expressions into those of PartiQL."""
         values, parameters = self.placeholders().get("ExpressionAttributeValues", {}), []
         text = re.sub(r"attribute_(not_)?exists\((.*?)\)", lambda found: f"{found[2]} IS {'' if found[1] else 'NOT '}MISSING", text)
         text = re.sub(r"#(\w+)", r'"\1"', re.sub(r" IN \((.*?)\)", r" IN [\1]", text))
-        text = re.sub(r":v\d+", lambda found: self.literal(values[found[0]], parameters), text)
+        text = re.sub(r":v\d+", lambda found: self.operand(values[found[0]], parameters), text)
         return {"Statement": text} | ({"Parameters": parameters} if parameters else {})
 
-    def where(self, key: Json) -> str:
+    def where(self, key: Json, further: float = 0.25) -> str:
         parts = [f"{self.name(name)} = {self.constant(value)}" for name, value in key.items()]
-        return " AND ".join(parts + ([f"({self.condition()})"] if self.chance(0.25) else []))
+        return " AND ".join(parts + ([f"({self.condition()})"] if self.chance(further) else []))
 
     def clause(self, name: str) -> str:
         kind, action = self.action(name)
+        if "if_not_exists" in action or (kind == "SET" and ":v" not in action) or (kind == "ADD" and "[" in action):
+            return self.clause(name)
         if kind in ("SET", "REMOVE"):
-            return f"{kind} {action}"
-        path, value = action.split()
+            return f"{kind} {action.split(',')[0] if kind == 'REMOVE' else action}"
+        path, value = action.replace("#", "").split()
         return f"SET {path} = {path} + {value}" if name in "nm" else f"SET {path} = set_{kind.lower()}({path}, {value})"
 
     def change(self, key: Json, in_transaction: bool = False) -> Json:
-        kind = self.pick(["INSERT", "UPDATE", "UPDATE", "DELETE", *["EXISTS"] * in_transaction])
+        kind = self.pick(["INSERT", "UPDATE", "UPDATE", "DELETE"])
         returning = self.pick(["ALL OLD", "ALL NEW", "MODIFIED OLD", "MODIFIED NEW"][: 4 if kind == "UPDATE" else 1])
         end = f"WHERE {self.where(key)}" + (f" RETURNING {returning} *" if not in_transaction and self.chance(0.6) else "")
         item = ", ".join(f"'{name}': {self.constant(value)}" for name, value in (self.item() | key).items())
@@ -86,7 +94,6 @@ class CompoundRequests(Requests):
             "INSERT": f'INSERT INTO "{self.table}" VALUE {{{item}}}',
             "UPDATE": f'UPDATE "{self.table}" {" ".join(map(self.clause, self.some([*ATTRIBUTES, "gp"], 2)))} {end}',
             "DELETE": f'DELETE FROM "{self.table}" {end}',
-            "EXISTS": f'EXISTS(SELECT * FROM "{self.table}" {end} AND s IS NOT MISSING)',
         }[kind])  # fmt: skip
 
     def select(self, where: str, index: str = "") -> Json:
@@ -110,7 +117,7 @@ class CompoundRequests(Requests):
             return {"TransactItems": [{"Get": {"TableName": self.table, "Key": key} | self.projection(False) | self.placeholders()} for key in keys]}
         if operation == "ExecuteStatement":
             return self.select_many() if reads else self.change(keys[0])
-        statements = [self.select(self.where(key)) if reads else self.change(key, operation == "ExecuteTransaction") for key in keys]
+        statements = [self.select(self.where(key, further=0)) if reads else self.change(key, operation == "ExecuteTransaction") for key in keys]
         if operation == "BatchExecuteStatement":
             return {"Statements": [each | self.perhaps(ConsistentRead=[reads]) for each in statements]}
         return {"TransactStatements": statements} if reads else self.with_token(operation, {"TransactStatements": statements})
@@ -119,11 +126,12 @@ class CompoundRequests(Requests):
 
     def on_stream(self, operation: str) -> Json:
         kind = self.pick(["TRIM_HORIZON", "LATEST", "AT_SEQUENCE_NUMBER", "AFTER_SEQUENCE_NUMBER"])
+        start = {"ShardIteratorType": kind} | ({"SequenceNumber": SEQUENCE_NUMBER} if "NUMBER" in kind else {})
         stream, shard, limit = {"StreamArn": STREAM_ARN}, {"ShardId": SHARD_ID}, self.perhaps(Limit=[1, 100])
         return {
             "ListStreams": {"TableName": self.table} | limit | self.perhaps(ExclusiveStartStreamArn=[STREAM_ARN]),
             "DescribeStream": stream | limit | self.perhaps(ExclusiveStartShardId=[SHARD_ID], ShardFilter=[{"Type": "CHILD_SHARDS"} | shard]),
-            "GetShardIterator": stream | shard | {"ShardIteratorType": kind} | ({"SequenceNumber": SEQUENCE_NUMBER} if "NUMBER" in kind else {}),
+            "GetShardIterator": stream | shard | (start if self.chance(0.8) else {"ShardIteratorType": "AT_TIMESTAMP", "Timestamp": 1.5}),
             "GetRecords": {"ShardIterator": ITERATOR} | limit,
         }[operation]
 

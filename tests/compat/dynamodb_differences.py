@@ -19,15 +19,18 @@ class Case(NamedTuple):
 
 INVALID, MALFORMED = "^ValidationException: .*", "^SerializationException"
 # What Dynoxide answers if it finds no fault in the request itself.
-GOES_ON = "^(ok$|ConditionalCheckFailed|ResourceNotFound|ResourceInUse)"
+GOES_ON = "^(ok$|ConditionalCheckFailed|ResourceNotFound|ResourceInUse|DuplicateItem|TransactionCanceled)"
 UNDEFINED = "used in (expression|the document path) is not defined"
 OF_THE_ITEM = "(38 significant|Number overflow|invalid for update|incorrect data type|does not exist in the item|Index Key|index key)"
+WITHOUT_EFFECT = ("OnDemandThroughput", "ProvisionedThroughput", "SSEDescription")
+BAD_STATEMENT = "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name)"
 # Dynoxide makes these checks in some places only.
 PARTLY_CHECKED = "(" + "|".join([
     "set  may not be empty", "sets should not be empty", "contains duplicates", "AttributeValue is empty", "more than one datatypes",
     "Null attribute value", "numeric value", "Number (over|under)flow", "38 significant", "BETWEEN (operator|condition)", "must be of same type",
     "is not valid for \\w+ AttributeValue type", "unused in expressions", UNDEFINED, "part of the key", "starting key",
     "failed to satisfy constraint", "(Provisioned|OnDemand)Throughput", "TimeToLive is already enabled",
+    "attribute type name", "Incorrect operand type", "must not be empty", "cannot contain an empty", "no stream to disable", "has an enabled stream",
 ]) + ")"  # fmt: skip
 
 # The reason, and patterns for the store's answer and for that of Dynoxide.
@@ -51,6 +54,16 @@ OF_ERRORS = [
     ("an update that does not fit the item in two ways: another fault first", INVALID + OF_THE_ITEM, INVALID + OF_THE_ITEM),
     ("an invalid request that Dynoxide lets pass in this place", INVALID + PARTLY_CHECKED, GOES_ON),
     ("an invalid request that Dynoxide words otherwise in this place, or refuses by a later check", INVALID + PARTLY_CHECKED, INVALID),
+    ("a token with other parameters: Dynoxide's message only repeats the type", "^IdempotentParameterMismatch", "^IdempotentParameterMismatch"),
+    ("a malformed statement: Dynoxide has other texts, and takes any token as a name", INVALID + BAD_STATEMENT, f"{INVALID}|{GOES_ON}"),
+    ("an invalid request with a used token: Dynoxide looks at the token first", f"{INVALID}|ValidationError", "^IdempotentParameterMismatch"),
+    ("a statement with a key of another type: the store refuses it where Dynoxide cancels, or has the text of PutItem",
+     INVALID + "(Key attribute's data type|Type mismatch for key)", "ValidationError|Key attribute's data type|Key value must"),
+    ("a statement that an index cannot serve: the store has the text of Query, and sorts the attributes",
+     INVALID + "(does not project|Consistent reads)", "does not project|Strongly consistent"),
+    ("a SELECT gets what a local index lacks, as a Query does; Dynoxide refuses it", "^ok$", "index local does not project"),
+    ("Dynoxide refuses its own NextToken if a parameter is a map", "^ok$", "NextToken does not match"),
+    ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
 
@@ -68,10 +81,52 @@ def equal_without(case: Case, *names: str) -> bool:
     return bool(without(case.ours, *names) == without(case.theirs, *names))
 
 
+def local_index_lacks_attributes(case: Case) -> bool:
+    return bool(case.table["LocalSecondaryIndexes"][0]["Projection"]["ProjectionType"] != "ALL")
+
+
 def needs_items_of_local_index(case: Case) -> bool:
-    if case.request.get("IndexName") != "local" or case.table["LocalSecondaryIndexes"][0]["Projection"]["ProjectionType"] == "ALL":
+    if case.request.get("IndexName") != "local" or not local_index_lacks_attributes(case):
         return False
     return re.search("Filter|ProjectionExpression|AttributesToGet|ALL_ATTRIBUTES", json.dumps(case.request)) is not None
+
+
+def changes_only(records: list[Json]) -> list[Json]:
+    """Leaves out each MODIFY that the stream's images do not show as a change."""
+    kept: list[Json] = []
+    for record, following in zip(records, [*records[1:], {"dynamodb": {}}]):
+        old = record["dynamodb"].get("OldImage") or (kept and kept[-1]["dynamodb"].get("NewImage"))
+        new = record["dynamodb"].get("NewImage") or following["dynamodb"].get("OldImage")
+        if record["eventName"] != "MODIFY" or (old and new and old != new):
+            kept.append(record)
+    return kept
+
+
+def reason_for_streams(case: Case) -> str | None:
+    if case.operation == "DescribeStream" and equal_without(case, "KeySchema", "SequenceNumberRange"):
+        return "Dynoxide describes a stream without its key schema, and gives an open shard an end"
+    if case.operation in ("DescribeStream", "ListStreams") and re.search("ExclusiveStart|ShardFilter", str(case.request)):
+        return "Dynoxide ignores where a list of streams or shards is to start" if equal_without(case, "KeySchema", "Shards", "Streams") else None
+    if case.operation.endswith("Table") and equal_without(case, "LatestStreamArn", "LatestStreamLabel", *WITHOUT_EFFECT):
+        return "Dynoxide forgets the name of a disabled stream"
+    if case.operation != "history":
+        return None
+    ours, theirs = (without(answer["Records"], "SizeBytes") for answer in (case.ours, case.theirs))
+    if ours == theirs:
+        return "the same records, whose SizeBytes Dynoxide counts as JSON"
+    if len(ours) < len(theirs) and changes_only([*ours, *theirs[-1:]]) == changes_only([*theirs, *theirs[-1:]]):
+        return "Dynoxide has records of writes that change nothing; AWS's guide says that there are none"
+    return None
+
+
+def reason_for_compounds(case: Case) -> str | None:
+    if '."local"' in case.request.get("Statement", "") and local_index_lacks_attributes(case) and re.search("WHERE|SELECT [^*]", str(case.request)):
+        return "a SELECT gets what a local index lacks, as a Query does; Dynoxide takes it as missing"
+    if case.operation == "TransactWriteItems" and "ItemCollectionMetrics" not in case.theirs and equal_without(case, "ItemCollectionMetrics"):
+        return "Dynoxide ignores ReturnItemCollectionMetrics of a transaction"
+    if case.operation == "TransactGetItems" and "ProjectionExpression" in str(case.request) and equal_without(case, "pk", "sk"):
+        return "Dynoxide adds the key to the projection of a Get"
+    return None
 
 
 def reason_for_results(case: Case) -> str | None:
@@ -85,9 +140,9 @@ def reason_for_results(case: Case) -> str | None:
             return "Dynoxide returns the key as the old state of a new item; dynalite agrees with the store"
         if request["ReturnValues"].startswith("UPDATED") and "[" in request.get("UpdateExpression", ""):
             return "Dynoxide returns a whole list of which one element was updated; dynalite agrees with the store"
-    if case.operation.endswith("Table") and equal_without(case, "OnDemandThroughput", "ProvisionedThroughput", "SSEDescription"):
+    if case.operation.endswith("Table") and equal_without(case, *WITHOUT_EFFECT):
         return "Dynoxide describes throughput or disabled encryption otherwise; neither has an effect"
-    return None
+    return reason_for_streams(case) or reason_for_compounds(case)
 
 
 def bare(text: str) -> str:
@@ -95,7 +150,29 @@ def bare(text: str) -> str:
     return re.sub(rf'{prefixes}|ExpressionAttributeValues contains invalid value: | for key :\w+|[" .:]', "", text)
 
 
+def parts_of(answer: Json) -> list[Json]:
+    """The answers for the single statements of a batch, or items of a cancelled transaction, in the form of whole answers."""
+    parts = [part.get("Error", part) for part in answer.get("Responses") or answer["CancellationReasons"]]
+    return [without(part, "Code", "Message", "TableName") | (
+        {"error": part["Code"].replace("ValidationError", "Validation") + "Exception", "message": part.get("Message")}
+        if part.get("Code", "None") != "None" else {}) for part in parts]  # fmt: skip
+
+
+def reason_for_parts(case: Case) -> str | None:
+    requests = next(value for value in case.request.values() if isinstance(value, list))
+    parts = zip(requests, parts_of(case.ours), parts_of(case.theirs), strict=True)
+    reasons = [reason_for(Case("ExecuteStatement", request, ours, theirs, case.table)) for request, ours, theirs in parts if ours != theirs]
+    if not reasons and "'Error'" in str(case.ours):
+        return "a failed statement of a batch: Dynoxide may charge for it, or leave out its table"
+    return reasons[0] if reasons and all(reasons) else None
+
+
 def reason_for(case: Case) -> str | None:
+    lists = "Responses" if case.operation == "BatchExecuteStatement" else "CancellationReasons"
+    if lists in case.ours and lists in case.theirs:
+        return reason_for_parts(case)
+    if case.ours.get("error") == "DuplicateItemException" and equal_without(case, "Item"):
+        return "Dynoxide ignores ReturnValuesOnConditionCheckFailure of an INSERT"
     ours, theirs = text_of(case.ours), text_of(case.theirs)
     if ours == theirs:
         return reason_for_results(case) if ours == "ok" else None

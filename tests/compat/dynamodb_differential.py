@@ -83,7 +83,7 @@ def with_own_names(client: TableClient, table: str, request: Json) -> Json:
     stream, text = client.stream(table), json.dumps(request)
     shard = stream["Shards"][0]
     for name, own in ((STREAM_ARN, stream["StreamArn"]), (SHARD_ID, shard["ShardId"]), (ITERATOR, client.iterators(table, "LATEST")[0]),
-                      (SEQUENCE_NUMBER, shard["SequenceNumberRange"]["StartingSequenceNumber"])):  # fmt: skip
+                      (SEQUENCE_NUMBER, shard["SequenceNumberRange"].get("StartingSequenceNumber", "0" * 21))):  # fmt: skip
         text = text.replace(name, own)
     return dict(json.loads(text))
 
@@ -103,7 +103,7 @@ def answer_of(client: TableClient, operation: str, request: Json, table: str = "
         try:
             return all_rows(client, request) if operation == "ExecuteStatement" else all_pages(client, operation, request)
         except Refused as at_a_later_page:
-            return dict(at_a_later_page.args[0])
+            return dict(normal(at_a_later_page.args[0]))
     answer = client.send(operation, request)
     if operation == "UpdateTable" and "error" not in answer:
         wait_until(lambda: client.indexes_are_active(request["TableName"]))

@@ -62,10 +62,17 @@ Result<KeyConditions> ConditionsByAttribute(const table::Expression& condition) 
 
 }  // namespace
 
+bool HasKeyTypes(const table::Schema& schema, std::string_view item, bool only_key) {
+  const auto fits = [item](const table::KeyAttribute& attribute) {
+    return table::AttributeOf(item, attribute.name).value_or(table::Value()).type == attribute.type;
+  };
+  return std::ranges::all_of(schema.key, fits) && (!only_key || CountOfAttributes(item) == schema.key.size());
+}
+
 Status CheckKey(const table::Schema& schema, std::string_view key) {
+  if (!HasKeyTypes(schema, key, /*only_key=*/true)) return Fail(table::WrongKey());
   for (const table::KeyAttribute& attribute : schema.key) {
-    const table::Value value = table::AttributeOf(key, attribute.name).value_or(table::Value());
-    if (value.type != attribute.type || CountOfAttributes(key) != schema.key.size()) return Fail(table::WrongKey());
+    const table::Value value = *table::AttributeOf(key, attribute.name);
     if (Status fits = CheckKeyLength(attribute, value); !fits) return fits;
   }
   return {};

@@ -5,6 +5,7 @@
 
 namespace dynamo::dynamodb {
 
+bool HasKeyTypes(const table::Schema& schema, std::string_view item, bool only_key);
 // Exactly the attributes of the table's key.
 Status CheckKey(const table::Schema& schema, std::string_view key);
 // An item to put: its keys and its size.

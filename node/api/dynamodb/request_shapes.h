@@ -191,7 +191,8 @@ inline constexpr ShapeMember kExecuteTransaction[] = {{"TransactStatements", &kS
 
 inline constexpr Shape kStreamArn{kString, 37, 1024}, kShardId{kString, 28, 65}, kSequenceNumber{kString, 21, 40},
     kIterator{kString, 1, 2048}, kRecordsLimit{kInteger, 1, 1000};
-inline constexpr Shape kIteratorType = Choice("AFTER_SEQUENCE_NUMBER, LATEST, AT_SEQUENCE_NUMBER, TRIM_HORIZON"),
+inline constexpr Shape kIteratorType =
+                           Choice("AFTER_SEQUENCE_NUMBER, LATEST, AT_SEQUENCE_NUMBER, TRIM_HORIZON, AT_TIMESTAMP"),
                        kFilterType = Choice("CHILD_SHARDS"),
                        kViewType = Choice("OLD_IMAGE, KEYS_ONLY, NEW_AND_OLD_IMAGES, NEW_IMAGE");
 inline constexpr ShapeMember kOfShardFilter[] = {{"Type", &kFilterType, kRequired}, {"ShardId", &kShardId, kRequired}};
@@ -205,7 +206,8 @@ inline constexpr ShapeMember kDescribeStream[] = {{"StreamArn", &kStreamArn, kRe
 inline constexpr ShapeMember kGetShardIterator[] = {{"StreamArn", &kStreamArn, kRequired},
                                                     {"ShardId", &kShardId, kRequired},
                                                     {"ShardIteratorType", &kIteratorType, kRequired},
-                                                    {"SequenceNumber", &kSequenceNumber}};
+                                                    {"SequenceNumber", &kSequenceNumber},
+                                                    {"Timestamp", &kNumber}};
 inline constexpr ShapeMember kGetRecords[] = {{"ShardIterator", &kIterator, kRequired}, {"Limit", &kRecordsLimit}};
 
 // ---- Tables

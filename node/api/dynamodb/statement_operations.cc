@@ -66,7 +66,7 @@ Async<Result<table::TableWrite>> PlanWrite(Request* request, Parameter given, St
     co_return Invalid("RETURNING clause is not supported in ExecuteTransaction.");
   const auto table = co_await OpenTableOf(request, statement);
   if (!table) co_return Fail(table.error());
-  Result<table::WriteItem> write = WriteOfStatement((*table)->schema(), std::move(statement));
+  Result<table::WriteItem> write = WriteOfStatement((*table)->schema(), std::move(statement), in_transaction);
   if (!write) co_return Fail(std::move(write.error()));
   write->returns_on_failure = ReturnsOnFailure(given);
   co_return table::TableWrite{*table, *std::move(write)};
@@ -155,21 +155,30 @@ Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement>
 
 // ---- Pages
 
+// The attributes that a global index lacks: "a, b".
+std::string NotProjected(const table::Schema& schema, const table::Index& index, std::span<const table::Path> paths) {
+  if (!index.global || index.projects_all) return "";
+  std::set<std::string> known;
+  for (const table::Path& path : ProjectedPaths(schema, index)) known.insert(path.front().name);
+  std::string lacking;
+  for (const table::Path& path : paths) {
+    if (known.insert(path.front().name).second) lacking += (lacking.empty() ? "" : ", ") + path.front().name;
+  }
+  return lacking;
+}
+
 Result<table::PageRequest> PlanSelect(const Request& request, const table::Schema& schema, const table::Index* index,
-                                      const Statement& select) {
+                                      const Statement& select, bool scans) {
   table::PageRequest page{{},
                           {0, select.where, AttributesOfColumns(select)},
                           static_cast<uint64_t>(request["Limit"].number(INT64_MAX)),
                           request["ConsistentRead"].flag()};
   if (index == nullptr) return page;
-  if (index->global && !index->projects_all) {
-    const std::vector<table::Path> projected = ProjectedPaths(schema, *index);
-    std::string lacking;
-    for (const table::Path& path : page.select.projection) {
-      if (!std::ranges::binary_search(projected, path)) lacking += (lacking.empty() ? "" : ", ") + path.front().name;
-    }
-    if (!lacking.empty()) return InvalidValues("Global secondary index {} does not project [{}]", index->name, lacking);
-  }
+  if (const std::string lacking = NotProjected(schema, *index, page.select.projection); !lacking.empty())
+    return InvalidValues("Global secondary index {} does not project [{}]", index->name, lacking);
+  if (const std::string lacking = NotProjected(schema, *index, select.where.paths); !lacking.empty() && !scans)
+    return InvalidValues("Secondary index {} does not project one or more filter attributes: [{}]", index->name,
+                         lacking);
   return PlanAttributes(/*wants_all=*/false, schema, *index, &page).map([&page] { return std::move(page); });
 }
 
@@ -185,7 +194,7 @@ Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr tabl
     const Result<table::ItemPage> page = co_await request->tables->Read(table, plan);
     if (!page) co_return Fail(page.error());
     all.selected.items += page->selected.items;
-    all.selected.size += page->selected.size;
+    all.selected.size += kBytesOfAReadUnit * table::ReadUnits(page->selected.size);
     all.selected.work += page->selected.work;
     all.item_units += page->item_units;
     if (page->selected.through) {
@@ -207,13 +216,14 @@ Async<Answer> SelectPage(Request* request, Statement select) {
   if (!index) co_return Fail(index.error());
   const auto ranges = RangesOfSelect((*table)->layout, schema, *index, select);
   if (!ranges) co_return Fail(ranges.error());
-  Result<table::PageRequest> plan = PlanSelect(*request, schema, *index, select);
+  Result<table::PageRequest> plan =
+      PlanSelect(*request, schema, *index, select, /*scans=*/ranges->size() == 1 && ranges->front().end.empty());
   if (!plan) co_return Fail(std::move(plan.error()));
   const uint64_t hash =
       HashOf(table::Encode(Bytes((*request)["Statement"].text()), select.where, plan->select.index_id), schema.id).low;
   std::optional<SelectPlace> place =
       (*request)["NextToken"] ? ReadToken<SelectPlace>((*request)["NextToken"].text(), hash) : SelectPlace();
-  if (!place) co_return Invalid("NextToken does not match request");
+  if (!place) co_return Invalid("Invalid NextToken");
 
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
   const Result<table::ItemPage> page = co_await ReadRanges(request, *table, *std::move(plan), *ranges, &*place);

@@ -1,5 +1,6 @@
 // The operations of DynamoDB Streams.
 #include <boost/json/serialize.hpp>
+#include <numeric>
 
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/item_json.h"
@@ -87,12 +88,36 @@ Result<table::StreamPosition> StartOfIterator(const Request& request, const tabl
   const Parameter number = request["SequenceNumber"];
   if (type.ends_with("NUMBER") == !number)
     return Invalid("SequenceNumber {} for the ShardIteratorType {}", number ? "is not allowed" : "is required", type);
-  if (type == "TRIM_HORIZON") return {};
+  if ((type == "AT_TIMESTAMP") == !request["Timestamp"])
+    return Invalid("Timestamp and the ShardIteratorType AT_TIMESTAMP require each other");
+  if (std::cmp_greater(request["Timestamp"].number(), request.now() / 1'000'000))
+    return Invalid("The Timestamp is in the future");
+  if (type == "TRIM_HORIZON" || type == "AT_TIMESTAMP") return {};
   std::optional<table::StreamPosition> from = number ? PositionOf(number.text()) : bounds.last;
   if (!from || *from > bounds.last) return Invalid("Invalid SequenceNumber for the shard");
   if (type != "AT_SEQUENCE_NUMBER") ++from->count;
   if (*from != table::StreamPosition() && *from <= bounds.last_trimmed) return TrimmedData();
   return *from;
+}
+
+// Bisects the versions of the shard for the first record of that second or a later one.
+Async<Result<table::StreamPosition>> FindSecond(Request* request, table::ShardCursor cursor, table::ShardBounds bounds,
+                                                int64_t second) {
+  if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
+  table::StreamPosition found;
+  for (uint64_t low = bounds.last_trimmed.version, high = bounds.last.version + 1; low < high;) {
+    const uint64_t middle = std::midpoint(low, high);
+    cursor.from = {middle == bounds.last_trimmed.version ? 0 : middle};
+    const Result<table::ShardPage> page = co_await request->tables->ReadShard(cursor, 1);
+    if (!page) co_return Fail(page.error());
+    if (page->trimmed ||
+        (!page->records.empty() && std::cmp_less(page->records.front().second.written_us / 1'000'000, second))) {
+      found.version = low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  co_return found;
 }
 
 void WriteRecord(const Request& request, const table::Stream& stream, uint32_t shard, table::StreamPosition position,
@@ -182,15 +207,18 @@ Async<Answer> GetShardIterator(Request* request) {
     co_return Fail(Errc::kNotFound, "Requested resource not found: Shard does not exist");
   const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(entry->stream.id, shard);
   if (!bounds) co_return Fail(bounds.error());
-  const Result<table::StreamPosition> from = StartOfIterator(*request, *bounds);
+  table::ShardCursor cursor{entry->table, entry->stream.label, shard};
+  Result<table::StreamPosition> from = StartOfIterator(*request, *bounds);
+  if (const Parameter time = (*request)["Timestamp"]; from && time)
+    from = co_await FindSecond(request, cursor, *bounds, time.number());
   if (!from) co_return Fail(from.error());
-  co_return fmt::format(R"({{"ShardIterator":"{}"}})",
-                        IteratorAt(*request, {entry->table, entry->stream.label, shard, *from}));
+  cursor.from = *from;
+  co_return fmt::format(R"({{"ShardIterator":"{}"}})", IteratorAt(*request, std::move(cursor)));
 }
 
 Async<Answer> GetRecords(Request* request) {
   std::optional<ShardIterator> iterator = ReadToken<ShardIterator>((*request)["ShardIterator"].text());
-  if (!iterator || !table::IsValidName(iterator->cursor.table)) co_return Invalid("Invalid ShardIterator");
+  if (!iterator || !table::IsValidName(iterator->cursor.table)) co_return Invalid("Invalid shard iterator");
   table::ShardCursor& cursor = iterator->cursor;
   if (Status allowed = request->Authorize(Permission::kReadItems, cursor.table); !allowed)
     co_return Fail(std::move(allowed.error()));

@@ -16,27 +16,41 @@ namespace {
 // A transaction counts each read and write twice.
 constexpr uint32_t kUnitsInTransaction = 2;
 
-class DistinctItems {
- public:
-  Status Add(const table::Table& table, std::string_view item) {
-    if (names_.insert(table.layout.NameOf(table.schema(), nullptr, item)).second) return {};
-    return Invalid("Transaction request cannot include multiple operations on one item");
-  }
-
- private:
-  std::set<std::optional<table::KeyName>> names_;
-};
-
-tl::unexpected<Error> Cancelled(const std::vector<Status>& reasons) {
+tl::unexpected<Error> Cancelled(const std::vector<Status>& reasons, Errc code = Errc::kConflict) {
   std::string codes, list = "[";
   for (const Status& reason : reasons) {
     codes.append(codes.empty() ? "" : ", ").append(reason ? "None" : CodeOf(reason.error()));
     *Next(&list) += reason ? R"({"Code":"None"})" : ReasonJson(reason.error());
   }
-  return Fail({Errc::kConflict,
+  return Fail({code,
                fmt::format("Transaction cancelled, please refer cancellation reasons for specific reasons [{}]", codes),
                Effect::kNone, Exception{"TransactionCanceledException", {}, std::move(list += ']')}});
 }
+
+// As on AWS, a key that does not fit the schema cancels the transaction, and all other faults refuse it.
+class ItemChecks {
+ public:
+  // `valid`: the outcome of the check of this item alone.
+  void Add(const table::Table& table, std::string_view item, bool only_key, Status valid) {
+    if (valid && !names_.insert(table.layout.NameOf(table.schema(), nullptr, item)).second)
+      valid = Invalid("Transaction request cannot include multiple operations on one item");
+    const bool cancels =
+        !valid && valid.error().code == Errc::kInvalidArgument && !HasKeyTypes(table.schema(), item, only_key);
+    if (!cancels && accepted_) accepted_ = valid;
+    reasons_.push_back(std::move(valid));
+  }
+
+  Status Outcome() const {
+    return !accepted_ || std::ranges::all_of(reasons_, &Status::has_value)
+               ? accepted_
+               : Cancelled(reasons_, Errc::kInvalidArgument);
+  }
+
+ private:
+  std::set<std::optional<table::KeyName>> names_;
+  std::vector<Status> reasons_;
+  Status accepted_;
+};
 
 size_t SizeOfWrite(const table::WriteItem& write) {
   size_t size = table::ItemSize(write.item);
@@ -47,15 +61,14 @@ size_t SizeOfWrite(const table::WriteItem& write) {
 }
 
 Async<Status> AdmitWrites(Request* request, std::span<const table::TableWrite> writes) {
-  DistinctItems distinct;
+  ItemChecks checks;
   size_t size = 0, returned = 0;
   for (const auto& [table, write] : writes) {
-    Status valid = CheckWrite(*request, *table, write);
-    if (valid) valid = distinct.Add(*table, write.item);
-    if (!valid) co_return valid;
+    checks.Add(*table, write.item, write.kind != table::WriteItem::Kind::kPut, CheckWrite(*request, *table, write));
     size += SizeOfWrite(write);
     returned += write.returns_on_failure ? table::kItemSizeMax : 0;
   }
+  if (Status valid = checks.Outcome(); !valid) co_return valid;
   if (size > table::kTransactionSizeMax) co_return Fail(table::TransactionTooLarge());
   co_return co_await request->AwaitAtLeast(2 * returned);
 }
@@ -124,12 +137,10 @@ Async<Answer> WriteTogether(Request* request, std::vector<table::TableWrite> wri
 }
 
 Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, ShapeItem shape) {
-  DistinctItems distinct;
-  for (const table::TableGet& get : gets) {
-    Status valid = CheckKey(get.table->schema(), get.key);
-    if (valid) valid = distinct.Add(*get.table, get.key);
-    if (!valid) co_return Fail(std::move(valid.error()));
-  }
+  ItemChecks checks;
+  for (const table::TableGet& get : gets)
+    checks.Add(*get.table, get.key, /*only_key=*/true, CheckKey(get.table->schema(), get.key));
+  if (Status valid = checks.Outcome(); !valid) co_return Fail(std::move(valid.error()));
   auto items = co_await request->tables->GetTogether(gets, 2 * kSmallItemBytes);
   if (!items && items.error().code == Errc::kTooLarge) {
     if (Status room = co_await request->AwaitAtLeast(2 * table::kTransactionSizeMax); !room)
@@ -156,7 +167,7 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
     figures.Of(gets[i].table->definition.name)
         .AddRead(uint64_t{kUnitsInTransaction} * table::ReadUnits(got.size), /*consistent=*/true);
     *Next(&out) += '{';
-    if (got.item && !got.item->empty()) WriteItem(*got.item, Member("Item", &out));
+    if (got.item && (shape || !got.item->empty())) WriteItem(*got.item, Member("Item", &out));
     out += '}';
     if (got.size > kSmallItemBytes) co_await request->env->scope->Yield();
   }
@@ -168,8 +179,10 @@ Async<Answer> TransactWriteItems(Request* request) {
   std::vector<table::TableWrite> writes;
   for (const Parameter entry : (*request)["TransactItems"].elements()) {
     const auto is_given = [entry](const ShapeMember& action) { return static_cast<bool>(entry[action.name]); };
-    if (std::ranges::count_if(shapes::kOfTransactWrite, is_given) != 1)
-      co_return Invalid("TransactItems can only contain one of Check, Put, Update or Delete");
+    const ptrdiff_t actions = std::ranges::count_if(shapes::kOfTransactWrite, is_given);
+    if (actions == 0)
+      co_return Invalid("Invalid Request: TransactWriteRequest should contain Delete or Put or Update request");
+    if (actions > 1) co_return Invalid("TransactItems can only contain one of Check, Put, Update or Delete");
     const ShapeMember& action = *std::ranges::find_if(shapes::kOfTransactWrite, is_given);
     Result<table::WriteItem> write = ReadWrite(action.name, entry[action.name], action.shape->members);
     if (!write) co_return Fail(std::move(write.error()));

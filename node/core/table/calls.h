@@ -304,12 +304,10 @@ struct StreamRecord {
   enum class Event : uint8_t { kInsert, kModify, kRemove, kExpire };
 
   Event event = Event::kInsert;
-  WallMicros written_us = 0;
   Item key, new_image, old_image;
+  WallMicros written_us = 0;  // To the shard, so the times of a shard ascend. The object stores it.
 
-  static auto Fields(auto& self) {
-    return std::tie(self.event, self.written_us, self.key, self.new_image, self.old_image);
-  }
+  static auto Fields(auto& self) { return std::tie(self.event, self.key, self.new_image, self.old_image); }
 };
 
 // Deletes the first records of the page that have this age both at `now` and by the leader's clock. Its key is the

@@ -210,8 +210,7 @@ class ProcedureRun {
                         : expires              ? Event::kExpire
                         : change->item.empty() ? Event::kRemove
                                                : Event::kModify;
-    const StreamRecord record{event, view_->now(),
-                              Project(old.empty() ? change->item : old, KeyPaths(schema_, nullptr)),
+    const StreamRecord record{event, Project(old.empty() ? change->item : old, KeyPaths(schema_, nullptr)),
                               stream->has_new_images ? change->item : "", Item(stream->has_old_images ? old : "")};
     const KeyName shard = layout_.Shard(stream->id, PrefixOfKey(change->key) * stream->shards / kPrefixes);
     change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});

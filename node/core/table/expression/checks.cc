@@ -107,6 +107,10 @@ std::string FaultOfOperands(const Expression& expression, Op op, std::span<const
     if (operands[i].op == Op::kConstant && !TakesType(op, constant(i).type))
       return WrongOperandType(op, constant(i).type);
   }
+  if (op == Op::kHasType && operands[1].op == Op::kConstant && constant(1).type == Type::kString &&
+      !TypeNamed(constant(1).payload))
+    return fmt::format("Invalid attribute type name found; type: {}, valid types: {{N,BS,L,B,NULL,M,S,SS,NS,BOOL}}",
+                       constant(1).payload);
   if (op == Op::kBetween && operands[1].op == Op::kConstant && operands[2].op == Op::kConstant)
     return FaultOfBounds(constant(1), constant(2));
   if (op != Op::kContains || operands[0].op != Op::kPath || operands[1].op != Op::kPath) return "";

@@ -53,6 +53,10 @@ Result<Alternatives> OfComparison(const KeySchema& key, const Expression& where,
   Alternatives each;
   for (const Instruction& operand : std::span(operands).subspan(1)) {
     const Value value = where.constants[operand.argument];
+    if (!IsScalar(value.type))
+      return Fail(Errc::kInvalidArgument,
+                  fmt::format("Key value must be of type S, N, or B. Key name: {}, Key type: {}", attribute->name,
+                              TypeName(value.type)));
     if (value.type != attribute->type)
       return Fail(Errc::kInvalidArgument,
                   "Key attribute's data type should match its data type in table's schema: Key " + attribute->name);
@@ -191,7 +195,7 @@ Result<Item> KeyOfWhere(const Schema& schema, const Expression& where) {
   return key;
 }
 
-Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement) {
+Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement, bool in_transaction) {
   using enum WriteItem::Kind;
   const WriteItem::Kind kind = statement.kind == Statement::Kind::kInsert   ? kPut
                                : statement.kind == Statement::Kind::kUpdate ? kUpdate
@@ -202,12 +206,13 @@ Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement) {
   if (item->empty() && kind != kPut)
     return Fail(Errc::kInvalidArgument, "Where clause does not contain a mandatory equality on all key attributes");
   WriteItem write{kind, *std::move(item), std::move(statement.where), std::move(statement.update), statement.returns};
-  // An INSERT needs an absent item, and a DELETE of an absent item succeeds.
-  if (kind == kPut || kind == kDelete) {
+  // An INSERT needs an absent item. A DELETE of an absent item succeeds, unless a transaction relies on its condition.
+  const bool is_relied_on = in_transaction && write.condition.paths.size() > schema.key.size();
+  if (kind == kPut || (kind == kDelete && !is_relied_on)) {
     write.condition.AddPath({{schema.key.front().name}});
     write.condition.Add(Op::kNotExists, 1);
+    if (kind == kDelete) write.condition.Add(Op::kOr, 2);
   }
-  if (kind == kDelete) write.condition.Add(Op::kOr, 2);
   return write;
 }
 

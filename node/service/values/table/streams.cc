@@ -126,6 +126,7 @@ Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uin
     for (const Record& stored : std::span(found->records).subspan(1)) {
       Result<StreamRecord> record = Decode<StreamRecord>(stored.value);
       if (!record) co_return Fail(std::move(record.error()));
+      record->written_us = stored.written_us;
       page.next = page.records.emplace_back(PositionInShard(stored.key), *std::move(record)).first;
       ++page.next->count;
       bytes += stored.value.size();
