@@ -141,7 +141,8 @@ def show_neighbours(store: Store, _: float) -> None:
 def show_import(store: Store, folder: str) -> None:
     """The batches also go to one collection, and through as many connections as the import has."""
     batches = dataclasses.replace(store, endpoints=store.endpoints[:1])
-    rate = BATCH * batches.run(0, "--no-load", "--seconds", "10", "--connections", "16", "--batch", str(BATCH), "--bucket", "batches")["writes"]["count"] / 10
+    outcome = batches.run(0, "--no-load", "--seconds", "10", "--connections", "16", "--batch", str(BATCH), "--bucket", "batches")
+    rate = BATCH * outcome["writes"]["count"] / 10
     seconds, mib = run_ctl(store, "import", folder, "--table", "imported")
     print(f"the import writes {items_in(folder) / seconds:,.0f} items a second in {mib} MiB, and BatchWriteItem {rate:,.0f}", flush=True)
 
@@ -180,4 +181,9 @@ def show_memory(store: Store, folder: str) -> None:
 
 
 # By row. Each gets the rate of the row's writes.
-FURTHER_FIGURES = {"table": show_costs_of_empty_tables, "table-index": show_index_delay, "table-transaction": show_neighbours, "query-million": show_large_table}
+FURTHER_FIGURES = {
+    "table": show_costs_of_empty_tables,
+    "table-index": show_index_delay,
+    "table-transaction": show_neighbours,
+    "query-million": show_large_table,
+}

@@ -77,11 +77,13 @@ class Tables(unittest.TestCase):
             ("PutItem", {"Item": key()}, {"write"}), ("UpdateItem", {"Key": key()}, {"write"}), ("DeleteItem", {"Key": key()}, {"write"}),
             ("DeleteItem", {"Key": key(), "ReturnValues": "ALL_OLD"}, set()), ("DescribeTable", {}, {"read", "write", "manage"}),
             ("BatchWriteItem", {"RequestItems": {"granted": put, self.table: put}}, set()), ("UpdateTable", {"TableClass": "STANDARD"}, {"manage"}),
-            ("TransactGetItems", {"TransactItems": [{"Get": one}]}, {"read"}), ("TransactWriteItems", {"TransactItems": [{"Delete": one}]}, {"write"}),
+            ("TransactGetItems", {"TransactItems": [{"Get": one}]}, {"read"}),
+            ("TransactWriteItems", {"TransactItems": [{"Delete": one}]}, {"write"}),
             ("TransactWriteItems", {"TransactItems": [{"Delete": one | {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}}]}, set()),
             ("ExecuteStatement", {"Statement": f"SELECT * {where}"}, {"read"}), ("ExecuteStatement", {"Statement": f"DELETE {where}"}, {"write"}),
             ("ExecuteStatement", {"Statement": f"DELETE {where} RETURNING ALL OLD *"}, set()),
             ("BatchExecuteStatement", {"Statements": inserts}, set()), ("ExecuteTransaction", {"TransactStatements": inserts}, set()),
+            ("BatchExecuteStatement", {"Statements": [inserts[0], {"Statement": f"DELETE {where} RETURNING ALL OLD *"}]}, set()),
             ("GetRecords", {"ShardIterator": self.node.iterators("granted")[0]}, {"read"}),
         ):  # fmt: skip
             for name in ("read", "write", "manage"):
@@ -114,6 +116,23 @@ class Tables(unittest.TestCase):
         self.assertEqual([len(each) for each in self.call("TransactGetItems", TransactItems=gets)["Responses"]], [1] * 10 + [0])
         self.call("TransactWriteItems", TransactItems=puts[10:])
         self.assertIn("4 MB", self.send("TransactGetItems", TransactItems=gets)["message"])
+        updates = [{"Update": each["Get"] | {"UpdateExpression": "SET w = s"}} for each in gets]
+        self.assertIn("4 MB", self.send("TransactWriteItems", TransactItems=updates)["message"])
+
+    def test_the_parts_of_a_request_share_its_limits(self) -> None:
+        wide = {
+            "TableName": self.table,
+            "ProjectionExpression": ",".join(f"#a[{n}]" for n in range(150)),
+            "ExpressionAttributeNames": {"#a": "a" * 200},
+        }
+        self.assertIn(
+            "too many attributes", self.send("TransactGetItems", TransactItems=[{"Get": wide | {"Key": key(n)}} for n in range(100)])["message"]
+        )
+        for number in range(4):
+            self.call("PutItem", Item=key(number) | {"v": {"L": [{"NULL": True}] * 19_000}})
+        for operators, error in ((200, "too often"), (300, "500 operators")):
+            select = f"SELECT s FROM {self.table} WHERE ({' OR '.join(['contains(v, 1)'] * operators)}) AND p = 'a' AND s = "
+            self.assertIn(error, self.send("ExecuteTransaction", TransactStatements=[{"Statement": select + n} for n in "0123"])["message"])
 
     def test_an_iterator_goes_on_at_any_node_from_its_place(self) -> None:
         self.node.call("CreateTable", **with_stream("followed", 1, p="S", s="N"))

@@ -105,8 +105,8 @@ class TableClient:
 
     def iterators(self, table: str, kind: str = "TRIM_HORIZON", **more: object) -> list[str]:
         stream = self.stream(table)
-        return [self.call("GetShardIterator", StreamArn=stream["StreamArn"], ShardId=shard["ShardId"], ShardIteratorType=kind, **more)["ShardIterator"]
-                for shard in stream["Shards"]]  # fmt: skip
+        more |= {"StreamArn": stream["StreamArn"], "ShardIteratorType": kind}
+        return [self.call("GetShardIterator", ShardId=shard["ShardId"], **more)["ShardIterator"] for shard in stream["Shards"]]
 
     def records(self, *iterators: str, limit: int = 1000) -> Iterator[Json]:
         """Those that have arrived."""

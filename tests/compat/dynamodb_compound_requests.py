@@ -68,6 +68,7 @@ class CompoundRequests(Requests):
         """Turns the placeholders and functions of expressions into those of PartiQL."""
         values, parameters = self.placeholders().get("ExpressionAttributeValues", {}), []
         text = re.sub(r"attribute_(not_)?exists\((.*?)\)", lambda found: f"{found[2]} IS {'' if found[1] else 'NOT '}MISSING", text)
+        text = re.sub(r"contains\(([^,]*), (:v\d+)\)", lambda found: f"{found[1]} = {found[2]}" if "B" in values[found[2]] else found[0], text)
         text = re.sub(r"#(\w+)", r'"\1"', re.sub(r" IN \((.*?)\)", r" IN [\1]", text))
         text = re.sub(r":v\d+", lambda found: self.operand(values[found[0]], parameters), text)
         return {"Statement": text} | ({"Parameters": parameters} if parameters else {})
@@ -107,12 +108,18 @@ class CompoundRequests(Requests):
         listed = f"{key[0]} IN ({self.constant(self.value_of(key[0]))}, {self.constant(self.value_of(key[0]))})"
         ordered = query if index else f"{query} ORDER BY {key[-1]} {self.pick(['ASC', 'DESC'])}"
         where = self.pick(["", self.condition(), query, ordered, f"{query} AND ({self.condition()})", f"{query} OR {other}", listed])
-        return self.select(where, index) | self.perhaps(Limit=[2, 5, 100], ConsistentRead=[False, index != "global"]) | self.perhaps(0.02, NextToken=["next"])
+        return (
+            self.select(where, index)
+            | self.perhaps(Limit=[2, 5, 100], ConsistentRead=[False, index != "global"])
+            | self.perhaps(0.02, NextToken=["next"])
+        )
 
     def compound(self, operation: str) -> Json:
         keys, reads = self.distinct_keys()[:3], self.chance(0.4)
         if operation == "TransactWriteItems":
-            return self.with_token(operation, {"TransactItems": list(map(self.transact_write, keys))} | self.perhaps(ReturnItemCollectionMetrics=["SIZE"]))
+            return self.with_token(
+                operation, {"TransactItems": list(map(self.transact_write, keys))} | self.perhaps(ReturnItemCollectionMetrics=["SIZE"])
+            )
         if operation == "TransactGetItems":
             return {"TransactItems": [{"Get": {"TableName": self.table, "Key": key} | self.projection(False) | self.placeholders()} for key in keys]}
         if operation == "ExecuteStatement":

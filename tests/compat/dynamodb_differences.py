@@ -23,7 +23,9 @@ GOES_ON = "^(ok$|ConditionalCheckFailed|ResourceNotFound|ResourceInUse|Duplicate
 UNDEFINED = "used in (expression|the document path) is not defined"
 OF_THE_ITEM = "(38 significant|Number overflow|invalid for update|incorrect data type|does not exist in the item|Index Key|index key)"
 WITHOUT_EFFECT = ("OnDemandThroughput", "ProvisionedThroughput", "SSEDescription")
-BAD_STATEMENT = "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name)"
+BAD_STATEMENT = (
+    "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name)"
+)
 # Dynoxide makes these checks in some places only.
 PARTLY_CHECKED = "(" + "|".join([
     "set  may not be empty", "sets should not be empty", "contains duplicates", "AttributeValue is empty", "more than one datatypes",
@@ -31,6 +33,8 @@ PARTLY_CHECKED = "(" + "|".join([
     "is not valid for \\w+ AttributeValue type", "unused in expressions", UNDEFINED, "part of the key", "starting key",
     "failed to satisfy constraint", "(Provisioned|OnDemand)Throughput", "TimeToLive is already enabled",
     "attribute type name", "Incorrect operand type", "must not be empty", "cannot contain an empty", "no stream to disable", "has an enabled stream",
+    "StreamViewType must", "must both be specified", "can only be specified when using", "Invalid StreamArn", "SequenceNumber",
+    "filter attributes", "have no definition",
 ]) + ")"  # fmt: skip
 
 # The reason, and patterns for the store's answer and for that of Dynoxide.
@@ -63,6 +67,12 @@ OF_ERRORS = [
      INVALID + "(does not project|Consistent reads)", "does not project|Strongly consistent"),
     ("a SELECT gets what a local index lacks, as a Query does; Dynoxide refuses it", "^ok$", "index local does not project"),
     ("Dynoxide refuses its own NextToken if a parameter is a map", "^ok$", "NextToken does not match"),
+    ("Dynoxide lacks AT_TIMESTAMP, and parameters within lists and maps", "", "Invalid ShardIteratorType: AT_TIMESTAMP|not yet (fully )?supported"),
+    ("Dynoxide refuses a null that the store takes as an absent member", "", "invalid type: null"),
+    ("Dynoxide refuses to compare an attribute with itself", "", "first operand must be distinct"),
+    ("Dynoxide refuses an UpdateTable with only an empty or unknown setting", "", "At least one of ProvisionedThroughput"),
+    ("a key condition with two faults: another fault first", INVALID + "(Query condition missed|Key value must)", "starting key|Incorrect operand"),
+    ("a legacy condition without its values: another text", INVALID + "Invalid number of argument", "AttributeValueList must be used"),
     ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
@@ -103,6 +113,8 @@ def changes_only(records: list[Json]) -> list[Json]:
 
 
 def reason_for_streams(case: Case) -> str | None:
+    if case.operation == "ListStreams" and not case.request.get("TableName") and equal_without(case, "Streams", "LastEvaluatedStreamArn"):
+        return "Dynoxide does not list the streams of deleted tables"
     if case.operation == "DescribeStream" and equal_without(case, "KeySchema", "SequenceNumberRange"):
         return "Dynoxide describes a stream without its key schema, and gives an open shard an end"
     if case.operation in ("DescribeStream", "ListStreams") and re.search("ExclusiveStart|ShardFilter", str(case.request)):
@@ -120,8 +132,17 @@ def reason_for_streams(case: Case) -> str | None:
 
 
 def reason_for_compounds(case: Case) -> str | None:
-    if '."local"' in case.request.get("Statement", "") and local_index_lacks_attributes(case) and re.search("WHERE|SELECT [^*]", str(case.request)):
+    statement = case.request.get("Statement", "")
+    if '."local"' in statement and local_index_lacks_attributes(case) and re.search("WHERE|SELECT [^*]", str(case.request)):
         return "a SELECT gets what a local index lacks, as a Query does; Dynoxide takes it as missing"
+    if re.search(r"SELECT.*( OR | IN |NOT \()", statement, re.DOTALL) and equal_without(case, "ConsumedCapacity"):
+        return "a SELECT with alternatives: Dynoxide reads more, and charges for that"
+    if re.search(r"\[\d\].*MODIFIED", statement, re.DOTALL) and equal_without(case, "l", "m", "Item", "Items"):
+        return "MODIFIED of a list element: Dynoxide returns what has that place now; the store does as UpdateItem does"
+    if "ClientRequestToken" in case.request and "ReadCapacity" in str(case.ours) and equal_without(case, "ConsumedCapacity", "ItemCollectionMetrics"):
+        return "a repeated transaction: the store counts read units by the request, and Dynoxide by the items"
+    if case.operation == "Scan" and case.request.get("IndexName") == "local" and equal_without(case, "Table", "LocalSecondaryIndexes"):
+        return "Dynoxide charges some Scans of a local index to the table"
     if case.operation == "TransactWriteItems" and "ItemCollectionMetrics" not in case.theirs and equal_without(case, "ItemCollectionMetrics"):
         return "Dynoxide ignores ReturnItemCollectionMetrics of a transaction"
     if case.operation == "TransactGetItems" and "ProjectionExpression" in str(case.request) and equal_without(case, "pk", "sk"):
@@ -158,10 +179,20 @@ def parts_of(answer: Json) -> list[Json]:
         if part.get("Code", "None") != "None" else {}) for part in parts]  # fmt: skip
 
 
+def reason_for_part(case: Case, request: Json, ours: Json, theirs: Json) -> str | None:
+    if case.operation == "ExecuteTransaction" and request["Statement"].startswith("DELETE") and not ours and "Item" not in theirs:
+        return "the DELETE of an absent item succeeds, but Dynoxide blames it if another statement cancels the transaction"
+    return reason_for(Case("ExecuteStatement", request, ours, theirs, case.table))
+
+
 def reason_for_parts(case: Case) -> str | None:
+    if "error" in case.ours and all(
+        re.search("not match the schema|mismatch for key|Missing the key", str(each)) for each in (case.ours, case.theirs)
+    ):
+        return "a transaction with a wrong key: Dynoxide also tests the other items"
     requests = next(value for value in case.request.values() if isinstance(value, list))
     parts = zip(requests, parts_of(case.ours), parts_of(case.theirs), strict=True)
-    reasons = [reason_for(Case("ExecuteStatement", request, ours, theirs, case.table)) for request, ours, theirs in parts if ours != theirs]
+    reasons = [reason_for_part(case, request, ours, theirs) for request, ours, theirs in parts if ours != theirs]
     if not reasons and "'Error'" in str(case.ours):
         return "a failed statement of a batch: Dynoxide may charge for it, or leave out its table"
     return reasons[0] if reasons and all(reasons) else None
@@ -169,6 +200,8 @@ def reason_for_parts(case: Case) -> str | None:
 
 def reason_for(case: Case) -> str | None:
     lists = "Responses" if case.operation == "BatchExecuteStatement" else "CancellationReasons"
+    if lists == "Responses" and "error" in case.theirs and re.search("Serialization|ValidationError", str(case.ours.get(lists))):
+        return "a batch with a malformed parameter: the store fails that statement, and Dynoxide all"
     if lists in case.ours and lists in case.theirs:
         return reason_for_parts(case)
     if case.ours.get("error") == "DuplicateItemException" and equal_without(case, "Item"):

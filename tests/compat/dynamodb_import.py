@@ -77,7 +77,15 @@ class Transfers(unittest.TestCase):
         (data / "2.json.gz").unlink()
         for existing in ("keep", "replace"):
             printed = self.load("--existing", existing, code=1)
-            for part in ('line 2: item {"id":{"S":"seven"}}', "line 3", "line 4", "line 5", "its checksum", "2.json.gz", "Imported 2 items; 10 failed"):
+            for part in (
+                'line 2: item {"id":{"S":"seven"}}',
+                "line 3",
+                "line 4",
+                "line 5",
+                "its checksum",
+                "2.json.gz",
+                "Imported 2 items; 10 failed",
+            ):
                 self.assertIn(part, printed)
             self.assertCountEqual(self.node.scan(TableName=self.table), [item(1), item(2)])
 
@@ -100,7 +108,7 @@ class Transfers(unittest.TestCase):
             for _ in range(100):
                 source.call("PutItem", TableName=requests.table, Item=requests.item() | {"deep": deep})
             wanted = {index: normal(source.scan(TableName=requests.table, IndexName=index)) for index in (None, "local")}
-            self.assertEqual(self.ctl("import", url, "--rate", 20), f"Imported {len(wanted[None])} items")
+            self.assertRegex(self.ctl("import", url, "--rate", 20), f"Imported {len(wanted[None])} items$")
             self.assertEqual(self.ctl("import", url), f"Imported 0 items; {len(wanted[None])} already existed")
             self.assertIn("has the key id (N)", self.ctl("import", url, "--table", self.table, code=1))
         self.ctl("export", self.folder, "--table", requests.table)
@@ -108,7 +116,20 @@ class Transfers(unittest.TestCase):
         self.ctl("import", self.folder, "--table", "copy")
         for index, items in wanted.items():
             self.assertCountEqual(normal(self.node.scan(TableName="copy", IndexName=index)), items)
-        self.assertRegex(self.cluster.administer("table", "describe", "copy"), "(?s)on ends.*global, ACTIVE")
+        self.assertRegex(self.cluster.administer("table", "describe", "copy"), "(?s)on ends.*Index  global")
+
+    def test_items_that_are_older_than_an_index_and_do_not_fit_it_are_copied(self) -> None:
+        self.node.call("PutItem", TableName=self.table, Item=item(1, ""))
+        self.node.add_index(self.table, "by-text", text="S")
+        self.ctl("export", self.folder, "--table", self.table)
+        for printed in ("Imported 1 item", "1 already existed"):
+            self.assertIn(printed, self.ctl("import", self.folder / "manifest-summary.json", "--table", "older"))
+
+    def test_a_table_without_the_sort_key_stops_the_import(self) -> None:
+        write_export(self.folder / "full", [{"Item": item(1, text)} for text in "ab"])
+        self.assertIn("two items have the key", self.load("--existing", "replace", below="full", code=1))
+        write_export(self.folder / "later", [{"Keys": item(1), "NewImage": item(1)}], exportType="INCREMENTAL_EXPORT")
+        self.assertIn("in the source, but", self.load(below="later", code=1))
 
 
 def main() -> int:

@@ -48,7 +48,7 @@ class ExpressionReader {
 
   Result<Expressions> Read() {
     std::vector<std::string_view> legacy = NamesGiven(kLegacySources), modern = NamesGiven(kExpressionSources);
-    if (!legacy.empty() && !modern.empty()) {
+    if (!modern.empty() && (!legacy.empty() || Given("ConditionalOperator"))) {
       if (Given("ConditionalOperator"))
         legacy.insert(std::ranges::find(legacy, "KeyConditions"), "ConditionalOperator");
       return Invalid(

@@ -47,6 +47,7 @@ Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string 
 Async<bool> Request::MayBeOutdated(Errc code) {
   if (code != Errc::kInvalidArgument && code != Errc::kNotFound) co_return false;
   bool outdated = false;
+  path_bytes_ = 0;
   const std::vector<table::TablePtr> opened = std::exchange(opened_, {});
   for (const table::TablePtr& used : opened) {
     const Result<table::TablePtr> now = co_await tables->Load(used->definition.name);
@@ -78,6 +79,17 @@ Async<Status> Request::AwaitMemoryForJson(size_t bytes) {
   if (budget == nullptr || bytes <= 2 * memory_bytes_) co_return Status{};
   if (co_await json_memory_.Await(env->scope->executor(), std::min(bytes, budget->bytes_max() / 2))) co_return Status{};
   co_return Fail(Errc::kOverloaded, kTooManyBodies);
+}
+
+Status Request::HoldPaths(std::span<const table::Path> paths) {
+  constexpr size_t kCopies = 6, kBytesMax = 2u << 20;
+  for (const table::Path& path : paths) {
+    for (const table::PathStep& step : path) path_bytes_ += sizeof(step) + step.name.size();
+  }
+  if (path_bytes_ > kBytesMax) return Invalid("The expressions name too many attributes for so many items");
+  const size_t budget = env->limits.response_memory != nullptr ? env->limits.response_memory->bytes_max() : SIZE_MAX;
+  return path_memory_.Resize(std::min(kCopies * path_bytes_, budget / 2)) ? Status()
+                                                                          : Fail(Errc::kOverloaded, kTooManyBodies);
 }
 
 Status Request::GrowMemory(size_t bytes) {

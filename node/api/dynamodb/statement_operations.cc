@@ -16,7 +16,7 @@ namespace {
 
 using table::Statement;
 
-constexpr size_t kParametersMax = 4096, kParameterBytesMax = 2u << 20;
+constexpr size_t kShortStatementBytes = 2048, kParametersMax = 4096, kParameterBytesMax = 2u << 20;
 
 bool IsSelect(const Statement& statement) { return statement.kind == Statement::Kind::kSelect; }
 
@@ -32,13 +32,19 @@ Result<Statement> ReadStatement(Parameter given) {
   return table::ParseStatement(given["Statement"].text(), parameters);
 }
 
-Async<std::vector<Result<Statement>>> ReadStatements(Request* request, Parameter list) {
-  std::vector<Result<Statement>> statements;
+// `statements` outlives the call.
+Async<Status> ReadStatements(Request* request, Parameter list, std::vector<Result<Statement>>* statements) {
   for (const Parameter given : list.elements()) {
-    statements.push_back(ReadStatement(given));
-    co_await request->env->scope->Yield();
+    const Result<Statement>& read = statements->emplace_back(ReadStatement(given));
+    if (given["Statement"].text().size() + (read ? read->item.size() : 0) > kShortStatementBytes)
+      co_await request->env->scope->Yield();
+    if (!read) continue;
+    Status held = request->HoldPaths(read->where.paths);
+    if (held) held = request->HoldPaths(read->update.paths);
+    for (const auto& [name, path] : read->columns) held = held ? request->HoldPaths({&path, 1}) : held;
+    if (!held) co_return held;
   }
-  co_return statements;
+  co_return Status{};
 }
 
 bool MixesReadsAndWrites(const std::vector<Result<Statement>>& statements) {
@@ -66,7 +72,7 @@ Async<Result<table::TableWrite>> PlanWrite(Request* request, Parameter given, St
     co_return Invalid("RETURNING clause is not supported in ExecuteTransaction.");
   const auto table = co_await OpenTableOf(request, statement);
   if (!table) co_return Fail(table.error());
-  Result<table::WriteItem> write = WriteOfStatement((*table)->schema(), std::move(statement), in_transaction);
+  Result<table::WriteItem> write = WriteOfStatement((*table)->schema(), std::move(statement));
   if (!write) co_return Fail(std::move(write.error()));
   write->returns_on_failure = ReturnsOnFailure(given);
   co_return table::TableWrite{*table, *std::move(write)};
@@ -84,22 +90,33 @@ Async<Result<table::TableGet>> PlanGet(Request* request, const Statement* select
   co_return table::TableGet{*table, *std::move(key)};
 }
 
-Status SelectFrom(const Statement& select, std::optional<table::Item>* item) {
+// `work`: of all statements of the request, which run in one turn.
+Status SelectFrom(const Statement& select, std::optional<table::Item>* item, uint64_t* work) {
   if (!*item) return {};
-  return Holds(select.where, **item).map([&](bool holds) {
+  if (*work > table::kWorkOfAnItemMax) return Fail(table::TooMuchWork());
+  return Holds(select.where, **item, work).map([&](bool holds) {
     *item = holds ? std::optional(RowOf(select, **item)) : std::nullopt;
   });
 }
 
+// What the statements of one request add up.
+struct StatementTotals {
+  TableFigures figures;
+  uint64_t work = 0;
+  size_t answer_bytes = 0;
+};
+
 // Returns what the statement selects or returns. The pointers outlive the call.
-Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Statement* statement, Capacity* capacity) {
+Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Statement* statement,
+                                                    StatementTotals* totals) {
+  Capacity* const capacity = &totals->figures.Of(statement->table);
   if (IsSelect(*statement)) {
     Result<table::TableGet> get = co_await PlanGet(request, statement);
     if (!get) co_return Fail(std::move(get.error()));
     Result<table::Got> got = co_await GetAlone(request, *std::move(get));
     if (!got) co_return Fail(std::move(got.error()));
     capacity->AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());
-    co_return SelectFrom(*statement, &got->item).map([&got] { return std::move(got->item); });
+    co_return SelectFrom(*statement, &got->item, &totals->work).map([&got] { return std::move(got->item); });
   }
   Result<table::TableWrite> write = co_await PlanWrite(request, request->body, *statement);
   if (!write) co_return Fail(std::move(write.error()));
@@ -110,11 +127,19 @@ Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Stat
   co_return written->attributes.empty() ? std::nullopt : std::optional(std::move(written->attributes));
 }
 
-// Returns what refuses the whole batch: a missing permission, or two statements for one item.
-Async<Status> CheckBatch(Request* request, std::span<const Result<Statement>> statements) {
+// Returns what refuses the whole batch: a missing permission, two statements for one item, or no memory.
+Async<Status> AdmitBatch(Request* request, std::span<const Result<Statement>> statements) {
   std::set<table::KeyName> names;
-  for (const Result<Statement>& statement : statements) {
+  size_t returned = 0;
+  for (size_t i = 0; i < statements.size(); ++i) {
+    const Result<Statement>& statement = statements[i];
     if (!statement) continue;
+    if (IsSelect(*statement) || statement->returns != table::WriteItem::Returns::kNone ||
+        ReturnsOnFailure((*request)["Statements"].elements()[i])) {
+      if (Status allowed = request->Authorize(Permission::kReadItems, TableNameIn(statement->table)); !allowed)
+        co_return allowed;
+      returned += table::kItemSizeMax;
+    }
     const auto table = co_await OpenTableOf(request, *statement);
     if (!table && table.error().code != Errc::kNotFound && table.error().code != Errc::kInvalidArgument)
       co_return Fail(table.error());
@@ -123,28 +148,26 @@ Async<Status> CheckBatch(Request* request, std::span<const Result<Statement>> st
     const auto name = (*table)->layout.NameOf((*table)->schema(), nullptr, key.empty() ? statement->item : key);
     if (name && !names.insert(*name).second) co_return Invalid("Provided list of item keys contains duplicates");
   }
-  co_return Status{};
+  co_return co_await request->AwaitAtLeast(returned);
 }
 
 // A statement of a batch fails alone, so it is a request of its own. The pointers outlive the call.
-Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement> statement, TableFigures* figures,
-                              size_t* answer_bytes) {
+Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement> statement, StatementTotals* totals) {
   if (!statement) co_return fmt::format(R"({{"Error":{}}})", ReasonJson(statement.error()));
   Request request(*batch, given);
-  Capacity* const capacity = &figures->Of(statement->table);
-  auto item = co_await RunOnItem(&request, &*statement, capacity);
+  auto item = co_await RunOnItem(&request, &*statement, totals);
   if (!item && co_await request.MayBeOutdated(item.error().code))
-    item = co_await RunOnItem(&request, &*statement, capacity);
+    item = co_await RunOnItem(&request, &*statement, totals);
 
   const Exception* const exception = item ? nullptr : item.error().As<Exception>();
   const size_t bytes = MeasureJson(table::AsMap(item && *item          ? **item
                                                 : exception != nullptr ? std::string_view(exception->item)
                                                                        : ""));
-  if (bytes > 0 && (*answer_bytes > kBatchAnswerBytesMax || !batch->GrowMemory(*answer_bytes + bytes))) {
+  if (bytes > 0 && (totals->answer_bytes > kBatchAnswerBytesMax || !batch->GrowMemory(totals->answer_bytes + bytes))) {
     item = Fail(item && !IsSelect(*statement) ? Errc::kTimeout : Errc::kOverloaded,
                 "The answer of the batch has no room for the item");
   } else {
-    *answer_bytes += bytes;
+    totals->answer_bytes += bytes;
   }
   std::string out = "{";
   if (!item) *Member("Error", &out) += ReasonJson(item.error());
@@ -194,7 +217,7 @@ Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr tabl
     const Result<table::ItemPage> page = co_await request->tables->Read(table, plan);
     if (!page) co_return Fail(page.error());
     all.selected.items += page->selected.items;
-    all.selected.size += kBytesOfAReadUnit * table::ReadUnits(page->selected.size);
+    all.selected.size += page->selected.size;
     all.selected.work += page->selected.work;
     all.item_units += page->item_units;
     if (page->selected.through) {
@@ -259,44 +282,40 @@ Async<Answer> ExecuteStatement(Request* request) {
   if (!statement) co_return Fail(std::move(statement.error()));
   if (IsSelect(*statement)) co_return co_await SelectPage(request, *std::move(statement));
   if ((*request)["NextToken"]) co_return Invalid("NextToken is only valid for SELECT statements");
-  Capacity capacity;
-  const auto item = co_await RunOnItem(request, &*statement, &capacity);
+  StatementTotals totals{TableFigures(request)};
+  const auto item = co_await RunOnItem(request, &*statement, &totals);
   if (!item) co_return Fail(item.error());
   std::string out = R"({"Items":[)";
   if (*item) WriteItem(**item, &out);
-  capacity.Report(*request, statement->table, &(out += ']'));
+  totals.figures.Of(statement->table).Report(*request, statement->table, &(out += ']'));
   co_return std::move(out += '}');
 }
 
 Async<Answer> BatchExecuteStatement(Request* request) {
   const Parameter given = (*request)["Statements"];
-  std::vector<Result<Statement>> statements = co_await ReadStatements(request, given);
+  std::vector<Result<Statement>> statements;
+  if (Status read = co_await ReadStatements(request, given, &statements); !read)
+    co_return Fail(std::move(read.error()));
   if (MixesReadsAndWrites(statements))
     co_return Invalid("Read and write requests together in the same batch is not supported.");
-  if (Status valid = co_await CheckBatch(request, statements); !valid) co_return Fail(std::move(valid.error()));
-  size_t returned = 0;
-  for (size_t i = 0; i < statements.size(); ++i) {
-    const bool returns =
-        statements[i] && (IsSelect(*statements[i]) || statements[i]->returns != table::WriteItem::Returns::kNone);
-    if (returns || ReturnsOnFailure(given.elements()[i])) returned += table::kItemSizeMax;
-  }
-  if (Status room = co_await request->AwaitAtLeast(returned); !room) co_return Fail(std::move(room.error()));
-  TableFigures figures(request);
-  size_t answer_bytes = 0;
+  if (Status valid = co_await AdmitBatch(request, statements); !valid) co_return Fail(std::move(valid.error()));
+  StatementTotals totals{TableFigures(request)};
   std::vector<Async<std::string>> runs;
   for (Result<Statement>& statement : statements)
-    runs.push_back(RunInBatch(request, given.elements()[runs.size()], std::move(statement), &figures, &answer_bytes));
+    runs.push_back(RunInBatch(request, given.elements()[runs.size()], std::move(statement), &totals));
   const std::vector<std::string> responses = co_await AwaitAll(request->env->scope, std::move(runs));
   std::string out = R"({"Responses":[)";
-  out.reserve(JsonBytesFor(answer_bytes));
+  out.reserve(JsonBytesFor(totals.answer_bytes));
   for (const std::string& response : responses) *Next(&out) += response;
-  figures.Report(&(out += ']'));
+  totals.figures.Report(&(out += ']'));
   co_return std::move(out += '}');
 }
 
 Async<Answer> ExecuteTransaction(Request* request) {
   const Parameter given = (*request)["TransactStatements"];
-  std::vector<Result<Statement>> statements = co_await ReadStatements(request, given);
+  std::vector<Result<Statement>> statements;
+  if (Status read = co_await ReadStatements(request, given, &statements); !read)
+    co_return Fail(std::move(read.error()));
   if (MixesReadsAndWrites(statements))
     co_return Invalid("ExecuteTransaction API does not support both read and write operations in the same request.");
   std::vector<table::TableGet> gets;
@@ -314,8 +333,9 @@ Async<Answer> ExecuteTransaction(Request* request) {
     }
   }
   if (gets.empty()) co_return co_await WriteTogether(request, std::move(writes));
-  const ShapeItem select = [&statements](size_t i, std::optional<table::Item>* item) {
-    return SelectFrom(*statements[i], item);
+  uint64_t work = 0;
+  const ShapeItem select = [&](size_t i, std::optional<table::Item>* item) {
+    return SelectFrom(*statements[i], item, &work);
   };
   co_return co_await GetTogether(request, std::move(gets), select);
 }

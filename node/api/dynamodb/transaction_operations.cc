@@ -186,6 +186,9 @@ Async<Answer> TransactWriteItems(Request* request) {
     const ShapeMember& action = *std::ranges::find_if(shapes::kOfTransactWrite, is_given);
     Result<table::WriteItem> write = ReadWrite(action.name, entry[action.name], action.shape->members);
     if (!write) co_return Fail(std::move(write.error()));
+    for (const table::Expression* expression : {&write->condition, &write->update}) {
+      if (Status held = request->HoldPaths(expression->paths); !held) co_return Fail(std::move(held.error()));
+    }
     const std::string name(TableNameIn(entry[action.name]["TableName"].text()));
     const auto table = co_await request->Open(
         write->kind == table::WriteItem::Kind::kCheck ? request->PermissionToCheck(name) : Permission::kWriteItems,
@@ -204,6 +207,7 @@ Async<Answer> TransactGetItems(Request* request) {
     if (!key) co_return Fail(std::move(key.error()));
     Result<Expressions> expressions = ReadExpressions(entry["Get"], shapes::kOfGet);
     if (!expressions) co_return Fail(std::move(expressions.error()));
+    if (Status held = request->HoldPaths(expressions->projection.paths); !held) co_return Fail(std::move(held.error()));
     const auto table =
         co_await request->Open(Permission::kReadItems, std::string(TableNameIn(entry["Get"]["TableName"].text())));
     if (!table) co_return Fail(table.error());

@@ -14,6 +14,7 @@
 #include "common/base/bytes.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
+#include "node/core/table/item/value.h"
 #include "tools/dynamoctl/output_file.h"
 
 namespace dynamo::ctl {
@@ -67,12 +68,15 @@ Result<json::value> ReadDocumentFile(const fs::path& path) {
 }
 
 std::optional<uint64_t> ItemCountIn(const json::value& manifest) {
-  return IntegerIn<uint64_t>(json::serialize(MemberOf(manifest, "itemCount")));
+  boost::system::error_code error;
+  const auto count = MemberOf(manifest, "itemCount").to_number<uint64_t>(error);
+  return error ? std::nullopt : std::optional(count);
 }
 
 Result<fs::path> FindExport(const fs::path& folder) {
   constexpr int kLevelsMax = 4;
   if (IsThere(folder / kSummaryName)) return folder;
+  if (IsManifest(folder)) return folder.parent_path();
   std::set<std::string> found;
   std::error_code error;
   for (fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied, error), end;
@@ -112,13 +116,17 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
 }
 
 Result<ItemChange> ChangeOfLine(std::string_view line, bool incremental, const std::string& origin) {
+  // Parsed values take many times the memory of their text. A line has at most two items.
+  if (line.size() > table::kItemSizeMax && std::cmp_greater(std::ranges::count(line, ','), 3 * table::kItemSizeMax))
+    return Fail(Errc::kCorrupt, origin + "it has more values than an item can have");
   Result<json::value> record = ParseDocument(line);
   if (!record) return Fail(Errc::kCorrupt, origin + record.error().message);
   const bool deletes = incremental && !record->get_object().contains("NewImage");
   const char* const member = deletes ? "Keys" : incremental ? "NewImage" : "Item";
   if (!MemberOf(*record, member).is_object())
     return Fail(Errc::kCorrupt, fmt::format("{}it lacks the object {}", origin, member));
-  return ItemChange{std::move(record->get_object()[member]), deletes, origin};
+  json::value key = MemberOf(*record, "Keys");
+  return ItemChange{std::move(record->get_object()[member]), deletes, origin, std::move(key)};
 }
 
 Status WriteWhole(const fs::path& path, const std::string& text) {
@@ -131,6 +139,8 @@ Status WriteWhole(const fs::path& path, const std::string& text) {
 std::string TimeOfManifest() { return fmt::format("{:%FT%T}.000Z", fmt::gmtime(std::time(nullptr))); }
 
 }  // namespace
+
+bool IsManifest(const fs::path& path) { return path.filename() == kSummaryName || path.filename() == kFilesName; }
 
 Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
   const Result<fs::path> found = FindExport(folder);

@@ -23,7 +23,8 @@ struct ExportManifest {
   boost::json::value definition;  // Only dynamoctl exports one.
 };
 
-// `folder` has the manifests, or has exactly one export somewhere below.
+bool IsManifest(const std::filesystem::path& path);
+// `folder` is a manifest, has the manifests, or has exactly one export somewhere below.
 Result<ExportManifest> ReadExportManifest(const std::filesystem::path& folder);
 
 // Checks the file, and then passes on each line, or why that line is invalid, while `take` returns true.

@@ -4,6 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "common/base/hash.h"
 #include "node/core/table/item/number.h"
 
 namespace dynamo::ctl {
@@ -63,11 +64,31 @@ ItemWriter::ItemWriter(const Settings* settings, const TableAddress* target, con
 }
 
 Status ItemWriter::Add(ItemChange change, double share) {
+  if (state_) state_ = CheckKey(change);
+  if (!state_) return state_;
   progress_.Step(share);
   batch_bytes_ += MemoryOf(change.item);
   batch_.push_back(std::move(change));
   if (batch_.size() == kItemsOfABatch || batch_bytes_ >= kBytesOfABatch) Flush();
   return state_;
+}
+
+// A source lists the items of one partition key together, so a missing sort key soon shows as a repeated key.
+Status ItemWriter::CheckKey(const ItemChange& change) {
+  constexpr size_t kRecentKeysMax = 4096;
+  const json::value key = KeyOf(change.item);
+  const std::string text = json::serialize(key);
+  if (!change.key.is_null() && change.key != key)
+    return Fail(Errc::kConflict, fmt::format("{}the item has the key {} in the source, but {} in the table",
+                                             change.origin, json::serialize(change.key), text));
+  if (recent_keys_.size() == kRecentKeysMax) recent_keys_.clear();
+  const bool is_whole =
+      std::ranges::all_of(key.get_object(), &json::value::is_object, [](const auto& part) { return &part.value(); });
+  if (!is_whole || recent_keys_.insert(ToBytes(HashOf(text))).second) return {};
+  return Fail(
+      Errc::kConflict,
+      fmt::format("{}two items have the key {}; create the table with the partition key and the sort key of the source",
+                  change.origin, text));
 }
 
 Status ItemWriter::Finish() {
@@ -107,7 +128,7 @@ void ItemWriter::Write(TableClient& client, Batch batch, BatchOutcome* outcome) 
   if (!done && done.error().code == Errc::kCorrupt) {
     // One invalid item makes a whole batch invalid.
     for (const ItemChange& change : batch)
-      batch.size() == 1 ? outcome->failures.push_back(FailureText(change, done.error().message))
+      batch.size() == 1 ? OnRefused(client, change, done.error().message, outcome)
                         : Write(client, Batch(1, change), outcome);
     done = {};
   }
@@ -156,7 +177,7 @@ Status ItemWriter::Insert(TableClient& client, Batch* batch, Batch* existing, Ba
     } else if (code == "DuplicateItem") {
       existing->push_back(std::move(change));
     } else if (code == "ValidationError" || code == "Serialization") {
-      outcome->failures.push_back(FailureText(change, message));
+      OnRefused(client, change, message, outcome);
     } else {
       all = Fail(code == "ResourceNotFound" ? Errc::kNotFound : Errc::kUnavailable,
                  fmt::format("table {}: {}", client.table(), message));
@@ -192,8 +213,15 @@ json::value ItemWriter::KeyOf(const json::value& item) const {
   return key;
 }
 
-std::string ItemWriter::FailureText(const ItemChange& change, std::string_view why) const {
-  return fmt::format("{}item {}: {}", change.origin, json::serialize(KeyOf(change.item)), why);
+// An item that does not fit a global index may have been imported before the index was added.
+void ItemWriter::OnRefused(TableClient& client, const ItemChange& change, std::string_view why,
+                           BatchOutcome* outcome) const {
+  const auto there = client.Call("GetItem", ObjectWith("Key", KeyOf(change.item)));
+  if (there && !change.deletes && Comparable(MemberOf(*there, "Item")) == Comparable(change.item)) {
+    ++outcome->counts.unchanged;
+  } else {
+    outcome->failures.push_back(fmt::format("{}item {}: {}", change.origin, json::serialize(KeyOf(change.item)), why));
+  }
 }
 
 }  // namespace dynamo::ctl

@@ -9,10 +9,12 @@ namespace dynamo::ctl {
 struct ItemChange {
   boost::json::value item;  // Or the key of a deleted item.
   bool deletes = false;
-  std::string origin = {};  // For messages.
+  std::string origin = {};      // For messages.
+  boost::json::value key = {};  // As the source names it; null: it does not.
 };
 
-// No two changes may concern one item. A change that the table refuses is printed with its key, and counts as failed.
+// A change that the table refuses is printed with its key, and counts as failed. Signs that the table has another key
+// than the source end the import.
 class ItemWriter {
  public:
   // `description`: the table's, from DescribeTable. Only a writer that replaces can delete. The pointers outlive it.
@@ -33,15 +35,16 @@ class ItemWriter {
     size_t bytes = 0;
   };
 
+  Status CheckKey(const ItemChange& change);
   void Flush();
   void Take(const BatchOutcome& outcome);
-  // These run in the threads. The last three remove from the batch what is done.
+  // These run in the threads. Replace, Insert and Compare remove from the batch what is done.
   void Write(TableClient& client, Batch batch, BatchOutcome* outcome) const;
   static Status Replace(TableClient& client, Batch* batch, BatchOutcome* outcome);
   Status Insert(TableClient& client, Batch* batch, Batch* existing, BatchOutcome* outcome) const;
   Status Compare(TableClient& client, Batch* existing, BatchOutcome* outcome) const;
   boost::json::value KeyOf(const boost::json::value& item) const;
-  std::string FailureText(const ItemChange& change, std::string_view why) const;
+  void OnRefused(TableClient& client, const ItemChange& change, std::string_view why, BatchOutcome* outcome) const;
 
   const Settings* settings_;
   std::vector<std::string> key_;
@@ -51,6 +54,7 @@ class ItemWriter {
   Progress progress_;
   Status state_;
   Batch batch_;
+  std::set<std::string> recent_keys_;
   size_t batch_bytes_ = 0, batches_ = 0;
   OrderedWork<TableClient, BatchOutcome> writes_;  // Last, since its threads use the others.
 };

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <boost/json/parse.hpp>
+#include <boost/json/parser.hpp>
 #include <boost/json/serialize.hpp>
 #include <deque>
 #include <future>
@@ -61,9 +61,12 @@ Result<json::value> ParseDocument(std::string_view text) {
   json::parse_options options;
   options.max_depth = 128;
   boost::system::error_code error;
-  json::value document = json::parse(text, error, {}, options);
+  json::parser parser({}, options);
+  const size_t read = parser.write(text, error);
+  if (error) return Fail(Errc::kCorrupt, fmt::format("it is not JSON: {} at byte {}", error.message(), read + 1));
+  json::value document = parser.release();
   if (document.is_object()) return document;
-  return Fail(Errc::kCorrupt, "it is no JSON object" + (error ? ": " + error.message() : ""));
+  return Fail(Errc::kCorrupt, "it is no JSON object");
 }
 
 Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table) {

@@ -14,6 +14,11 @@ namespace {
 
 namespace json = boost::json;
 
+bool IsTableUrl(std::string_view source) {
+  const std::string text = ToLower(Trimmed(source));
+  return text.starts_with("dynamodb://") || text.starts_with("dynamodbs://");
+}
+
 // dynamodb://HOST[:PORT]/TABLE has TLS without a port, as AWS needs it. dynamodbs:// always has.
 Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
   std::string_view rest = Trimmed(source.url);
@@ -45,21 +50,30 @@ Result<json::value> DefinitionAt(const TableAddress& address, Retries* retries) 
   return definition;
 }
 
-json::object MembersOf(const json::value& object, std::initializer_list<std::string_view> names) {
+json::object CreationOfIndex(const json::value& index) {
   json::object chosen;
-  for (const std::string_view name : names) chosen[name] = MemberOf(object, name);
+  for (const char* name : {"IndexName", "KeySchema", "Projection"}) chosen[name] = MemberOf(index, name);
   return chosen;
 }
 
+bool HasSame(const json::array& list, const json::value& wanted, std::string_view member) {
+  return std::ranges::any_of(
+      list, [&](const json::value& each) { return MemberOf(each, member) == MemberOf(wanted, member); });
+}
+
+// Without global indexes, which refuse the items that are older than they are and do not fit their keys.
 json::object CreationOf(const json::value& table) {
-  json::object request = MembersOf(table, {"KeySchema", "AttributeDefinitions"});
-  request["BillingMode"] = "PAY_PER_REQUEST";
-  for (const char* kind : {"LocalSecondaryIndexes", "GlobalSecondaryIndexes"}) {
-    json::array indexes;
-    for (const json::value& index : ArrayIn(table, kind))
-      indexes.push_back(MembersOf(index, {"IndexName", "KeySchema", "Projection"}));
-    if (!indexes.empty()) request[kind] = std::move(indexes);
+  json::array keys = ArrayIn(table, "KeySchema"), indexes, attributes;
+  json::object request{{"KeySchema", keys}, {"BillingMode", "PAY_PER_REQUEST"}};
+  for (const json::value& index : ArrayIn(table, "LocalSecondaryIndexes")) {
+    indexes.push_back(CreationOfIndex(index));
+    for (const json::value& key : ArrayIn(index, "KeySchema")) keys.push_back(key);
   }
+  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions")) {
+    if (HasSame(keys, defined, "AttributeName")) attributes.push_back(defined);
+  }
+  request["AttributeDefinitions"] = std::move(attributes);
+  if (!indexes.empty()) request["LocalSecondaryIndexes"] = std::move(indexes);
   return request;
 }
 
@@ -96,6 +110,41 @@ Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, c
 std::string TtlAttributeOf(const json::value& definition) {
   const json::value& ttl = MemberOf(definition, "TimeToLiveDescription");
   return StringIn(ttl, "TimeToLiveStatus").starts_with("ENABL") ? StringIn(ttl, "AttributeName") : "";
+}
+
+// Adds the global indexes and the TTL of the source, and says what else the table lacks. Both are definitions.
+Status CompleteTable(TableClient client, const json::value& source, const json::value& target, std::ostream& notes) {
+  const json::value &like = MemberOf(source, "Table"), &table = MemberOf(target, "Table");
+  const auto note = [&](const std::string& text) {
+    notes << fmt::format("dynamoctl: table {} {}\n", client.table(), text);
+  };
+  if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
+      MemberOf(table, "StreamSpecification").is_null())
+    note("lacks the source's stream; enable it with UpdateTable before you switch over");
+  for (const json::value& index : ArrayIn(like, "LocalSecondaryIndexes")) {
+    if (!HasSame(ArrayIn(table, "LocalSecondaryIndexes"), index, "IndexName"))
+      note("lacks the source's local index " + StringIn(index, "IndexName"));
+  }
+  for (const json::value& index : ArrayIn(like, "GlobalSecondaryIndexes")) {
+    if (HasSame(ArrayIn(table, "GlobalSecondaryIndexes"), index, "IndexName") ||
+        StringIn(index, "IndexStatus") == "DELETING")
+      continue;
+    json::object request;
+    request["AttributeDefinitions"] = ArrayIn(like, "AttributeDefinitions");
+    request["GlobalSecondaryIndexUpdates"].emplace_array().emplace_back(nullptr).emplace_object()["Create"] =
+        CreationOfIndex(index);
+    if (auto added = client.Call("UpdateTable", std::move(request)); !added) return Fail(std::move(added.error()));
+    note(fmt::format("builds its global index {}; dynamoctl table describe shows when that is ACTIVE",
+                     StringIn(index, "IndexName")));
+  }
+  const std::string wanted = TtlAttributeOf(source), present = TtlAttributeOf(target);
+  if (wanted.empty() || wanted == present) return {};
+  if (!present.empty())
+    return Fail(Errc::kConflict,
+                fmt::format("table {} has its TTL on {}, but the source on {}", client.table(), present, wanted));
+  json::object request;
+  request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", wanted}};
+  return client.Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
 }
 
 Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer) {
@@ -150,9 +199,9 @@ void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::stri
       ->check(CLI::Range(1, INT32_MAX));
 }
 
-bool IsTableUrl(std::string_view source) {
-  const std::string text = ToLower(Trimmed(source));
-  return text.starts_with("dynamodb://") || text.starts_with("dynamodbs://");
+bool IsTableSource(const std::string& source) {
+  std::error_code ignored;
+  return IsTableUrl(source) || IsManifest(source) || std::filesystem::is_directory(source, ignored);
 }
 
 Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
@@ -176,16 +225,13 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
                                           [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
                               : CopyFiles(manifest, transfer.rate, &writer);
   if (const Status written = writer.Finish(); !written || !read) return written ? read : written;
-  if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
-      MemberOf(MemberOf(*there, "Table"), "StreamSpecification").is_null())
-    *settings.err << fmt::format(
-        "dynamoctl: the source has a stream; enable one on {} with UpdateTable before you switch over\n",
-        transfer.table);
-  const std::string ttl = TtlAttributeOf(manifest.definition);
-  if (ttl.empty() || !TtlAttributeOf(*there).empty()) return {};
-  json::object request;
-  request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", ttl}};
-  return TableClient(&*target, &of_store).Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
+  const Result<json::value> filled = DefinitionAt(*target, &of_store);
+  if (!filled) return Fail(filled.error());
+  if (StringIn(MemberOf(*filled, "Table"), "TableId") != StringIn(MemberOf(*there, "Table"), "TableId"))
+    return Fail(
+        Errc::kConflict,
+        fmt::format("table {} was deleted and created again during the import; repeat the import", transfer.table));
+  return CompleteTable(TableClient(&*target, &of_store), manifest.definition, *filled, *settings.err);
 }
 
 Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,

@@ -17,9 +17,10 @@ struct TableTransfer {
 // Adds --table, --dynamodb-port and --rate. `transfer` outlives the parsing.
 void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::string& help_of_table);
 
-bool IsTableUrl(std::string_view source);
+// The URL of a table, a folder, or a manifest.
+bool IsTableSource(const std::string& source);
 
-// `source`: such a URL with its credentials, or a folder. Prints each item that fails, and counts it. An error means
+// `source`: one of these, with the credentials for a URL. Prints each item that fails, and counts it. An error means
 // that the import has stopped.
 Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
                    const ImportOptions& options, ImportCounts* counts);

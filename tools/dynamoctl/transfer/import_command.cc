@@ -404,9 +404,7 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
 }
 
 Status Import(const Settings& settings, ImportArguments arguments) {
-  std::error_code ignored;
-  const bool is_folder = arguments.table.key.empty() && std::filesystem::is_directory(arguments.source, ignored);
-  if (is_folder || IsTableUrl(arguments.source) || !arguments.dynamodb.table.empty())
+  if ((arguments.table.key.empty() && IsTableSource(arguments.source)) || !arguments.dynamodb.table.empty())
     return ImportIntoTable(settings, arguments);
   if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for tables");
   auto redis = ParseRedisUrl(arguments.source);

@@ -21,14 +21,14 @@ Alternatives BothOf(Alternatives a, Alternatives b) {
   // Either side alone is right, too. The first attribute of the key narrows most.
   if (a.front().begin()->first > b.front().begin()->first) a.swap(b);
   if (a.size() * b.size() > kAlternativesMax) return a;
-  Alternatives all;
-  for (const Alternative& first : a) {
-    for (const Alternative& second : b) {
-      all.push_back(first);
-      if (first.size() + second.size() <= kConditionsOfAlternativeMax) all.back().insert(second.begin(), second.end());
-    }
+  if (a.size() < b.size()) a.swap(b);
+  const size_t count = a.size();
+  while (a.size() < count * b.size()) a.push_back(a[a.size() - count]);
+  for (size_t i = 0; i < a.size(); ++i) {
+    const Alternative& other = b[i / count];
+    if (a[i].size() + other.size() <= kConditionsOfAlternativeMax) a[i].insert(other.begin(), other.end());
   }
-  return all;
+  return a;
 }
 
 Alternatives EitherOf(Alternatives a, Alternatives b) {
@@ -195,7 +195,7 @@ Result<Item> KeyOfWhere(const Schema& schema, const Expression& where) {
   return key;
 }
 
-Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement, bool in_transaction) {
+Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement) {
   using enum WriteItem::Kind;
   const WriteItem::Kind kind = statement.kind == Statement::Kind::kInsert   ? kPut
                                : statement.kind == Statement::Kind::kUpdate ? kUpdate
@@ -206,9 +206,8 @@ Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement, bo
   if (item->empty() && kind != kPut)
     return Fail(Errc::kInvalidArgument, "Where clause does not contain a mandatory equality on all key attributes");
   WriteItem write{kind, *std::move(item), std::move(statement.where), std::move(statement.update), statement.returns};
-  // An INSERT needs an absent item. A DELETE of an absent item succeeds, unless a transaction relies on its condition.
-  const bool is_relied_on = in_transaction && write.condition.paths.size() > schema.key.size();
-  if (kind == kPut || (kind == kDelete && !is_relied_on)) {
+  // An INSERT needs an absent item, and a DELETE of an absent item succeeds.
+  if (kind == kPut || kind == kDelete) {
     write.condition.AddPath({{schema.key.front().name}});
     write.condition.Add(Op::kNotExists, 1);
     if (kind == kDelete) write.condition.Add(Op::kOr, 2);

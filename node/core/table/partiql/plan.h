@@ -12,7 +12,7 @@ Result<std::vector<Range>> RangesOfSelect(const Layout& layout, const Schema& sc
 // Empty: the clause does not name exactly one item.
 Result<Item> KeyOfWhere(const Schema& schema, const Expression& where);
 // Of any statement but a SELECT.
-Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement, bool in_transaction = false);
+Result<WriteItem> WriteOfStatement(const Schema& schema, Statement statement);
 
 // The attributes from which the columns are taken. Sorted.
 std::vector<Path> AttributesOfColumns(const Statement& select);

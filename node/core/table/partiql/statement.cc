@@ -10,7 +10,7 @@
 namespace dynamo::table {
 namespace {
 
-constexpr size_t kStatementDepthMax = 100, kListedValuesMax = 1000;
+constexpr size_t kStatementDepthMax = 100, kListedValuesMax = 1000, kStatementOperatorsMax = 500;
 constexpr char kWrongParameterCount[] = "Number of parameters in request and statement don't match.";
 
 // The name of the last attribute, with the indexes that follow it.
@@ -353,6 +353,7 @@ class StatementParser {
   }
 
   void Emit(Op op, size_t count) {
+    if (op < Op::kSet && ++operators_ > kStatementOperatorsMax) Refuse("The statement has more than 500 operators");
     if (!fault_.empty()) return;
     Refuse(FaultOfOperands(*out_, op, std::span(operands_).last(count)));
     out_->Add(op, count);
@@ -403,7 +404,7 @@ class StatementParser {
 
   std::vector<Lexeme> tokens_;
   std::span<const OwnedValue> parameters_;  // Those that are left.
-  size_t at_ = 0, depth_ = 0, listed_ = 0;
+  size_t at_ = 0, depth_ = 0, listed_ = 0, operators_ = 0;
   Statement statement_;
   Expression* out_ = nullptr;          // Within `statement_`.
   std::vector<Instruction> operands_;  // What the machine's stack will hold.

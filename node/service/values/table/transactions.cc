@@ -105,10 +105,16 @@ class Transaction {
 
   // Returns an error that is not the fault of one item.
   Status CheckResults() const {
-    for (const Result<Written>& result : results_) {
+    size_t size = 0;
+    for (size_t i = 0; i < results_.size(); ++i) {
+      const Result<Written>& result = results_[i];
       if (!result && result.error().code != Errc::kInvalidArgument) return Fail(result.error());
+      // Only its leader knows the size of an updated item.
+      const bool updated =
+          HasOutcome(result, Written::Outcome::kDone) && writes_[i].write.kind == WriteItem::Kind::kUpdate;
+      size += updated ? size_t{result->units - 1} * 1024 : ItemSize(writes_[i].write.item);
     }
-    return {};
+    return size > kTransactionSizeMax ? Fail(TransactionTooLarge()) : Status();
   }
 
   // Rule 18.

@@ -23,6 +23,7 @@ class StoppedTransaction {
     Must(cluster->On(cluster->tables().Write(cluster->orders, part)));
   }
 
+  const Bytes& token() const { return token_; }
   size_t item_owner() const { return cluster_->WalkOf(cluster_->KeyOf(write_.item))[0]; }
   size_t status_owner() const { return cluster_->WalkOf(status())[0]; }
   ObjectKey status() const {
@@ -98,6 +99,31 @@ TEST(Transactions, RepetitionIsAnsweredOnceTheWritesAreApplied) {
     transaction.Decide(Decision::kCommitted);
     return transaction.Repeat() == table::Transacted::Outcome::kRepeated && transaction.IsApplied();
   });
+}
+
+Async<> TransactUnheeded(OrdersCluster* cluster, Bytes token) {
+  std::vector<table::TableWrite> writes{{cluster->orders, {{}, cluster->Order(1)}}};
+  static_cast<void>(co_await cluster->tables().Transact(std::move(writes), std::move(token)));
+}
+
+TEST(Transactions, CommitWhoseAnswerIsLostIsApplied) {
+  const auto holds = [](OrdersCluster& cluster) {
+    StoppedTransaction earlier(&cluster);
+    cluster.RunFor(6s);
+    cluster.at = earlier.item_owner();
+    const ObjectKey item = cluster.KeyOf(cluster.Order(1));
+    const table::KeyName name = cluster.orders->layout.Fence(PartitionIn(item.bucket, item.key));
+    const auto fence = [&] { return *cluster.StoredAt(cluster.at, {kTablesType, name.bucket, name.key}); };
+    const Bytes unlocked = fence();
+    cluster.node(cluster.at).scope(0).Spawn(TransactUnheeded(&cluster, earlier.token()));
+    EXPECT_TRUE(cluster.world().RunUntil([&] { return fence() != unlocked; }, cluster.world().now() + 1s));
+    cluster.network().Cut(cluster.node(earlier.status_owner()).config().host, cluster.node(cluster.at).config().host);
+    cluster.RunFor(15s);
+    cluster.network().HealAll();
+    cluster.RunFor(30s);
+    return earlier.IsApplied();
+  };
+  TablesHoldOnlyWithout("unknown-commit-unlocks", holds, /*n_val=*/1);
 }
 
 TEST(Transactions, TokenLastsTenMinutes) {

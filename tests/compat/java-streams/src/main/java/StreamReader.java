@@ -60,7 +60,7 @@ public final class StreamReader implements DynamoDBStreamsShardRecordProcessor {
     var configs = new ConfigsBuilder(StreamsSchedulerFactory.createSingleStreamTracker(arguments[2], start), "reader", adapter,
         DynamoDbAsyncClient.builder().endpointOverride(endpoint).build(), CloudWatchAsyncClient.builder().endpointOverride(endpoint).build(),
         "worker", StreamReader::new);
-    var leases = configs.leaseManagementConfig();
+    var leases = configs.leaseManagementConfig().failoverTimeMillis(5000);
     // Otherwise the library asks the metadata service of EC2, whatever the environment says.
     leases.workerUtilizationAwareAssignmentConfig().disableWorkerMetrics(true);
     StreamsSchedulerFactory.createScheduler(configs.checkpointConfig(), configs.coordinatorConfig(), leases, configs.lifecycleConfig(),
