@@ -119,6 +119,15 @@ class Tables(unittest.TestCase):
         updates = [{"Update": each["Get"] | {"UpdateExpression": "SET w = s"}} for each in gets]
         self.assertIn("4 MB", self.send("TransactWriteItems", TransactItems=updates)["message"])
 
+    def test_transactions_that_may_return_items_wait_for_their_memory(self) -> None:
+        def run(client: int) -> Json:
+            put = {"TableName": self.table, "ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+            puts = [{"Put": put | {"Item": key(25 * client + number) | {"v": {"S": "x" * 1000}}}} for number in range(25)]
+            return signed_by("app").send("TransactWriteItems", {"TransactItems": puts})
+
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            self.assertEqual(list(pool.map(run, range(12))), [{}] * 12)
+
     def test_the_parts_of_a_request_share_its_limits(self) -> None:
         wide = {
             "TableName": self.table,
@@ -128,11 +137,11 @@ class Tables(unittest.TestCase):
         self.assertIn(
             "too many attributes", self.send("TransactGetItems", TransactItems=[{"Get": wide | {"Key": key(n)}} for n in range(100)])["message"]
         )
-        for number in range(4):
+        for number in range(8):
             self.call("PutItem", Item=key(number) | {"v": {"L": [{"NULL": True}] * 19_000}})
         for operators, error in ((200, "too often"), (300, "500 operators")):
             select = f"SELECT s FROM {self.table} WHERE ({' OR '.join(['contains(v, 1)'] * operators)}) AND p = 'a' AND s = "
-            self.assertIn(error, self.send("ExecuteTransaction", TransactStatements=[{"Statement": select + n} for n in "0123"])["message"])
+            self.assertIn(error, self.send("ExecuteTransaction", TransactStatements=[{"Statement": select + n} for n in "01234567"])["message"])
 
     def test_an_iterator_goes_on_at_any_node_from_its_place(self) -> None:
         self.node.call("CreateTable", **with_stream("followed", 1, p="S", s="N"))

@@ -12,15 +12,17 @@ import hashlib
 import json
 import os
 import pathlib
+import signal
+import subprocess
 import sys
 import tempfile
 import unittest
 
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient
+from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, table_with
 from dynamodb_differential import normal
 from dynamodb_peers import dynoxide, serving
 from dynamodb_requests import Requests
-from nodes import HTTP_PORT, Cluster
+from nodes import HTTP_PORT, Cluster, wait_until
 
 *ADDRESSES, SOURCE = (f"127.0.74.{number}" for number in range(1, 5))
 
@@ -124,8 +126,27 @@ class Transfers(unittest.TestCase):
         self.ctl("export", self.folder, "--table", self.table)
         for printed in ("Imported 1 item", "1 already existed"):
             self.assertIn(printed, self.ctl("import", self.folder / "manifest-summary.json", "--table", "older"))
+        self.node.create_table("other", id="N")
+        self.node.add_index("other", "by-text", title="S")
+        self.assertIn("another key or projection", self.ctl("import", self.folder, "--table", "other", code=1))
 
-    def test_a_table_without_the_sort_key_stops_the_import(self) -> None:
+    def test_a_table_that_is_created_again_fails_its_export(self) -> None:
+        for number in range(20):
+            self.node.call("PutItem", TableName=self.table, Item=item(number))
+        command = [self.cluster.nodes[0].binaries / "dynamoctl", "export", self.folder, "--table", self.table, "--rate", "5"]
+        with subprocess.Popen([*command, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}"], stderr=subprocess.PIPE, text=True) as export:
+            wait_until(lambda: any(self.folder.glob("data/*")))
+            export.send_signal(signal.SIGSTOP)
+            self.node.call("DeleteTable", TableName=self.table)
+            wait_until(lambda: "error" not in self.node.send("CreateTable", table_with(self.table, id="N")))
+            export.send_signal(signal.SIGCONT)
+            self.assertIn("created again", export.communicate()[1])
+
+    def test_a_wrong_key_fails_the_import(self) -> None:
+        write_export(self.folder / "apart", [{"Item": item(number % 4096, str(number))} for number in range(4097)])
+        self.assertIn("only 4096 of 4097", self.load("--existing", "replace", below="apart", code=1))
+        write_export(self.folder / "named", [{"Item": {"ID": {"N": str(number)}}} for number in range(100)])
+        self.assertIn("refused each item", self.load(below="named", code=1))
         write_export(self.folder / "full", [{"Item": item(1, text)} for text in "ab"])
         self.assertIn("two items have the key", self.load("--existing", "replace", below="full", code=1))
         write_export(self.folder / "later", [{"Keys": item(1), "NewImage": item(1)}], exportType="INCREMENTAL_EXPORT")

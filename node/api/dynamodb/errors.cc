@@ -54,7 +54,12 @@ unsigned HttpStatusOf(const Error& error) {
 }
 
 std::string ErrorJson(const Error& error) {
-  return WithDetails(fmt::format(R"({{"__type":"{}#{}","message":)", NamespaceOf(TypeOf(error)), TypeOf(error)), error);
+  // As AWS's model spells the member.
+  const std::string_view type = TypeOf(error);
+  const bool has_capital = type.starts_with("TransactionCanceled") || type.starts_with("TransactionInProgress") ||
+                           type.starts_with("Idempotent");
+  return WithDetails(
+      fmt::format(R"({{"__type":"{}#{}","{}":)", NamespaceOf(type), type, has_capital ? "Message" : "message"), error);
 }
 
 std::string_view CodeOf(const Error& error) {

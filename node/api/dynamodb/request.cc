@@ -65,8 +65,13 @@ Async<Status> Request::AwaitMemory(size_t bytes) {
   co_return Status{};
 }
 
-Async<Status> Request::AwaitAtLeast(size_t bytes) {
-  co_return memory_bytes_ > 0 || bytes == 0 ? GrowMemory(bytes) : co_await AwaitMemory(bytes);
+Async<Status> Request::AwaitMoreMemory(size_t bytes) {
+  if (bytes == 0) co_return Status{};
+  // Requests that held a part of their memory would wait for each other.
+  bytes += std::exchange(memory_bytes_, 0) + path_memory_.bytes();
+  memory_.Free();
+  path_memory_.Free();
+  co_return co_await AwaitMemory(bytes);
 }
 
 Async<Status> Request::AwaitMemoryForJson(table::Value value) {

@@ -77,8 +77,8 @@ class Request {
   Async<Status> AwaitMemory(size_t bytes = kLargeAnswerBytes);
   // After AwaitMemory: holds at least so many bytes. kOverloaded: they are not free now.
   Status GrowMemory(size_t bytes);
-  // Both of them.
-  Async<Status> AwaitAtLeast(size_t bytes);
+  // As AwaitMemory, but in addition to what the request has.
+  Async<Status> AwaitMoreMemory(size_t bytes);
   // Takes more memory if the JSON of the answer is longer than AwaitMemory has assumed. Errors as there.
   Async<Status> AwaitMemoryForJson(table::Value value);
   Async<Status> AwaitMemoryForJson(size_t bytes);

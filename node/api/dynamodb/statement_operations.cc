@@ -93,7 +93,7 @@ Async<Result<table::TableGet>> PlanGet(Request* request, const Statement* select
 // `work`: of all statements of the request, which run in one turn.
 Status SelectFrom(const Statement& select, std::optional<table::Item>* item, uint64_t* work) {
   if (!*item) return {};
-  if (*work > table::kWorkOfAnItemMax) return Fail(table::TooMuchWork());
+  if (*work > 4 * table::kWorkOfAnItemMax) return Fail(table::TooMuchWork());
   return Holds(select.where, **item, work).map([&](bool holds) {
     *item = holds ? std::optional(RowOf(select, **item)) : std::nullopt;
   });
@@ -148,7 +148,7 @@ Async<Status> AdmitBatch(Request* request, std::span<const Result<Statement>> st
     const auto name = (*table)->layout.NameOf((*table)->schema(), nullptr, key.empty() ? statement->item : key);
     if (name && !names.insert(*name).second) co_return Invalid("Provided list of item keys contains duplicates");
   }
-  co_return co_await request->AwaitAtLeast(returned);
+  co_return co_await request->AwaitMoreMemory(returned);
 }
 
 // A statement of a batch fails alone, so it is a request of its own. The pointers outlive the call.
@@ -322,6 +322,8 @@ Async<Answer> ExecuteTransaction(Request* request) {
   std::vector<table::TableWrite> writes;
   for (size_t i = 0; i < statements.size(); ++i) {
     if (!statements[i]) co_return InStatement(i, std::move(statements[i].error()));
+    if (Parameter(given.elements()[i])["Statement"].text().size() > kShortStatementBytes)
+      co_await request->env->scope->Yield();
     if (IsSelect(*statements[i])) {
       Result<table::TableGet> get = co_await PlanGet(request, &*statements[i]);
       if (!get) co_return InStatement(i, std::move(get.error()));

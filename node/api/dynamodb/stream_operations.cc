@@ -104,7 +104,7 @@ Result<table::StreamPosition> StartOfIterator(const Request& request, const tabl
 Async<Result<table::StreamPosition>> FindSecond(Request* request, table::ShardCursor cursor, table::ShardBounds bounds,
                                                 int64_t second) {
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
-  table::StreamPosition found;
+  table::StreamPosition found{bounds.last_trimmed.version, bounds.last_trimmed.count + 1};
   for (uint64_t low = bounds.last_trimmed.version, high = bounds.last.version + 1; low < high;) {
     const uint64_t middle = std::midpoint(low, high);
     cursor.from = {middle == bounds.last_trimmed.version ? 0 : middle};
@@ -112,7 +112,8 @@ Async<Result<table::StreamPosition>> FindSecond(Request* request, table::ShardCu
     if (!page) co_return Fail(page.error());
     if (page->trimmed ||
         (!page->records.empty() && std::cmp_less(page->records.front().second.written_us / 1'000'000, second))) {
-      found.version = low = middle + 1;
+      low = middle + 1;
+      found = {low};
     } else {
       high = middle;
     }

@@ -70,7 +70,7 @@ Async<Status> AdmitWrites(Request* request, std::span<const table::TableWrite> w
   }
   if (Status valid = checks.Outcome(); !valid) co_return valid;
   if (size > table::kTransactionSizeMax) co_return Fail(table::TransactionTooLarge());
-  co_return co_await request->AwaitAtLeast(2 * returned);
+  co_return co_await request->AwaitMoreMemory(2 * std::min(returned, table::kTransactionSizeMax));
 }
 
 // What the answer needs of a write.
@@ -85,6 +85,7 @@ Async<Answer> ExplainCancellation(Request* request, std::vector<WriteSummary> wr
   std::vector<Status> reasons;
   size_t bytes = 0;
   for (size_t i = 0; i < writes.size(); ++i) {
+    if (results[i] && results[i]->attributes.size() > kSmallItemBytes) co_await request->env->scope->Yield();
     if (results[i]) bytes += MeasureJson(table::AsMap(results[i]->attributes));
     reasons.push_back(Succeeded(std::move(results[i]), writes[i].inserts).map([](const auto&) {}));
   }
@@ -143,7 +144,7 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
   if (Status valid = checks.Outcome(); !valid) co_return Fail(std::move(valid.error()));
   auto items = co_await request->tables->GetTogether(gets, 2 * kSmallItemBytes);
   if (!items && items.error().code == Errc::kTooLarge) {
-    if (Status room = co_await request->AwaitAtLeast(2 * table::kTransactionSizeMax); !room)
+    if (Status room = co_await request->AwaitMoreMemory(2 * table::kTransactionSizeMax); !room)
       co_return Fail(std::move(room.error()));
     items = co_await request->tables->GetTogether(gets, SIZE_MAX);
   }

@@ -12,8 +12,8 @@ namespace dynamo::table {
 namespace {
 
 constexpr uint64_t kMicrosOfSecond = 1'000'000;
-// For so long, a pending transaction keeps its token from another request, and a committed one answers for its token.
-constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond, kTokenMicros = 600 * kMicrosOfSecond;
+// For so long, a pending transaction keeps its token from another request.
+constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond;
 
 // All that a write stores. A transaction keeps it until its decision.
 struct ItemChange {

@@ -8,6 +8,9 @@
 
 namespace dynamo::table {
 
+// For so long, a committed transaction answers for its token.
+inline constexpr WallMicros kTokenMicros = 600'000'000;
+
 // What a procedure learns from the leader's node, and tells it.
 struct Surroundings {
   Layout layout;

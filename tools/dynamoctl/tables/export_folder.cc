@@ -117,7 +117,9 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
 
 Result<ItemChange> ChangeOfLine(std::string_view line, bool incremental, const std::string& origin) {
   // Parsed values take many times the memory of their text. A line has at most two items.
-  if (line.size() > table::kItemSizeMax && std::cmp_greater(std::ranges::count(line, ','), 3 * table::kItemSizeMax))
+  if (line.size() > table::kItemSizeMax &&
+      std::cmp_greater(std::ranges::count_if(line, [](char c) { return c == ',' || c == ':' || c == '['; }),
+                       5 * table::kItemSizeMax))
     return Fail(Errc::kCorrupt, origin + "it has more values than an item can have");
   Result<json::value> record = ParseDocument(line);
   if (!record) return Fail(Errc::kCorrupt, origin + record.error().message);

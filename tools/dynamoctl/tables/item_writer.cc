@@ -119,6 +119,12 @@ void ItemWriter::Take(const BatchOutcome& outcome) {
     counts_->*count += outcome.counts.*count;
   for (const std::string& failure : outcome.failures) AddFailure(failure);
   if (state_) state_ = outcome.state;
+  constexpr size_t kRefusedAtStartMax = 100;
+  refused_ += outcome.failures.size();
+  if (state_ && refused_ >= kRefusedAtStartMax &&
+      counts_->written + counts_->unchanged + counts_->kept + counts_->deleted == 0)
+    state_ = Fail(Errc::kConflict,
+                  "the table has refused each item so far; check the names and types of its key attributes");
 }
 
 void ItemWriter::Write(TableClient& client, Batch batch, BatchOutcome* outcome) const {
@@ -220,7 +226,8 @@ void ItemWriter::OnRefused(TableClient& client, const ItemChange& change, std::s
   if (there && !change.deletes && Comparable(MemberOf(*there, "Item")) == Comparable(change.item)) {
     ++outcome->counts.unchanged;
   } else {
-    outcome->failures.push_back(fmt::format("{}item {}: {}", change.origin, json::serialize(KeyOf(change.item)), why));
+    outcome->failures.push_back(
+        fmt::format("{}item {:.4096}: {}", change.origin, json::serialize(KeyOf(change.item)), why));
   }
 }
 

@@ -55,7 +55,7 @@ class ItemWriter {
   Status state_;
   Batch batch_;
   std::set<std::string> recent_keys_;
-  size_t batch_bytes_ = 0, batches_ = 0;
+  size_t batch_bytes_ = 0, batches_ = 0, refused_ = 0;
   OrderedWork<TableClient, BatchOutcome> writes_;  // Last, since its threads use the others.
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <boost/json/serialize.hpp>
 #include <map>
 
 #include "common/base/text.h"
@@ -50,6 +51,37 @@ Result<json::value> DefinitionAt(const TableAddress& address, Retries* retries) 
   return definition;
 }
 
+// A Scan or a write goes on in a new table of the same name.
+Status CheckSameTable(const TableAddress& address, Retries* retries, const json::value& definition) {
+  const Result<json::value> now = TableClient(&address, retries).Call("DescribeTable");
+  if (!now) return Fail(now.error());
+  if (MemberOf(MemberOf(*now, "Table"), "TableId") == MemberOf(MemberOf(definition, "Table"), "TableId")) return {};
+  return Fail(Errc::kConflict, fmt::format("table {} at {} was deleted and created again meanwhile; repeat the command",
+                                           address.table, address.server.text()));
+}
+
+Status ScanSameTable(const TableAddress& address, Retries* retries, const json::value& definition, double rate,
+                     const std::function<Status(json::value)>& take) {
+  const Status scanned = ScanTable(address, retries, rate, take), same = CheckSameTable(address, retries, definition);
+  return same || (!scanned && same.error().code != Errc::kConflict) ? scanned : same;
+}
+
+// Under a wrong key, different items of the source are one item of the table.
+Status CheckItemCount(TableClient client, uint64_t wanted) {
+  json::object request{{"Select", "COUNT"}, {"ConsistentRead", true}};
+  for (uint64_t found = 0;;) {
+    const Result<json::value> page = client.Call("Scan", request);
+    if (!page) return Fail(page.error());
+    boost::system::error_code counts_as_zero;
+    found += MemberOf(*page, "Count").to_number<uint64_t>(counts_as_zero);
+    if (found >= wanted) return {};
+    if ((request["ExclusiveStartKey"] = MemberOf(*page, "LastEvaluatedKey")).is_object()) continue;
+    return Fail(Errc::kConflict, fmt::format("table {} has only {} of {} items; unless the others were deleted or have "
+                                             "expired meanwhile, the table has another key than the source",
+                                             client.table(), found, wanted));
+  }
+}
+
 json::object CreationOfIndex(const json::value& index) {
   json::object chosen;
   for (const char* name : {"IndexName", "KeySchema", "Projection"}) chosen[name] = MemberOf(index, name);
@@ -75,6 +107,28 @@ json::object CreationOf(const json::value& table) {
   request["AttributeDefinitions"] = std::move(attributes);
   if (!indexes.empty()) request["LocalSecondaryIndexes"] = std::move(indexes);
   return request;
+}
+
+// kConflict: an index has the name of one in the source, but another key or projection.
+Status CheckIndexes(const json::value& like, const json::value& table) {
+  const auto comparable = [](const json::value& index) {
+    const json::value& projection = MemberOf(index, "Projection");
+    std::set<std::string> included;
+    for (const json::value& name : ArrayIn(projection, "NonKeyAttributes")) included.insert(json::serialize(name));
+    return std::tuple(ArrayIn(index, "KeySchema"), StringIn(projection, "ProjectionType"), included);
+  };
+  for (const char* kind : {"LocalSecondaryIndexes", "GlobalSecondaryIndexes"}) {
+    for (const json::value& index : ArrayIn(table, kind)) {
+      const std::string name = StringIn(index, "IndexName");
+      const auto differs = [&](const json::value& other) {
+        return StringIn(other, "IndexName") == name && comparable(other) != comparable(index);
+      };
+      if (std::ranges::any_of(ArrayIn(like, kind), differs))
+        return Fail(Errc::kConflict,
+                    fmt::format("the index {} has another key or projection than in the source", name));
+    }
+  }
+  return {};
 }
 
 // "customer (S), placed (N)"
@@ -219,19 +273,17 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   const Result<json::value> there = FindOrCreate(*target, &of_store, like);
   if (!there) return Fail(there.error());
 
+  if (Status fits = CheckIndexes(like, MemberOf(*there, "Table")); !fits) return fits;
   ItemWriter writer(&settings, &*target, MemberOf(*there, "Table"),
                     manifest.incremental || options.existing == Existing::kReplace, &of_store, counts);
-  const Status read = address ? ScanTable(*address, &of_source, transfer.rate,
-                                          [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
+  const Status read = address ? ScanSameTable(*address, &of_source, manifest.definition, transfer.rate,
+                                              [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
                               : CopyFiles(manifest, transfer.rate, &writer);
   if (const Status written = writer.Finish(); !written || !read) return written ? read : written;
-  const Result<json::value> filled = DefinitionAt(*target, &of_store);
-  if (!filled) return Fail(filled.error());
-  if (StringIn(MemberOf(*filled, "Table"), "TableId") != StringIn(MemberOf(*there, "Table"), "TableId"))
-    return Fail(
-        Errc::kConflict,
-        fmt::format("table {} was deleted and created again during the import; repeat the import", transfer.table));
-  return CompleteTable(TableClient(&*target, &of_store), manifest.definition, *filled, *settings.err);
+  if (Status same = CheckSameTable(*target, &of_store, *there); !same || manifest.incremental) return same;
+  if (like.is_null())
+    return CheckItemCount(TableClient(&*target, &of_store), counts->written + counts->unchanged + counts->kept);
+  return CompleteTable(TableClient(&*target, &of_store), manifest.definition, *there, *settings.err);
 }
 
 Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,
@@ -246,7 +298,7 @@ Status ExportTable(const Settings& settings, const TableTransfer& transfer, cons
   ExportFolderWriter writer(folder);
   if (Status opened = writer.Open(*definition); !opened) return opened;
   Progress progress(settings.terminal, "items");
-  Status done = ScanTable(*address, &retries, transfer.rate, [&](const json::value& item) {
+  Status done = ScanSameTable(*address, &retries, *definition, transfer.rate, [&](const json::value& item) {
     progress.Step();
     return writer.Add(item);
   });

@@ -36,9 +36,16 @@ Async<> LeaderJob::Run() {
   running_ = false;
 }
 
-Async<> KeepRunning(LocalShard* shard, Duration pause, const char* event, std::function<Async<Status>()> work) {
+Async<> KeepDeletingOld(LocalShard* shard, Duration age, Duration pause, const char* event,
+                        std::function<Async<Status>()> work) {
+  const auto offset = [shard] { return Duration(shard->CorrectedWallTime()) - shard->Now().time_since_epoch(); };
+  Duration last_offset = offset();
+  TimePoint trusted_from = shard->Now();
   for (FailureLog failures{LogLevel::kWarn, event};;) {
     co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + pause);
+    if (std::chrono::abs(offset() - last_offset) > age / 10) trusted_from = shard->Now() + age;
+    last_offset = offset();
+    if (shard->Now() < trusted_from) continue;
     if (const Status done = co_await work()) {
       failures.Worked(shard->env.log);
     } else {

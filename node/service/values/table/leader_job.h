@@ -36,7 +36,9 @@ class LeaderJob {
   bool running_ = false, woken_ = false;
 };
 
-// Runs the work after each pause, until the shard stops. `event`: a literal, under which failures are logged.
-Async<> KeepRunning(LocalShard* shard, Duration pause, const char* event, std::function<Async<Status>()> work);
+// Runs `work`, which deletes what is `age` old, after each pause until the shard stops. After a jump of the wall clock,
+// waits until all that was stamped before really has that age. `event`: a literal, under which failures are logged.
+Async<> KeepDeletingOld(LocalShard* shard, Duration age, Duration pause, const char* event,
+                        std::function<Async<Status>()> work);
 
 }  // namespace dynamo::table

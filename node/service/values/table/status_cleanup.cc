@@ -1,5 +1,6 @@
 #include "node/service/values/table/status_cleanup.h"
 
+#include "node/core/table/procedures.h"
 #include "node/service/values/table/lock_resolver.h"
 
 namespace dynamo::table {
@@ -53,8 +54,8 @@ Async<Status> DeleteStatuses(TableCalls* calls) {
 }  // namespace
 
 Async<> KeepDeletingStatuses(TableCalls* calls) {
-  return KeepRunning(calls->shard(), std::chrono::minutes(1), "table_status_cleanup_waits",
-                     [calls] { return DeleteStatuses(calls); });
+  return KeepDeletingOld(calls->shard(), Duration(kTokenMicros), std::chrono::minutes(1), "table_status_cleanup_waits",
+                         [calls] { return DeleteStatuses(calls); });
 }
 
 }  // namespace dynamo::table

@@ -141,7 +141,8 @@ Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uin
 Async<> KeepTrimmingStreams(Catalog* catalog) {
   LocalShard* const shard = catalog->calls()->shard();
   const Duration every = std::min<Duration>(std::chrono::minutes(1), shard->config->stream_retention / 4);
-  return KeepRunning(shard, every, "table_stream_trim_waits", [catalog] { return TrimAllStreams(catalog); });
+  return KeepDeletingOld(shard, shard->config->stream_retention, every, "table_stream_trim_waits",
+                         [catalog] { return TrimAllStreams(catalog); });
 }
 
 }  // namespace dynamo::table

@@ -10,6 +10,8 @@ namespace {
 // Also ends a deadlock of two waiting transactions.
 constexpr Duration kLockAwaitedFor = std::chrono::milliseconds(200);
 constexpr int kReadsOfAnItemMax = 4;
+// A few bytes can name large items, so the size is checked after each so many.
+constexpr size_t kItemsAtOnce = 16;
 
 bool HasOutcome(const Result<Written>& written, Written::Outcome outcome) {
   return written && written->outcome == outcome;
@@ -32,6 +34,7 @@ class Transaction {
       std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, write.item);
       if (!name) co_return Fail(WrongKey());
       names_.push_back(*std::move(name));
+      size_ += ItemSize(write.item);
       if (!token.empty()) hash = HashOf(Encode(table->definition.name, write), hash).low | 1;
     }
     id_.attempt = env_.random->Secret() | 1;
@@ -52,7 +55,7 @@ class Transaction {
   Async<Result<Transacted>> PrepareAndDecide() {
     results_.assign(writes_.size(), Written{Written::Outcome::kLocked});
     co_await PrepareRest();
-    waits_ = HasRightOfWay();
+    waits_ = CheckResults() && HasRightOfWay();
     if (waits_) co_await PrepareRest();
 
     Status usable = CheckResults();
@@ -72,17 +75,25 @@ class Transaction {
   }
 
   Async<> PrepareRest() {
-    std::vector<Async<Result<Written>>> prepares;
-    for (size_t i = 0; i < writes_.size(); ++i) {
-      if (!HasOutcome(results_[i], Written::Outcome::kLocked)) continue;
-      writes_[i].write.part_of = {id_, waits_};
-      prepares.push_back(RunWrite(catalog_, writes_[i].table, CallOfWrite(names_[i], writes_[i].write),
-                                  waits_ ? kLockAwaitedFor : Duration(0)));
-    }
-    std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
-    auto answer = answers.begin();
-    for (Result<Written>& result : results_) {
-      if (HasOutcome(result, Written::Outcome::kLocked)) result = std::move(*answer++);
+    for (size_t next = 0; next < writes_.size() && CheckResults();) {
+      std::vector<size_t> places;
+      std::vector<Async<Result<Written>>> prepares;
+      for (; next < writes_.size() && places.size() < kItemsAtOnce; ++next) {
+        if (!HasOutcome(results_[next], Written::Outcome::kLocked)) continue;
+        auto& [table, write] = writes_[places.emplace_back(next)];
+        write.part_of = {id_, waits_};
+        prepares.push_back(
+            RunWrite(catalog_, table, CallOfWrite(names_[next], write), waits_ ? kLockAwaitedFor : Duration(0)));
+      }
+      std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
+      for (size_t i = 0; i < places.size(); ++i) {
+        // Only its leader knows the size of an updated or returned item.
+        const bool updated = HasOutcome(answers[i], Written::Outcome::kDone) &&
+                             writes_[places[i]].write.kind == WriteItem::Kind::kUpdate;
+        if (updated) size_ += size_t{answers[i]->units - 1} * 1024;
+        if (answers[i]) returned_size_ += ItemSize(answers[i]->attributes);
+        results_[places[i]] = std::move(answers[i]);
+      }
     }
   }
 
@@ -105,16 +116,10 @@ class Transaction {
 
   // Returns an error that is not the fault of one item.
   Status CheckResults() const {
-    size_t size = 0;
-    for (size_t i = 0; i < results_.size(); ++i) {
-      const Result<Written>& result = results_[i];
+    for (const Result<Written>& result : results_) {
       if (!result && result.error().code != Errc::kInvalidArgument) return Fail(result.error());
-      // Only its leader knows the size of an updated item.
-      const bool updated =
-          HasOutcome(result, Written::Outcome::kDone) && writes_[i].write.kind == WriteItem::Kind::kUpdate;
-      size += updated ? size_t{result->units - 1} * 1024 : ItemSize(writes_[i].write.item);
     }
-    return size > kTransactionSizeMax ? Fail(TransactionTooLarge()) : Status();
+    return std::max(size_, returned_size_) > kTransactionSizeMax ? Fail(TransactionTooLarge()) : Status();
   }
 
   // Rule 18.
@@ -147,6 +152,7 @@ class Transaction {
   std::vector<KeyName> names_;
   std::vector<Result<Written>> results_;
   TransactionId id_;
+  size_t size_ = 0, returned_size_ = 0;
   bool waits_ = false;
 };
 

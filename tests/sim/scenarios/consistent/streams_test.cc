@@ -70,6 +70,25 @@ TEST(Streams, ShardEndsOnlyAfterItsLastRecord) {
   TablesHoldOnlyWithout("stream-closed-before-feeds", holds, /*n_val=*/1);
 }
 
+TEST(Streams, RecordsAndTokensOutlastAJumpOfAllClocks) {
+  for (const Duration jump : {-48h, 48h}) {
+    OrdersCluster cluster;
+    SwitchStream(cluster);
+    const auto transact = [&] {
+      return Must(cluster.On(cluster.tables().Transact({{cluster.orders, {{}, cluster.Order(1)}}}, "token"))).outcome;
+    };
+    const auto records = [&] { return Must(cluster.On(ReadWholeStream(&cluster.tables(), "orders/first"))).size(); };
+    transact();
+    cluster.RunFor(1s);
+    for (size_t node = 0; node < cluster.size(); ++node) cluster.node(node).SetSkew(jump);
+    cluster.RunFor(110s);
+    EXPECT_EQ(records(), 1);
+    cluster.RunFor(190s);
+    EXPECT_EQ(records(), 0);
+    EXPECT_EQ(transact(), table::Transacted::Outcome::kRepeated);
+  }
+}
+
 TEST(Streams, KeepRecordsForTheRetentionAndLeaveNothingAfterTheirTable) {
   OrdersCluster cluster;
   SwitchStream(cluster);
