@@ -4,6 +4,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ssl/error.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -164,7 +165,13 @@ Result<http::Answer> HttpClient::Send(const http::Request& request, const OnPiec
                                   connection.server().text(), why));
   };
   if (!connection.Connected()) {
-    if (const error_code error = connection.Connect()) return failed(Errc::kUnavailable, error.message());
+    if (const error_code error = connection.Connect()) {
+      const bool of_tls = error.category() == asio::error::get_ssl_category();
+      return failed(
+          Errc::kUnavailable,
+          error.message() +
+              (of_tls ? "; the port must have TLS, with a certificate of a trusted authority (--tls-ca)" : ""));
+    }
   }
   http::Answer answer;
   try {

@@ -129,6 +129,22 @@ class Transfers(unittest.TestCase):
         self.node.create_table("other", id="N")
         self.node.add_index("other", "by-text", title="S")
         self.assertIn("another key or projection", self.ctl("import", self.folder, "--table", "other", code=1))
+        self.node.add_index("other", "by-number", text="N")
+        self.assertIn("another type", self.ctl("import", self.folder, "--table", "other", code=1))
+        self.node.call("UpdateTimeToLive", TableName="other", TimeToLiveSpecification={"Enabled": True, "AttributeName": "created"})
+        self.assertIn("would delete items", self.ctl("import", self.folder, "--table", "other", code=1))
+
+    def test_an_item_whose_numbers_are_longer_than_a_request_is_copied(self) -> None:
+        numbers = [{"N": text} for text in ("1e125", "25e-130") * 65_000 + ("-25e-130", "-3e100", "1" * 19 + ".25")]
+        self.node.call("PutItem", TableName=self.table, Item=item(1) | {"v": {"L": numbers}})
+        self.ctl("import", f"dynamodb://{ADDRESSES[0]}:{DYNAMODB_PORT}/{self.table}", "--table", "long")
+        self.assertTrue(self.node.scan(TableName="long") == self.node.scan(TableName=self.table))
+        self.assertIn(
+            "32 MB",
+            self.node.send(
+                "ExecuteTransaction", {"TransactStatements": [{"Statement": f"SELECT * FROM {name} WHERE id = 1"} for name in ("long", self.table)]}
+            )["message"],
+        )
 
     def test_a_table_that_is_created_again_fails_its_export(self) -> None:
         for number in range(20):

@@ -16,7 +16,8 @@ namespace {
 
 using table::Statement;
 
-constexpr size_t kShortStatementBytes = 2048, kParametersMax = 4096, kParameterBytesMax = 2u << 20;
+constexpr size_t kShortStatementBytes = 2048, kSearchesAtOnce = 25, kParametersMax = 4096,
+                 kParameterBytesMax = 2u << 20;
 
 bool IsSelect(const Statement& statement) { return statement.kind == Statement::Kind::kSelect; }
 
@@ -120,10 +121,18 @@ Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Stat
   }
   Result<table::TableWrite> write = co_await PlanWrite(request, request->body, *statement);
   if (!write) co_return Fail(std::move(write.error()));
+  // Unlike UpdateItem, a statement also returns the list element that has taken the place of a removed one.
+  const bool returns_modified = statement->returns == table::WriteItem::Returns::kUpdatedNew;
+  if (returns_modified) write->write.returns = table::WriteItem::Returns::kAllNew;
   Result<table::Written> written =
       Succeeded(co_await WriteAlone(request, *std::move(write)), statement->kind == Statement::Kind::kInsert);
   if (!written) co_return Fail(std::move(written.error()));
   capacity->Add(*written);
+  if (returns_modified) {
+    std::vector<table::Path> targets = statement->update.Targets();
+    std::ranges::sort(targets);
+    written->attributes = table::ProjectOrAll(written->attributes, targets);
+  }
   co_return written->attributes.empty() ? std::nullopt : std::optional(std::move(written->attributes));
 }
 
@@ -300,13 +309,18 @@ Async<Answer> BatchExecuteStatement(Request* request) {
     co_return Invalid("Read and write requests together in the same batch is not supported.");
   if (Status valid = co_await AdmitBatch(request, statements); !valid) co_return Fail(std::move(valid.error()));
   StatementTotals totals{TableFigures(request)};
-  std::vector<Async<std::string>> runs;
-  for (Result<Statement>& statement : statements)
-    runs.push_back(RunInBatch(request, given.elements()[runs.size()], std::move(statement), &totals));
-  const std::vector<std::string> responses = co_await AwaitAll(request->env->scope, std::move(runs));
   std::string out = R"({"Responses":[)";
-  out.reserve(JsonBytesFor(totals.answer_bytes));
-  for (const std::string& response : responses) *Next(&out) += response;
+  // Statements that run together may run in one turn of a shard.
+  for (size_t next = 0; next < statements.size();) {
+    std::vector<Async<std::string>> runs;
+    for (size_t searches = 0; next < statements.size() && searches < kSearchesAtOnce; ++next) {
+      searches += statements[next] ? SearchesIn(statements[next]->where) : 0;
+      runs.push_back(RunInBatch(request, given.elements()[next], std::move(statements[next]), &totals));
+    }
+    const std::vector<std::string> responses = co_await AwaitAll(request->env->scope, std::move(runs));
+    out.reserve(JsonBytesFor(totals.answer_bytes));
+    for (const std::string& response : responses) *Next(&out) += response;
+  }
   totals.figures.Report(&(out += ']'));
   co_return std::move(out += '}');
 }

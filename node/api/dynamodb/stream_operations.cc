@@ -34,17 +34,17 @@ std::string ShardIdOf(const table::Stream& stream, uint32_t shard) {
   return fmt::format("shardId-{:020}-{:06x}{:02x}", stream.created_us / 1000, stream.id >> 40, shard);
 }
 
-// All have 25 digits and no leading zero, so they sort as numbers and as texts.
-std::string SequenceNumberOf(table::StreamPosition position) {
-  return fmt::format("1{:019}{:05}", position.version, position.count);
+// All have 27 digits and no leading zero, so they sort as numbers and as texts. No two shards share one.
+std::string SequenceNumberOf(uint32_t shard, table::StreamPosition position) {
+  return fmt::format("1{:019}{:05}{:02}", position.version, position.count, shard);
 }
 
-std::optional<table::StreamPosition> PositionOf(std::string_view number) {
-  constexpr size_t kCountAt = 20;
+std::optional<table::StreamPosition> PositionOf(uint32_t shard, std::string_view number) {
+  constexpr size_t kCountAt = 20, kCountDigits = 5;
   if (number.size() <= kCountAt) return std::nullopt;
   const table::StreamPosition position{IntegerIn<uint64_t>(number.substr(1, kCountAt - 1)).value_or(0),
-                                       IntegerIn<uint16_t>(number.substr(kCountAt)).value_or(0)};
-  return SequenceNumberOf(position) == number ? std::optional(position) : std::nullopt;
+                                       IntegerIn<uint16_t>(number.substr(kCountAt, kCountDigits)).value_or(0)};
+  return SequenceNumberOf(shard, position) == number ? std::optional(position) : std::nullopt;
 }
 
 tl::unexpected<Error> TrimmedData() {
@@ -83,7 +83,8 @@ const char* StreamStatusOf(const table::StreamEntry& entry) {
                                                          : "DISABLING";
 }
 
-Result<table::StreamPosition> StartOfIterator(const Request& request, const table::ShardBounds& bounds) {
+Result<table::StreamPosition> StartOfIterator(const Request& request, uint32_t shard,
+                                              const table::ShardBounds& bounds) {
   const std::string_view type = request["ShardIteratorType"].text();
   const Parameter number = request["SequenceNumber"];
   if (type.ends_with("NUMBER") == !number)
@@ -93,7 +94,7 @@ Result<table::StreamPosition> StartOfIterator(const Request& request, const tabl
   if (std::cmp_greater(request["Timestamp"].number(), request.now() / 1'000'000))
     return Invalid("The Timestamp is in the future");
   if (type == "TRIM_HORIZON" || type == "AT_TIMESTAMP") return {};
-  std::optional<table::StreamPosition> from = number ? PositionOf(number.text()) : bounds.last;
+  std::optional<table::StreamPosition> from = number ? PositionOf(shard, number.text()) : bounds.last;
   if (!from || *from > bounds.last) return Invalid("Invalid SequenceNumber for the shard");
   if (type != "AT_SEQUENCE_NUMBER") ++from->count;
   if (*from != table::StreamPosition() && *from <= bounds.last_trimmed) return TrimmedData();
@@ -134,7 +135,7 @@ void WriteRecord(const Request& request, const table::Stream& stream, uint32_t s
     *Member("userIdentity", out) += R"({"Type":"Service","PrincipalId":"dynamodb.amazonaws.com"})";
   *Member("dynamodb", out) +=
       fmt::format(R"({{"ApproximateCreationDateTime":{},"SequenceNumber":"{}","StreamViewType":"{}","SizeBytes":{})",
-                  record.written_us / 1'000'000, SequenceNumberOf(position), ViewTypeOf(stream),
+                  record.written_us / 1'000'000, SequenceNumberOf(shard, position), ViewTypeOf(stream),
                   table::ItemSize(record.key) + table::ItemSize(record.new_image) + table::ItemSize(record.old_image));
   WriteItem(record.key, Member("Keys", out));
   if (!record.new_image.empty()) WriteItem(record.new_image, Member("NewImage", out));
@@ -187,11 +188,11 @@ Async<Answer> DescribeStream(Request* request) {
       break;
     }
     json::object range;
-    range["StartingSequenceNumber"] = SequenceNumberOf({});
+    range["StartingSequenceNumber"] = SequenceNumberOf(shard, {});
     if (entry->closed_us != 0) {
       const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(stream.id, shard);
       if (!bounds) co_return Fail(bounds.error());
-      range["EndingSequenceNumber"] = SequenceNumberOf(bounds->last);
+      range["EndingSequenceNumber"] = SequenceNumberOf(shard, bounds->last);
     }
     shards.push_back(json::object{{"ShardId", ShardIdOf(stream, shard)}, {"SequenceNumberRange", std::move(range)}});
   }
@@ -209,7 +210,7 @@ Async<Answer> GetShardIterator(Request* request) {
   const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(entry->stream.id, shard);
   if (!bounds) co_return Fail(bounds.error());
   table::ShardCursor cursor{entry->table, entry->stream.label, shard};
-  Result<table::StreamPosition> from = StartOfIterator(*request, *bounds);
+  Result<table::StreamPosition> from = StartOfIterator(*request, shard, *bounds);
   if (const Parameter time = (*request)["Timestamp"]; from && time)
     from = co_await FindSecond(request, cursor, *bounds, time.number());
   if (!from) co_return Fail(from.error());

@@ -15,6 +15,8 @@ namespace {
 
 // A transaction counts each read and write twice.
 constexpr uint32_t kUnitsInTransaction = 2;
+// Only numbers with large exponents make the JSON of 4 MiB longer.
+constexpr size_t kItemsJsonBytesMax = 32u << 20;
 
 tl::unexpected<Error> Cancelled(const std::vector<Status>& reasons, Errc code = Errc::kConflict) {
   std::string codes, list = "[";
@@ -89,7 +91,7 @@ Async<Answer> ExplainCancellation(Request* request, std::vector<WriteSummary> wr
     if (results[i]) bytes += MeasureJson(table::AsMap(results[i]->attributes));
     reasons.push_back(Succeeded(std::move(results[i]), writes[i].inserts).map([](const auto&) {}));
   }
-  if (bytes > 4 * table::kTransactionSizeMax)
+  if (bytes > kItemsJsonBytesMax)
     co_return Invalid(
         "The transaction was cancelled, and the items that failed their conditions are too large to return");
   if (Status room = co_await request->AwaitMemoryForJson(2 * bytes); !room) co_return Fail(std::move(room.error()));
@@ -156,6 +158,8 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
       co_return Fail(std::move(shaped.error()));
     reasons.push_back(got ? Status{} : TransactionConflict());
     if (got && got->item) bytes += MeasureJson(table::AsMap(*got->item));
+    if (bytes > kItemsJsonBytesMax) co_return Invalid("The items have more than 32 MB as JSON; read fewer of them");
+    if (got && got->size > kSmallItemBytes) co_await request->env->scope->Yield();
   }
   if (!std::ranges::all_of(reasons, &Status::has_value)) co_return Cancelled(reasons);
   if (Status room = co_await request->AwaitMemoryForJson(bytes); !room) co_return Fail(std::move(room.error()));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/service/base/value_room.h"
+#include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/redis_cluster.h"
 
 namespace dynamo::sim {

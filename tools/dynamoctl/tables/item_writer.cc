@@ -37,6 +37,23 @@ json::value Comparable(json::value value, std::string_view name = {}) {
   return value;
 }
 
+// An answer spells out all zeros of a number, which can make an item too long for a request.
+void ShortenNumbers(json::value* value, std::string_view name = {}) {
+  constexpr size_t kShortBytes = 20;
+  if (json::object* object = value->if_object()) {
+    for (json::key_value_pair& member : *object) ShortenNumbers(&member.value(), member.key());
+  } else if (json::array* list = value->if_array()) {
+    for (json::value& element : *list) ShortenNumbers(&element, name);
+  } else if (value->is_string() && (name == "N" || name == "NS") && value->get_string().size() > kShortBytes) {
+    const std::string text = table::ParseNumber(value->get_string()).map(table::NumberText).value_or("");
+    const size_t point = text.find('.'), first = text.find_first_not_of("-0."), end = text.find_last_not_of('0') + 1;
+    if (first == std::string::npos) return;
+    if (point == std::string::npos) *value = fmt::format("{}e{}", text.substr(0, end), text.size() - end);
+    if (point < first)
+      *value = fmt::format("{}{}e-{}", text.starts_with('-') ? "-" : "", text.substr(first), end - point - 1);
+  }
+}
+
 json::object ObjectWith(std::string_view name, json::value value) {
   json::object object;
   object[name] = std::move(value);
@@ -67,7 +84,9 @@ Status ItemWriter::Add(ItemChange change, double share) {
   if (state_) state_ = CheckKey(change);
   if (!state_) return state_;
   progress_.Step(share);
-  batch_bytes_ += MemoryOf(change.item);
+  const size_t bytes = MemoryOf(change.item);
+  if (bytes > kBytesOfABatch) ShortenNumbers(&change.item);
+  batch_bytes_ += bytes;
   batch_.push_back(std::move(change));
   if (batch_.size() == kItemsOfABatch || batch_bytes_ >= kBytesOfABatch) Flush();
   return state_;

@@ -109,8 +109,40 @@ json::object CreationOf(const json::value& table) {
   return request;
 }
 
-// kConflict: an index has the name of one in the source, but another key or projection.
-Status CheckIndexes(const json::value& like, const json::value& table) {
+// "customer (S), placed (N)"
+std::string KeyTextOf(const json::value& table) {
+  std::map<std::string, std::string> types;
+  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions"))
+    types[StringIn(defined, "AttributeName")] = StringIn(defined, "AttributeType");
+  std::string text;
+  for (const json::value& key : ArrayIn(table, "KeySchema"))
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", StringIn(key, "AttributeName"),
+                        types[StringIn(key, "AttributeName")]);
+  return text;
+}
+
+// Empty: items do not expire.
+std::string TtlAttributeOf(const json::value& definition) {
+  const json::value& ttl = MemberOf(definition, "TimeToLiveDescription");
+  return StringIn(ttl, "TimeToLiveStatus").starts_with("ENABL") ? StringIn(ttl, "AttributeName") : "";
+}
+
+// kConflict: the two definitions contradict each other in a key, an index or the TTL.
+Status CheckFits(const json::value& source, const json::value& target) {
+  const json::value &like = MemberOf(source, "Table"), &table = MemberOf(target, "Table");
+  if (like.is_null()) return {};
+  if (KeyTextOf(like) != KeyTextOf(table))
+    return Fail(Errc::kConflict, fmt::format("table {} has the key {}, but the source has the key {}",
+                                             StringIn(table, "TableName"), KeyTextOf(table), KeyTextOf(like)));
+  if (const std::string ttl = TtlAttributeOf(target); !ttl.empty() && ttl != TtlAttributeOf(source))
+    return Fail(Errc::kConflict,
+                fmt::format("the table's TTL on {} would delete items that the source keeps; disable it first", ttl));
+  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions")) {
+    const json::array& wanted = ArrayIn(like, "AttributeDefinitions");
+    if (HasSame(wanted, defined, "AttributeName") && std::ranges::count(wanted, defined) == 0)
+      return Fail(Errc::kConflict, fmt::format("the index key {} has another type than in the source",
+                                               StringIn(defined, "AttributeName")));
+  }
   const auto comparable = [](const json::value& index) {
     const json::value& projection = MemberOf(index, "Projection");
     std::set<std::string> included;
@@ -131,18 +163,6 @@ Status CheckIndexes(const json::value& like, const json::value& table) {
   return {};
 }
 
-// "customer (S), placed (N)"
-std::string KeyTextOf(const json::value& table) {
-  std::map<std::string, std::string> types;
-  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions"))
-    types[StringIn(defined, "AttributeName")] = StringIn(defined, "AttributeType");
-  std::string text;
-  for (const json::value& key : ArrayIn(table, "KeySchema"))
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", StringIn(key, "AttributeName"),
-                        types[StringIn(key, "AttributeName")]);
-  return text;
-}
-
 // Returns the definition in the store. `like`: the source's table; null: unknown.
 Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, const json::value& like) {
   Result<json::value> there = DefinitionAt(target, retries);
@@ -155,15 +175,7 @@ Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, c
     there = DefinitionAt(target, retries);
     if (!there && !created) return created;
   }
-  if (!there || like.is_null() || KeyTextOf(like) == KeyTextOf(MemberOf(*there, "Table"))) return there;
-  return Fail(Errc::kConflict, fmt::format("table {} has the key {}, but the source has the key {}", target.table,
-                                           KeyTextOf(MemberOf(*there, "Table")), KeyTextOf(like)));
-}
-
-// Empty: items do not expire.
-std::string TtlAttributeOf(const json::value& definition) {
-  const json::value& ttl = MemberOf(definition, "TimeToLiveDescription");
-  return StringIn(ttl, "TimeToLiveStatus").starts_with("ENABL") ? StringIn(ttl, "AttributeName") : "";
+  return there;
 }
 
 // Adds the global indexes and the TTL of the source, and says what else the table lacks. Both are definitions.
@@ -191,11 +203,8 @@ Status CompleteTable(TableClient client, const json::value& source, const json::
     note(fmt::format("builds its global index {}; dynamoctl table describe shows when that is ACTIVE",
                      StringIn(index, "IndexName")));
   }
-  const std::string wanted = TtlAttributeOf(source), present = TtlAttributeOf(target);
-  if (wanted.empty() || wanted == present) return {};
-  if (!present.empty())
-    return Fail(Errc::kConflict,
-                fmt::format("table {} has its TTL on {}, but the source on {}", client.table(), present, wanted));
+  const std::string wanted = TtlAttributeOf(source);
+  if (wanted == TtlAttributeOf(target)) return {};
   json::object request;
   request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", wanted}};
   return client.Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
@@ -273,7 +282,7 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   const Result<json::value> there = FindOrCreate(*target, &of_store, like);
   if (!there) return Fail(there.error());
 
-  if (Status fits = CheckIndexes(like, MemberOf(*there, "Table")); !fits) return fits;
+  if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
   ItemWriter writer(&settings, &*target, MemberOf(*there, "Table"),
                     manifest.incremental || options.existing == Existing::kReplace, &of_store, counts);
   const Status read = address ? ScanSameTable(*address, &of_source, manifest.definition, transfer.rate,

@@ -7,7 +7,7 @@ namespace dynamo::table {
 namespace {
 
 // Larger containers are indexed, so that a thousand paths do not take a thousand passes.
-constexpr size_t kSearchedBytesMax = 2048;
+constexpr size_t kSearchedBytesMax = 2048, kSearchedElementsMax = 128;
 
 bool Addresses(const PathStep& step, Type container) {
   return container == (step.name.empty() ? Type::kList : Type::kMap);
@@ -80,7 +80,7 @@ std::optional<Value> PathFinder::Find(const Path& path) {
 
 std::optional<Value> PathFinder::Child(Value container, const PathStep& step) {
   if (!Addresses(step, container.type)) return std::nullopt;
-  if (container.payload.size() <= kSearchedBytesMax) {
+  if (container.payload.size() <= kSearchedBytesMax || (step.name.empty() && step.index < kSearchedElementsMax)) {
     uint32_t index = 0;
     for (const Element& element : Elements(container)) {
       if (CompareStep(step, element, index++) == 0) return element.value;
@@ -88,7 +88,7 @@ std::optional<Value> PathFinder::Child(Value container, const PathStep& step) {
     return std::nullopt;
   }
   std::vector<Element>& all = large_containers_[container.payload.data() - item_.data()];
-  if (all.empty()) all = Elements(container).All();
+  if (all.empty()) indexed_elements_ += (all = Elements(container).All()).size();
   if (step.name.empty()) return step.index < all.size() ? std::optional(all[step.index].value) : std::nullopt;
   const auto found = std::ranges::lower_bound(all, std::string_view(step.name), {}, &Element::name);
   return found != all.end() && found->name == step.name ? std::optional(found->value) : std::nullopt;

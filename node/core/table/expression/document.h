@@ -17,11 +17,13 @@ class PathFinder {
   explicit PathFinder(std::string_view item) : item_(item) {}
 
   std::optional<Value> Find(const Path& path);
+  size_t indexed_elements() const { return indexed_elements_; }
 
  private:
   std::optional<Value> Child(Value container, const PathStep& step);
 
   std::string_view item_;
+  size_t indexed_elements_ = 0;
   std::map<ptrdiff_t, std::vector<Element>> large_containers_;  // By their offset in the item.
 };
 

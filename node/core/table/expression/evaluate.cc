@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kComputedBytesMax = 12 * kItemSizeMax;
 
 // PathFinder searches only small containers element by element.
-constexpr size_t kWorkOfAPathStepMax = 256;
+constexpr size_t kWorkOfAPathStepMax = 256, kWorkOfAnIndexedElement = 16;
 
 Error UpdateTooLarge() { return {Errc::kInvalidArgument, "Item size to update has exceeded the maximum allowed size"}; }
 
@@ -98,7 +98,7 @@ class Machine {
   Result<bool> holds() const {
     return status_.map([this] { return stack_.size() == 1 && stack_.back().value == Truth(true); });
   }
-  uint64_t work() const { return work_; }
+  uint64_t work() const { return work_ + kWorkOfAnIndexedElement * finder_.indexed_elements(); }
   // Valid as long as the machine is.
   Result<std::vector<Edit>> TakeEdits() {
     return status_.map([this] { return std::move(edits_); });
@@ -207,6 +207,11 @@ class Machine {
 Error TooMuchWork() {
   return {Errc::kInvalidArgument,
           "The expression searches large values too often; use fewer operators or a lower Limit"};
+}
+
+size_t SearchesIn(const Expression& condition) {
+  return static_cast<size_t>(std::ranges::count_if(
+      condition.code, [](Op op) { return op == Op::kSize || op == Op::kContains; }, &Instruction::op));
 }
 
 Result<bool> Holds(const Expression& condition, std::string_view item, uint64_t* work) {

@@ -10,6 +10,8 @@ namespace dynamo::table {
 // A unit of work is a few nanoseconds: a byte of a container that is searched, or several bytes of a text.
 inline constexpr uint64_t kWorkOfAnItemMax = 8u << 20, kWorkOfATurn = 1u << 20, kWorkOfAPageMax = 256u << 20;
 Error TooMuchWork();
+// The operators that may go through a whole item.
+size_t SearchesIn(const Expression& condition);
 
 // A comparison with an absent attribute, or of different types, is false; but for "not equal".
 // kInvalidArgument: it takes more than kWorkOfAnItemMax. Adds its work to `work`, unless that is nullptr.

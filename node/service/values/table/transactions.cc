@@ -1,5 +1,8 @@
 #include "node/service/values/table/transactions.h"
 
+#include <numeric>
+
+#include "node/core/table/expression/evaluate.h"
 #include "node/env/async/task_group.h"
 #include "node/service/values/table/items.h"
 #include "node/service/values/table/lock_resolver.h"
@@ -53,11 +56,7 @@ class Transaction {
 
  private:
   Async<Result<Transacted>> PrepareAndDecide() {
-    results_.assign(writes_.size(), Written{Written::Outcome::kLocked});
-    co_await PrepareRest();
-    waits_ = CheckResults() && HasRightOfWay();
-    if (waits_) co_await PrepareRest();
-
+    co_await PrepareAll();
     Status usable = CheckResults();
     const bool prepared = usable && Count(Written::Outcome::kDone) == results_.size();
     if (prepared) {
@@ -74,44 +73,51 @@ class Transaction {
     co_return Transacted{Transacted::Outcome::kCancelled, std::move(results_)};
   }
 
-  Async<> PrepareRest() {
-    for (size_t next = 0; next < writes_.size() && CheckResults();) {
+  // Transactions on the same items could cancel each other for good. So all take their locks in one order, and only the
+  // one that holds the first changed item waits for the others.
+  Async<> PrepareAll() {
+    using enum Written::Outcome;
+    std::vector<size_t> order(writes_.size());
+    std::iota(order.begin(), order.end(), 0);
+    std::ranges::sort(order, {}, [this](size_t i) {
+      return std::pair<bool, const KeyName&>(writes_[i].write.kind == WriteItem::Kind::kCheck, names_[i]);
+    });
+    results_.resize(writes_.size());
+    for (auto next = order.begin(); next != order.end() && CheckResults() && Count(kLocked) == 0;) {
+      const size_t weight_max = next == order.begin() && order.size() > kItemsAtOnce ? 1 : kItemsAtOnce;
       std::vector<size_t> places;
-      std::vector<Async<Result<Written>>> prepares;
-      for (; next < writes_.size() && places.size() < kItemsAtOnce; ++next) {
-        if (!HasOutcome(results_[next], Written::Outcome::kLocked)) continue;
-        auto& [table, write] = writes_[places.emplace_back(next)];
-        write.part_of = {id_, waits_};
-        prepares.push_back(
-            RunWrite(catalog_, table, CallOfWrite(names_[next], write), waits_ ? kLockAwaitedFor : Duration(0)));
-      }
-      std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
-      for (size_t i = 0; i < places.size(); ++i) {
-        // Only its leader knows the size of an updated or returned item.
-        const bool updated = HasOutcome(answers[i], Written::Outcome::kDone) &&
-                             writes_[places[i]].write.kind == WriteItem::Kind::kUpdate;
-        if (updated) size_ += size_t{answers[i]->units - 1} * 1024;
-        if (answers[i]) returned_size_ += ItemSize(answers[i]->attributes);
-        results_[places[i]] = std::move(answers[i]);
-      }
+      for (size_t weight = 0; next != order.end() && weight < weight_max; places.push_back(*next++))
+        weight += std::max<size_t>(1, SearchesIn(writes_[*next].write.condition));
+      co_await Prepare(places, /*waits=*/false);
+      std::erase_if(places, [this](size_t i) { return !HasOutcome(results_[i], kLocked); });
+      if (!places.empty() && HasOutcome(results_[order.front()], kDone) &&
+          places.size() + Count(kDone) == results_.size())
+        co_await Prepare(std::move(places), /*waits=*/true);
+    }
+  }
+
+  Async<> Prepare(std::vector<size_t> places, bool waits) {
+    std::vector<Async<Result<Written>>> prepares;
+    for (const size_t i : places) {
+      writes_[i].write.part_of = {id_, waits};
+      prepares.push_back(RunWrite(catalog_, writes_[i].table, CallOfWrite(names_[i], writes_[i].write),
+                                  waits ? kLockAwaitedFor : Duration(0)));
+    }
+    std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
+    auto answer = answers.begin();
+    for (const size_t i : places) {
+      const Result<Written>& result = results_[i] = std::move(*answer++);
+      if (!result) continue;
+      // Only its leader knows the size of an updated or returned item.
+      if (result->units > 0 && writes_[i].write.kind == WriteItem::Kind::kUpdate)
+        size_ += size_t{result->units - 1} * 1024;
+      returned_size_ += ItemSize(result->attributes);
     }
   }
 
   size_t Count(Written::Outcome outcome) const {
     return static_cast<size_t>(
         std::ranges::count_if(results_, [outcome](const auto& each) { return HasOutcome(each, outcome); }));
-  }
-
-  // Transactions on the same items could cancel each other for good. The one that holds the first changed item waits.
-  bool HasRightOfWay() const {
-    const auto rank = [this](size_t i) {
-      return std::pair<bool, const KeyName&>(writes_[i].write.kind == WriteItem::Kind::kCheck, names_[i]);
-    };
-    size_t first = 0;
-    for (size_t i = 1; i < writes_.size(); ++i) first = rank(i) < rank(first) ? i : first;
-    const size_t locked = Count(Written::Outcome::kLocked);
-    return locked > 0 && locked + Count(Written::Outcome::kDone) == results_.size() &&
-           HasOutcome(results_[first], Written::Outcome::kDone);
   }
 
   // Returns an error that is not the fault of one item.
@@ -139,7 +145,8 @@ class Transaction {
     std::vector<consistent::Call> drops{
         CallOn({calls_->layout().StatusOf(id_.token)}, Decide{id_.attempt, Decision::kCancelled})};
     for (size_t i = 0; i < names_.size(); ++i) {
-      if (HasOutcome(results_[i], Written::Outcome::kDone) || (waits_ && results_[i]))
+      const std::optional<PartOf>& asked = writes_[i].write.part_of;
+      if (asked && results_[i] && (asked->waits || results_[i]->outcome == Written::Outcome::kDone))
         drops.push_back(CallOfFinish(calls_->layout(), LockOf(id_, names_[i]), Decision::kCancelled));
     }
     static_cast<void>(co_await calls_->RunAll(std::move(drops)));
@@ -150,10 +157,9 @@ class Transaction {
   const ShardEnv& env_;
   std::vector<TableWrite> writes_;
   std::vector<KeyName> names_;
-  std::vector<Result<Written>> results_;
+  std::vector<Result<Written>> results_;  // kDone also for the writes that were not tried after a failure.
   TransactionId id_;
   size_t size_ = 0, returned_size_ = 0;
-  bool waits_ = false;
 };
 
 }  // namespace
@@ -163,10 +169,13 @@ Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrit
   co_return co_await transaction.Run(std::move(token));
 }
 
-// Rule 17. Each round asks for as many bytes as the round before has found, so the first brings no item.
+// Rule 17. Each round asks for as many bytes as the round before has found, so the first brings no item. A single item
+// needs one round.
 Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog, std::vector<TableGet> gets,
                                                                size_t bytes_max) {
-  std::vector<std::pair<uint64_t, size_t>> known(gets.size());  // The version and the bytes.
+  const bool is_single = gets.size() == 1;
+  std::vector<std::pair<uint64_t, size_t>> known(gets.size(),
+                                                 {0, is_single ? bytes_max : 0});  // The version and the bytes.
   for (int round = 1;; ++round) {
     std::vector<Async<Result<GotVersion>>> reads;
     for (size_t i = 0; i < gets.size(); ++i)
@@ -181,7 +190,7 @@ Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog,
       size += got.size;
       bytes += got.bytes;
       const uint64_t earlier = std::exchange(known[i], {got.version, got.bytes}).first;
-      if (round == 1 || earlier != got.version) continue;
+      if (!is_single && (round == 1 || earlier != got.version)) continue;
       items[i] = Got{std::move(got.item), got.size};
       ++unchanged;
     }

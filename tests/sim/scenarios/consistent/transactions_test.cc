@@ -1,4 +1,5 @@
 // Rules 12 to 20 of docs/dev/tables.md, with a coordinator that stops where the test wants it to.
+#include "node/env/async/task_group.h"
 #include "tests/sim/scenarios/consistent/orders_cluster.h"
 
 namespace dynamo::sim {
@@ -19,7 +20,7 @@ class StoppedTransaction {
     const uint64_t hash = has_token ? HashOf(table::Encode(Bytes("orders"), write_)).low | 1 : 0;
     Send(table::Begin{{kAttempt, hash}});
     table::WriteItem part = write_;
-    part.part_of = {{HashOf(token_), kAttempt}};
+    part.part_of = table::PartOf{{HashOf(token_), kAttempt}};
     Must(cluster->On(cluster->tables().Write(cluster->orders, part)));
   }
 
@@ -110,20 +111,35 @@ TEST(Transactions, CommitWhoseAnswerIsLostIsApplied) {
   const auto holds = [](OrdersCluster& cluster) {
     StoppedTransaction earlier(&cluster);
     cluster.RunFor(6s);
-    cluster.at = earlier.item_owner();
-    const ObjectKey item = cluster.KeyOf(cluster.Order(1));
-    const table::KeyName name = cluster.orders->layout.Fence(PartitionIn(item.bucket, item.key));
-    const auto fence = [&] { return *cluster.StoredAt(cluster.at, {kTablesType, name.bucket, name.key}); };
-    const Bytes unlocked = fence();
+    cluster.at = 3 - earlier.item_owner() - earlier.status_owner();
+    const auto host = [&cluster](size_t node) { return cluster.node(node).config().host; };
+    // The answers of the status's leader are lost from the prepare on.
+    cluster.network().Clog(host(cluster.at), host(earlier.item_owner()), cluster.world().now() + 200ms);
     cluster.node(cluster.at).scope(0).Spawn(TransactUnheeded(&cluster, earlier.token()));
-    EXPECT_TRUE(cluster.world().RunUntil([&] { return fence() != unlocked; }, cluster.world().now() + 1s));
-    cluster.network().Cut(cluster.node(earlier.status_owner()).config().host, cluster.node(cluster.at).config().host);
+    cluster.RunFor(100ms);
+    for (const size_t node : {cluster.at, earlier.item_owner()})
+      cluster.network().Cut(host(earlier.status_owner()), host(node));
     cluster.RunFor(15s);
     cluster.network().HealAll();
     cluster.RunFor(30s);
     return earlier.IsApplied();
   };
   TablesHoldOnlyWithout("unknown-commit-unlocks", holds, /*n_val=*/1);
+}
+
+TEST(Transactions, OneOfSeveralOnTheSameItemsCommitsAndTheOthersStopEarly) {
+  OrdersCluster cluster;
+  std::vector<Async<Result<table::Transacted>>> rivals;
+  for (int rival = 0; rival < 4; ++rival) {
+    std::vector<table::TableWrite> writes;
+    for (int i = 0; i < 100; ++i) writes.push_back({cluster.orders, {{}, cluster.Order((i + 25 * rival) % 100)}});
+    rivals.push_back(cluster.tables().Transact(std::move(writes), ""));
+  }
+  std::multiset<ptrdiff_t> conflicts;
+  for (const auto& done : cluster.On(AwaitAll(&cluster.node(0).scope(0), std::move(rivals))))
+    conflicts.insert(std::ranges::count(done.value().writes, table::Written::Outcome::kLocked,
+                                        [](const auto& write) { return write->outcome; }));
+  EXPECT_EQ(conflicts, (std::multiset<ptrdiff_t>{0, 1, 1, 1}));
 }
 
 TEST(Transactions, TokenLastsTenMinutes) {
