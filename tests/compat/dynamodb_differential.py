@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import collections
+import itertools
 import json
 import pathlib
 import random
@@ -124,7 +125,7 @@ class Comparison:
     def __init__(self) -> None:
         self.nodes, self.reference = [TableClient(address) for address in ADDRESSES], TableClient(REFERENCE)
         self.outcomes: collections.Counter[str] = collections.Counter()
-        self.unknown: list[Case] = []
+        self.unknown = 0
         self.diverged: set[str] = set()  # The keys of the items whose histories differ for a known reason.
 
     def run_table(self, seed: int) -> None:
@@ -136,6 +137,8 @@ class Comparison:
         for _ in range(REQUESTS_OF_A_TABLE):
             case = self.compare(chooser.choice(self.nodes), requests.definition, *requests.next())
             self.count(case)
+            if "part of the key" in str(case.ours) and "error" not in case.theirs:
+                return  # Dynoxide may now hold an item without a key.
             if case.ours != case.theirs and ("error" not in case.ours or "error" not in case.theirs):
                 self.align(requests, case.operation)
         if "StreamSpecification" in requests.definition:
@@ -150,7 +153,8 @@ class Comparison:
         elif reason := reason_for(case):
             self.outcomes[reason] += 1
         else:
-            self.unknown.append(case)
+            self.unknown += 1
+            print(json.dumps(case._asdict()), file=sys.stderr, flush=True)
 
     def compare(self, node: TableClient, table: Json, operation: str, request: Json) -> Case:
         theirs = answer_of(self.reference, operation, request, table["TableName"])
@@ -185,13 +189,12 @@ def main() -> int:
     arguments = parser.parse_args()
     with serving(dynoxide(), REFERENCE), Cluster(arguments.binaries.resolve(), ADDRESSES, 8, WITH_DYNAMODB):
         comparison = Comparison()
-        for table in range(arguments.requests // REQUESTS_OF_A_TABLE):
-            comparison.run_table(arguments.seed + table)
-    for case in comparison.unknown:
-        print(json.dumps(case._asdict()), file=sys.stderr)
+        seeds = itertools.count(arguments.seed)
+        while comparison.outcomes.total() + comparison.unknown < arguments.requests:
+            comparison.run_table(next(seeds))
     for outcome, count in comparison.outcomes.most_common():
         print(f"{count:7} {outcome}")
-    print(f"{comparison.outcomes.total() + len(comparison.unknown)} requests, {len(comparison.unknown)} unknown differences")
+    print(f"{comparison.outcomes.total() + comparison.unknown} requests, {comparison.unknown} unknown differences")
     return 1 if comparison.unknown else 0
 
 
