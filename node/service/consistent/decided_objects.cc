@@ -27,7 +27,14 @@ Async<Result<OwnCopy>> ReadOwnCopy(LocalShard* shard, KeyPtr key) {
   co_return Fail(header.error().WithCode(Errc::kStorage));
 }
 
-Async<Status> AddIfNewer(LocalShard* shard, KeyPtr key, ListedObject listed, LocalStore::Batch* batch) {
+struct NewerObject {
+  KeyPtr key;
+  KeyLocks::Guard guard;
+  bool had_value = false;
+  ListedObject listed;
+};
+
+Async<Status> AddIfNewer(LocalShard* shard, KeyPtr key, ListedObject listed, std::vector<NewerObject>* newer) {
   LocalStore& store = shard->store;
   Result<KeyLocks::Guard> guard = co_await store.Lock(key);
   if (!guard) co_return Fail(std::move(guard.error()));
@@ -35,11 +42,17 @@ Async<Status> AddIfNewer(LocalShard* shard, KeyPtr key, ListedObject listed, Loc
   const Result<OwnCopy> own = cached ? OwnCopy{cached->header, {}} : co_await ReadOwnCopy(shard, key);
   if (!own) co_return Fail(own.error());
   if (own->header.timestamp >= listed.header.timestamp) co_return Status{};
-  auto object = std::make_shared<const Bytes>(listed.object);
-  batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
-  store.Add(key, *std::move(guard), store.ObjectOps(*key, *object), {own->header.has_value, listed.header.has_value},
-            batch);
+  newer->push_back({std::move(key), *std::move(guard), own->header.has_value, std::move(listed)});
   co_return Status{};
+}
+
+// The key index needs the batch to be written in the same step.
+void AddToBatch(std::vector<NewerObject> newer, LocalStore* store, LocalStore::Batch* batch) {
+  for (auto& [key, guard, had_value, listed] : newer) {
+    auto object = std::make_shared<const Bytes>(listed.object);
+    batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
+    store->Add(key, std::move(guard), store->ObjectOps(*key, *object), {had_value, listed.header.has_value}, batch);
+  }
 }
 
 // 0: unknown.
@@ -118,11 +131,13 @@ Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<R
   LocalStore::Batch batch;
   batch.ops = std::move(also);
   batch.writing.push_back(shard->generations.WritingObject(partition));
+  std::vector<NewerObject> newer;
   for (ListedObject& listed : *objects) {
     Result<KeyPtr> key = group->Place(listed.name);
     if (!key) co_return Fail(std::move(key.error()));
-    if (Status added = co_await AddIfNewer(shard, *std::move(key), std::move(listed), &batch); !added) co_return added;
+    if (Status added = co_await AddIfNewer(shard, *std::move(key), std::move(listed), &newer); !added) co_return added;
   }
+  AddToBatch(std::move(newer), &shard->store, &batch);
   if (read_at) {
     if (Status admitted = shard->generations.Admit(partition, *read_at); !admitted) co_return admitted;
   }

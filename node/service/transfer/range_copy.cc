@@ -45,7 +45,8 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     if (more) read.end = std::max(read.begin, LeafOfStorageKey(get.after(), partitions));
     for (const SentObject& sent : *objects) read.bytes += sent.key->storage_key.size() + sent.object.size();
 
-    if (!bulk_ && IsMuch(leaves, read)) {
+    // A key index that is being built needs writes to become visible in their order, which a bulk load does not.
+    if (!bulk_ && shard_->key_index.complete(range_.partition) && IsMuch(leaves, read)) {
       Result<KeyLocks::Guard> turn = co_await turns_->Take();
       if (!turn) co_return Fail(turn.error());
       bulk_.emplace(BulkLoad(shard_), std::move(*turn), shard_->Now());

@@ -77,6 +77,8 @@ std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& ke
     if (!stored->has_siblings) expiry = stored->state.expires_at() / kSecondMs;
   }
   if (expiry == 0) return std::nullopt;
+  // An item can be written after its time. Its note must differ from those that are due, which may be being deleted.
+  if (is_item) expiry = std::max(expiry, now / kSecondUs);
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::clamp(std::bit_floor(left / 8), kStepMin, is_item ? kStepOfItemsMax : UINT64_MAX);
   NotesPlace place = NotesOfIndex(index_prefix);

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/service/values/stored/expiry_notes.h"
 #include "tests/sim/scenarios/backup_jobs.h"
 #include "tests/sim/scenarios/consistent/orders_cluster.h"
 
@@ -24,6 +25,20 @@ TEST(Tables, RenewedItemDoesNotExpire) {
     cluster.On(ExpireNow(&cluster, cluster.KeyOf(renewed)));
     return cluster.Scan().size() == 1;
   });
+}
+
+// The expirer may be about to delete any note that is due.
+TEST(Tables, ItemThatIsWrittenAfterItsTimeGetsANoteThatIsNotYetDue) {
+  OrdersCluster cluster;
+  const WallMicros now = cluster.client_clock().WallNow();
+  const table::Item item = cluster.Order(1, "tag", 1, now / 1'000'000 - 3600);
+  cluster.Write(item);
+  cluster.RunFor(100ms);
+  const KeyPtr key = PlaceOnRing(cluster.KeyOf(item), *cluster.NewestTopology());
+  const WriteOp note = ExpiryNote({}, *key, *cluster.StoredAt(0, key->key), now).value_or(WriteOp());
+  EXPECT_GT(TimeOfExpiryNote(note.key.substr(NotesOfIndex({}).prefix.size())), now);
+  cluster.RunFor(30s);
+  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
 }
 
 TEST(Tables, NameIsNotFreeWhileAPartitionTakesWrites) {
