@@ -124,6 +124,9 @@ class Transfers(unittest.TestCase):
         self.node.call("PutItem", TableName=self.table, Item=item(1, ""))
         self.node.add_index(self.table, "by-text", text="S")
         self.ctl("export", self.folder, "--table", self.table)
+        away = (self.folder / "data").rename(self.folder / "away")
+        self.assertIn("only once no item fails", self.ctl("import", self.folder, "--table", "older", code=1))
+        away.rename(self.folder / "data")
         for printed in ("Imported 1 item", "1 already existed"):
             self.assertIn(printed, self.ctl("import", self.folder / "manifest-summary.json", "--table", "older"))
         self.node.create_table("other", id="N")
@@ -146,17 +149,19 @@ class Transfers(unittest.TestCase):
             )["message"],
         )
 
-    def test_a_table_that_is_created_again_fails_its_export(self) -> None:
+    def test_a_table_that_is_created_again_fails_its_export_and_a_second_export_is_refused(self) -> None:
         for number in range(20):
             self.node.call("PutItem", TableName=self.table, Item=item(number))
         command = [self.cluster.nodes[0].binaries / "dynamoctl", "export", self.folder, "--table", self.table, "--rate", "5"]
         with subprocess.Popen([*command, "--http", f"{ADDRESSES[0]}:{HTTP_PORT}"], stderr=subprocess.PIPE, text=True) as export:
             wait_until(lambda: any(self.folder.glob("data/*")))
             export.send_signal(signal.SIGSTOP)
+            rival = subprocess.run(export.args, capture_output=True, text=True, check=False)
             self.node.call("DeleteTable", TableName=self.table)
             wait_until(lambda: "error" not in self.node.send("CreateTable", table_with(self.table, id="N")))
             export.send_signal(signal.SIGCONT)
             self.assertIn("created again", export.communicate()[1])
+        self.assertIn("another export is writing", rival.stderr)
 
     def test_a_wrong_key_fails_the_import(self) -> None:
         write_export(self.folder / "apart", [{"Item": item(number % 4096, str(number))} for number in range(4097)])

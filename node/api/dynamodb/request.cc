@@ -47,7 +47,7 @@ Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string 
 Async<bool> Request::MayBeOutdated(Errc code) {
   if (code != Errc::kInvalidArgument && code != Errc::kNotFound) co_return false;
   bool outdated = false;
-  path_bytes_ = 0;
+  path_bytes_ = code_bytes_ = 0;
   const std::vector<table::TablePtr> opened = std::exchange(opened_, {});
   for (const table::TablePtr& used : opened) {
     const Result<table::TablePtr> now = co_await tables->Load(used->definition.name);
@@ -93,8 +93,15 @@ Status Request::HoldPaths(std::span<const table::Path> paths) {
   }
   if (path_bytes_ > kBytesMax) return Invalid("The expressions name too many attributes for so many items");
   const size_t budget = env->limits.response_memory != nullptr ? env->limits.response_memory->bytes_max() : SIZE_MAX;
-  return path_memory_.Resize(std::min(kCopies * path_bytes_, budget / 2)) ? Status()
-                                                                          : Fail(Errc::kOverloaded, kTooManyBodies);
+  return path_memory_.Resize(std::min(kCopies * path_bytes_ + code_bytes_, budget / 2))
+             ? Status()
+             : Fail(Errc::kOverloaded, kTooManyBodies);
+}
+
+Status Request::HoldExpression(const table::Expression& expression) {
+  constexpr size_t kCopies = 3;
+  code_bytes_ += kCopies * (std::span(expression.code).size_bytes() + std::span(expression.constants).size_bytes());
+  return HoldPaths(expression.paths);
 }
 
 Status Request::GrowMemory(size_t bytes) {

@@ -86,11 +86,13 @@ class Request {
   // Takes memory for the paths of one of many expressions, in which a few bytes of the request can stand for a long
   // name. kInvalidArgument: all of them together are too large. kOverloaded: the memory is not free now.
   Status HoldPaths(std::span<const table::Path> paths);
+  // Likewise, with the instructions and constants of the expression.
+  Status HoldExpression(const table::Expression& expression);
 
  private:
   std::vector<table::TablePtr> opened_;
   BodyReservation memory_, json_memory_, path_memory_{env->limits.response_memory};
-  size_t memory_bytes_ = 0, path_bytes_ = 0;
+  size_t memory_bytes_ = 0, path_bytes_ = 0, code_bytes_ = 0;
 };
 
 }  // namespace dynamo::dynamodb

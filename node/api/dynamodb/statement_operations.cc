@@ -40,8 +40,8 @@ Async<Status> ReadStatements(Request* request, Parameter list, std::vector<Resul
     if (given["Statement"].text().size() + (read ? read->item.size() : 0) > kShortStatementBytes)
       co_await request->env->scope->Yield();
     if (!read) continue;
-    Status held = request->HoldPaths(read->where.paths);
-    if (held) held = request->HoldPaths(read->update.paths);
+    Status held = request->HoldExpression(read->where);
+    if (held) held = request->HoldExpression(read->update);
     for (const auto& [name, path] : read->columns) held = held ? request->HoldPaths({&path, 1}) : held;
     if (!held) co_return held;
   }
@@ -314,7 +314,7 @@ Async<Answer> BatchExecuteStatement(Request* request) {
   for (size_t next = 0; next < statements.size();) {
     std::vector<Async<std::string>> runs;
     for (size_t searches = 0; next < statements.size() && searches < kSearchesAtOnce; ++next) {
-      searches += statements[next] ? SearchesIn(statements[next]->where) : 0;
+      searches += statements[next] ? SearchesIn(statements[next]->where) + SearchesIn(statements[next]->update) : 0;
       runs.push_back(RunInBatch(request, given.elements()[next], std::move(statements[next]), &totals));
     }
     const std::vector<std::string> responses = co_await AwaitAll(request->env->scope, std::move(runs));

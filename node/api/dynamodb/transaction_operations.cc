@@ -192,7 +192,7 @@ Async<Answer> TransactWriteItems(Request* request) {
     Result<table::WriteItem> write = ReadWrite(action.name, entry[action.name], action.shape->members);
     if (!write) co_return Fail(std::move(write.error()));
     for (const table::Expression* expression : {&write->condition, &write->update}) {
-      if (Status held = request->HoldPaths(expression->paths); !held) co_return Fail(std::move(held.error()));
+      if (Status held = request->HoldExpression(*expression); !held) co_return Fail(std::move(held.error()));
     }
     const std::string name(TableNameIn(entry[action.name]["TableName"].text()));
     const auto table = co_await request->Open(

@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 #include <fmt/ranges.h>
 #include <openssl/evp.h>
+#include <sys/file.h>
 #include <zlib.h>
 
 #include <boost/json/serialize.hpp>
@@ -205,6 +206,11 @@ ExportFolderWriter::ExportFolderWriter(fs::path folder) : folder_(std::move(fold
 
 Status ExportFolderWriter::Open(const json::value& definition) {
   std::error_code error;
+  fs::create_directories(folder_, error);
+  locked_folder_.reset(opendir(folder_.c_str()));
+  // Some file systems have no locks. If the folder cannot be opened, the steps below say why.
+  if (locked_folder_ != nullptr && flock(dirfd(locked_folder_.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return Fail(Errc::kAlreadyExists, "another export is writing to " + folder_.string());
   const bool was_interrupted = IsThere(folder_ / kDefinitionName) && !IsThere(folder_ / kSummaryName);
   if (IsThere(folder_) && !fs::is_empty(folder_, error) && !was_interrupted)
     return Fail(Errc::kAlreadyExists, folder_.string() + " is not empty; name a new folder");

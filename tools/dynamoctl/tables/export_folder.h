@@ -1,6 +1,8 @@
 // Reads and writes the folder of a DynamoDB export: two manifests, and gzipped files with one item on each line.
 #pragma once
 
+#include <dirent.h>
+
 #include <filesystem>
 #include <memory>
 
@@ -47,6 +49,7 @@ class ExportFolderWriter {
   Status EndFile();
 
   std::filesystem::path folder_;
+  std::unique_ptr<DIR, int (*)(DIR*)> locked_folder_{nullptr, closedir};
   std::unique_ptr<gzFile_s, int (*)(gzFile_s*)> file_;
   boost::json::object summary_;
   std::string listed_;  // The lines of manifest-files.json.

@@ -110,7 +110,9 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
   std::string type = StringIn(refusal, "__type");
   type.erase(0, type.find('#') + 1);
   const std::string why =
-      type.empty() ? fmt::format("HTTP status {}, without an answer of the DynamoDB API", answer->status)
+      type.empty() ? fmt::format("HTTP status {}, {}", answer->status,
+                                 answer->status == 413 ? "the request is too large for a proxy"
+                                                       : "without an answer of the DynamoDB API")
                    : fmt::format("{}: {}{}", type, StringIn(refusal, "message"), StringIn(refusal, "Message"));
   return Fail(CodeOfException(answer->status, type),
               fmt::format("{} at {}: {}", operation, address_->server.text(), why));

@@ -292,6 +292,11 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   if (Status same = CheckSameTable(*target, &of_store, *there); !same || manifest.incremental) return same;
   if (like.is_null())
     return CheckItemCount(TableClient(&*target, &of_store), counts->written + counts->unchanged + counts->kept);
+  // An index would refuse items that are older than it when the import is repeated.
+  if (counts->failed > 0) {
+    *settings.err << "The import adds the source's TTL and global indexes only once no item fails.\n";
+    return {};
+  }
   return CompleteTable(TableClient(&*target, &of_store), manifest.definition, *there, *settings.err);
 }
 

@@ -210,8 +210,15 @@ Error TooMuchWork() {
 }
 
 size_t SearchesIn(const Expression& condition) {
-  return static_cast<size_t>(std::ranges::count_if(
-      condition.code, [](Op op) { return op == Op::kSize || op == Op::kContains; }, &Instruction::op));
+  // A list is walked up to the element.
+  constexpr size_t kElementsOfASearch = 16'384;
+  size_t elements = 0;
+  for (const Path& path : condition.paths) {
+    for (const PathStep& step : path) elements += step.index;
+  }
+  return elements / kElementsOfASearch +
+         static_cast<size_t>(std::ranges::count_if(
+             condition.code, [](Op op) { return op == Op::kSize || op == Op::kContains; }, &Instruction::op));
 }
 
 Result<bool> Holds(const Expression& condition, std::string_view item, uint64_t* work) {

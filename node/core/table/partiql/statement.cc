@@ -253,7 +253,7 @@ class StatementParser {
   std::string Name() {
     if (!AtName()) Unexpected("a name");
     std::string name = Advance();
-    if (Is("(")) Refuse("Unrecognized function: " + name);
+    if (Is("(")) Refuse("Unrecognized function: " + name + "; it is unknown, quoted, or not allowed in this place");
     return name;
   }
 
@@ -387,6 +387,8 @@ class StatementParser {
 
   void Unexpected(std::string_view expected) {
     const Lexeme& found = Peek();
+    if (found.kind == Kind::kSymbol && (found.text.front() & 0x80) != 0)
+      return Malformed(Quoted(found.text) + " is only allowed within quotes; a name takes double quotes");
     Malformed(fmt::format("Expected {}, but found {}{}", expected,
                           found.kind == Kind::kUnclosed ? "the unclosed "
                           : found.kind == Kind::kName   ? "the name "
