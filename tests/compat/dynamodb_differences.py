@@ -42,7 +42,8 @@ OF_ERRORS = [
     ("the store refuses by name what it does not offer", INVALID + "is not supported$", ""),
     ("Dynoxide passes on the message of its JSON library",
      f"{INVALID}|{MALFORMED}", "missing field|unknown variant|invalid type|at line 1|invalid base64"),
-    ("a wrong JSON type: Dynoxide names another type, or takes the value as empty", MALFORMED, f"{MALFORMED}|AttributeValue is empty"),
+    ("a wrong JSON type: Dynoxide names another type, or takes the value as empty", MALFORMED,
+     f"{MALFORMED}|AttributeValue is empty|starting key is invalid: expected"),
     ("the tags of an absent table: the API reference has ResourceNotFoundException",
      "^ResourceNotFound", "not authorized to perform: dynamodb:ListTags"),
     ("an absent index: the store's error names the index", "not found: Index:", "not found: Table:|Action Blocked"),
@@ -61,8 +62,9 @@ OF_ERRORS = [
     ("a token with other parameters: Dynoxide's message only repeats the type", "^IdempotentParameterMismatch", "^IdempotentParameterMismatch"),
     ("a malformed statement: Dynoxide has other texts, and takes any token as a name", INVALID + BAD_STATEMENT, f"{INVALID}|{GOES_ON}"),
     ("an invalid request with a used token: Dynoxide looks at the token first", f"{INVALID}|ValidationError", "^IdempotentParameterMismatch"),
-    ("a statement with a key of another type: the store refuses it where Dynoxide cancels, or has the text of PutItem",
-     INVALID + "(Key attribute's data type|Type mismatch for key)", "ValidationError|Key attribute's data type|Key value must"),
+    ("a statement with an invalid key: the store refuses it where Dynoxide cancels, or has the text of PutItem",
+     INVALID + "(Key attribute's data type|Type mismatch for key|Key value must|key is too long)",
+     "ValidationError|Key attribute's data type|Key value must"),
     ("a statement that an index cannot serve: the store has the text of Query, and sorts the attributes",
      INVALID + "(does not project|Consistent reads)", "does not project|Strongly consistent"),
     ("a SELECT gets what a local index lacks, as a Query does; Dynoxide refuses it", "^ok$", "index local does not project"),
@@ -73,6 +75,12 @@ OF_ERRORS = [
     ("Dynoxide refuses an UpdateTable with only an empty or unknown setting", "", "At least one of ProvisionedThroughput"),
     ("a key condition with two faults: another fault first", INVALID + "(Query condition missed|Key value must)", "starting key|Incorrect operand"),
     ("a legacy condition without its values: another text", INVALID + "Invalid number of argument", "AttributeValueList must be used"),
+    ("a second condition on a key, with another type: Dynoxide takes it as a filter", INVALID + "Key attribute's data type", "^ok$"),
+    ("a statement that orders values without an order: the comparison is false, and Dynoxide refuses it",
+     GOES_ON, "^ValidationException: Incorrect operand type.*: ([<>]=?|BETWEEN),"),
+    ("Dynoxide refuses an attribute that has the name of a function", GOES_ON, "requires a document path"),
+    ("a faulty ORDER BY: another text", INVALID + "ORDER BY", INVALID + "ORDER BY"),
+    ("Dynoxide has no valid sequence number for an empty shard", "^ok$", "Invalid SequenceNumber for the shard"),
     ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
@@ -206,6 +214,9 @@ def reason_for(case: Case) -> str | None:
         return reason_for_parts(case)
     if case.ours.get("error") == "DuplicateItemException" and equal_without(case, "Item"):
         return "Dynoxide ignores ReturnValuesOnConditionCheckFailure of an INSERT"
+    # The generator's own tokens are numbers. Only its mutations repeat a token across tables and operations.
+    if "Idempotent" in case.ours.get("error", "") and not case.request["ClientRequestToken"].isdigit():
+        return "a token of an earlier table: the store keeps it for at least ten minutes, and for both kinds of transaction"
     ours, theirs = text_of(case.ours), text_of(case.theirs)
     if ours == theirs:
         return reason_for_results(case) if ours == "ok" else None

@@ -38,7 +38,7 @@ std::set<Bytes> StoredTableBuckets(SimCluster* cluster) {
 }
 
 Async<Result<table::Written>> WriteInTransaction(table::TableHandler* tables, table::TableWrite write) {
-  const Result<table::Transacted> done = co_await tables->Transact(std::vector(1, std::move(write)), "");
+  const Result<table::Transacted> done = co_await tables->Transact(std::vector(1, write), "");
   co_return done ? done->writes.at(0) : Fail(done.error());
 }
 

@@ -87,10 +87,11 @@ Result<fs::path> FindExport(const fs::path& folder) {
   }
   if (error) return Damaged(folder, "cannot read it as the folder of an export: " + error.message());
   if (found.size() == 1) return *found.begin();
-  return Damaged(folder, found.empty()
-                             ? fmt::format("there is no {}, so this is no complete export of a table", kSummaryName)
-                             : fmt::format("there are several exports; import them one by one, the oldest first: {}",
-                                           fmt::join(found, ", ")));
+  return Damaged(folder,
+                 found.empty()
+                     ? fmt::format("Is a directory without {}, so it is no complete export of a table", kSummaryName)
+                     : fmt::format("there are several exports; import them one by one, the oldest first: {}",
+                                   fmt::join(found, ", ")));
 }
 
 Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
