@@ -72,6 +72,12 @@ class Transfers(unittest.TestCase):
         self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "new"), *map(item, range(2, 60))])
         self.assertIn("Imported 1 item; 58 already existed; 1 has another value", self.load(below="AWSDynamoDB/1"))
 
+    def test_an_export_goes_to_its_own_table_or_says_that_it_does_not(self) -> None:
+        write_export(self.folder, [{"Item": item(1)}], tableArn=f"arn:aws:dynamodb:eu-west-1:1:table/{self.table}")
+        self.assertEqual(self.ctl("import", self.folder), "Imported 1 item")
+        self.node.create_table("renamed", id="N")
+        self.assertIn(f"of table {self.table} into table renamed", self.ctl("import", self.folder, "--table", "renamed"))
+
     def test_each_item_is_copied_or_named_and_counted(self) -> None:
         wrong = [{"Item": {"id": {"S": "seven"}}}, {"Item": item(8, "x" * 500_000)}, {"Other": {}}, {"Item": item(9) | {"b": {"B": "?"}}}]
         data = write_export(self.folder, [{"Item": item(1)}, *wrong, {"Item": item(2)}], [{"Item": item(3)}] * 5, [{"Item": item(4)}])

@@ -173,8 +173,10 @@ Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement>
                                                 : exception != nullptr ? std::string_view(exception->item)
                                                                        : ""));
   if (bytes > 0 && (totals->answer_bytes > kBatchAnswerBytesMax || !batch->GrowMemory(totals->answer_bytes + bytes))) {
-    item = Fail(item && !IsSelect(*statement) ? Errc::kTimeout : Errc::kOverloaded,
-                "The answer of the batch has no room for the item");
+    const bool applied = item && !IsSelect(*statement);
+    item = Fail(applied ? Errc::kTimeout : Errc::kOverloaded,
+                fmt::format("The answer of the batch has no room for the item. The statement {}",
+                            applied ? "was applied; do not repeat it" : "had no effect"));
   } else {
     totals->answer_bytes += bytes;
   }
@@ -265,8 +267,9 @@ Async<Answer> SelectPage(Request* request, Statement select) {
   std::string out = R"({"Items":[)";
   size_t work = 0;
   for (const table::Element& item : table::Elements(items)) {
+    const size_t before = out.size();
     WriteItem(RowOf(select, item.value.payload), Next(&out));
-    work += select.columns.size() * item.value.payload.size();
+    work += out.size() - before + select.columns.size() * item.value.payload.size();
     if (work < table::kWorkOfATurn) continue;
     work = 0;
     co_await request->env->scope->Yield();

@@ -155,6 +155,8 @@ Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
     return Damaged(*found / kSummaryName,
                    fmt::format("the outputFormat is '{}'; export the table as DYNAMODB_JSON", format));
   ExportManifest manifest;
+  const std::string arn = StringIn(*summary, "tableArn");
+  manifest.table = arn.substr(arn.rfind('/') + 1);
   manifest.incremental = StringIn(*summary, "exportType") == "INCREMENTAL_EXPORT";
   if (Status listed = ReadFileList(*found, &manifest); !listed) return Fail(std::move(listed.error()));
   if (ItemCountIn(*summary) != manifest.items)

@@ -187,6 +187,8 @@ Status CompleteTable(TableClient client, const json::value& source, const json::
   if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
       MemberOf(table, "StreamSpecification").is_null())
     note("lacks the source's stream; enable it with UpdateTable before you switch over");
+  if (MemberOf(like, "DeletionProtectionEnabled") == true && MemberOf(table, "DeletionProtectionEnabled") != true)
+    note("lacks the source's deletion protection; enable it with UpdateTable");
   for (const json::value& index : ArrayIn(like, "LocalSecondaryIndexes")) {
     if (!HasSame(ArrayIn(table, "LocalSecondaryIndexes"), index, "IndexName"))
       note("lacks the source's local index " + StringIn(index, "IndexName"));
@@ -274,7 +276,10 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   if (!opened) return Fail(opened.error());
   const auto& [address, manifest] = *opened;
   const json::value& like = MemberOf(manifest.definition, "Table");
-  if (transfer.table.empty()) transfer.table = address ? address->table : StringIn(like, "TableName");
+  if (transfer.table.empty()) transfer.table = address ? address->table : manifest.table;
+  if (!manifest.table.empty() && manifest.table != transfer.table)
+    *settings.err << fmt::format("dynamoctl: importing an export of table {} into table {}\n", manifest.table,
+                                 transfer.table);
   if (transfer.table.empty())
     return Fail(Errc::kInvalidArgument, "--table must name the table for the items of the export");
   const Result<TableAddress> target = AddressInStore(settings, transfer.port, transfer.table);
