@@ -19,7 +19,7 @@ struct ExportManifest {
     std::string md5;  // In Base64.
   };
 
-  std::string table;  // Empty: the manifest names none.
+  std::string table = {};  // Empty: the manifest names none.
   std::vector<File> files;
   uint64_t items = 0;
   bool incremental = false;
