@@ -23,8 +23,10 @@ GOES_ON = "^(ok$|ConditionalCheckFailed|ResourceNotFound|ResourceInUse|Duplicate
 UNDEFINED = "used in (expression|the document path) is not defined"
 OF_THE_ITEM = "(38 significant|Number overflow|invalid for update|incorrect data type|does not exist in the item|Index Key|index key)"
 WITHOUT_EFFECT = ("OnDemandThroughput", "ProvisionedThroughput", "SSEDescription")
+UNKNOWN_TO_DYNOXIDE = ("ShardFilter", "WarmThroughput")
 BAD_STATEMENT = (
-    "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name)"
+    "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name"
+    "|must be one map)"
 )
 # Dynoxide makes these checks in some places only.
 PARTLY_CHECKED = "(" + "|".join([
@@ -76,11 +78,17 @@ OF_ERRORS = [
     ("a key condition with two faults: another fault first", INVALID + "(Query condition missed|Key value must)", "starting key|Incorrect operand"),
     ("a legacy condition without its values: another text", INVALID + "Invalid number of argument", "AttributeValueList must be used"),
     ("a second condition on a key, with another type: Dynoxide takes it as a filter", INVALID + "Key attribute's data type", "^ok$"),
-    ("a statement that orders values without an order: the comparison is false, and Dynoxide refuses it",
-     GOES_ON, "^ValidationException: Incorrect operand type.*: ([<>]=?|BETWEEN),"),
+    ("a statement with an operand of an unfit type: the condition is false, and Dynoxide refuses it",
+     GOES_ON, "^ValidationException: Incorrect operand type.*: ([<>]=?|BETWEEN|attribute_type|begins_with),"),
     ("Dynoxide refuses an attribute that has the name of a function", GOES_ON, "requires a document path"),
     ("a faulty ORDER BY: another text", INVALID + "ORDER BY", INVALID + "ORDER BY"),
     ("Dynoxide has no valid sequence number for an empty shard", "^ok$", "Invalid SequenceNumber for the shard"),
+    ("a Select that does not fit, beside another fault: another fault first", INVALID + "when choosing to get", "non-expression|only be specified"),
+    ("a consistent read of an absent index: Dynoxide takes it as global", INVALID + "does not have the specified index", "Consistent reads"),
+    ("a transaction with an invalid key of its table or an index: the store refuses it where Dynoxide cancels",
+     INVALID + "(exceeded the (maximum )?size limit|mismatch for Index Key)", "^TransactionCanceled.*ValidationError"),
+    ("a statement with two conditions on one key, and none on the other: another text", INVALID + "mandatory equality", "Multiple conditions"),
+    ("Dynoxide refuses the view type of a disabled stream, which the store ignores", GOES_ON, "created with a stream disabled"),
     ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
@@ -121,7 +129,11 @@ def changes_only(records: list[Json]) -> list[Json]:
 
 
 def reason_for_streams(case: Case) -> str | None:
-    if case.operation == "ListStreams" and not case.request.get("TableName") and equal_without(case, "Streams", "LastEvaluatedStreamArn"):
+    if (
+        case.operation == "ListStreams"
+        and case.request.get("TableName") != case.table["TableName"]
+        and equal_without(case, "Streams", "LastEvaluatedStreamArn")
+    ):
         return "Dynoxide does not list the streams of deleted tables"
     if case.operation == "DescribeStream" and equal_without(case, "KeySchema", "SequenceNumberRange"):
         return "Dynoxide describes a stream without its key schema, and gives an open shard an end"
@@ -214,6 +226,8 @@ def reason_for(case: Case) -> str | None:
         return reason_for_parts(case)
     if case.ours.get("error") == "DuplicateItemException" and equal_without(case, "Item"):
         return "Dynoxide ignores ReturnValuesOnConditionCheckFailure of an INSERT"
+    if case.ours.get("error") == "SerializationException" and any(not isinstance(case.request.get(name, {}), dict) for name in UNKNOWN_TO_DYNOXIDE):
+        return "a wrong JSON type in a parameter that Dynoxide ignores"
     # The generator's own tokens are numbers. Only its mutations repeat a token across tables and operations.
     if "Idempotent" in case.ours.get("error", "") and not case.request["ClientRequestToken"].isdigit():
         return "a token of an earlier table: the store keeps it for at least ten minutes, and for both kinds of transaction"

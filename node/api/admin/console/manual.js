@@ -11,6 +11,8 @@ export const kPages = {
   clients: 'Clients',
   redis: 'Redis clients',
   dynamodb: 'DynamoDB clients',
+  'dynamodb-transactions': 'Transactions, streams',
+  'dynamodb-import': 'Table import',
   configuration: 'Configuration',
   backup: 'Backup',
   'moving-data': 'Moving data',
