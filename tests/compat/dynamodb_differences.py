@@ -36,7 +36,7 @@ PARTLY_CHECKED = "(" + "|".join([
     "failed to satisfy constraint", "(Provisioned|OnDemand)Throughput", "TimeToLive is already enabled",
     "attribute type name", "Incorrect operand type", "must not be empty", "cannot contain an empty", "no stream to disable", "has an enabled stream",
     "StreamViewType must", "must both be specified", "can only be specified when using", "Invalid StreamArn", "SequenceNumber",
-    "filter attributes", "have no definition",
+    "filter attributes", "have no definition", "Size limit exceeded for Index Key",
 ]) + ")"  # fmt: skip
 
 # The reason, and patterns for the store's answer and for that of Dynoxide.
@@ -63,10 +63,11 @@ OF_ERRORS = [
     ("an invalid request that Dynoxide words otherwise in this place, or refuses by a later check", INVALID + PARTLY_CHECKED, INVALID),
     ("a token with other parameters: Dynoxide's message only repeats the type", "^IdempotentParameterMismatch", "^IdempotentParameterMismatch"),
     ("a malformed statement: Dynoxide has other texts, and takes any token as a name", INVALID + BAD_STATEMENT, f"{INVALID}|{GOES_ON}"),
-    ("an invalid request with a used token: Dynoxide looks at the token first", f"{INVALID}|ValidationError", "^IdempotentParameterMismatch"),
+    ("an invalid request with a used token: Dynoxide looks at the token first",
+     f"{INVALID}|ValidationError|^ResourceNotFound", "^IdempotentParameterMismatch"),
     ("a statement with an invalid key: the store refuses it where Dynoxide cancels, or has the text of PutItem",
      INVALID + "(Key attribute's data type|Type mismatch for key|Key value must|key is too long)",
-     "ValidationError|Key attribute's data type|Key value must"),
+     "ValidationError|Key attribute's data type|Key value must|exceeded the (maximum )?size limit|Incorrect operand"),
     ("a statement that an index cannot serve: the store has the text of Query, and sorts the attributes",
      INVALID + "(does not project|Consistent reads)", "does not project|Strongly consistent"),
     ("a SELECT gets what a local index lacks, as a Query does; Dynoxide refuses it", "^ok$", "index local does not project"),
@@ -89,6 +90,8 @@ OF_ERRORS = [
      INVALID + "(exceeded the (maximum )?size limit|mismatch for Index Key)", "^TransactionCanceled.*ValidationError"),
     ("a statement with two conditions on one key, and none on the other: another text", INVALID + "mandatory equality", "Multiple conditions"),
     ("Dynoxide refuses the view type of a disabled stream, which the store ignores", GOES_ON, "created with a stream disabled"),
+    ("a legacy key condition with an unfit operator: another text", INVALID + "not an indexable", "Unsupported KeyConditions"),
+    ("an invented start key: the two servers divide a table into other segments", INVALID + "does not map to the provided Segment", "^ok$"),
     ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
