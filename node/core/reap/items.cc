@@ -1,5 +1,6 @@
 #include "node/core/reap/items.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/core/version/object_key.h"
@@ -10,6 +11,11 @@ namespace {
 std::string TypeOfItem(const auto& item) { return ParseStorageKey(item.storage_key).value_or(ObjectKey()).type; }
 
 }  // namespace
+
+bool ReapItems::Has(const Bytes& storage_key) const {
+  return std::ranges::binary_search(objects, storage_key, {}, &LeafEntry::storage_key) ||
+         std::ranges::binary_search(vectors, storage_key, {}, &EntriesToPrune::storage_key);
+}
 
 uint32_t ReapItems::entries() const {
   size_t entries = 0;

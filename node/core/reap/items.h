@@ -23,6 +23,7 @@ struct ReapItems {
   std::vector<EntriesToPrune> vectors;
 
   bool empty() const { return objects.empty() && vectors.empty(); }
+  bool Has(const Bytes& storage_key) const;
   uint32_t entries() const;
   uint32_t size() const { return static_cast<uint32_t>(objects.size()) + entries(); }
   // Returns the items with these indices, which must be ascending.

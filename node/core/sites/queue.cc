@@ -36,7 +36,7 @@ void SiteQueue::Merge(Entry entry, bool is_older) {
   if (is_older) std::swap(older, entry);
   older.since = std::min(older.since, entry.since);
   older.may_be_unwritten |= entry.may_be_unwritten;
-  if (older.deltas.empty() || entry.deltas.empty() || older.proved != entry.proved) {
+  if (older.deltas.empty() || entry.deltas.empty()) {
     DropDeltas(&older);
     DropDeltas(&entry);
   } else if (SupersedesOperation(*entry.deltas.front().message, *older.deltas.back().message)) {
@@ -64,6 +64,7 @@ std::optional<SiteQueue::Entry> SiteQueue::Take() {
   Key& key = *ready_.begin()->second;
   std::list<Delta> left = std::exchange(key.waiting->deltas, {});
   Entry entry = *key.waiting;
+  entry.edition = key.edition;
   for (size_t bytes = 0;
        !left.empty() && bytes < kDeltaBytesAtOnce && (entry.deltas.size() < kOperationsAtOnce || HasPatches(entry));) {
     bytes += MemoryOf(left.front());
@@ -78,6 +79,7 @@ std::optional<SiteQueue::Entry> SiteQueue::Take() {
   } else {
     key.waiting->since = std::ranges::min(left, {}, &Delta::since).since;
     key.waiting->deltas = std::move(left);
+    key.waiting->refusals = 0;
   }
   ++key.on_the_way;
   Reorder(&key);
@@ -100,8 +102,19 @@ void SiteQueue::Finish(const Entry& taken) {
 }
 
 void SiteQueue::PutBack(Entry taken) {
+  if (IsOutdated(taken)) taken.deltas.clear();
   Finish(taken);
   Merge(std::move(taken), /*is_older=*/true);
+}
+
+void SiteQueue::OutdateDeltas(const KeyRange& range, const std::function<bool(const Bytes&)>& is_chosen) {
+  for (auto each = keys_.lower_bound(range.begin); each != keys_.end() && range.Contains(each->first); ++each) {
+    auto& [storage_key, key] = *each;
+    if (!is_chosen(storage_key)) continue;
+    ++key.edition;
+    if (key.waiting) DropDeltas(&*key.waiting);
+    Reorder(&key);
+  }
 }
 
 std::vector<SiteQueue::Entry> SiteQueue::Clear() {

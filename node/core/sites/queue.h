@@ -3,13 +3,14 @@
 // Patches apply only in order. So a key with patches or a large value is on its way only once at a time.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
 #include <set>
 #include <vector>
 
-#include "node/core/reap/generation.h"
+#include "node/core/antientropy/leaf_range.h"
 #include "node/core/sites/gaps.h"
 #include "node/core/version/version_vector.h"
 
@@ -27,9 +28,9 @@ class SiteQueue {
     Bytes storage_key;
     TimePoint since;                // Of its oldest write.
     std::list<Delta> deltas = {};   // None: the whole state is read when it is sent.
-    uint64_t proved = 0;            // The proof for the other site at which all deltas were made.
     bool may_be_unwritten = false;  // Other replicas have met the quorum before this node has stored the write.
     uint8_t refusals = 0;
+    uint32_t edition = 0;  // That of its key when it was taken.
   };
 
   void Add(Entry entry);
@@ -39,6 +40,9 @@ class SiteQueue {
   void OnLargeState(const Entry& taken, VersionVector vclock);
   void Finish(const Entry& taken);
   void PutBack(Entry taken);
+  // For the chosen keys of the range, the whole state replaces all deltas so far, also those that are taken.
+  void OutdateDeltas(const KeyRange& range, const std::function<bool(const Bytes&)>& is_chosen);
+  bool IsOutdated(const Entry& taken) const { return taken.edition != keys_.at(taken.storage_key).edition; }
   // Removes the entries that wait.
   std::vector<Entry> Clear();
 
@@ -55,6 +59,7 @@ class SiteQueue {
     Order* order = nullptr;  // That has the waiting entry, at `place`.
     Order::iterator place;
     uint32_t on_the_way = 0;
+    uint32_t edition = 0;  // Rises when its deltas are outdated.
     VersionVector sent;
   };
 

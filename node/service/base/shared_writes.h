@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include "node/core/reap/items.h"
 #include "node/core/sites/queue.h"
 #include "node/service/base/placed_key.h"
 
@@ -14,6 +15,8 @@ struct SharedWrites {
   std::function<void(const PlacedKey&, SiteQueue::Entry)> queue;
   // Other replicas may have such a write, but this node has failed to store it.
   std::function<void(const PlacedKey&)> open_gap;
+  // This member has answered a round of several sites. Only owners learn the items.
+  std::function<void(PartitionId, const ReapItems&)> on_reap_check;
   uint32_t undecided = 0;  // Writes that are yet to be queued.
   bool closed = false;     // The node stops.
   // When each member has last sent a write here.

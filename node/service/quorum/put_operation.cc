@@ -104,7 +104,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
 void PutOperation::QueueForSites() const {
   if (message_ == nullptr || refused_ || shard_->sites().SharingOf(task_.key->key.type) == nullptr) return;
   if (failed_here_) return shard_->shared_writes.open_gap(*task_.key);
-  SiteQueue::Entry entry{task_.key->storage_key, shard_->Now(), {}, /*proved=*/0, !written_here_};
+  SiteQueue::Entry entry{task_.key->storage_key, shard_->Now(), {}, !written_here_};
   // The queue adds the present proof. That is the proof of the write's creation unless the reap generation has changed.
   if (MergeMethodOf(*message_) != MergeMethod::kByVersionVector &&
       reap_generation_ == shard_->generations.Of(task_.key->partition))

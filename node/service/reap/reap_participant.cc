@@ -73,7 +73,8 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
     if (!raised) co_return Fail(raised.error());
   }
   const bool remove = request.phase == ReapRound::Phase::kRemove;
-  if (!remove && request.proofs.empty() && HasSharedKeys(request.items))
+  const bool of_sites = !request.proofs.empty();
+  if (!remove && !of_sites && HasSharedKeys(request.items))
     co_return Fail(Errc::kConflict, "reap: a shared bucket type needs the proofs of all its sites");
   // After the generation: what is read in one generation may carry any proof that this node gets during it.
   const Status noted = co_await generations.RaiseProofs(partition, std::move(request.proofs));
@@ -87,6 +88,7 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   answer.version = shard_->topology().version;
   auto differing = remove ? co_await Remove(request.items) : co_await FindDiffering(request.items);
   if (!differing) co_return Fail(differing.error());
+  if (of_sites) shard_->shared_writes.on_reap_check(partition, request.items);
   answer.differing = std::move(*differing);
   answer.entries = request.items.entries();
   // A crash must neither undo a removal nor lose an object that was found here.

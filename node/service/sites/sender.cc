@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kBatchWait = std::chrono::milliseconds(5), kSendAgainAfter = std::chrono::milliseconds(250);
 constexpr size_t kSiteBatchBytes = 1u << 20, kWindowBytes = 4u << 20, kBytesOfAnEntry = 512;
-constexpr uint8_t kRefusalsMax = 3;
+constexpr uint8_t kRefusalsMax = 4;
 
 // False: the whole state has to go instead.
 bool AddDeltas(const std::list<SiteQueue::Delta>& deltas, peer::SiteObject* object) {
@@ -66,7 +66,6 @@ void SiteSender::Add(const PlacedKey& key, SiteQueue::Entry entry) {
   if (const SharedRange range{key.partition, key.key.type};
       failing_ && queue_.has_ready() && gaps_.open().contains(range))
     return OpenGap(range, entry.since);
-  entry.proved = shard_->generations.ProofOf(key.partition, site_).proved;
   queue_.Add(std::move(entry));
   if (queue_.bytes() > shard_->config->site_queue_bytes_max / shard_->env.link->count()) {
     overflows_.Add();
@@ -96,6 +95,14 @@ void SiteSender::OpenGapsOf(const std::string& type, TimePoint since) {
        range.partition += link.count()) {
     if (since != kNoneMissing || PreferenceListOf(*shard_, range).owners.front() == shard_->self) OpenGap(range, since);
   }
+}
+
+void SiteSender::OnReapCheck(PartitionId partition, const ReapItems& items) {
+  const auto may_be_reaped = [&](const Bytes& key) {
+    return items.Has(key) || !shard_->IsOwner(shard_->self, **PlaceStorageKey(key, shard_->topology()));
+  };
+  queue_.OutdateDeltas(LeafKeyRange(partition, shard_->topology().partitions, 0, kTreeLeaves - 1), may_be_reaped);
+  Wake();
 }
 
 void SiteSender::DropQueue() {
@@ -159,9 +166,7 @@ Async<Result<peer::SiteObject>> SiteSender::ObjectOf(SiteQueue::Entry* entry) {
     if (const Result<KeyLocks::Guard> written = co_await shard_->store.Lock(key); !written)
       co_return Fail(written.error());
   }
-  // Rule 8.
-  if (!entry->deltas.empty() && entry->proved == shard_->generations.ProofOf(key->partition, site_).proved &&
-      shard_->IsOwner(shard_->self, *key)) {
+  if (!entry->deltas.empty() && !queue_.IsOutdated(*entry) && shard_->IsOwner(shard_->self, *key)) {
     peer::SiteObject changes = StampedForSite(*shard_, *key, site_);
     if (AddDeltas(entry->deltas, &changes)) co_return changes;
   }
@@ -210,7 +215,9 @@ void SiteSender::OnRefused(SiteQueue::Entry entry, bool owners_down) {
     OpenGap(entry);
     return queue_.Finish(entry);
   }
-  if (!owners_down && !entry.deltas.empty() && MergeMethodOf(*entry.deltas.front().message) == MergeMethod::kAsPatch)
+  // A patch gets a second try, because a round of reaping refuses whatever it meets on the way.
+  if (entry.refusals > 1 && !owners_down && !entry.deltas.empty() &&
+      MergeMethodOf(*entry.deltas.front().message) == MergeMethod::kAsPatch)
     entry.deltas.clear();
   queue_.PutBack(std::move(entry));
 }

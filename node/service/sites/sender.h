@@ -22,6 +22,8 @@ class SiteSender {
   // owner.
   void OpenAllGaps(TimePoint since);
   void OpenGapsOf(const std::string& type, TimePoint since);
+  // Rule 8.
+  void OnReapCheck(PartitionId partition, const ReapItems& items);
   // Turns all entries that wait into gaps.
   void DropQueue();
   // Errors as for SiteLinks::Ask, and CheckFlows.

@@ -38,6 +38,9 @@ ShardSites::ShardSites(LocalShard* shard, AntiEntropy* anti_entropy, Reaper* rea
     if (sharing == nullptr) return;
     for (const std::string& site : sharing->listed) senders.at(site).Add(key, entry);
   };
+  shard->shared_writes.on_reap_check = [this](PartitionId partition, const ReapItems& items) {
+    for (auto& [site, sender] : senders) sender.OnReapCheck(partition, items);
+  };
   shard->shared_writes.open_gap = [this](const PlacedKey& key) {
     for (auto& [site, sender] : senders) sender.OpenGap({key.partition, key.key.type}, kSinceEver);
   };

@@ -37,6 +37,28 @@ TEST(SiteQueue, KnowsTheOldestWriteThatIsNotAnswered) {
   }
 }
 
+TEST(SiteQueue, OutdatesOnlyTheEarlierDeltasOfChosenKeys) {
+  SiteQueue queue;
+  const auto add = [&queue](const Bytes& key) {
+    queue.Add({key, SiteTime(1), {{std::make_shared<const Bytes>("delta"), {}, SiteTime(1)}}});
+  };
+  add("a taken");
+  const SiteQueue::Entry taken = queue.Take().value_or(SiteQueue::Entry());
+  for (const char* key : {"b waiting", "c not chosen", "z out of range"}) add(key);
+  queue.OutdateDeltas({"a", "z"}, [](const Bytes& key) { return key != "c not chosen"; });
+  add("d later");
+  EXPECT_TRUE(queue.IsOutdated(taken));
+  queue.PutBack(taken);
+
+  std::map<char, size_t> deltas;
+  while (const auto entry = queue.Take()) {
+    EXPECT_FALSE(queue.IsOutdated(*entry));
+    deltas[entry->storage_key.front()] = entry->deltas.size();
+  }
+  EXPECT_EQ(deltas, (std::map<char, size_t>{{'a', 0}, {'b', 0}, {'c', 1}, {'d', 1}, {'z', 1}}));
+  EXPECT_EQ(queue.bytes(), 0U);
+}
+
 TEST(Gaps, CloseOnlyByALaterComparison) {
   const SharedRange range{1, "carts"};
   Gaps gaps;
