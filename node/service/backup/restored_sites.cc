@@ -26,6 +26,7 @@ Async<Status> RestoredSites::Admit(uint64_t run) {
   peer::RestoreHold hold;
   hold.set_run(run);
   for (const std::string& site : SiteNames(chosen_)) {
+    const WallMicros asked = sites_->shard->env.clock->WallNow();
     const Result<peer::SiteHeld> held = co_await Ask(site, hold);
     if (!held)
       co_return Fail(Errc::kUnavailable,
@@ -35,6 +36,17 @@ Async<Status> RestoredSites::Admit(uint64_t run) {
           Errc::kConflict,
           fmt::format("site {} takes part in another restore, or in one that was interrupted within the last hour",
                       site));
+    // The restore would move the timestamps of all sites towards the fastest clock.
+    const auto apart_max = static_cast<uint64_t>(sites_->shard->config->membership.clock_ahead_max.count());
+    const auto is_apart = [&](const peer::RestoreHeld& member) {
+      return !member.begun() && (member.wall_us() + apart_max < asked ||
+                                 member.wall_us() > sites_->shard->env.clock->WallNow() + apart_max);
+    };
+    if (!held->members().empty() && std::ranges::all_of(held->members(), is_apart))
+      co_return Fail(
+          Errc::kConflict,
+          fmt::format("the clocks of site {} and of this site are more than {} s apart; correct them before a restore",
+                      site, apart_max / 1'000'000));
   }
   // Rule 12.
   TopologyChange change{{}, {}, NoteOfSites{.restored = types_}};

@@ -371,24 +371,28 @@ TEST(Sites, ReapingOfOtherTypesLeavesWaitingPatchesSmall) {
   EXPECT_LT(bytes_max, 1000U);
 }
 
-TEST(Sites, ComparisonsDoNotSendABusyLargeValue) {
+TEST(Sites, ComparisonsAndReapingDoNotSendABusyLargeValue) {
   SharedSites group(kNoBug, {.compare_interval = 3s});
   const ObjectKey set = SharedSites::Key(0, "sets");
   for (int i = 0; i < 50; ++i) group.Update("a", set, {CrdtType::kSet, 0, {std::string(2000 + i, 'x')}, {}});
   group.Run("a", {"hset", "", "large", std::string(100'000, 'x')});
   group.world.RunFor(5s);
-  size_t bytes_max = 0, offers = 0;
+  size_t bytes_max = 0, offers = 0, removals = 0;
   group.network.watch = [&](auto&, auto&, const peer::Request& request) {
     bytes_max = std::max(bytes_max, request.site_put().ByteSizeLong());
+    removals += request.site_step().kind() == peer::SiteStep::REAP ? 1 : 0;
     offers += request.has_site_offer() ? 1 : 0;
     return 0s;
   };
-  for (int i = 0; i < 300; ++i) {
+  for (int i = 0; i < 1000; ++i) {
     Must(group.On(group["a"].Execute(0, {redis::ObjectOf(0, "key"), {{"hincrby", "", "field", "1"}}, 2, {}}, 10s)));
     group.Update("a", set, {CrdtType::kSet, 0, {std::to_string(i)}, {}});
+    group.Put("a", SharedSites::Key(i));
+    group.Delete("a", SharedSites::Key(i));
     group.world.RunFor(20ms);
   }
   EXPECT_GT(offers, 0U);
+  EXPECT_GT(removals, 16U);
   EXPECT_LT(bytes_max, 10'000U);
 }
 
@@ -477,6 +481,15 @@ TEST(Sites, RestoreReachesAllSitesAndNeedsThem) {
   EXPECT_FALSE(run("while cut", BackupJob::Kind::kRestore));
   group.network.cuts.clear();
   group.world.RunFor(10min);
+  const auto set_clocks = [&group](const char* site, Duration skew) {
+    for (size_t node = 0; node < 3; ++node) group[site].node(node).SetSkew(skew);
+    group.world.RunFor(1min);
+  };
+  for (const char* fast : {"a", "b"}) {
+    set_clocks(fast, 2h);
+    EXPECT_FALSE(run(fast, BackupJob::Kind::kRestore)) << "with fast clocks at " << fast;
+    set_clocks(fast, 0s);
+  }
   ASSERT_TRUE(run("restore", BackupJob::Kind::kRestore));
   group.CatchUp();
   EXPECT_EQ(Must(group.On(group["b"].Fetch(0, {counter, {}}, 10s))).value.value_or(CrdtValue()).counter, 5);
