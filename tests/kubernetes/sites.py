@@ -11,13 +11,11 @@ from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 
 NAMES = ("eu", "us")
 KEYS = 10
-PREVIEW = {"spec": {"containers": [{"name": "node", "env": [{"name": "PREVIEW_DYNAMO_SITES", "value": "1"}]}]}}
 
 
 def create(kube: Kubernetes, name: str, **more: str) -> None:
     peers = {peer: f"{peer}-sites.{kube.namespace}.svc:8100" for peer in NAMES}
-    sites = {"name": name, "tlsSecret": f"{name}-site", "peers": peers, "types": {"siblings": NAMES}, **more}
-    kube.apply(clusters.cluster(name, sites=sites, podTemplate=PREVIEW))
+    kube.apply(clusters.cluster(name, sites={"name": name, "tlsSecret": f"{name}-site", "peers": peers, "types": {"siblings": NAMES}, **more}))
     clusters.wait_until_ready(kube, name, 300)
 
 

@@ -24,7 +24,7 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
+namespace beast_http = boost::beast::http;
 namespace json = boost::json;
 
 HttpResponse Json(HttpStatus status, const json::value& value) {
@@ -69,9 +69,8 @@ Result<TopologyChange> ChangeOf(const admin::Operation& operation, const std::st
     return FromAdmin(*wanted, operation.type, operation.id, known);
   }
   if (const auto kind = KindOfSiteOperation(operation.type))
-    return admin::FromJson<admin::SiteOperation>(body)
-        .and_then([&kind](const auto& wanted) { return FromAdmin(wanted, *kind); })
-        .map([&](const ChangeSites& wanted) { return TopologyChange{operation.id, {}, wanted}; });
+    return admin::FromJson<admin::SiteOperation>(body).map(
+        [&](const auto& wanted) { return TopologyChange{operation.id, {}, FromAdmin(wanted, *kind)}; });
   if (operation.type == kChangeType) {
     const auto wanted = admin::FromJson<admin::ChangeTypeOperation>(body);
     return wanted ? FromAdmin(*wanted, operation.id) : Fail(wanted.error());
@@ -97,7 +96,7 @@ bool IsCostlyOpenPage(std::string_view target) {
   return path == "/metrics" || IsConsolePath(path);
 }
 
-bool ReadsOnly(http::verb method) { return method == http::verb::get || method == http::verb::head; }
+bool ReadsOnly(beast_http::verb method) { return method == beast_http::verb::get || method == beast_http::verb::head; }
 
 // A member's answer within a larger document.
 json::value Embedded(const AdminReply& reply) {
@@ -111,7 +110,7 @@ json::value Embedded(const AdminReply& reply) {
 void AskConsoleToSignIn(const char* role, HttpResponse* refusal) {
   if (refusal->result() != HttpStatus::unauthorized) return;
   refusal->result(HttpStatus::forbidden);
-  refusal->erase(http::field::www_authenticate);
+  refusal->erase(beast_http::field::www_authenticate);
   refusal->set("Dynamo-Sign-In", role);
 }
 
@@ -128,10 +127,10 @@ Status AsForHttpPort(HttpRequest* request) {
   request->target(target);
   const std::string user((*request)[kUserHeader]);
   request->erase(kUserHeader);
-  request->erase(http::field::authorization);  // That of the administrator, or of a proxy.
-  if (!user.empty()) request->set(http::field::authorization, user);
+  request->erase(beast_http::field::authorization);  // That of the administrator, or of a proxy.
+  if (!user.empty()) request->set(beast_http::field::authorization, user);
   // The HTTP port compares it with Host, which a proxy may have replaced.
-  if (IsFromOwnPage(*request)) request->erase(http::field::referer);
+  if (IsFromOwnPage(*request)) request->erase(beast_http::field::referer);
   return {};
 }
 
@@ -156,7 +155,8 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Adm
   if (IsCostlyOpenPage(request.target())) co_await open_pages_.AwaitTurn(connection->stream().get_executor());
   HttpResponse response = co_await Answer(std::move(request));
   // A shared cache would show an old state, and does not know that Admin-Authorization is a credential.
-  if (response.count(http::field::cache_control) == 0) response.set(http::field::cache_control, "private, no-cache");
+  if (response.count(beast_http::field::cache_control) == 0)
+    response.set(beast_http::field::cache_control, "private, no-cache");
   co_return response;
 }
 
@@ -168,7 +168,7 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
     answer = std::move(*refusal);
     if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
     // Otherwise browsers would ask for a password themselves, and send it as the administrator's.
-    answer.response.erase(http::field::www_authenticate);
+    answer.response.erase(beast_http::field::www_authenticate);
   } else if (request.target() == "/dynamodb" && sources_.read_tables) {
     answer = co_await sources_.read_tables(std::move(connection), std::move(request));
   } else {
@@ -178,14 +178,14 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
   answer.response.set("X-Content-Type-Options", "nosniff");
   // Caches do not know that Client-Authorization is a credential.
-  answer.response.set(http::field::cache_control, "no-store");
+  answer.response.set(beast_http::field::cache_control, "no-store");
   co_return answer;
 }
 
 Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
-  const http::verb method = http::string_to_verb(call.method);
+  const beast_http::verb method = beast_http::string_to_verb(call.method);
   HttpResponse response;
-  if ((method != http::verb::get && method != http::verb::put) || call.target.starts_with(kNodesPath)) {
+  if ((method != beast_http::verb::get && method != beast_http::verb::put) || call.target.starts_with(kNodesPath)) {
     response =
         JsonError({Errc::kInvalidArgument, "only GET and PUT requests can be forwarded to a member, and only once"});
   } else {
@@ -247,19 +247,20 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   if (path.starts_with(kNodesPath)) co_return co_await CallMembers(std::move(request));
   if (path.starts_with(kOperationsPath)) {
     std::string id = PercentDecode(std::string_view(path).substr(kOperationsPath.size()), /*plus_is_space=*/false);
-    if (request.method() == http::verb::get) co_return co_await GetOperation(std::move(id));
-    if (request.method() == http::verb::put) co_return co_await PutOperation(std::move(id), std::move(request.body()));
+    if (request.method() == beast_http::verb::get) co_return co_await GetOperation(std::move(id));
+    if (request.method() == beast_http::verb::put)
+      co_return co_await PutOperation(std::move(id), std::move(request.body()));
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, PUT");
   }
   if (path == "/plan") {
-    if (request.method() == http::verb::put) co_return Plan(request.body());
+    if (request.method() == beast_http::verb::put) co_return Plan(request.body());
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows PUT");
   }
-  if (request.method() != http::verb::get && request.method() != http::verb::head) {
+  if (request.method() != beast_http::verb::get && request.method() != beast_http::verb::head) {
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD");
   }
   if (IsConsolePath(path)) co_return AnswerConsole(request);
-  if (path == "/topology") co_return TopologyUnless(request[http::field::if_none_match]);
+  if (path == "/topology") co_return TopologyUnless(request[beast_http::field::if_none_match]);
   if (path == "/figures") co_return Statistics(ParseTarget(target));
   if (path == "/locate") co_return co_await Locate(ParseTarget(target));
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
@@ -288,7 +289,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
   }
   if (path == "/metrics") {
     HttpResponse response = TextResponse(HttpStatus::ok, admin::MetricsText(*sources_.metrics));
-    response.set(http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
+    response.set(beast_http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
     return response;
   }
   if (path == "/identity") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity())));
@@ -318,7 +319,7 @@ HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
   const bool known = known_tags.find(tag) != std::string_view::npos;
   HttpResponse response =
       known ? HttpResponse(HttpStatus::not_modified, kHttp11) : Json(HttpStatus::ok, ToJson(ToAdmin(*topology)));
-  response.set(http::field::etag, tag);
+  response.set(beast_http::field::etag, tag);
   return response;
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
 #include "common/base/text.h"
 
@@ -15,11 +14,7 @@ std::optional<ChangeSites::Kind> KindOfSiteOperation(std::string_view type) {
   return found == kTypes.end() ? std::nullopt : std::optional(static_cast<ChangeSites::Kind>(found - kTypes.begin()));
 }
 
-Result<ChangeSites> FromAdmin(const admin::SiteOperation& operation, ChangeSites::Kind kind) {
-  const char* const preview = std::getenv("PREVIEW_DYNAMO_SITES");
-  if (kind == ChangeSites::Kind::kShare && (preview == nullptr || std::string_view(preview) != "1"))
-    return Fail(Errc::kInvalidArgument,
-                "sharing a bucket type is a preview: to try it, start the nodes with PREVIEW_DYNAMO_SITES=1");
+ChangeSites FromAdmin(const admin::SiteOperation& operation, ChangeSites::Kind kind) {
   ChangeSites change{kind, ToLower(Trimmed(operation.site)), operation.address, operation.bucket_type};
   for (const std::string& site : operation.sites) change.sites.insert(ToLower(Trimmed(site)));
   return change;

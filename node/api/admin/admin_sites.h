@@ -8,8 +8,7 @@ namespace dynamo {
 
 // nullopt: the operation of this type does not concern sites.
 std::optional<ChangeSites::Kind> KindOfSiteOperation(std::string_view type);
-// kInvalidArgument: it shares a type, and this process has not asked for the preview.
-Result<ChangeSites> FromAdmin(const admin::SiteOperation& operation, ChangeSites::Kind kind);
+ChangeSites FromAdmin(const admin::SiteOperation& operation, ChangeSites::Kind kind);
 admin::Sites ToAdmin(const Topology& topology, const std::vector<SiteStatus>& statuses);
 
 }  // namespace dynamo

@@ -77,7 +77,7 @@ class Regions(contextlib.ExitStack):
         cluster = Cluster(self._binaries, self._connect(name), self._partitions, options)
         cluster.ctl("site", "certificates", name, "--folder", self._certificates).check_returncode()
         for node in cluster.nodes:
-            node.prefix = ["env", "PREVIEW_DYNAMO_SITES=1", "nsenter", f"--net=/run/netns/{name}"]
+            node.prefix = ["nsenter", f"--net=/run/netns/{name}"]
         for other, there in self.sites.items():
             there.administer("site", "add", name, f"{self.hosts[name]}:{SITE_PORT}")
             cluster.ring_options = ["--like", f"{self.hosts[other]}:{SITE_PORT}"]

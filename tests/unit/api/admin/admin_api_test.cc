@@ -426,14 +426,6 @@ TEST_F(AdminApiTest, AConflictReturnsTheCurrentEpoch) {
   EXPECT_EQ(Ask(verb::put, "/operations/op-1", R"({"type":"create-bucket-type","name":"carts"})").result_int(), 200u);
 }
 
-TEST_F(AdminApiTest, RefusesToShareATypeWithoutThePreview) {
-  ClusterExists();
-  const HttpResponse refused =
-      Ask(verb::put, "/operations/op-1", R"({"type":"share-bucket-type","bucketType":"lww","sites":["eu","us"]})");
-  EXPECT_NE(refused.body().find("PREVIEW_DYNAMO_SITES"), std::string::npos);
-  EXPECT_TRUE(admin_.changed.empty());
-}
-
 TEST_F(AdminApiTest, RejectsMalformedOperations) {
   for (const char* bad : {"", "[]", R"({"type":"destroy"})", R"({"type":"create","partitions":"many"})",
                           R"({"type":"create","partitions":-1})", R"({"type":"create","members":{}})",
