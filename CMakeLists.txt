@@ -17,11 +17,15 @@ include(Dependencies)
 include(Layers)
 
 option(DYNAMO_BUILD_TESTS "Build the tests" ON)
+option(DYNAMO_AMALGAMATE "Compile a node as two translation units" OFF)
 
 add_subdirectory(common)
 # All programs are built in one directory: build/<preset>/bin.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 add_subdirectory(node)
+if(DYNAMO_AMALGAMATE)
+  include(Amalgamation)
+endif()
 add_subdirectory(operator)
 add_subdirectory(tools)
 unset(CMAKE_RUNTIME_OUTPUT_DIRECTORY)

@@ -13,31 +13,38 @@ function(dynamo_layer name)
   target_link_libraries(dynamo_${name} PUBLIC ${LAYER_USES})
   if(LAYER_PROTOS)
     target_include_directories(dynamo_${name} SYSTEM PUBLIC "${PROJECT_BINARY_DIR}/proto")
-    foreach(proto IN LISTS LAYER_PROTOS)
-      dynamo_proto(dynamo_${name} "${proto}")
-    endforeach()
+    dynamo_protos(dynamo_${name} ${LAYER_PROTOS})
   endif()
 endfunction()
 
 # All generated headers, which clang-tidy needs from a build.
 add_custom_target(generated)
 
-# Generates C++ from a .proto file into <build>/proto/<same path>, compiled without warnings.
-function(dynamo_proto target proto)
-  file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}/${proto}")
-  string(REGEX REPLACE "\\.proto$" "" stem "${path}")
+# Generates C++ from .proto files into <build>/proto/<same path>, compiled as one unit and without warnings.
+function(dynamo_protos target)
   set(out "${PROJECT_BINARY_DIR}/proto")
-  add_custom_command(
-    OUTPUT "${out}/${stem}.pb.cc" "${out}/${stem}.pb.h"
-    COMMAND "${CMAKE_COMMAND}" -E make_directory "${out}"
-    COMMAND protobuf::protoc "--proto_path=${PROJECT_SOURCE_DIR}" "--cpp_out=${out}" "${path}"
-    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-    DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${proto}" VERBATIM)
-  string(MAKE_C_IDENTIFIER "generated_${stem}" generated)
-  add_custom_target(${generated} DEPENDS "${out}/${stem}.pb.h")
-  add_dependencies(generated ${generated})
-  set_source_files_properties("${out}/${stem}.pb.cc" PROPERTIES COMPILE_OPTIONS "-w")
-  target_sources(${target} PRIVATE "${out}/${stem}.pb.cc" PUBLIC "${out}/${stem}.pb.h")
+  set(text "")
+  foreach(proto IN LISTS ARGN)
+    file(RELATIVE_PATH path "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}/${proto}")
+    string(REGEX REPLACE "\\.proto$" "" stem "${path}")
+    add_custom_command(
+      OUTPUT "${out}/${stem}.pb.cc" "${out}/${stem}.pb.h"
+      COMMAND protobuf::protoc "--proto_path=${PROJECT_SOURCE_DIR}" "--cpp_out=${out}" "${path}"
+      WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
+      DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${proto}" VERBATIM)
+    string(MAKE_C_IDENTIFIER "generated_${stem}" generated)
+    add_custom_target(${generated} DEPENDS "${out}/${stem}.pb.h")
+    add_dependencies(generated ${generated})
+    target_sources(${target} PUBLIC "${out}/${stem}.pb.h")
+    # protoc gives two static variables the same names in each file.
+    foreach(variable IN ITEMS schemas file_default_instances)
+      string(APPEND text "#undef ${variable}\n#define ${variable} ${variable}_${generated}\n")
+    endforeach()
+    string(APPEND text "#include \"${stem}.pb.cc\"\n")
+  endforeach()
+  file(CONFIGURE OUTPUT "${out}/${target}.pb.cc" CONTENT "${text}")
+  set_source_files_properties("${out}/${target}.pb.cc" PROPERTIES COMPILE_OPTIONS "-w")
+  target_sources(${target} PRIVATE "${out}/${target}.pb.cc")
 endfunction()
 
 # --- tests ---------------------------------------------------------------------
@@ -136,6 +143,7 @@ function(dynamo_fuzz name)
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" $<TARGET_FILE:fuzz_${name}> "${found}" "${corpus}")
   else()
     target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
+    target_compile_options(fuzz_${name} PRIVATE -O0)
     dynamo_program_test(fuzz_corpus_${name} unit NEEDS fuzz_${name} COMMAND fuzz_${name} "${corpus}")
   endif()
 endfunction()

@@ -25,7 +25,7 @@ bool IsSpace(utf::code_point c) {
          c == 0xfeff;
 }
 
-bool IsControl(utf::code_point c) { return c < 0x20 || (c >= 0x7f && c < 0xa0); }
+bool IsControlCodePoint(utf::code_point c) { return c < 0x20 || (c >= 0x7f && c < 0xa0); }
 
 // Returns the first character and its length in bytes, or {utf::illegal, 1} if it is invalid.
 std::pair<utf::code_point, size_t> FirstCharacter(std::string_view text) {
@@ -78,7 +78,8 @@ Result<std::string> ReadWord(std::string_view text) {
       return Fail(Errc::kInvalidArgument,
                   fmt::format("is not UTF-8: byte 0x{:02x}", static_cast<unsigned char>(rest.front())));
     }
-    if (IsControl(c)) return Fail(Errc::kInvalidArgument, fmt::format("contains a control character: 0x{:02x}", c));
+    if (IsControlCodePoint(c))
+      return Fail(Errc::kInvalidArgument, fmt::format("contains a control character: 0x{:02x}", c));
     rest.remove_prefix(bytes);
   }
   return std::string(word);

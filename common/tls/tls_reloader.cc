@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/base/steady_now.h"
 #include "common/base/text.h"
 
 namespace dynamo {
@@ -16,10 +17,6 @@ Labels LabelsOf(TlsUse use, const char* name, std::string_view value) {
   Labels labels = LabelsOf(use);
   labels.emplace_back(name, value);
   return labels;
-}
-
-TimePoint SteadyNow() {
-  return TimePoint(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
 }
 
 constexpr char kReloads[] = "dynamo_tls_reloads_total";

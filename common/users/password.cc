@@ -16,7 +16,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::string_view kScheme = "pbkdf2-sha256";
+constexpr std::string_view kHashScheme = "pbkdf2-sha256";
 constexpr size_t kHashBytes = 32;
 constexpr size_t kSaltBytes = 16;
 
@@ -62,12 +62,12 @@ std::string NewSalt() {
 }
 
 std::string ToText(const PasswordHash& hash) {
-  return fmt::format("{}${}${}${}", kScheme, hash.iterations, Base64Encode(hash.salt), Base64Encode(hash.hash));
+  return fmt::format("{}${}${}${}", kHashScheme, hash.iterations, Base64Encode(hash.salt), Base64Encode(hash.hash));
 }
 
 Result<PasswordHash> ParsePasswordHash(std::string_view text) {
   const auto refuse = [](std::string why) { return Fail(Errc::kInvalidArgument, std::move(why)); };
-  if (NextPart(&text) != kScheme) {
+  if (NextPart(&text) != kHashScheme) {
     return refuse("expected pbkdf2-sha256$ITERATIONS$SALT$HASH, as printed by dynamoctl hash-password");
   }
   const auto iterations = ParseIterations(NextPart(&text));

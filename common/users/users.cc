@@ -13,7 +13,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::array<std::pair<Permission, std::string_view>, 13> kNames = {{
+constexpr std::array<std::pair<Permission, std::string_view>, 13> kPermissionNames = {{
     {Permission::kGet, "riak_kv.get"},
     {Permission::kPut, "riak_kv.put"},
     {Permission::kDelete, "riak_kv.delete"},
@@ -40,13 +40,13 @@ std::string DrawBase32(size_t size) {
 }  // namespace
 
 std::string_view PermissionName(Permission permission) {
-  return std::ranges::find(kNames, permission, &std::pair<Permission, std::string_view>::first)->second;
+  return std::ranges::find(kPermissionNames, permission, &std::pair<Permission, std::string_view>::first)->second;
 }
 
 std::optional<Permission> PermissionNamed(std::string_view name) {
   const auto* const found =
-      std::ranges::find_if(kNames, [name](const auto& named) { return SameWord(named.second, name); });
-  return found == kNames.end() ? std::nullopt : std::optional(found->first);
+      std::ranges::find_if(kPermissionNames, [name](const auto& named) { return SameWord(named.second, name); });
+  return found == kPermissionNames.end() ? std::nullopt : std::optional(found->first);
 }
 
 bool Grant::Covers(Permission permission, GrantTarget target) const {

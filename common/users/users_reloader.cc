@@ -9,8 +9,8 @@
 namespace dynamo {
 namespace {
 
-constexpr char kReloads[] = "dynamo_auth_reloads_total";
-constexpr char kReloadsHelp[] =
+constexpr char kUserReloads[] = "dynamo_auth_reloads_total";
+constexpr char kUserReloadsHelp[] =
     "Number of reloads of the changed users file: ok, or failed because the file is invalid.";
 
 }  // namespace
@@ -21,8 +21,8 @@ int64_t UsersFileHash(std::string_view text) { return static_cast<int64_t>(HashO
 UserReloader::UserReloader(std::string file, Metrics* metrics, Logger log)
     : file_(std::move(file)),
       log_(std::move(log)),
-      reloads_ok_total_(metrics->counter(kReloads, kReloadsHelp, {{"outcome", "ok"}})),
-      reloads_failed_total_(metrics->counter(kReloads, kReloadsHelp, {{"outcome", "failed"}})),
+      reloads_ok_total_(metrics->counter(kUserReloads, kUserReloadsHelp, {{"outcome", "ok"}})),
+      reloads_failed_total_(metrics->counter(kUserReloads, kUserReloadsHelp, {{"outcome", "failed"}})),
       file_hash_(metrics->gauge(kUsersFileHashGauge, "Hash of the users file that is in use.")) {}
 
 Result<std::unique_ptr<UserReloader>> UserReloader::Open(std::string file, Metrics* metrics, Logger log) {

@@ -20,7 +20,7 @@ constexpr int kDepthMax = 32;
 constexpr size_t kAliasedValuesMax = 250'000, kBytesOfAValue = 64;
 
 // The parser takes about 500 bytes for a value, and a value may take only two bytes of the file.
-constexpr size_t kValuesMax = 300'000;
+constexpr size_t kYamlValuesMax = 300'000;
 
 // Whether a comment or a collection may begin after `c`.
 bool IsBetweenWords(char c) { return std::string_view(" \t\n,:").find(c) != std::string_view::npos; }
@@ -129,8 +129,8 @@ class DocumentOutline : public YAML::EventHandler {
   size_t Count(const YAML::Mark& at, size_t bytes) {
     const size_t values = 1 + bytes / kBytesOfAValue;
     values_ += values;
-    if (values_ - aliased_ > kValuesMax)
-      throw YAML::ParserException(at, fmt::format("the file has more than {} values", kValuesMax));
+    if (values_ - aliased_ > kYamlValuesMax)
+      throw YAML::ParserException(at, fmt::format("the file has more than {} values", kYamlValuesMax));
     return values;
   }
 

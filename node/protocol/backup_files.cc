@@ -20,7 +20,7 @@ constexpr std::string_view kMagic = "DYNB";
 constexpr uint8_t kVersion = 1;
 constexpr size_t kChecksumBytes = 8;
 constexpr size_t kFrameBytes = kMagic.size() + 1 + 4 + kChecksumBytes;
-constexpr size_t kMessageBytesMax = std::numeric_limits<int32_t>::max();  // Of Protocol Buffers.
+constexpr size_t kBackupMessageBytesMax = std::numeric_limits<int32_t>::max();  // Of Protocol Buffers.
 
 bool ListsFit(const peer::BackupIndex& index) {
   const int objects = index.positions_size();
@@ -93,7 +93,7 @@ Status DecodeBackupBlock(std::string_view stored, google::protobuf::MessageLite*
                             "reads up to {}; use that release or a later one",
                             version, kVersion));
   }
-  const Result<Bytes> plain = Decompressed(packed, kMessageBytesMax);
+  const Result<Bytes> plain = Decompressed(packed, kBackupMessageBytesMax);
   if (!plain) return Fail(plain.error());
   if (!message->ParseFromString(*plain))
     return Fail(Errc::kCorrupt, "damaged: it has other content than its name says");
@@ -202,7 +202,7 @@ Result<std::vector<BackupTreeWriter::File>> BackupTreeWriter::Finish(peer::Backe
   tree->set_bytes(bytes_);
   *tree->mutable_packs() = index_.packs();
   if (index_.positions_size() == 0) return std::vector<File>();
-  if (index_.ByteSizeLong() > kMessageBytesMax) {
+  if (index_.ByteSizeLong() > kBackupMessageBytesMax) {
     return Fail(Errc::kTooLarge,
                 fmt::format("cannot back up {} objects of one partition: its index would be too large; "
                             "use a cluster with more partitions",

@@ -5,7 +5,9 @@
 namespace dynamo {
 namespace {
 
-auto Malformed(std::string_view what) { return Fail(Errc::kCorrupt, "Merkle tree from a peer: " + std::string(what)); }
+auto MalformedTree(std::string_view what) {
+  return Fail(Errc::kCorrupt, "Merkle tree from a peer: " + std::string(what));
+}
 
 }  // namespace
 
@@ -26,7 +28,7 @@ void ToProto(const std::vector<Hash128>& hashes, peer::TreeNodes* out) {
 }
 
 Result<std::vector<Hash128>> HashesOf(const peer::TreeNodes& nodes, size_t count) {
-  if (nodes.hashes().size() != count * kHash128Bytes) return Malformed("wrong number of nodes");
+  if (nodes.hashes().size() != count * kHash128Bytes) return MalformedTree("wrong number of nodes");
   ByteReader in(nodes.hashes());
   std::vector<Hash128> hashes(count);
   for (Hash128& hash : hashes) hash = in.Hash();
@@ -54,15 +56,15 @@ void ToProto(const LeafPage& page, peer::LeafKeys* out) {
 }
 
 Result<LeafPage> PageOf(const peer::LeafKeys& keys, const KeyRange& range) {
-  if (static_cast<size_t>(keys.keys_size()) > kLeafKeysMax) return Malformed("too many keys in one response");
-  if (keys.more() && keys.keys_size() == 0) return Malformed("a page without keys that is not the last");
+  if (static_cast<size_t>(keys.keys_size()) > kLeafKeysMax) return MalformedTree("too many keys in one response");
+  if (keys.more() && keys.keys_size() == 0) return MalformedTree("a page without keys that is not the last");
   LeafPage page;
   page.more = keys.more();
   for (const peer::LeafKey& key : keys.keys()) {
     const bool ordered = page.entries.empty() || page.entries.back().storage_key < key.storage_key();
-    if (!ordered || !range.Contains(key.storage_key())) return Malformed("keys out of order or range");
-    if (!ParseStorageKey(key.storage_key())) return Malformed("malformed key");
-    if (!key.digest().empty() && key.digest().size() != kHash128Bytes) return Malformed("malformed digest");
+    if (!ordered || !range.Contains(key.storage_key())) return MalformedTree("keys out of order or range");
+    if (!ParseStorageKey(key.storage_key())) return MalformedTree("malformed key");
+    if (!key.digest().empty() && key.digest().size() != kHash128Bytes) return MalformedTree("malformed digest");
     const bool corrupt = key.digest().empty();
     page.entries.push_back({key.storage_key(), corrupt ? Hash128{} : ByteReader(key.digest()).Hash(), corrupt});
   }

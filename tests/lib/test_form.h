@@ -6,7 +6,8 @@
 
 namespace dynamo {
 
-// How much a test does (tests/run): kQuick in the layer `smoke`, kSmoke under sanitizers, kLong as a soak.
+// How much a test does (tests/run): kQuick in the layer `smoke`, kSmoke under sanitizers or without optimization, kLong
+// as a soak.
 enum class TestForm { kQuick, kSmoke, kNormal, kLong };
 
 // The form called `name`: quick, smoke, normal or long; any other name is kNormal.

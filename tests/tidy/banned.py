@@ -15,7 +15,7 @@ FOLDERS = ("node/core/", "node/protocol/", "node/service/")
 _BANNED: tuple[tuple[re.Pattern[str], str], ...] = tuple(
     (re.compile(pattern), why)
     for pattern, why in (
-        (r"::now\s*\(", "time comes from the Clock port or as an argument"),
+        (r"(?:::now|\bSteadyNow)\s*\(", "time comes from the Clock port or as an argument"),
         (r"\bstd::chrono::(?:system|high_resolution|utc|file)_clock\b", "time comes from the Clock port or as an argument"),
         (r"(?<![\w.>:])(?:std::|::)?(?:time|clock|gettimeofday|clock_gettime)\s*\(",
          "time comes from the Clock port or as an argument"),

@@ -16,12 +16,13 @@ import definitions
 import dropped
 import hygiene
 import layers
+import overloads
 import pages
 import reach
 import seam
 from tree import Tree, Violation
 
-RULES = (layers, seam, banned, definitions, dropped, reach, pages, hygiene)
+RULES = (layers, seam, banned, definitions, overloads, dropped, reach, pages, hygiene)
 
 
 def violations_of(tree: Tree) -> list[Violation]:

@@ -186,6 +186,15 @@ class Reach(TidyTest):
         self.assert_one("node/protocol/peer.proto:1: dead file", {"node/protocol/peer.proto": ""})
 
 
+class Overloads(TidyTest):
+    def test_finds_local_functions_that_take_the_same_arguments(self):
+        local = "namespace dynamo {\nnamespace {\nint Size(%s text) { return 0; }\n}  // namespace\n}\n"
+        both = {"node/core/ring.cc": '#include "node/core/ring.h"\n' + local % "const char*", "node/service/put.cc": local % "const Key&"}
+        self.assert_clean(both)
+        both["node/service/put.cc"] = local % "std::string_view"
+        self.assert_one("node/service/put.cc:3: overload", both)
+
+
 class Definitions(TidyTest):
     TYPE = "namespace dynamo {\nclass Shard {\n  int a = 0;\n};\n}  // namespace dynamo\n"
 

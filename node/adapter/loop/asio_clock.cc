@@ -5,6 +5,7 @@
 #include <ctime>
 #include <utility>
 
+#include "common/base/steady_now.h"
 #include "node/adapter/loop/timer_wheel.h"
 
 namespace dynamo {
@@ -12,10 +13,6 @@ namespace {
 
 using SteadyTimer =
     asio::basic_waitable_timer<std::chrono::steady_clock, asio::wait_traits<std::chrono::steady_clock>, Executor>;
-
-TimePoint SteadyNow() {
-  return TimePoint(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
-}
 
 }  // namespace
 

@@ -68,7 +68,7 @@ Result<Found> ReadMark(const std::string& path) {
 }
 
 // Reads the state of the directory without changing anything.
-Result<Found> Inspect(const std::string& path) {
+Result<Found> InspectDirectory(const std::string& path) {
   std::error_code error;
   std::optional<std::string> foreign;
   for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
@@ -157,11 +157,11 @@ Status WriteDurably(const std::string& directory, const std::string& path, std::
 Result<DataDirectory> DataDirectory::Open(const std::string& path) {
   if (Status exists = EnsureExists(path); !exists) return Fail(std::move(exists.error()));
   // Checked before the lock file is created in the directory, and again once no other process can change it.
-  if (Result<Found> before = Inspect(path); !before) return Fail(std::move(before.error()));
+  if (Result<Found> before = InspectDirectory(path); !before) return Fail(std::move(before.error()));
   Result<int> lock = Lock(path);
   if (!lock) return Fail(std::move(lock.error()));
   DataDirectory directory(path, /*fresh=*/true, *lock);
-  Result<Found> found = Inspect(path);
+  Result<Found> found = InspectDirectory(path);
   if (!found) return Fail(std::move(found.error()));
   directory.fresh_ = found->fresh;
   if (!found->marked) {

@@ -60,14 +60,14 @@ bool AdminAuth::IsOpen() const {
 }
 
 std::optional<HttpResponse> AdminAuth::Refuse(const HttpRequest& request, bool is_admin) {
-  namespace http = boost::beast::http;
+  namespace beast_http = boost::beast::http;
   if (IsOpen()) return std::nullopt;
   // A body takes memory that the clients' requests need.
-  const std::string_view length = request[http::field::content_length];
+  const std::string_view length = request[beast_http::field::content_length];
   const bool has_body = request.chunked() || (!length.empty() && length != "0");
   if (is_admin || (NeedsNoCredentials(request.target()) && !has_body)) return std::nullopt;
   const std::string_view given =
-      request.count(kTokenHeader) > 0 ? request[kTokenHeader] : request[http::field::authorization];
+      request.count(kTokenHeader) > 0 ? request[kTokenHeader] : request[beast_http::field::authorization];
   const bool right = !token_.empty() && SameWord(given.substr(0, kBearer.size()), kBearer) &&
                      SameSecret(Trimmed(given.substr(kBearer.size())), token_);
   if (right) return std::nullopt;
@@ -77,7 +77,7 @@ std::optional<HttpResponse> AdminAuth::Refuse(const HttpRequest& request, bool i
                    "{\"error\":\"administrator's token (Authorization: Bearer ..., dynamoctl --admin-token-file) or "
                    "certificate required\","
                    "\"code\":\"unauthorized\"}\n");
-  response.set(http::field::www_authenticate, "Bearer");
+  response.set(beast_http::field::www_authenticate, "Bearer");
   return response;
 }
 

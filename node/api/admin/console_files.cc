@@ -9,7 +9,7 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
+namespace beast_http = boost::beast::http;
 
 constexpr std::string_view kConsole = "/console";
 constexpr char kPagePolicy[] =
@@ -25,7 +25,7 @@ const char* TypeOfFile(std::string_view path) {
 }
 
 // In gzip's format; empty if zlib fails.
-std::string Compressed(std::string_view bytes) {
+std::string Gzipped(std::string_view bytes) {
   constexpr int kGzip = 16 + MAX_WBITS, kMemoryLevel = 8;
   z_stream stream{};
   if (deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzip, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
@@ -54,7 +54,7 @@ HttpResponse AnswerConsole(const HttpRequest& request) {
   path.remove_prefix(kConsole.size());
   if (path == "/") {  // There, the page would look for its files one directory too low.
     HttpResponse response = TextResponse(HttpStatus::permanent_redirect, "the console is at /console");
-    response.set(http::field::location, "../console");
+    response.set(beast_http::field::location, "../console");
     return response;
   }
   const std::string_view wanted = path.empty() ? "index.html" : path.substr(1);
@@ -64,21 +64,21 @@ HttpResponse AnswerConsole(const HttpRequest& request) {
 
   HttpResponse response(HttpStatus::ok, kHttp11);
   const std::string tag = '"' + std::string(file->version) + '"';
-  response.set(http::field::etag, tag);
-  response.set(http::field::cache_control, "no-cache");  // Each use asks whether the file is still the same.
-  response.set(http::field::vary, "Accept-Encoding");
-  if (std::string_view(request[http::field::if_none_match]).find(tag) != std::string_view::npos) {
+  response.set(beast_http::field::etag, tag);
+  response.set(beast_http::field::cache_control, "no-cache");  // Each use asks whether the file is still the same.
+  response.set(beast_http::field::vary, "Accept-Encoding");
+  if (std::string_view(request[beast_http::field::if_none_match]).find(tag) != std::string_view::npos) {
     response.result(HttpStatus::not_modified);
     return response;
   }
-  response.set(http::field::content_type, TypeOfFile(file->path));
+  response.set(beast_http::field::content_type, TypeOfFile(file->path));
   response.set("X-Content-Type-Options", "nosniff");
   response.set("Content-Security-Policy", kPagePolicy);
   response.set("Referrer-Policy", "same-origin");
   response.body() = file->bytes;
-  if (std::string_view(request[http::field::accept_encoding]).find("gzip") != std::string_view::npos) {
-    if (std::string compressed = Compressed(file->bytes); !compressed.empty()) {
-      response.set(http::field::content_encoding, "gzip");
+  if (std::string_view(request[beast_http::field::accept_encoding]).find("gzip") != std::string_view::npos) {
+    if (std::string compressed = Gzipped(file->bytes); !compressed.empty()) {
+      response.set(beast_http::field::content_encoding, "gzip");
       response.body() = std::move(compressed);
     }
   }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/base/steady_now.h"
 #include "node/api/net/connection_limits.h"
 #include "node/core/redis/key_name.h"
 
@@ -12,10 +13,6 @@ namespace dynamo {
 namespace {
 
 constexpr std::array<const char*, 4> kApiNames = {"http", "pb", "redis", "dynamodb"};
-
-TimePoint SteadyNow() {
-  return TimePoint(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
-}
 
 }  // namespace
 

@@ -48,12 +48,12 @@ bool IsFromOwnPage(const HttpRequest& request) {
 }
 
 std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request, bool open, bool from_page) {
-  namespace http = boost::beast::http;
+  namespace beast_http = boost::beast::http;
   const std::string_view fetch_site = request[kFetchSite];
   if (fetch_site == "same-origin") return std::nullopt;
-  const std::string_view host = request[http::field::host];
-  const bool has_origin = request.count(http::field::origin) > 0;
-  const std::string_view origin = SiteOf(request[http::field::origin]);
+  const std::string_view host = request[beast_http::field::host];
+  const bool has_origin = request.count(beast_http::field::origin) > 0;
+  const std::string_view origin = SiteOf(request[beast_http::field::origin]);
   const bool own_page = IsFromOwnPage(request);
   const bool other_origin = has_origin && (origin.empty() || !(own_page || boost::beast::iequals(origin, host)));
   // "none": the user typed the address.
@@ -64,7 +64,7 @@ std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request, b
   // A proxy may replace Host, but Origin and Referer have the name that the browser uses.
   const bool private_name =
       has_origin ? IsPrivateHost(origin)
-                 : IsPrivateHost(host) || (own_page && IsPrivateHost(SiteOf(request[http::field::referer])));
+                 : IsPrivateHost(host) || (own_page && IsPrivateHost(SiteOf(request[beast_http::field::referer])));
   if (private_name) return std::nullopt;
   return Forbidden(
       "without admin-token-file, browsers must use HTTPS, an IP address or a private name, since any site could lead "

@@ -19,8 +19,8 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
-using Parser = http::request_parser<GrowingBody>;
+namespace beast_http = boost::beast::http;
+using Parser = beast_http::request_parser<GrowingBody>;
 
 constexpr size_t kIdleBufferMax = 4 << 10;  // Read buffer kept between requests.
 // Bodies of rejected requests up to this size are read and discarded, so that the connection stays usable.
@@ -30,12 +30,12 @@ constexpr size_t kJoinedBodyMax = 16 << 10;
 
 // The response to a request that could not be read; nullopt: the client has disconnected.
 std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error) {
-  if (error == http::error::header_limit || error == http::error::buffer_overflow) {
+  if (error == beast_http::error::header_limit || error == beast_http::error::buffer_overflow) {
     return TextResponse(HttpStatus::request_header_fields_too_large, "request header is too large");
   }
-  if (error == http::error::body_limit) return TextResponse(HttpStatus::payload_too_large, "object is too large");
-  if (error == http::error::end_of_stream || error == http::error::partial_message) return std::nullopt;
-  if (error.category() == make_error_code(http::error::bad_method).category()) {
+  if (error == beast_http::error::body_limit) return TextResponse(HttpStatus::payload_too_large, "object is too large");
+  if (error == beast_http::error::end_of_stream || error == beast_http::error::partial_message) return std::nullopt;
+  if (error.category() == make_error_code(beast_http::error::bad_method).category()) {
     return TextResponse(HttpStatus::bad_request, "malformed request: " + error.message());
   }
   return std::nullopt;
@@ -43,7 +43,7 @@ std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error)
 
 HttpResponse Overload(std::string_view why) {
   HttpResponse response = TextResponse(HttpStatus::service_unavailable, why);
-  response.set(http::field::retry_after, "1");
+  response.set(beast_http::field::retry_after, "1");
   return response;
 }
 
@@ -54,17 +54,17 @@ void ToOriginForm(HttpRequest* head) {
   if (target.starts_with('/') || scheme == std::string::npos) return;
   const size_t site = scheme + 3, end = std::min(target.find_first_of("/?#", site), target.size());
   const std::string path = target.substr(end);
-  head->set(http::field::host, target.substr(site, end - site));
+  head->set(beast_http::field::host, target.substr(site, end - site));
   head->target(path.starts_with('/') ? path : '/' + path);
 }
 
 // Rejects requests that RFC 9112 forbids (3.2, 6.1) but Beast accepts.
 std::optional<HttpResponse> RefuseHead(const HttpRequest& head) {
-  const auto hosts = head.count(http::field::host);
+  const auto hosts = head.count(beast_http::field::host);
   if (hosts > 1 || (hosts == 0 && head.version() >= kHttp11)) {
     return TextResponse(HttpStatus::bad_request, "malformed request: expected exactly one Host header");
   }
-  const auto [first, end] = head.equal_range(http::field::transfer_encoding);
+  const auto [first, end] = head.equal_range(beast_http::field::transfer_encoding);
   const bool known = std::all_of(first, end, [](const auto& field) {
     return boost::beast::iequals(field.value(), "chunked") || boost::beast::iequals(field.value(), "identity");
   });
@@ -80,7 +80,7 @@ WallMicros WallMicrosNow() {
 
 // The status line and the header, with the time (RFC 9110, 6.6.1).
 std::string HeadOf(HttpResponse* response) {
-  if (response->count(http::field::date) == 0) response->set(http::field::date, HttpDate(WallMicrosNow()));
+  if (response->count(beast_http::field::date) == 0) response->set(beast_http::field::date, HttpDate(WallMicrosNow()));
   const unsigned version = response->version();
   std::string text = fmt::format("HTTP/{}.{} {} {}\r\n", version / 10, version % 10, response->result_int(),
                                  std::string_view(response->reason()));
@@ -123,7 +123,7 @@ class HttpSession {
 
   Async<boost::system::error_code> ReadMore() {
     const size_t size = boost::beast::read_size(buffer_, limits_.header_bytes_max);
-    if (size == 0) co_return http::error::buffer_overflow;
+    if (size == 0) co_return beast_http::error::buffer_overflow;
     const auto [error, came] = co_await connection_->stream().ReadSome(buffer_.prepare(size));
     buffer_.commit(came);
     co_return error;
@@ -154,7 +154,7 @@ class HttpSession {
     }
     HttpRequest request = parser.release();
     const bool wants_more = request.keep_alive(), old = request.version() < kHttp11;
-    const bool head = request.method() == http::verb::head, reads = request.method() == http::verb::get;
+    const bool head = request.method() == beast_http::verb::head, reads = request.method() == beast_http::verb::get;
     connection_->ClearDeadline();
     HttpAnswer answer = refusal ? HttpAnswer(Worded(std::move(*refusal))) : co_await Answer(std::move(request));
     HttpResponse& response = answer.response;
@@ -169,7 +169,7 @@ class HttpSession {
     const bool keep_alive = wants_more && !connection_->ending() && !(answer.next && old);
     response.keep_alive(keep_alive);
     // Without this header, an HTTP/1.0 client expects the connection to close.
-    if (keep_alive && old) response.set(http::field::connection, "keep-alive");
+    if (keep_alive && old) response.set(beast_http::field::connection, "keep-alive");
     if (answer.next) co_return co_await WriteInParts(std::move(answer), head, !old) && keep_alive;
     if (head) {
       // The length that the response to a GET would have.
@@ -193,7 +193,7 @@ class HttpSession {
   }
 
   HttpResponse Worded(HttpResponse refusal) const {
-    return reword_ && refusal[http::field::content_type] == "text/plain" ? reword_(refusal) : std::move(refusal);
+    return reword_ && refusal[beast_http::field::content_type] == "text/plain" ? reword_(refusal) : std::move(refusal);
   }
 
   Async<> RespondAndClose(HttpResponse refusal) {
@@ -242,8 +242,8 @@ class HttpSession {
       const size_t now = parser->put(buffer_.cdata(), error);
       buffer_.consume(now);
       taken += now;
-      const bool ended = error != http::error::need_more;
-      if (taken + (ended ? 0 : buffer_.size()) >= limits_.header_bytes_max) co_return http::error::header_limit;
+      const bool ended = error != beast_http::error::need_more;
+      if (taken + (ended ? 0 : buffer_.size()) >= limits_.header_bytes_max) co_return beast_http::error::header_limit;
       if (ended) co_return error;
       error = co_await ReadMore();
       if (error) co_return error;
@@ -258,8 +258,8 @@ class HttpSession {
       connection_->SetDeadline(limits_.transfer_timeout);
     }
     const HttpRequest& head = parser->get();
-    if (head.version() >= kHttp11 && boost::beast::iequals(head[http::field::expect], "100-continue")) {
-      if (!co_await WriteBytes("HTTP/1.1 100 Continue\r\n\r\n")) co_return http::error::partial_message;
+    if (head.version() >= kHttp11 && boost::beast::iequals(head[beast_http::field::expect], "100-continue")) {
+      if (!co_await WriteBytes("HTTP/1.1 100 Continue\r\n\r\n")) co_return beast_http::error::partial_message;
     }
     if (!parser->is_done()) {
       // ReadMore reads at most as much as the buffer can hold, which is 512 bytes after a header.
@@ -272,7 +272,7 @@ class HttpSession {
       const size_t now = parser->put(buffer_.cdata(), error);
       buffer_.consume(now);
       room->Add(now);
-      if (error == http::error::need_more) error = co_await ReadMore();
+      if (error == beast_http::error::need_more) error = co_await ReadMore();
     }
     if (buffer_.capacity() > kIdleBufferMax) buffer_.shrink_to_fit();
     co_return error;
@@ -325,7 +325,7 @@ Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, Http
 }
 
 bool MayHaveLargeBody(const HttpRequest& head) {
-  const std::string_view length = Trimmed(head[http::field::content_length]);
+  const std::string_view length = Trimmed(head[beast_http::field::content_length]);
   uint64_t bytes = 0;
   std::from_chars(length.data(), length.data() + length.size(), bytes);
   return head.chunked() || bytes > BodyReservation::kUncountedBytesMax;
@@ -333,7 +333,7 @@ bool MayHaveLargeBody(const HttpRequest& head) {
 
 HttpResponse TextResponse(HttpStatus status, std::string_view text) {
   HttpResponse response(status, kHttp11);
-  response.set(http::field::content_type, "text/plain");
+  response.set(beast_http::field::content_type, "text/plain");
   response.body() = text;
   if (!text.ends_with('\n')) response.body() += '\n';
   return response;
@@ -341,7 +341,7 @@ HttpResponse TextResponse(HttpStatus status, std::string_view text) {
 
 HttpResponse JsonResponse(HttpStatus status, std::string json) {
   HttpResponse response(status, kHttp11);
-  response.set(http::field::content_type, "application/json");
+  response.set(beast_http::field::content_type, "application/json");
   // Names may come from other nodes, and one invalid byte would make the whole document unreadable.
   response.body() = ReplaceInvalidUtf8(std::move(json));
   return response;

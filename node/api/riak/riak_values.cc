@@ -135,7 +135,7 @@ Status NormalizeContent(Content* content) {
   return {};
 }
 
-std::string GenerateKey(Random& random) {
+std::string GenerateObjectKey(Random& random) {
   static constexpr char kAlphabet[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
   std::string out;
   while (out.size() < 27) {

@@ -55,7 +55,7 @@ Status ValidateKey(const ObjectKey& key, const ApiLimits& limits);
 Status NormalizeContent(Content* content);
 
 // A random key for an object written without one: 27 characters of [0-9A-Za-z].
-std::string GenerateKey(Random& random);
+std::string GenerateObjectKey(Random& random);
 
 // Siblings in the order of Riak: by the bytes of the value, tombstones first among equals.
 std::vector<const Sibling*> SortedSiblings(const Object& object);

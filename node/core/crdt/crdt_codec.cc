@@ -6,10 +6,10 @@
 namespace dynamo {
 namespace {
 
-constexpr uint8_t kVersion = 3;
-constexpr size_t kChecksumAt = 1;
-constexpr size_t kBodyAt = 9;
-constexpr size_t kEntryBytesMin = 13;
+constexpr uint8_t kCrdtFormat = 3;
+constexpr size_t kCrdtChecksumAt = 1;
+constexpr size_t kCrdtBodyAt = 9;
+constexpr size_t kCounterEntryBytesMin = 13;
 constexpr size_t kElementBytesMin = 2;
 constexpr size_t kDotBytesMin = 9;
 constexpr size_t kChangeBytesMin = 3;
@@ -18,8 +18,6 @@ constexpr uint8_t kElementFormat = 0;
 
 uint64_t ZigZag(int64_t value) { return (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63); }
 int64_t UnZigZag(uint64_t value) { return static_cast<int64_t>((value >> 1) ^ (~(value & 1) + 1)); }
-
-bool IsAssigned(const Dot& dot) { return dot.actor != ActorId{} && dot.counter >= 1 && dot.counter <= kCounterMax; }
 
 void WriteDots(const ElementDots& dots, ByteWriter& out) {
   out.Varint(dots.size());
@@ -53,7 +51,7 @@ void WriteCounter(const std::vector<CounterEntry>& counter, ByteWriter& out) {
 
 std::vector<CounterEntry> ReadCounter(ByteReader& in) {
   std::vector<CounterEntry> counter;
-  for (size_t left = in.Count(kEntryBytesMin); left > 0 && in.ok(); --left) {
+  for (size_t left = in.Count(kCounterEntryBytesMin); left > 0 && in.ok(); --left) {
     CounterEntry entry{.actor = {in.U64()}, .first = in.Varint(), .last = in.Varint(), .sum = UnZigZag(in.Varint())};
     entry.removed = in.Varint();
     entry.removed_sum = UnZigZag(in.Varint());
@@ -66,7 +64,7 @@ std::vector<CounterEntry> ReadCounter(ByteReader& in) {
   return counter;
 }
 
-auto Malformed(const char* what) {
+auto MalformedCrdt(const char* what) {
   return Fail(Errc::kCorrupt, std::string("decode counter or set: malformed ") + what);
 }
 
@@ -109,21 +107,21 @@ Result<CrdtHead> ReadHead(std::string_view bytes) {
   }
   DotSet late = head.superseded;
   late.Subtract(head.applied);
-  if (!in.at_end() || late != head.superseded) return Malformed("head");
+  if (!in.at_end() || late != head.superseded) return MalformedCrdt("head");
   return head;
 }
 
 Bytes Frame(CrdtPart part, std::string_view content) {
   Bytes out;
-  out.reserve(kBodyAt + 1 + content.size());
+  out.reserve(kCrdtBodyAt + 1 + content.size());
   ByteWriter writer(&out);
-  writer.U8(kVersion);
+  writer.U8(kCrdtFormat);
   writer.U64(0);
   writer.U8(static_cast<uint8_t>(part));
   writer.Raw(content);
   Bytes checksum;
-  ByteWriter(&checksum).U64(Checksum64(std::string_view(out).substr(kBodyAt)));
-  out.replace(kChecksumAt, checksum.size(), checksum);
+  ByteWriter(&checksum).U64(Checksum64(std::string_view(out).substr(kCrdtBodyAt)));
+  out.replace(kCrdtChecksumAt, checksum.size(), checksum);
   return out;
 }
 
@@ -134,16 +132,16 @@ struct Framed {
 
 Result<Framed> Unframe(std::string_view encoded) {
   ByteReader in(encoded);
-  if (in.U8() != kVersion) return Fail(Errc::kCorrupt, "decode counter or set: unknown version");
+  if (in.U8() != kCrdtFormat) return Fail(Errc::kCorrupt, "decode counter or set: unknown version");
   const uint64_t checksum = in.U64();
   const uint8_t part = in.U8();
-  if (!in.ok() || checksum != Checksum64(encoded.substr(kBodyAt))) {
+  if (!in.ok() || checksum != Checksum64(encoded.substr(kCrdtBodyAt))) {
     return Fail(Errc::kCorrupt, "decode counter or set: wrong checksum");
   }
   if (part < static_cast<uint8_t>(CrdtPart::kState) || part > static_cast<uint8_t>(CrdtPart::kOperation)) {
     return Fail(Errc::kCorrupt, "decode counter or set: unknown part");
   }
-  return Framed{static_cast<CrdtPart>(part), encoded.substr(kBodyAt + 1)};
+  return Framed{static_cast<CrdtPart>(part), encoded.substr(kCrdtBodyAt + 1)};
 }
 
 // The encoded head of a state or a stored head, at the start of the content.
@@ -158,14 +156,14 @@ Result<Bytes> ApplyEncoded(std::string_view state, std::string_view operation) {
   if (!decoded) return Fail(std::move(decoded.error()));
   const Result<CrdtOperation> change = DecodeOperation(operation);
   if (!change) return Fail(change.error());
-  if (change->type != decoded->head.type) return Malformed("operation: it is of another type than the state");
+  if (change->type != decoded->head.type) return MalformedCrdt("operation: it is of another type than the state");
   if (!Apply(*change, &decoded->head, &decoded->elements)) return Bytes(state);
   return EncodeState(*decoded);
 }
 
 }  // namespace
 
-bool IsCrdt(std::string_view encoded) { return !encoded.empty() && encoded[0] == static_cast<char>(kVersion); }
+bool IsCrdt(std::string_view encoded) { return !encoded.empty() && encoded[0] == static_cast<char>(kCrdtFormat); }
 
 Bytes EncodeState(const CrdtState& state) {
   Bytes content;
@@ -218,7 +216,7 @@ Result<bool> CheckCrdt(std::string_view encoded) {
 Result<CrdtState> DecodeState(std::string_view encoded) {
   const Result<Framed> framed = Unframe(encoded);
   if (!framed) return Fail(framed.error());
-  if (framed->part != CrdtPart::kState) return Malformed("state");
+  if (framed->part != CrdtPart::kState) return MalformedCrdt("state");
   ByteReader in(framed->content);
   Result<CrdtHead> head = ReadHead(in.String());
   if (!head) return Fail(std::move(head.error()));
@@ -231,34 +229,34 @@ Result<CrdtState> DecodeState(std::string_view encoded) {
     if (dots.empty() || !applied || !follows) in.Invalidate();
     state.elements.emplace_hint(state.elements.end(), std::move(element), std::move(dots));
   }
-  if (!in.at_end()) return Malformed("elements");
+  if (!in.at_end()) return MalformedCrdt("elements");
   CrdtHead counted = state.head;
   Summarize(state.elements, &counted);
-  if (counted != state.head) return Malformed("state: its elements are not those of its head");
+  if (counted != state.head) return MalformedCrdt("state: its elements are not those of its head");
   return state;
 }
 
 Result<CrdtHead> DecodeHead(std::string_view encoded) {
   const Result<Framed> framed = Unframe(encoded);
   if (!framed) return Fail(framed.error());
-  if (framed->part == CrdtPart::kOperation) return Malformed("head");
+  if (framed->part == CrdtPart::kOperation) return MalformedCrdt("head");
   ByteReader in(framed->content);
   const std::string_view head = in.String();
-  if (framed->part == CrdtPart::kHead && !in.at_end()) return Malformed("head");
+  if (framed->part == CrdtPart::kHead && !in.at_end()) return MalformedCrdt("head");
   return ReadHead(head);
 }
 
 Result<CrdtOperation> DecodeOperation(std::string_view encoded) {
   const Result<Framed> framed = Unframe(encoded);
   if (!framed) return Fail(framed.error());
-  if (framed->part != CrdtPart::kOperation) return Malformed("operation");
+  if (framed->part != CrdtPart::kOperation) return MalformedCrdt("operation");
   ByteReader in(framed->content);
   CrdtOperation operation;
   operation.type = ReadType(in);
   operation.dots = {{in.U64()}, in.Varint(), 0};
   const uint64_t more = in.Varint();
   const Dot first{operation.dots.actor, operation.dots.first};
-  if (!IsAssigned(first) || more > kCounterMax - first.counter) return Malformed("operation");
+  if (!IsAssigned(first) || more > kCounterMax - first.counter) return MalformedCrdt("operation");
   operation.dots.last = first.counter + more;
   operation.counter = ReadCounter(in);
   for (size_t left = in.Count(kChangeBytesMin); left > 0 && in.ok(); --left) {
@@ -270,7 +268,7 @@ Result<CrdtOperation> DecodeOperation(std::string_view encoded) {
   operation.cleared = DotSet::DecodeFrom(in);
   const bool counter = operation.type == CrdtType::kCounter;
   const bool of_type = counter ? operation.elements.empty() && operation.cleared.empty() : operation.counter.empty();
-  if (!in.at_end() || !of_type) return Malformed("operation");
+  if (!in.at_end() || !of_type) return MalformedCrdt("operation");
   return operation;
 }
 
@@ -286,7 +284,7 @@ Result<ElementDots> DecodeElementDots(std::string_view encoded) {
   ByteReader in(encoded);
   if (in.U8() != kElementFormat) in.Invalidate();
   ElementDots dots = ReadDots(in);
-  if (!in.at_end() || dots.empty()) return Malformed("element");
+  if (!in.at_end() || dots.empty()) return MalformedCrdt("element");
   return dots;
 }
 
@@ -323,7 +321,7 @@ Result<Bytes> JoinEncodedCrdts(std::string_view a, std::string_view b) {
   if (!of_a) return Fail(std::move(of_a.error()));
   const Result<CrdtState> of_b = DecodeState(b);
   if (!of_b) return Fail(of_b.error());
-  if (of_a->head.type != of_b->head.type) return Malformed("state: it is of another type than the other");
+  if (of_a->head.type != of_b->head.type) return MalformedCrdt("state: it is of another type than the other");
   return EncodeState(Join(std::move(*of_a), *of_b));
 }
 

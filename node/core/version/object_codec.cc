@@ -86,8 +86,6 @@ SiblingView ViewSibling(ByteReader& in, std::string_view encoded) {
   return view;
 }
 
-bool IsAssigned(const Dot& dot) { return dot.actor != ActorId{} && dot.counter >= 1 && dot.counter <= kCounterMax; }
-
 // Checks the invariants of Object that the format does not ensure.
 bool Holds(const ObjectView& view) {
   const auto& siblings = view.siblings;

@@ -7,17 +7,17 @@
 namespace dynamo {
 namespace {
 
-using Values = std::vector<const Sibling*>;
+using SiblingPointers = std::vector<const Sibling*>;
 
-Values ValuesIn(const Object& object) {
-  Values values;
+SiblingPointers ValuesIn(const Object& object) {
+  SiblingPointers values;
   for (const Sibling& sibling : object.siblings) {
     if (!sibling.tombstone) values.push_back(&sibling);
   }
   return values;
 }
 
-bool AreEqual(const Values& a, const Values& b) {
+bool AreEqual(const SiblingPointers& a, const SiblingPointers& b) {
   const auto same = [](const Sibling* one, const Sibling* other) { return one->content == other->content; };
   return std::is_permutation(a.begin(), a.end(), b.begin(), b.end(), same);
 }
@@ -38,11 +38,11 @@ bool IsYounger(const Object& object, const RestoreTerms& terms) {
 RestoredObject RestoreObject(const Object& there, const Object& backed_up, const ConflictRule& rule,
                              const RestoreTerms& terms) {
   const Object wanted = AsRead(backed_up, rule.allow_mult);
-  const Values values = ValuesIn(wanted);
+  const SiblingPointers values = ValuesIn(wanted);
   if (values.empty()) return {RestoreOutcome::kNoValue, {}};
   if (IsWrittenBy(terms.actor, there)) return {RestoreOutcome::kDone, {}};
   const Object shown = AsRead(there, rule.allow_mult);
-  const Values existing = ValuesIn(shown);
+  const SiblingPointers existing = ValuesIn(shown);
   // An owner that survived alone may lack the last writes, which the backup has.
   const bool outdated = terms.same_cluster && Dominates(HeaderOf(backed_up), HeaderOf(there));
   const bool gives_way = existing.empty() || terms.replace || outdated;

@@ -29,6 +29,10 @@ struct Dot {
 // Decoding rejects larger counters, so that malicious input cannot cause an overflow. No key is written that often.
 inline constexpr uint64_t kCounterMax = (uint64_t{1} << 63) - 1;
 
+inline bool IsAssigned(const Dot& dot) {
+  return dot.actor != ActorId{} && dot.counter >= 1 && dot.counter <= kCounterMax;
+}
+
 // The highest counter seen of each actor. Sorted by actor and without zero counters, so that equal vectors have equal
 // encodings.
 class VersionVector {

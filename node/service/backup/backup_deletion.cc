@@ -11,7 +11,7 @@ namespace {
 
 // NFS clients may not see new files of other nodes for so long.
 constexpr Duration kFoldersCached = std::chrono::minutes(1);
-constexpr Duration kLookEvery = std::chrono::seconds(1);  // Whether the job was cancelled.
+constexpr Duration kLookForCancellation = std::chrono::seconds(1);
 
 Async<Result<std::vector<std::string>>> FilesOf(BackupStoragePtr storage) {
   auto files = co_await ListFiles(storage, "packs");
@@ -53,7 +53,7 @@ Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, 
   if (!kept) co_return kept;
   const TimePoint seen = shard->Now() + (progress->job.url.starts_with("file:") ? kFoldersCached : Duration(0));
   while (shard->Now() < seen && !progress->cancelled) {
-    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookEvery);
+    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookForCancellation);
   }
   if (progress->cancelled) co_return Fail(Errc::kUnavailable, "cancelled");
   auto files = co_await FilesOf(storage);

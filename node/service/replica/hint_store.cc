@@ -10,7 +10,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kPositionBytes = 16;
+constexpr size_t kHintPositionBytes = 16;
 constexpr size_t kSuffixBytes = 24;  // Owner and digest.
 constexpr size_t kLoadItems = 1024;
 constexpr size_t kPageBytes = 4u << 20;
@@ -20,9 +20,9 @@ constexpr size_t kPageBytes = 4u << 20;
 Bytes EntryPrefix(std::string_view storage_key) {
   Bytes prefix;
   ByteWriter out(&prefix);
-  out.Raw(storage_key.substr(0, kPositionBytes));
-  out.U32(static_cast<uint32_t>(storage_key.size() - kPositionBytes));
-  out.Raw(storage_key.substr(kPositionBytes));
+  out.Raw(storage_key.substr(0, kHintPositionBytes));
+  out.U32(static_cast<uint32_t>(storage_key.size() - kHintPositionBytes));
+  out.Raw(storage_key.substr(kHintPositionBytes));
   return prefix;
 }
 
@@ -49,7 +49,7 @@ Bytes HintEntryKey(std::string_view storage_key, NodeId owner, const Hash128& di
 Result<Hint> ParseHintEntry(KeyValue entry) {
   ByteReader in(entry.key);
   Hint hint;
-  hint.storage_key = in.Raw(kPositionBytes);
+  hint.storage_key = in.Raw(kHintPositionBytes);
   hint.storage_key += in.Raw(in.U32());
   hint.owner = NodeId{in.U64()};
   hint.digest = in.Hash();

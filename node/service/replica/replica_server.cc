@@ -44,7 +44,7 @@ bool Exceeds(const Result<Bytes>& state, size_t bytes_max) {
 }
 
 // `bytes_max`: as in ReadLimits.
-SharedBytes EncodeState(Result<Bytes> state, bool digest_only, size_t bytes_max, peer::Response response) {
+SharedBytes EncodeStateResponse(Result<Bytes> state, bool digest_only, size_t bytes_max, peer::Response response) {
   if (!state) return EncodeFailure(state.error());
   const bool withheld = !digest_only && Exceeds(state, bytes_max);
   if (digest_only || withheld) return EncodeDigest(DigestStateOf(*state), withheld, std::move(response));
@@ -100,7 +100,7 @@ SharedBytes ReplicaServer::AnswerFromMemory(const PlacedKey& key, bool digest_on
   auto state = shard_->replica.TryRead(key);
   if (!state) return nullptr;
   const bool large = unless_large && *state && HasLargeSiblings(**state);
-  return EncodeState(std::move(*state), large, limits.bytes_max, ResponseOfReplica(shard_, key));
+  return EncodeStateResponse(std::move(*state), large, limits.bytes_max, ResponseOfReplica(shard_, key));
 }
 
 Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits limits, Responder respond) {
@@ -122,7 +122,7 @@ Async<> ReplicaServer::ReadAndRespond(KeyPtr key, bool digest_only, ReadLimits l
     if (!digest_only && !Exceeds(state, limits.bytes_max))
       state = co_await shard_->replica.ReadInTurn(key, /*digest_only=*/false, in_time);
   }
-  respond(EncodeState(std::move(state), digest_only, limits.bytes_max, std::move(response)));
+  respond(EncodeStateResponse(std::move(state), digest_only, limits.bytes_max, std::move(response)));
 }
 
 Status ReplicaServer::CheckPut(const PlacedKey& key, const peer::ReplicaPut& put) {

@@ -19,7 +19,7 @@ namespace {
 
 // Finds, at the latest, delayed writes that arrived after the last scan.
 constexpr Duration kScanAgain{60'000'000};
-constexpr Duration kRetryAfter{2'000'000};
+constexpr Duration kCleanAgainAfter{2'000'000};
 // While this node sends partitions, the clean-up of each is followed by a rest that is so many times as long.
 constexpr int kRestsPerWork = 3;
 
@@ -94,7 +94,7 @@ Async<> OwnershipCleanup::Pause() {
   const TimePoint latest = shard_->Now() + kScanAgain;
   // Unreadable objects, and a storage that rejects deletions, need no early retry.
   const bool soon = !(left_ && left_->objects == 0) && !shard_->env.storage->refuses_writes();
-  const Duration pause = soon ? kRetryAfter : kScanAgain;
+  const Duration pause = soon ? kCleanAgainAfter : kScanAgain;
   const auto is_up = [this](NodeId owner) { return shard_->TakesWrites(owner); };
   do {
     if (co_await WaitUntil(wake_, *shard_->env.clock, shard_->Now() + pause)) co_return;

@@ -17,7 +17,6 @@ using kube::StringAt;
 constexpr char kClusterPath[] = "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo";
 constexpr char kSetsPath[] = "/apis/apps/v1/namespaces/shop/statefulsets";
 constexpr char kPodsPath[] = "/api/v1/namespaces/shop/pods";
-constexpr char kClaimsPath[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
 
 std::string Under(const char* collection, const std::string& name) { return std::string(collection) + "/" + name; }
 

@@ -16,6 +16,8 @@
 
 namespace dynamo::op {
 
+inline constexpr char kClaimsPath[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
+
 // State of the simulated cluster.
 class WorldMemory {
  protected:

@@ -22,8 +22,8 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
-using http::verb;
+namespace beast_http = boost::beast::http;
+using beast_http::verb;
 
 constexpr size_t kPropertiesBytesMax = 64u << 10;
 
@@ -52,7 +52,7 @@ HttpResponse NoRead(verb method) {
   constexpr char kAllow[] = "GET, HEAD, OPTIONS";
   if (method != verb::options) return NotAllowed(kAllow);
   HttpResponse response(HttpStatus::ok, kHttp11);
-  response.set(http::field::allow, kAllow);
+  response.set(beast_http::field::allow, kAllow);
   return response;
 }
 
@@ -62,7 +62,7 @@ HttpResponse NotOffered(std::string_view feature) {
 
 // Rejects a body that does not match its Content-MD5.
 Status CheckDigest(const HttpRequest& request) {
-  const auto header = request.find(http::field::content_md5);
+  const auto header = request.find(beast_http::field::content_md5);
   if (header == request.end()) return {};
   const std::string digest = Md5Of(request.body());
   if (digest.empty()) return Fail(Errc::kUnsupported, "Content-MD5 cannot be checked: this system forbids MD5");
@@ -200,7 +200,7 @@ Async<HttpResponse> HttpApi::Get(HttpRoute route, HttpRequest request) {
   } else if (holds == Precondition::kUnchanged) {
     response = NotModifiedResponse(*now, reply->context);
   } else {
-    const std::string_view accept = request[http::field::accept];
+    const std::string_view accept = request[beast_http::field::accept];
     response = ObjectResponse({reply->object, reply->context, route.key, vtag, accept});
   }
   SetParticipants(reply->participants, &response);
@@ -259,7 +259,7 @@ Async<Status> HttpApi::DeleteIf(DeleteRequest erase, HttpConditions conditions) 
 
 Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_key) {
   PutRequest put;
-  if (new_key) route.key.key = GenerateKey(*env_.random);
+  if (new_key) route.key.key = GenerateObjectKey(*env_.random);
   if (auto valid = ValidateKey(route.key, env_.limits); !valid) co_return ErrorResponse(valid.error());
   put.key = route.key;
   if (auto known = CheckOptions(route); !known) co_return ErrorResponse(known.error());
@@ -277,7 +277,7 @@ Async<HttpResponse> HttpApi::Put(HttpRoute route, HttpRequest request, bool new_
   auto unmodified = TokenFrom(request, "X-Riak-If-Not-Modified");
   if (!unmodified) co_return ErrorResponse(unmodified.error());
   // Send the list of sibling tags only for `Accept: text/plain`.
-  const bool tags = request[http::field::accept].find("text/plain") != std::string_view::npos;
+  const bool tags = request[beast_http::field::accept].find("text/plain") != std::string_view::npos;
   auto content = ContentFromHttp(std::move(request));
   if (!content) co_return ErrorResponse(content.error());
   put.content = std::move(*content);

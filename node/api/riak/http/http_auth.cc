@@ -20,14 +20,14 @@ struct HttpLogin {
 
 namespace {
 
-namespace http = boost::beast::http;
-using http::verb;
+namespace beast_http = boost::beast::http;
+using beast_http::verb;
 
 constexpr std::string_view kBasic = "Basic ";
 
 HttpResponse Unauthorized() {
   HttpResponse response = TextResponse(HttpStatus::unauthorized, "Unauthorized: user name and password required");
-  response.set(http::field::www_authenticate, "Basic realm=\"Riak\"");
+  response.set(beast_http::field::www_authenticate, "Basic realm=\"Riak\"");
   return response;
 }
 
@@ -40,7 +40,7 @@ HttpResponse UpgradeToTls(HttpPort port) {
                          "own host or pod. "
                          "Use kubectl port-forward, an SSH tunnel or a proxy beside the node. Outside Kubernetes, you "
                          "can also set tls-admin.");
-  response.set(http::field::upgrade, "TLS/1.2, HTTP/1.1");
+  response.set(beast_http::field::upgrade, "TLS/1.2, HTTP/1.1");
   return response;
 }
 
@@ -51,11 +51,11 @@ std::shared_ptr<const User> UserOfLogin(const ClientAuth& auth, const HttpLogin&
 }
 
 bool IsCrossSite(const HttpRequest& head, bool check_referer) {
-  if (head[http::field::origin] == "null") return true;  // Sent for pages without an origin of their own.
-  const auto referer = head.find(http::field::referer);
+  if (head[beast_http::field::origin] == "null") return true;  // Sent for pages without an origin of their own.
+  const auto referer = head.find(beast_http::field::referer);
   if (!check_referer || referer == head.end()) return false;
   const std::string_view site = SiteOf(referer->value());
-  return site.empty() || !boost::beast::iequals(site, head[http::field::host]);
+  return site.empty() || !boost::beast::iequals(site, head[beast_http::field::host]);
 }
 
 std::optional<std::pair<std::string, std::string>> ParseBasic(std::string_view authorization) {
@@ -105,7 +105,7 @@ Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* con
     if (env->tls != nullptr) env->tls->Refused({TlsReason::kPlaintext, "expected HTTPS"}, stream.Client());
     co_return UpgradeToTls(port);
   }
-  const std::string_view authorization = (*head)[http::field::authorization];
+  const std::string_view authorization = (*head)[beast_http::field::authorization];
   std::shared_ptr<const HttpLogin>& login = connection->http_login();
   // A proxy may send the requests of several clients on one connection.
   if (!login || !SameSecret(login->authorization, authorization) || !env->auth->IsValid(login->user)) {

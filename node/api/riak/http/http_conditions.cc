@@ -9,7 +9,7 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
+namespace beast_http = boost::beast::http;
 
 // A substring search is enough, since tags are too long to occur within others by chance.
 bool Names(std::string_view tags, std::string_view tag) { return tags == "*" || tags.find(tag) != tags.npos; }
@@ -37,15 +37,15 @@ Result<HttpConditions> ConditionsFrom(const HttpRequest& request) {
       return Fail(Errc::kInvalidArgument, name + " is empty; for a key that has no value, send If-None-Match: *");
   }
   HttpConditions out;
-  out.match = request[http::field::if_match];
-  out.none_match = request[http::field::if_none_match];
-  const std::string_view unmodified = request[http::field::if_unmodified_since];
+  out.match = request[beast_http::field::if_match];
+  out.none_match = request[beast_http::field::if_none_match];
+  const std::string_view unmodified = request[beast_http::field::if_unmodified_since];
   out.unmodified_since = ParseHttpDate(unmodified);
   if (!unmodified.empty() && !out.unmodified_since) {
     return Fail(Errc::kInvalidArgument, "If-Unmodified-Since must be a date such as 'Tue, 15 Nov 1994 12:45:26 GMT'");
   }
-  if (request.method() == http::verb::get || request.method() == http::verb::head) {
-    out.modified_since = ParseHttpDate(request[http::field::if_modified_since]);
+  if (request.method() == beast_http::verb::get || request.method() == beast_http::verb::head) {
+    out.modified_since = ParseHttpDate(request[beast_http::field::if_modified_since]);
   }
   return out;
 }

@@ -15,7 +15,7 @@
 namespace dynamo {
 namespace {
 
-namespace http = boost::beast::http;
+namespace beast_http = boost::beast::http;
 
 constexpr std::string_view kMetaPrefix = "X-Riak-Meta-";
 constexpr std::string_view kIndexPrefix = "x-riak-index-";  // In lower case as in Riak, since some clients compare it.
@@ -190,12 +190,12 @@ Result<std::vector<Content::Link>> ParseLinks(std::string_view header) {
 Result<Content> ContentFromHttp(HttpRequest request) {
   if (Status unpacked = UnpackMetadata(&request); !unpacked) return Fail(unpacked.error());
   Content content;
-  const auto type = request.find(http::field::content_type);
+  const auto type = request.find(beast_http::field::content_type);
   if (type == request.end() || type->value().empty()) {
     return Fail(Errc::kInvalidArgument, "Missing Content-Type request header");
   }
   SplitContentType(type->value(), &content);
-  content.content_encoding = request[http::field::content_encoding];
+  content.content_encoding = request[beast_http::field::content_encoding];
   size_t index_bytes = 0;
   for (const auto& field : request) {
     const std::string_view name = field.name_string(), value = field.value();
@@ -216,7 +216,7 @@ Result<Content> ContentFromHttp(HttpRequest request) {
                                                  kIndexBytesMax));
       }
       for (std::string& one : values) content.indexes.emplace_back(*index, std::move(one));
-    } else if (field.name() == http::field::link) {
+    } else if (field.name() == beast_http::field::link) {
       auto links = ParseLinks(field.value());
       if (!links) return Fail(links.error());
       content.links.insert(content.links.end(), links->begin(), links->end());

@@ -135,7 +135,7 @@ Async<HttpResponse> AnswerDataType(const ApiEnv* env, HttpRoute route, HttpReque
   const bool new_key = route.kind == HttpRoute::Kind::kDataTypes;
   const bool read = IsRead(request.method());
   if (request.method() != verb::post && (new_key || !read)) co_return NotAllowed(new_key ? "POST" : "GET, HEAD, POST");
-  if (new_key) route.key.key = GenerateKey(*env->random);
+  if (new_key) route.key.key = GenerateObjectKey(*env->random);
   if (auto refusal = Refuse(*env, route, request)) co_return std::move(*refusal);
   if (route.key.type == "default" && !new_key) co_return RedirectToCounters(route.key);
   const auto type = co_await FindDataType(env->handler, route.key);

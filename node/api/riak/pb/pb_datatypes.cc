@@ -102,7 +102,7 @@ Async<Bytes> PbSession::FetchData(riak::DtFetchReq request) {
 Async<Bytes> PbSession::UpdateData(riak::DtUpdateReq request) {
   const bool generate = !request.has_key();
   const ObjectKey key{CountersIfDefault(TypeOf(request.has_type(), request.type())), request.bucket(),
-                      generate ? GenerateKey(*env_.random) : request.key()};
+                      generate ? GenerateObjectKey(*env_.random) : request.key()};
   auto change = ChangeFromPb(std::move(*request.mutable_op()));
   if (!change) co_return EncodeDataError(change.error(), key);
   const CrdtType type = change->type;

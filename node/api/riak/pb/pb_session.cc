@@ -138,7 +138,7 @@ Async<Bytes> PbSession::Put(riak::PutReq request) {
   const bool generate = !request.has_key();
   PutRequest put;
   put.key = {TypeOf(request.has_type(), request.type()), request.bucket(),
-             generate ? GenerateKey(*env_.random) : request.key()};
+             generate ? GenerateObjectKey(*env_.random) : request.key()};
   if (auto valid = ValidateKey(put.key, env_.limits); !valid) co_return EncodeError(valid.error());
   if (auto refusal = Refuse(Permission::kPut, {put.key.type, put.key.bucket})) co_return std::move(*refusal);
   put.content = ContentFromPb(std::move(*request.mutable_content()));

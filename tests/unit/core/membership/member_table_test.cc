@@ -13,7 +13,7 @@ namespace {
 
 using Outcome = MemberTable::Outcome;
 
-NodeInfo Node(uint64_t id, uint64_t incarnation = 1, Liveness liveness = Liveness::kAlive) {
+NodeInfo InfoOfNode(uint64_t id, uint64_t incarnation = 1, Liveness liveness = Liveness::kAlive) {
   NodeInfo info;
   info.id = NodeId{id};
   info.name = "node-" + std::to_string(id);
@@ -24,8 +24,8 @@ NodeInfo Node(uint64_t id, uint64_t incarnation = 1, Liveness liveness = Livenes
 }
 
 NodeInfo AnyUpdate() {
-  NodeInfo info = Node(*rc::gen::inRange<uint64_t>(2, 6), *rc::gen::inRange<uint64_t>(0, 4),
-                       static_cast<Liveness>(*rc::gen::inRange(1, 4)));
+  NodeInfo info = InfoOfNode(*rc::gen::inRange<uint64_t>(2, 6), *rc::gen::inRange<uint64_t>(0, 4),
+                             static_cast<Liveness>(*rc::gen::inRange(1, 4)));
   info.topology = {*rc::gen::inRange<uint64_t>(0, 2), *rc::gen::inRange<uint64_t>(0, 3)};
   info.capacity = *rc::gen::inRange<uint32_t>(1, 3);
   return info;
@@ -60,13 +60,13 @@ RC_GTEST_PROP(Precedence, IsTotalOrder, ()) {
 }
 
 TEST(Precedence, ComparesIncarnationThenLiveness) {
-  EXPECT_TRUE(Precedence(Node(2, 2, Liveness::kAlive), Node(2, 1, Liveness::kDead)) > 0);
-  EXPECT_TRUE(Precedence(Node(2, 1, Liveness::kSuspect), Node(2, 1, Liveness::kAlive)) > 0);
-  EXPECT_TRUE(Precedence(Node(2, 1, Liveness::kDead), Node(2, 1, Liveness::kSuspect)) > 0);
-  NodeInfo ahead = Node(2);
+  EXPECT_TRUE(Precedence(InfoOfNode(2, 2, Liveness::kAlive), InfoOfNode(2, 1, Liveness::kDead)) > 0);
+  EXPECT_TRUE(Precedence(InfoOfNode(2, 1, Liveness::kSuspect), InfoOfNode(2, 1, Liveness::kAlive)) > 0);
+  EXPECT_TRUE(Precedence(InfoOfNode(2, 1, Liveness::kDead), InfoOfNode(2, 1, Liveness::kSuspect)) > 0);
+  NodeInfo ahead = InfoOfNode(2);
   ahead.topology = {1, 2};
-  EXPECT_TRUE(Precedence(ahead, Node(2)) > 0);
-  EXPECT_TRUE(Precedence(Node(2, 1, Liveness::kSuspect), ahead) > 0);
+  EXPECT_TRUE(Precedence(ahead, InfoOfNode(2)) > 0);
+  EXPECT_TRUE(Precedence(InfoOfNode(2, 1, Liveness::kSuspect), ahead) > 0);
 }
 
 RC_GTEST_PROP(MemberTable, TableDoesNotDependOnOrderOrRepetitionOfUpdates, ()) {
@@ -76,7 +76,7 @@ RC_GTEST_PROP(MemberTable, TableDoesNotDependOnOrderOrRepetitionOfUpdates, ()) {
     for (size_t i = *rc::gen::inRange<size_t>(0, 20); i > 0; --i) shuffled.push_back(*rc::gen::elementOf(updates));
     for (size_t i = shuffled.size(); i > 1; --i) std::swap(shuffled[i - 1], shuffled[*rc::gen::inRange<size_t>(0, i)]);
   }
-  MemberTable first(Node(1)), second(Node(1));
+  MemberTable first(InfoOfNode(1)), second(InfoOfNode(1));
   for (const NodeInfo& update : updates) first.Hear(update);
   for (const NodeInfo& update : shuffled) second.Hear(update);
   RC_ASSERT(first.All() == second.All());
@@ -84,7 +84,7 @@ RC_GTEST_PROP(MemberTable, TableDoesNotDependOnOrderOrRepetitionOfUpdates, ()) {
 }
 
 RC_GTEST_PROP(MemberTable, ApplyingWholeTableOfPeerMakesTablesEqual, ()) {
-  MemberTable left(Node(1)), right(Node(9));
+  MemberTable left(InfoOfNode(1)), right(InfoOfNode(9));
   for (const NodeInfo& update : AnyUpdates()) left.Hear(update);
   for (const NodeInfo& update : AnyUpdates()) right.Hear(update);
   for (const NodeInfo& info : left.All()) right.Hear(info);
@@ -94,7 +94,7 @@ RC_GTEST_PROP(MemberTable, ApplyingWholeTableOfPeerMakesTablesEqual, ()) {
 }
 
 RC_GTEST_PROP(MemberTable, SendingEntriesWithDifferentFingerprintsMakesTablesEqual, ()) {
-  MemberTable left(Node(1)), right(Node(9));
+  MemberTable left(InfoOfNode(1)), right(InfoOfNode(9));
   for (const NodeInfo& update : AnyUpdates()) left.Hear(update);
   for (const NodeInfo& update : AnyUpdates()) right.Hear(update);
   const MemberTable::Difference difference = left.Compare(right.Fingerprints());
@@ -115,7 +115,7 @@ RC_GTEST_PROP(MemberTable, SendingEntriesWithDifferentFingerprintsMakesTablesEqu
 }
 
 RC_GTEST_PROP(MemberTable, HashDependsOnlyOnEntries, ()) {
-  MemberTable table(Node(1));
+  MemberTable table(InfoOfNode(1));
   for (const NodeInfo& update : AnyUpdates()) {
     table.Hear(update);
     if (*rc::gen::inRange(0, 4) == 0) table.Forget(NodeId{*rc::gen::inRange<uint64_t>(2, 6)});
@@ -142,7 +142,7 @@ TEST(Fingerprints, DecodesValidAndRejectsInvalidFingerprints) {
 }
 
 RC_GTEST_PROP(MemberTable, OutcomeTellsWhetherTableChanged, ()) {
-  MemberTable table(Node(1));
+  MemberTable table(InfoOfNode(1));
   for (const NodeInfo& update : AnyUpdates()) {
     const auto before = table.All();
     const Outcome outcome = table.Hear(update);
@@ -152,7 +152,7 @@ RC_GTEST_PROP(MemberTable, OutcomeTellsWhetherTableChanged, ()) {
 }
 
 RC_GTEST_PROP(MemberTable, RefutationWinsOverUpdatesThatCausedIt, ()) {
-  MemberTable self(Node(2, *rc::gen::inRange<uint64_t>(0, 4))), other(Node(1));
+  MemberTable self(InfoOfNode(2, *rc::gen::inRange<uint64_t>(0, 4))), other(InfoOfNode(1));
   other.Hear(self.self());
   for (NodeInfo update : AnyUpdates()) {
     update.id = NodeId{2};
@@ -166,36 +166,36 @@ RC_GTEST_PROP(MemberTable, RefutationWinsOverUpdatesThatCausedIt, ()) {
 
 TEST(MemberTable, RestartedNodeRefutesHigherIncarnationKnownToPeers) {
   // A disk that was restored from a snapshot leads to a boot number that was used before.
-  MemberTable rolled_back(Node(2, uint64_t{3} << 32));
-  EXPECT_EQ(rolled_back.Hear(Node(2, (uint64_t{5} << 32) + 7)), Outcome::kRefute);
+  MemberTable rolled_back(InfoOfNode(2, uint64_t{3} << 32));
+  EXPECT_EQ(rolled_back.Hear(InfoOfNode(2, (uint64_t{5} << 32) + 7)), Outcome::kRefute);
   EXPECT_EQ(rolled_back.self().incarnation, (uint64_t{5} << 32) + 8);
 }
 
 TEST(MemberTable, RejectsIncarnationTooFarAhead) {
   const uint64_t known = uint64_t{7} << 32;
   const uint64_t too_far = known + MemberTable::kIncarnationJumpMax + 1;
-  MemberTable table(Node(1, known));
-  table.Hear(Node(2, known));
-  EXPECT_EQ(table.Hear(Node(2, too_far)), Outcome::kForged);
-  EXPECT_EQ(table.Hear(Node(1, too_far, Liveness::kDead)), Outcome::kForged);
+  MemberTable table(InfoOfNode(1, known));
+  table.Hear(InfoOfNode(2, known));
+  EXPECT_EQ(table.Hear(InfoOfNode(2, too_far)), Outcome::kForged);
+  EXPECT_EQ(table.Hear(InfoOfNode(1, too_far, Liveness::kDead)), Outcome::kForged);
   EXPECT_EQ(table.self().incarnation, known);
-  EXPECT_EQ(table.Hear(Node(2, too_far - 1)), Outcome::kUpdated);
+  EXPECT_EQ(table.Hear(InfoOfNode(2, too_far - 1)), Outcome::kUpdated);
 
-  EXPECT_EQ(table.Hear(Node(3, MemberTable::kIncarnationJumpMax + 1)), Outcome::kForged);
+  EXPECT_EQ(table.Hear(InfoOfNode(3, MemberTable::kIncarnationJumpMax + 1)), Outcome::kForged);
   EXPECT_EQ(table.Find(NodeId{3}), nullptr);
 }
 
 TEST(MemberTable, RejectsMaximumIncarnation) {
   const uint64_t last = std::numeric_limits<uint64_t>::max();
-  MemberTable table(Node(1, last - 5));
-  EXPECT_EQ(table.Hear(Node(1, last, Liveness::kDead)), Outcome::kForged);
-  EXPECT_EQ(table.Hear(Node(1, last - 1, Liveness::kDead)), Outcome::kRefute);
+  MemberTable table(InfoOfNode(1, last - 5));
+  EXPECT_EQ(table.Hear(InfoOfNode(1, last, Liveness::kDead)), Outcome::kForged);
+  EXPECT_EQ(table.Hear(InfoOfNode(1, last - 1, Liveness::kDead)), Outcome::kRefute);
   EXPECT_EQ(table.self().incarnation, last);
 }
 
 TEST(MemberTable, DeclareOnlyWorsensLivenessOfKnownNodes) {
-  MemberTable table(Node(1));
-  table.Hear(Node(2));
+  MemberTable table(InfoOfNode(1));
+  table.Hear(InfoOfNode(2));
   EXPECT_FALSE(table.Declare(NodeId{1}, Liveness::kDead));
   EXPECT_FALSE(table.Declare(NodeId{7}, Liveness::kDead));
   EXPECT_FALSE(table.Declare(NodeId{2}, Liveness::kAlive));
@@ -203,14 +203,14 @@ TEST(MemberTable, DeclareOnlyWorsensLivenessOfKnownNodes) {
   EXPECT_FALSE(table.Declare(NodeId{2}, Liveness::kSuspect));
   EXPECT_TRUE(table.Declare(NodeId{2}, Liveness::kDead));
   EXPECT_EQ(table.Find(NodeId{2})->liveness, Liveness::kDead);
-  EXPECT_EQ(table.Hear(Node(2, 2)), Outcome::kUpdated);
+  EXPECT_EQ(table.Hear(InfoOfNode(2, 2)), Outcome::kUpdated);
   EXPECT_EQ(table.Find(NodeId{2})->liveness, Liveness::kAlive);
 }
 
 TEST(MemberTable, ListsSelfInOrderOfIds) {
   for (const uint64_t self : {1, 5, 9}) {
-    MemberTable table(Node(self));
-    for (const uint64_t id : {1, 5, 9}) table.Hear(Node(id));
+    MemberTable table(InfoOfNode(self));
+    for (const uint64_t id : {1, 5, 9}) table.Hear(InfoOfNode(id));
     const auto all = table.All();
     ASSERT_EQ(all.size(), 3u);
     EXPECT_TRUE(std::is_sorted(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.id < b.id; }));
@@ -218,31 +218,31 @@ TEST(MemberTable, ListsSelfInOrderOfIds) {
 }
 
 TEST(MemberTable, HashFollowsEveryChange) {
-  MemberTable table(Node(1));
+  MemberTable table(InfoOfNode(1));
   std::vector<Hash128> seen{table.hash()};
   const auto expect_new = [&] {
     for (const Hash128& hash : seen) EXPECT_NE(hash, table.hash());
     seen.push_back(table.hash());
   };
-  table.Hear(Node(2));
+  table.Hear(InfoOfNode(2));
   expect_new();
   table.Declare(NodeId{2}, Liveness::kSuspect);
   expect_new();
   table.SetTopology({1, 1});
   expect_new();
-  table.Hear(Node(1, 1, Liveness::kDead));
+  table.Hear(InfoOfNode(1, 1, Liveness::kDead));
   expect_new();
   table.Forget(NodeId{2});
   expect_new();
 }
 
 TEST(MemberTable, LimitsNumberOfNodes) {
-  MemberTable table(Node(1));
-  for (uint64_t id = 2; id < MemberTable::kNodesMax + 10; ++id) table.Hear(Node(id));
+  MemberTable table(InfoOfNode(1));
+  for (uint64_t id = 2; id < MemberTable::kNodesMax + 10; ++id) table.Hear(InfoOfNode(id));
   EXPECT_EQ(table.size(), MemberTable::kNodesMax);
-  EXPECT_EQ(table.Hear(Node(2, 2)), Outcome::kUpdated);
+  EXPECT_EQ(table.Hear(InfoOfNode(2, 2)), Outcome::kUpdated);
   table.Forget(NodeId{2});
-  EXPECT_EQ(table.Hear(Node(2, 2)), Outcome::kUpdated);
+  EXPECT_EQ(table.Hear(InfoOfNode(2, 2)), Outcome::kUpdated);
 }
 
 RC_GTEST_PROP(NodeInfo, SurvivesEncodingAndDecoding, (const std::string& name, const std::string& zone)) {
@@ -261,7 +261,7 @@ RC_GTEST_PROP(NodeInfo, SurvivesEncodingAndDecoding, (const std::string& name, c
 }
 
 TEST(NodeInfo, RejectsTruncatedInput) {
-  const Bytes whole = Encoded(Node(2));
+  const Bytes whole = Encoded(InfoOfNode(2));
   for (size_t size = 0; size < whole.size(); ++size) {
     bool ok = true;
     Decoded(whole.substr(0, size), &ok);
@@ -271,7 +271,7 @@ TEST(NodeInfo, RejectsTruncatedInput) {
 
 TEST(NodeInfo, RejectsValueOutOfBounds) {
   const auto refused = [](auto change) {
-    NodeInfo info = Node(2);
+    NodeInfo info = InfoOfNode(2);
     change(&info);
     bool ok = true;
     Decoded(Encoded(info), &ok);
@@ -284,7 +284,7 @@ TEST(NodeInfo, RejectsValueOutOfBounds) {
   EXPECT_TRUE(refused([](NodeInfo* info) { info->shards = 0; }));
   EXPECT_TRUE(refused([](NodeInfo* info) { info->liveness = static_cast<Liveness>(4); }));
   EXPECT_TRUE(refused([](NodeInfo* info) { info->liveness = static_cast<Liveness>(0); }));
-  Bytes other_version = Encoded(Node(2));
+  Bytes other_version = Encoded(InfoOfNode(2));
   other_version[0] = 2;
   bool ok = true;
   Decoded(other_version, &ok);

@@ -12,8 +12,6 @@
 namespace dynamo {
 namespace {
 
-using Change = PlannedMember::Change;
-
 Topology Of(size_t members, size_t zones, uint32_t partitions = 64) { return ClusterOf(members, partitions, zones); }
 
 StagedChanges Joining(const std::string& name, const std::string& zone = "zone-0") {
@@ -33,13 +31,13 @@ TEST(TopologyPlan, ShowsTheMovesOfAJoin) {
   EXPECT_EQ(plan->before, (TopologyVersion{1, 1}));
   EXPECT_EQ(plan->after, (TopologyVersion{1, 2}));
   const PlannedMember& joins = Named(*plan, "node-9");
-  EXPECT_EQ(joins.change, Change::kJoins);
+  EXPECT_EQ(joins.change, PlannedMember::Change::kJoins);
   EXPECT_EQ(joins.tokens_before, 0u);
   EXPECT_EQ(joins.tokens_after, 16u);
   EXPECT_DOUBLE_EQ(joins.ideal_after, 16.0);
   const auto taken = std::ranges::count(plan->moves, joins.id, &PlannedMove::to);
   EXPECT_EQ(taken, 16);
-  EXPECT_EQ(Named(*plan, "node-1").change, Change::kStays);
+  EXPECT_EQ(Named(*plan, "node-1").change, PlannedMember::Change::kStays);
   // The only problem: a single zone cannot keep three copies apart.
   ASSERT_EQ(plan->unsatisfied.size(), 1u);
   EXPECT_NE(plan->unsatisfied[0].find("too few zones"), std::string::npos) << plan->unsatisfied[0];
@@ -51,7 +49,7 @@ TEST(TopologyPlan, LeavingMembersOwnNothingAfterwards) {
   const auto plan = PlanChange(Of(5, 1), staged);
   ASSERT_TRUE(plan.has_value());
   const PlannedMember& leaves = Named(*plan, "node-2");
-  EXPECT_EQ(leaves.change, Change::kLeaves);
+  EXPECT_EQ(leaves.change, PlannedMember::Change::kLeaves);
   EXPECT_GT(leaves.tokens_before, 0u);
   EXPECT_EQ(leaves.tokens_after, 0u);
   EXPECT_TRUE(std::ranges::none_of(plan->moves, [&](const PlannedMove& move) { return move.to == leaves.id; }));
@@ -65,7 +63,7 @@ TEST(TopologyPlan, FollowsAHigherCapacity) {
   const auto plan = PlanChange(Of(7, 1), staged);
   ASSERT_TRUE(plan.has_value());
   const PlannedMember& raised = Named(*plan, "node-1");
-  EXPECT_EQ(raised.change, Change::kCapacity);
+  EXPECT_EQ(raised.change, PlannedMember::Change::kCapacity);
   EXPECT_EQ(raised.capacity, 2u);
   EXPECT_NEAR(raised.tokens_after, 16, 1);
 }

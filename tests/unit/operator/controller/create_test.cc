@@ -22,8 +22,6 @@ kube::Condition ConditionOf(World& world, const char* type) {
   return found == nullptr ? kube::Condition{} : *found;
 }
 
-constexpr char kClaimsPath[] = "/api/v1/namespaces/shop/persistentvolumeclaims";
-
 TEST(Create, BecomesReadyWithOneRingAndBindingSecret) {
   World world;
   ASSERT_TRUE(world.RunUntilReady());
