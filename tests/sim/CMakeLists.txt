@@ -104,7 +104,8 @@ if(NOT DYNAMO_SANITIZE)
   dynamo_program_test(sim_regressions sim COMMAND simulate --regressions "${CMAKE_CURRENT_SOURCE_DIR}/regressions")
   dynamo_program_test(sim_finds_planted_bugs sim NEEDS simulate_bugs COMMAND simulate_bugs --bug-table --jobs 2)
 
-  dynamo_program_test(smoke_simulated_clusters smoke NEEDS simulate COMMAND simulate --seeds 1..50)
+  dynamo_program_test(smoke_simulated_clusters smoke NEEDS simulate PROPERTIES COST 100
+    COMMAND simulate --seeds 1..$<IF:$<BOOL:${DYNAMO_AMALGAMATE}>,5,50>)
   # Not in `smoke`, because planted bugs need a second build of the service.
   foreach(bug IN ITEMS ack-before-w merge-drops-concurrent)
     dynamo_program_test(sim_short_finds_${bug} sim-short COMMAND simulate_bugs --seeds 1..500 --plant ${bug} --expect-violation)
