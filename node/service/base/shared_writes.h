@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 
 #include "node/core/reap/items.h"
@@ -19,6 +20,12 @@ struct SharedWrites {
   std::function<void(PartitionId, const ReapItems&)> on_reap_check;
   uint32_t undecided = 0;  // Writes that are yet to be queued.
   bool closed = false;     // The node stops.
+  // Rule 8 of docs/dev/sites.md covers a write from its beginning, not only once it is queued.
+  struct Unqueued {
+    KeyPtr key;
+    bool may_be_reaped = false;
+  };
+  std::list<Unqueued> unqueued;
   // When each member has last sent a write here.
   std::map<NodeId, TimePoint> last_from;
 };

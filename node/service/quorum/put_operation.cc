@@ -50,11 +50,17 @@ Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask 
   const TimePoint began = shard->Now(), deadline = task.deadline;
   const auto op = std::make_shared<PutOperation>(shard, std::move(task));
   std::optional<ScopedCount> undecided;
-  if (shard->sites().SharingOf(op->task_.key->key.type) != nullptr) undecided.emplace(&shard->shared_writes.undecided);
+  std::list<SharedWrites::Unqueued>& unqueued = shard->shared_writes.unqueued;
+  auto shared = unqueued.end();
+  if (shard->sites().SharingOf(op->task_.key->key.type) != nullptr) {
+    undecided.emplace(&shard->shared_writes.undecided);
+    shared = unqueued.insert(shared, SharedWrites::Unqueued{op->task_.key});
+  }
   shard->env.scope->Spawn(Run(op));
   co_await WaitUntil(op->decided_, *shard->env.clock, deadline);
   if (op->task_.traits().by_client) shard->background_admission.RecordClientLatency(shard->Now() - began);
-  op->QueueForSites();
+  op->QueueForSites(!undecided || shared->may_be_reaped);
+  if (undecided) unqueued.erase(shared);
   co_return Outcome{op->Written(), {shard->self, op->stored_by_}, op->replan_};
 }
 
@@ -70,6 +76,8 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
     begun = co_await op->task_.mutation->ReadWholeValue(&*op->new_version_);
   if (!begun) co_return op->Refuse(std::move(begun.error()));
   op->message_ = op->new_version_->state.message;
+  if (op->message_ != nullptr && MergeMethodOf(*op->message_) != MergeMethod::kByVersionVector)
+    op->delta_ = op->message_;
   if (op->task_.traits().at_first_owner) op->write_.PreferOwners();
   // A fallback would need the whole value for each change.
   if (op->OwnsLarge()) {
@@ -101,14 +109,11 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
 }
 
 // Not before the verdict: if the entry becomes a gap, the comparison must find the write at the replicas.
-void PutOperation::QueueForSites() const {
+void PutOperation::QueueForSites(bool may_be_reaped) const {
   if (message_ == nullptr || refused_ || shard_->sites().SharingOf(task_.key->key.type) == nullptr) return;
   if (failed_here_) return shard_->shared_writes.open_gap(*task_.key);
   SiteQueue::Entry entry{task_.key->storage_key, shard_->Now(), {}, !written_here_};
-  // The queue adds the present proof. That is the proof of the write's creation unless the reap generation has changed.
-  if (MergeMethodOf(*message_) != MergeMethod::kByVersionVector &&
-      reap_generation_ == shard_->generations.Of(task_.key->partition))
-    entry.deltas.push_back({message_, new_version_->dot, entry.since});
+  if (delta_ != nullptr && !may_be_reaped) entry.deltas.push_back({delta_, new_version_->dot, entry.since});
   shard_->shared_writes.queue(*task_.key, std::move(entry));
 }
 

@@ -41,7 +41,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
 
   static Async<> Run(std::shared_ptr<PutOperation> op);
   Status Written() const;
-  void QueueForSites() const;
+  void QueueForSites(bool may_be_reaped) const;
   void Refuse(Error error);
   // Chooses the nodes and creates the new version.
   Status Begin();
@@ -90,6 +90,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   ChosenReplicas replicas_;
   std::optional<NewVersion> new_version_;
   SharedBytes message_;  // To all replicas.
+  SharedBytes delta_;    // The first message, if that is an operation or a patch.
   // How often the partition's tombstones had been removed when the message's state was read. Replicas that have removed
   // tombstones since then reject the message, which could bring a deleted value back.
   ReapGeneration reap_generation_ = 0;

@@ -97,11 +97,8 @@ void SiteSender::OpenGapsOf(const std::string& type, TimePoint since) {
   }
 }
 
-void SiteSender::OnReapCheck(PartitionId partition, const ReapItems& items) {
-  const auto may_be_reaped = [&](const Bytes& key) {
-    return items.Has(key) || !shard_->IsOwner(shard_->self, **PlaceStorageKey(key, shard_->topology()));
-  };
-  queue_.OutdateDeltas(LeafKeyRange(partition, shard_->topology().partitions, 0, kTreeLeaves - 1), may_be_reaped);
+void SiteSender::OutdateDeltas(const KeyRange& range, const std::function<bool(const Bytes&)>& is_chosen) {
+  queue_.OutdateDeltas(range, is_chosen);
   Wake();
 }
 

@@ -22,8 +22,7 @@ class SiteSender {
   // owner.
   void OpenAllGaps(TimePoint since);
   void OpenGapsOf(const std::string& type, TimePoint since);
-  // Rule 8.
-  void OnReapCheck(PartitionId partition, const ReapItems& items);
+  void OutdateDeltas(const KeyRange& range, const std::function<bool(const Bytes&)>& is_chosen);
   // Turns all entries that wait into gaps.
   void DropQueue();
   // Errors as for SiteLinks::Ask, and CheckFlows.

@@ -18,6 +18,19 @@ void OpenGapsOfNewRanges(LocalShard* shard, SiteSenders& senders, const Topology
   }
 }
 
+// Rule 8.
+void OutdateDeltasOfCheckedKeys(LocalShard* shard, SiteSenders* senders, PartitionId partition,
+                                const ReapItems& items) {
+  const auto may_be_reaped = [&](const Bytes& key) {
+    return items.Has(key) || !shard->IsOwner(shard->self, **PlaceStorageKey(key, shard->topology()));
+  };
+  for (SharedWrites::Unqueued& write : shard->shared_writes.unqueued) {
+    if (write.key->partition == partition && may_be_reaped(write.key->storage_key)) write.may_be_reaped = true;
+  }
+  const KeyRange range = LeafKeyRange(partition, shard->topology().partitions, 0, kTreeLeaves - 1);
+  for (auto& [site, sender] : *senders) sender.OutdateDeltas(range, may_be_reaped);
+}
+
 bool HasOtherSites(const std::string& type, const Topology* before, const Sites& now) {
   const Sharing* was = before == nullptr ? nullptr : before->sites.SharingOf(type);
   return was == nullptr || *was != now.types.at(type) || before->sites.stale != now.stale;
@@ -38,9 +51,7 @@ ShardSites::ShardSites(LocalShard* shard, AntiEntropy* anti_entropy, Reaper* rea
     if (sharing == nullptr) return;
     for (const std::string& site : sharing->listed) senders.at(site).Add(key, entry);
   };
-  shard->shared_writes.on_reap_check = [this](PartitionId partition, const ReapItems& items) {
-    for (auto& [site, sender] : senders) sender.OnReapCheck(partition, items);
-  };
+  shard->shared_writes.on_reap_check = std::bind_front(OutdateDeltasOfCheckedKeys, shard, &senders);
   shard->shared_writes.open_gap = [this](const PlacedKey& key) {
     for (auto& [site, sender] : senders) sender.OpenGap({key.partition, key.key.type}, kSinceEver);
   };
