@@ -77,11 +77,9 @@ import urllib.request
 import dynamodb
 import rows
 import stores
+from harness.nodes import HTTP_PORT, Node, wait_until
 from rows import CONNECTIONS, MIXES, ROWS, VARIANTS, Result, measure
 from stores import Setup, Store
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import HTTP_PORT, Node, wait_until  # noqa: E402
 
 FEW_CONNECTIONS = (1, 16)
 OVERLOAD_CONNECTIONS, OVERLOAD = 1000, 3

@@ -10,19 +10,16 @@ import os
 import pathlib
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 
 import tables
+from harness import dynamodb_peers
+from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, stream_of
+from harness.dynamodb_libraries import SECRET, require_signatures
+from harness.nodes import HTTP_PORT, Cluster, wait_until
 from stores import CONDITIONAL, KEYS, Setup, Store, measured
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-import dynamodb_peers  # noqa: E402
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, stream_of  # noqa: E402
-from dynamodb_libraries import SECRET, require_signatures  # noqa: E402
-from nodes import HTTP_PORT, Cluster, wait_until  # noqa: E402
 
 TABLE, INDEX = "bench", "by-sk"
 BUDGET_MIB = 512

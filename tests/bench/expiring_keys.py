@@ -17,9 +17,8 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import Cluster  # noqa: E402
-from redis_server import Client  # noqa: E402
+from harness.nodes import Cluster
+from harness.redis_server import Client
 
 ADDRESSES = [f"127.0.19.{number}" for number in range(1, 4)]
 RATE, PIPELINE, VALUE_BYTES = 5000, 100, 100

@@ -15,10 +15,8 @@ from collections.abc import Callable, Iterator, Sequence
 
 import stores
 import tables
+from harness.nodes import PEER_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
 from stores import Setup, Store
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import PEER_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until  # noqa: E402
 
 BUDGET = 128 << 20
 KEYS = 10 * BUDGET // 1024

@@ -22,10 +22,9 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from large_sets import ADDRESSES, bytes_between_nodes, processor_seconds  # noqa: E402
-from nodes import WITH_REDIS, Cluster, Node  # noqa: E402
-from redis_differential import Client  # noqa: E402
+from harness.nodes import WITH_REDIS, Cluster, Node
+from harness.redis_server import Client
+from large_sets import ADDRESSES, bytes_between_nodes, processor_seconds
 
 SMALL, LARGE = 10, 10_000
 ROUNDS, COMMANDS = 15, 100

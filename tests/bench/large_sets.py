@@ -18,8 +18,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import HTTP_PORT, PEER_PORT, Cluster  # noqa: E402
+from harness.nodes import HTTP_PORT, PEER_PORT, Cluster
 
 ADDRESSES = ["127.0.12.1", "127.0.12.2", "127.0.12.3"]
 SMALL, LARGE = 100, 100_000

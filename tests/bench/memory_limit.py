@@ -22,10 +22,8 @@ import large_data
 import rows
 import stores
 import tables
+from harness.nodes import Node
 from stores import Setup
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import Node  # noqa: E402
 
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
 SAMPLE_INTERVAL = 0.05

@@ -29,9 +29,7 @@ import time
 from collections.abc import Callable
 
 import stores
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import Cluster, Node, wait_until  # noqa: E402
+from harness.nodes import Cluster, Node, wait_until
 
 MIB = 1 << 20
 OBJECT_BYTES = 1024  # As dynamo-bench writes them.

@@ -19,9 +19,8 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import CONSISTENT, Cluster, wait_until  # noqa: E402
-from redis_server import Client  # noqa: E402
+from harness.nodes import CONSISTENT, Cluster, wait_until
+from harness.redis_server import Client
 
 ADDRESSES = [f"127.0.41.{number}" for number in range(1, 7)]
 CLIENTS, KEYS = 4, 256

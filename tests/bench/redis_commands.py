@@ -15,8 +15,7 @@ import statistics
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import Cluster  # noqa: E402
+from harness.nodes import Cluster
 
 COMMANDS, KEYS, VALUE = 30_000, 10_000, "v" * 100
 SET, GET, INCR = ["SET", "s:__rand_int__", VALUE], ["GET", "s:__rand_int__"], ["INCR", "n:__rand_int__"]

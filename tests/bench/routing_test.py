@@ -15,10 +15,8 @@ import threading
 
 import large_data
 import stores
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import ADMIN_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, wait_until  # noqa: E402
-from redis_server import Client  # noqa: E402
+from harness.nodes import ADMIN_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, wait_until
+from harness.redis_server import Client
 
 ADDRESSES = [f"127.0.43.{number}" for number in range(1, 4)]
 

@@ -18,10 +18,8 @@ from collections.abc import Callable
 
 import moving
 import stores
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "chaos" / "sites"))
-from regions import PLAIN_PORT, Regions, enter_namespaces  # noqa: E402
-from values import Key  # noqa: E402
+from harness.regions import PLAIN_PORT, Regions, enter_namespaces
+from harness.site_values import Key
 
 BUDGET_MIB, RATE, PLAIN_MIB = 256, 500, 128
 CUT = [("eu", "us"), ("us", "eu")]

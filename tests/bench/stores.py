@@ -8,7 +8,6 @@ import pathlib
 import random
 import socket
 import subprocess
-import sys
 import tempfile
 import urllib.request
 from collections.abc import Iterator, Sequence
@@ -18,10 +17,8 @@ from typing import Any
 import cassandra
 import etcd
 import tables
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from dynamodb_client import DYNAMODB_PORT  # noqa: E402
-from nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until  # noqa: E402
+from harness.dynamodb_client import DYNAMODB_PORT
+from harness.nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, PB_PORT, REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
 
 NETWORK = "127.0.15"
 ADDRESSES = [f"{NETWORK}.{number}" for number in range(1, 4)]

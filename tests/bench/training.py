@@ -16,9 +16,7 @@ import sys
 import tempfile
 
 import stores
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import Cluster  # noqa: E402
+from harness.nodes import Cluster
 
 
 def serve_clients(binaries: pathlib.Path, cluster: Cluster, keys: int, seconds: float) -> int:

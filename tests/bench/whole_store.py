@@ -28,9 +28,7 @@ import time
 from collections.abc import Iterator
 
 import stores
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from nodes import ADMIN_PORT, HTTP_PORT, Cluster  # noqa: E402
+from harness.nodes import ADMIN_PORT, HTTP_PORT, Cluster
 
 BEFORE = [f"127.0.13.{number}" for number in range(1, 4)]
 AFTER = [f"127.0.14.{number}" for number in range(1, 6)]

@@ -14,14 +14,12 @@ import collections
 import concurrent.futures
 import http.client
 import itertools
-import pathlib
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compat"))
-from dynamodb_client import Json, TableClient, with_stream  # noqa: E402
+from harness.dynamodb_client import Json, TableClient, with_stream
 
 CLIENTS, ACCOUNTS, ACCOUNTS_OF_A_BRANCH = 100, 1000, 10
 THINK_SECONDS_MAX, PATIENCE_SECONDS = 2, 300

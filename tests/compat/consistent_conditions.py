@@ -12,7 +12,7 @@ import http.client
 import pathlib
 import sys
 
-from nodes import CONSISTENT, HTTP_PORT, Cluster, wait_until
+from harness.nodes import CONSISTENT, HTTP_PORT, Cluster, wait_until
 
 ADDRESSES = [f"127.0.68.{number}" for number in range(1, 4)]
 SEAT, REDIS_KEY = "/types/seats/buckets/hall/keys/1", "/redis/0/keys/key"

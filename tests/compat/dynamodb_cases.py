@@ -19,9 +19,9 @@ import time
 import unittest
 from typing import Any
 
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema, stream_of, with_stream
-from dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
-from nodes import ADMIN_PORT, Cluster, wait_until
+from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema, stream_of, with_stream
+from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
+from harness.nodes import ADMIN_PORT, Cluster, wait_until
 
 ADDRESSES = [f"127.0.72.{number}" for number in range(1, 4)]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import copy
 import re
 
-from dynamodb_client import ON_STREAMS, Json, stream_of
 from dynamodb_requests import ATTRIBUTES, VIEW_TYPES, Requests
+from harness.dynamodb_client import ON_STREAMS, Json, stream_of
 
 COMPOUND = [*3 * ["TransactWriteItems"], "TransactGetItems", *6 * ["ExecuteStatement"], "BatchExecuteStatement", "ExecuteTransaction"]
 # Each server has its own of these. The comparison puts them in.

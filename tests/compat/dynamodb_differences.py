@@ -6,7 +6,7 @@ import json
 import re
 from typing import Any, NamedTuple
 
-from dynamodb_client import Json
+from harness.dynamodb_client import Json
 
 
 class Case(NamedTuple):

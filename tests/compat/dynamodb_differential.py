@@ -17,12 +17,12 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from dynamodb_client import ON_STREAMS, WITH_DYNAMODB, Json, Refused, TableClient
 from dynamodb_compound_requests import COMPOUND, ITERATOR, SEQUENCE_NUMBER, SHARD_ID, STREAM_ARN, CompoundRequests
 from dynamodb_differences import Case, reason_for
-from dynamodb_peers import dynoxide, serving
 from dynamodb_requests import ON_ITEMS, Requests
-from nodes import Cluster, wait_until
+from harness.dynamodb_client import ON_STREAMS, WITH_DYNAMODB, Json, Refused, TableClient
+from harness.dynamodb_peers import dynoxide, serving
+from harness.nodes import Cluster, wait_until
 
 ADDRESSES, REFERENCE = ["127.0.69.1", "127.0.69.2", "127.0.69.3"], "127.0.69.9"
 REQUESTS_OF_A_TABLE = 500

@@ -18,11 +18,11 @@ import sys
 import tempfile
 import unittest
 
-from dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, table_with
 from dynamodb_differential import normal
-from dynamodb_peers import dynoxide, serving
 from dynamodb_requests import Requests
-from nodes import HTTP_PORT, Cluster, wait_until
+from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, table_with
+from harness.dynamodb_peers import dynoxide, serving
+from harness.nodes import HTTP_PORT, Cluster, wait_until
 
 *ADDRESSES, SOURCE = (f"127.0.74.{number}" for number in range(1, 5))
 

@@ -10,10 +10,10 @@ import pathlib
 import subprocess
 import sys
 
-from clients import install_all
-from dynamodb_client import WITH_DYNAMODB, TableClient, with_stream
-from dynamodb_libraries import KINESIS_ADAPTER
-from nodes import Cluster
+from harness.clients import install_all
+from harness.dynamodb_client import WITH_DYNAMODB, TableClient, with_stream
+from harness.dynamodb_libraries import KINESIS_ADAPTER
+from harness.nodes import Cluster
 
 ADDRESSES = [f"127.0.73.{number}" for number in range(1, 4)]
 SHARDS, ITEMS, WRITES = 4, 20, 600

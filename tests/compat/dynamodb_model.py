@@ -15,11 +15,11 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from dynamodb_client import WITH_DYNAMODB, TableClient
 from dynamodb_compound_requests import CompoundRequests
-from dynamodb_libraries import make_botocore_importable
 from dynamodb_requests import NOT_OFFERED
-from nodes import Cluster
+from harness.dynamodb_client import WITH_DYNAMODB, TableClient
+from harness.dynamodb_libraries import make_botocore_importable
+from harness.nodes import Cluster
 
 ADDRESS = "127.0.70.1"
 # Dynoxide lacks these operations; dynamodb_cases.py sends them.

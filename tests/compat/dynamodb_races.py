@@ -14,9 +14,9 @@ import pathlib
 import sys
 import threading
 
-from dynamodb_client import WITH_DYNAMODB, Json, TableClient
+from harness.dynamodb_client import WITH_DYNAMODB, Json, TableClient
+from harness.nodes import Cluster, wait_until
 from nine_nodes import expect
-from nodes import Cluster, wait_until
 
 *ADDRESSES, JOINER = (f"127.0.71.{number}" for number in range(1, 11))
 CLIENTS, COUNTERS, SEATS_BETWEEN_EVENTS = 100, 5, 15

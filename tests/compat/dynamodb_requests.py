@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from dynamodb_client import Json, attribute_definitions, key_schema, stream_of
+from harness.dynamodb_client import Json, attribute_definitions, key_schema, stream_of
 
 SCALARS = {
     "S": ["a", "ab", "abc", "b", "é", "\U0001f600", "\uffee", 'q"\\\n', "a b", "Z"],

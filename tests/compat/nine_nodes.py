@@ -20,8 +20,8 @@ import urllib.parse
 from collections.abc import Callable
 from typing import Any
 
-from nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, READY, WITH_REDIS, Cluster
-from redis_server import Client, Command
+from harness.nodes import ADMIN_PORT, CONSISTENT, HTTP_PORT, READY, WITH_REDIS, Cluster
+from harness.redis_server import Client, Command
 
 ADDRESSES = [f"127.0.39.{number}" for number in range(1, 10)]
 PARTITIONS = 32

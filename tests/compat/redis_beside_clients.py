@@ -16,9 +16,9 @@ import tempfile
 import threading
 from collections.abc import Callable
 
-from nodes import HTTP_PORT, Cluster
+from harness.nodes import HTTP_PORT, Cluster
+from harness.redis_server import Client, Command
 from redis_import import check
-from redis_server import Client, Command
 
 ADDRESSES = [f"127.0.17.{number}" for number in range(21, 24)]
 # They have different first owners.

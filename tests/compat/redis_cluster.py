@@ -23,9 +23,9 @@ import subprocess
 import sys
 import time
 
-from clients import CLUSTER_CLIENTS, install_all
-from nodes import REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
-from redis_server import Client
+from harness.clients import CLUSTER_CLIENTS, install_all
+from harness.nodes import REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
+from harness.redis_server import Client
 
 *ADDRESSES, JOINING_ADDRESS = [f"127.0.41.{number}" for number in range(1, 7)]
 SECONDS_MAX = 120

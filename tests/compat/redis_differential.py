@@ -18,9 +18,9 @@ import sys
 import time
 from typing import Any
 
-from nodes import CONSISTENT, ORDINARY, Cluster
+from harness.nodes import CONSISTENT, ORDINARY, Cluster
+from harness.redis_server import Client, Command, serve_redis
 from redis_races import races_hold
-from redis_server import Client, Command, serve_redis
 
 ADDRESSES = [f"127.0.16.{number}" for number in range(1, 4)]
 REDIS_ADDRESS = "127.0.16.9"

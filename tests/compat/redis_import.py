@@ -24,8 +24,8 @@ import urllib.request
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from nodes import HTTP_PORT, WITH_REDIS, Cluster, wait_until
-from redis_server import Client, Command, serve_redis, serve_stand_in
+from harness.nodes import HTTP_PORT, WITH_REDIS, Cluster, wait_until
+from harness.redis_server import Client, Command, serve_redis, serve_stand_in
 
 ADDRESSES = [f"127.0.17.{number}" for number in range(1, 4)]
 REDIS_ADDRESS = "127.0.17.9"

@@ -10,7 +10,7 @@ import time
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from redis_server import Client, Command
+from harness.redis_server import Client, Command
 
 CLIENTS, KEYS_OF_A_KIND = 3, 4
 KINDS = ["string", "number", "script", "hash", "large hash", "set", "large set"]

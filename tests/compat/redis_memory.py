@@ -20,8 +20,8 @@ import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
-from redis_server import Client
+from harness.nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
+from harness.redis_server import Client
 
 ADDRESS = "127.0.17.20"
 BUDGET_MIB, CLIENTS = 256, 50

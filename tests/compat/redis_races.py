@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from redis_server import Client, Command
+from harness.redis_server import Client, Command
 
 CLIENTS = 4
 ROUNDS = 50

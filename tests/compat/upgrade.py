@@ -15,7 +15,7 @@ import pathlib
 import subprocess
 import sys
 
-from nodes import HTTP_PORT, PB_PORT, Cluster, Node, wait_until
+from harness.nodes import HTTP_PORT, PB_PORT, Cluster, Node, wait_until
 from redis_load import RedisLoad
 
 ADDRESSES = [f"127.0.18.{number}" for number in range(1, 6)]

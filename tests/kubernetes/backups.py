@@ -6,14 +6,11 @@ from __future__ import annotations
 import json
 import pathlib
 import re
-import sys
 from collections.abc import Callable
 
 import clusters
+from harness.s3_service import serve_s3
 from kubernetes import HERE, Failed, Kubernetes, wait_for
-
-sys.path.insert(0, str(HERE.parent / "compat"))
-from s3_service import serve_s3  # noqa: E402
 
 PAGE = HERE.parent.parent / "docs" / "backup.md"
 CONTROL_PLANE = "198.18.0.1"  # Reachable from all pods.

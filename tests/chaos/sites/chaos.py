@@ -22,8 +22,8 @@ import sys
 import threading
 import time
 
-from regions import Node, Regions, ask, enter_namespaces, wait_until
-from values import KINDS, NUMBERS_MAX, Key
+from harness.regions import Node, Regions, ask, enter_namespaces, wait_until
+from harness.site_values import KINDS, NUMBERS_MAX, Key
 
 TYPES = ("siblings", "counters", "sets", "redis")
 # Small queues make seconds stand for days.

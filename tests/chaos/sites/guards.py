@@ -12,7 +12,7 @@ import sys
 import tempfile
 import unittest
 
-from regions import Client, Cluster, Regions, ask, enter_namespaces
+from harness.regions import Client, Cluster, Regions, ask, enter_namespaces
 
 
 def run(site: Cluster, *command: str) -> subprocess.CompletedProcess[str]:

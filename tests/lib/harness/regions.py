@@ -17,9 +17,8 @@ import urllib.request
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "compat"))
-from nodes import ADMIN_PORT, WITH_REDIS, Cluster, Node, wait_until  # noqa: E402
-from redis_server import Client  # noqa: E402
+from harness.nodes import ADMIN_PORT, WITH_REDIS, Cluster, Node, wait_until
+from harness.redis_server import Client
 
 __all__ = ["PLAIN_PORT", "Client", "Cluster", "Node", "Regions", "ask", "enter_namespaces", "wait_until"]
 

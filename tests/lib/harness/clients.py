@@ -13,12 +13,12 @@ import sys
 import time
 from collections.abc import Callable
 
-from nodes import HTTP_PORT, PB_PORT, REDIS_PORT
+from harness.nodes import HTTP_PORT, PB_PORT, REDIS_PORT
 
-HERE = pathlib.Path(__file__).resolve().parent
-PYTHON = HERE / "python"
+COMPAT = pathlib.Path(__file__).resolve().parents[2] / "compat"
+PYTHON = COMPAT / "python"
 CONSTRAINTS = PYTHON / "constraints.txt"
-DEBIAN_ROOT = HERE.parent / "lib" / "debian_root"
+DEBIAN_ROOT = COMPAT.parent / "lib" / "debian_root"
 
 
 class NotInstalled(Exception):
@@ -114,17 +114,17 @@ def make_redis_venv(folder: pathlib.Path) -> None:
 
 
 def make_java(folder: pathlib.Path, sources: str = "java") -> None:
-    shutil.copytree(HERE / sources, folder, dirs_exist_ok=True)
+    shutil.copytree(COMPAT / sources, folder, dirs_exist_ok=True)
     shell("mvn", "-q", "-B", "package", cwd=folder)
 
 
 def make_rust(folder: pathlib.Path) -> None:
-    shutil.copytree(HERE / "rust", folder, dirs_exist_ok=True)
+    shutil.copytree(COMPAT / "rust", folder, dirs_exist_ok=True)
     shell("cargo", "build", "--locked", "--quiet", cwd=folder)
 
 
 def make_go(folder: pathlib.Path, sources: str = "go-redis") -> None:
-    shutil.copytree(HERE / sources, folder, dirs_exist_ok=True)
+    shutil.copytree(COMPAT / sources, folder, dirs_exist_ok=True)
     modules = folder.parent / "go"
     shell("env", f"GOMODCACHE={modules}/mod", f"GOCACHE={modules}/build", "GOFLAGS=-modcacherw", "CGO_ENABLED=0",
           "go", "build", "-o", "client", ".", cwd=folder)  # fmt: skip
@@ -180,9 +180,9 @@ def node_script(script: str) -> Command:
     return lambda folder, host, prefix: ["node", folder / script, host, str(PB_PORT), prefix]
 
 
-NODE_INPUTS = [HERE / "node" / name for name in ("package.json", "package-lock.json", "steps.cjs", "basho.js", "no_riak.js")]
-REDIS_NODE_INPUTS = [*(HERE / "node-redis" / name for name in ("package.json", "package-lock.json", "client.js", "cluster.js")),
-                     HERE / "node" / "steps.cjs"]
+NODE_INPUTS = [COMPAT / "node" / name for name in ("package.json", "package-lock.json", "steps.cjs", "basho.js", "no_riak.js")]
+REDIS_NODE_INPUTS = [*(COMPAT / "node-redis" / name for name in ("package.json", "package-lock.json", "client.js", "cluster.js")),
+                     COMPAT / "node" / "steps.cjs"]
 
 
 def redis_python(library: str, *steps: str) -> Client:
@@ -212,10 +212,10 @@ def redis_java(library: str, *steps: str) -> Client:
     )  # fmt: skip
 
 
-REDIS_JAVA_INPUTS = [HERE / "java-redis" / "pom.xml", *sorted((HERE / "java-redis" / "src").rglob("*.java"))]
-JAVA_INPUTS = [HERE / "java" / "pom.xml", HERE / "java" / "src" / "main" / "java" / "Compat.java"]
-GO_INPUTS = [HERE / "go-redis" / name for name in ("go.mod", "go.sum", "main.go", "cluster.go")]
-RUST_INPUTS = [HERE / "rust" / "Cargo.toml", HERE / "rust" / "Cargo.lock", HERE / "rust" / "src" / "main.rs"]
+REDIS_JAVA_INPUTS = [COMPAT / "java-redis" / "pom.xml", *sorted((COMPAT / "java-redis" / "src").rglob("*.java"))]
+JAVA_INPUTS = [COMPAT / "java" / "pom.xml", COMPAT / "java" / "src" / "main" / "java" / "Compat.java"]
+GO_INPUTS = [COMPAT / "go-redis" / name for name in ("go.mod", "go.sum", "main.go", "cluster.go")]
+RUST_INPUTS = [COMPAT / "rust" / "Cargo.toml", COMPAT / "rust" / "Cargo.lock", COMPAT / "rust" / "src" / "main.rs"]
 
 CLIENTS = [
     Client("PyPI riak 2.7.0, HTTP", "riak", [], make_riak_venv, riak_python("http"), WITH_DATA_TYPES),

@@ -8,7 +8,7 @@ import json
 import re
 from typing import Any
 
-from regions import Client, Node, ask
+from harness.regions import Client, Node, ask
 
 KINDS = ("siblings", "counters", "sets", "hash", "sum")
 NUMBERS_MAX = 60

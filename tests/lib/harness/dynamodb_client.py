@@ -8,7 +8,7 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from nodes import wait_until
+from harness.nodes import wait_until
 
 DYNAMODB_PORT = 8000
 WITH_DYNAMODB = ("--dynamodb-port", str(DYNAMODB_PORT))

@@ -9,9 +9,9 @@ import socket
 import subprocess
 from collections.abc import Iterator
 
-from clients import cache_directory, once, shell
-from dynamodb_client import DYNAMODB_PORT
-from nodes import wait_until
+from harness.clients import cache_directory, once, shell
+from harness.dynamodb_client import DYNAMODB_PORT
+from harness.nodes import wait_until
 
 THIS = [pathlib.Path(__file__)]
 

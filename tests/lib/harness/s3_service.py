@@ -11,7 +11,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from clients import PYTHON, once, pip_install, shell
+from harness.clients import PYTHON, once, pip_install, shell
 
 
 @dataclasses.dataclass

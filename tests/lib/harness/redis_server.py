@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, BinaryIO
 
-from nodes import REDIS_PORT
+from harness.nodes import REDIS_PORT
 
 Command = list[bytes]
 

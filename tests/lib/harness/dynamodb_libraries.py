@@ -7,9 +7,9 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from clients import HERE, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install, shell
-from dynamodb_client import DYNAMODB_PORT, Json
-from nodes import Cluster
+from harness.clients import COMPAT, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install, shell
+from harness.dynamodb_client import DYNAMODB_PORT, Json
+from harness.nodes import Cluster
 
 TABLE_STEPS = ("table", "item", "condition", "query", "batch")
 SECRET = "the-secret-of-all-test-users"
@@ -55,13 +55,13 @@ def python(name: str, *steps: str, origin: str = "PyPI") -> Client:
 
 
 def node(name: str, *steps: str) -> Client:
-    inputs = [*sorted((HERE / "node-dynamodb").iterdir()), HERE / "node" / "steps.cjs"]
+    inputs = [*sorted((COMPAT / "node-dynamodb").iterdir()), COMPAT / "node" / "steps.cjs"]
     return library(f"npm {name}", "dynamodb-node", inputs, lambda folder: make_node_modules(folder, inputs),
                    lambda folder: ["node", folder / "client.js", name], steps)  # fmt: skip
 
 
 def java(name: str, *steps: str, sources: str = "java-dynamodb", main: str = "TableCompat") -> Client:
-    return library(f"Maven {name}", sources, sorted((HERE / sources).rglob("*.*")), lambda folder: make_java(folder, sources),
+    return library(f"Maven {name}", sources, sorted((COMPAT / sources).rglob("*.*")), lambda folder: make_java(folder, sources),
                    lambda folder: ["java", "-cp", f"{folder}/target/classes:{folder}/target/dependency/*", main, name], steps)  # fmt: skip
 
 
@@ -78,7 +78,7 @@ TABLE_CLIENTS = [
     node("connect-dynamodb", "item"),
     java("awssdk", "table", "item", "condition", "query"),
     java("dynamodb-lock-client", "table", "condition"),
-    library("Go aws-sdk-go-v2", "dynamodb-go", sorted((HERE / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
+    library("Go aws-sdk-go-v2", "dynamodb-go", sorted((COMPAT / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
             lambda folder: [folder / "client"], ("table", "item", "condition", "query")),
 ]  # fmt: skip
 
