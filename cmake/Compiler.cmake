@@ -24,8 +24,9 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # Transparent huge pages for its heap make the compiler faster.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864 "${CCACHE_PROGRAM}")
+  # Transparent huge pages for its heap make the compiler faster. The sloppiness lets ccache work with precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
+    CCACHE_SLOPPINESS=pch_defines,time_macros "${CCACHE_PROGRAM}")
 endif()
 find_program(LLD_PROGRAM NAMES ld.lld-19 ld.lld)
 if(LLD_PROGRAM AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -47,7 +48,7 @@ if(DYNAMO_SANITIZE)
 endif()
 option(DYNAMO_BUILD_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 if(DYNAMO_BUILD_FUZZERS)
-  # The coverage that libFuzzer needs. It is cheap enough for all other tests of the same build.
+  # The coverage that libFuzzer needs. Without optimization it adds nothing to the time of the build.
   add_compile_options(-fsanitize-coverage=inline-8bit-counters,pc-table)
 endif()
 option(DYNAMO_COVERAGE "Instrument for source-based coverage (clang)" OFF)

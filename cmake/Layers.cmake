@@ -51,10 +51,10 @@ endfunction()
 #
 # `tests/run LAYER` builds the target test_LAYER and runs the ctest tests with the label LAYER. With a sanitizer all layers
 # are combined into `asan` or `tsan`, except that of the simulator, `asan-sim`. Tests with the label `soak` run only with
-# `tests/run --long`.
+# `tests/run --long`. tests/run also sets the timeouts.
 
-foreach(layer IN ITEMS unit contract smoke bench tidy checker sim sim-short cluster chaos compat console fresh package
-                       kubernetes asan asan-sim fuzz tsan soak)
+foreach(layer IN ITEMS lint unit contract smoke searches scenarios cluster sim-short tidy checker sim races chaos bench compat
+                       console fresh package upgrade kubernetes tidy-all asan asan-sim fuzz tsan soak)
   add_custom_target(test_${layer})
 endforeach()
 
@@ -64,7 +64,7 @@ function(dynamo_test_layer variable layer)
     set(layer soak)
   elseif(DYNAMO_SANITIZE STREQUAL "thread")
     set(layer tsan)
-  elseif(DYNAMO_SANITIZE AND layer STREQUAL "sim")
+  elseif(DYNAMO_SANITIZE AND layer MATCHES "^(sim|scenarios)$")
     set(layer asan-sim)
   elseif(DYNAMO_SANITIZE AND NOT layer STREQUAL "fuzz")
     set(layer asan)
@@ -78,37 +78,47 @@ function(dynamo_program_test name layer)
   cmake_parse_arguments(TEST "" "" "COMMAND;NEEDS;PROPERTIES" ${ARGN})
   dynamo_test_layer(label ${layer})
   add_test(NAME ${name} COMMAND ${TEST_COMMAND})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 14400 ${TEST_PROPERTIES})
+  set_tests_properties(${name} PROPERTIES LABELS ${label}  ${TEST_PROPERTIES})
   if(TEST_NEEDS)
     add_dependencies(test_${label} ${TEST_NEEDS})
   endif()
 endfunction()
 
-# dynamo_test(<name> [USES <libraries>...] LABELS <layer> [PROPERTIES <ctest properties>...]): adds a GoogleTest program
-# from all .cc files below the calling directory.
+# dynamo_test(<name> [USES <libraries>...] LABELS <layer> [SHARDS <count>] [PROPERTIES <ctest properties>...]): adds a
+# GoogleTest program from all .cc files below the calling directory.
 function(dynamo_test name)
-  cmake_parse_arguments(TEST "" "" "USES;LABELS;PROPERTIES" ${ARGN})
+  cmake_parse_arguments(TEST "" "LABELS;SHARDS" "USES;PROPERTIES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "*.cc")
   add_executable(${name} ${sources})
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${TEST_USES} GTest::gtest_main GTest::gmock)
-  dynamo_register_tests(${name} "${TEST_LABELS}" PROPERTIES ${TEST_PROPERTIES})
+  dynamo_register_tests(${name} ${TEST_LABELS} SHARDS ${TEST_SHARDS} PROPERTIES ${TEST_PROPERTIES})
+  list(TRANSFORM sources REPLACE "/[^/]*$" "" OUTPUT_VARIABLE folders)
+  list(REMOVE_DUPLICATES folders)
+  list(LENGTH folders units)
+  if(DYNAMO_FOLDER_UNITS AND units GREATER 2)
+    dynamo_precompile(${name} <gmock/gmock.h>)
+  endif()
 endfunction()
 
-# dynamo_register_tests(<name> <layer> [PROPERTIES <ctest properties>...]): adds the tests of a GoogleTest program, in four
-# shards that run in parallel. Except for simulations, the test code is compiled without optimisation: that takes a third
-# of the time, and the tests run as fast.
+# dynamo_register_tests(<name> <layer> [SHARDS <count>] [PROPERTIES <ctest properties>...]): adds the tests of a GoogleTest
+# program, in shards that run in parallel, by default four. Except for the searches, the test code is compiled without
+# optimisation: that takes a third of the time, and the tests run as fast.
 function(dynamo_register_tests name layer)
-  cmake_parse_arguments(REGISTER "" "" "PROPERTIES" ${ARGN})
+  cmake_parse_arguments(REGISTER "" "SHARDS" "PROPERTIES" ${ARGN})
+  if(NOT REGISTER_SHARDS)
+    set(REGISTER_SHARDS 4)
+  endif()
   dynamo_test_layer(label ${layer})
   add_dependencies(test_${label} ${name})
-  if(NOT layer STREQUAL "sim")
+  if(NOT layer STREQUAL "searches")
     target_compile_options(${name} PRIVATE -O0)
   endif()
-  foreach(share RANGE 3)
+  math(EXPR last "${REGISTER_SHARDS} - 1")
+  foreach(share RANGE ${last})
     add_test(NAME ${name}_${share} COMMAND ${name} --gtest_brief=1)
-    set_tests_properties(${name}_${share} PROPERTIES LABELS "${label}" TIMEOUT 3600 ${REGISTER_PROPERTIES}
-      ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${share}")
+    set_tests_properties(${name}_${share} PROPERTIES LABELS "${label}" ${REGISTER_PROPERTIES}
+      ENVIRONMENT "GTEST_TOTAL_SHARDS=${REGISTER_SHARDS};GTEST_SHARD_INDEX=${share}")
   endforeach()
 endfunction()
 

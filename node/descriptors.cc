@@ -9,6 +9,8 @@
 #include <iterator>
 #include <limits>
 
+#include "node/env/async/job.h"
+
 namespace dynamo {
 namespace {
 
@@ -53,11 +55,11 @@ std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const 
   return limiters;
 }
 
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics) {
+void WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics) {
   const uint64_t limit = DescriptorLimit();
   metrics->gauge("process_max_fds", "Maximum number of open file descriptors.").Set(static_cast<int64_t>(limit));
   Gauge& open = metrics->gauge("process_open_fds", "Number of open file descriptors.");
-  for (;;) {
+  Job::Every(scope, clock, kInterval, [&open, limiters, limit, shards] {
     uint64_t clients = 0;
     for (const ConnectionLimiter& api : limiters->clients) clients += api.open();
     const uint64_t in_use = DescriptorsInUse(), others = in_use - std::min(in_use, clients);
@@ -65,8 +67,7 @@ Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiter
     for (ConnectionLimiter& api : limiters->clients) {
       api.Bound(BoundsOfClients(limit, others, clients - std::min<uint64_t>(clients, api.open()), shards));
     }
-    co_await SleepUntil(*scope, *clock, clock->Now() + kInterval);
-  }
+  });
 }
 
 }  // namespace dynamo

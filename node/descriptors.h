@@ -7,7 +7,6 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "node/api_servers.h"
-#include "node/env/async/async.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
 
@@ -22,8 +21,8 @@ uint32_t SiteConnectionsMax(size_t shards);
 // Call after the store is open, since its files reduce the descriptors left for clients.
 std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Logger& log);
 
-// Adjusts the limiters to the number of descriptors that the store and peers use, and updates the
+// Keeps adjusting the limiters to the number of descriptors that the store and peers use, and updating the
 // metrics process_open_fds and process_max_fds.
-Async<> WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics);
+void WatchDescriptors(Scope* scope, Clock* clock, ConnectionLimiters* limiters, size_t shards, Metrics* metrics);
 
 }  // namespace dynamo

@@ -15,6 +15,7 @@
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
+#include "node/env/async/job.h"
 #include "node/sizing.h"
 #include "node/version.h"
 
@@ -38,39 +39,16 @@ StoreSettings StoreSettingsOf(const NodeConfig& config) {
   return settings;
 }
 
-Async<> ReloadForever(Scope* scope, Clock* clock, Duration interval, Security* security) {
-  for (;;) {
-    co_await SleepUntil(*scope, *clock, clock->Now() + interval);
-    security->Reload();
-  }
-}
-
-// Updates the metrics that have to be polled.
-Async<> RefreshForever(Scope* scope, Clock* clock, Metrics* metrics, RocksdbStore* store) {
-  constexpr auto kBetween = std::chrono::seconds(5);
+// Keeps updating the metrics that have to be polled.
+void PollMetrics(Scope* scope, Clock* clock, Metrics* metrics, RocksdbStore* store) {
   Gauge& resident = metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.");
   metrics->gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.")
       .Set(static_cast<int64_t>(clock->WallNow() / 1'000'000));
-  StoreMetrics engine(metrics, store);
-  for (;;) {
-    resident.Set(static_cast<int64_t>(ResidentMemoryBytes()));
-    engine.Refresh();
-    co_await SleepUntil(*scope, *clock, clock->Now() + kBetween);
-  }
-}
-
-Async<> SampleForever(Scope* scope, Clock* clock, RequestStats* stats) {
-  for (;;) {
-    stats->Sample();
-    co_await SleepUntil(*scope, *clock, clock->Now() + RequestStats::kSampleInterval);
-  }
-}
-
-Async<> RecordForever(Scope* scope, Clock* clock, StatisticsHistory* history) {
-  for (;;) {
-    history->Record(clock->WallNow(), ProcessorMicros());
-    co_await SleepUntil(*scope, *clock, clock->Now() + StatisticsHistory::kInterval);
-  }
+  Job::Every(scope, clock, std::chrono::seconds(5),
+             [&resident, engine = std::make_shared<StoreMetrics>(metrics, store)] {
+               resident.Set(static_cast<int64_t>(ResidentMemoryBytes()));
+               engine->Refresh();
+             });
 }
 
 ApiEnv ApiEnvOf(const NodeConfig& config, RequestHandler* handler, Random* random, Metrics* metrics) {
@@ -269,12 +247,15 @@ Status Node::StartService() {
   auto outcome = std::make_shared<std::promise<Status>>();
   ShardThread& first = *shards_.front();
   first.loop().Post([&first, this, outcome] {
-    first.scope().Spawn(StartInto(service_.get(), outcome));
-    first.scope().Spawn(ReloadForever(&first.scope(), &first.clock(), config_.tls_reload_interval, security_.get()));
-    first.scope().Spawn(WatchDescriptors(&first.scope(), &first.clock(), limiters_.get(), shards_.size(), &metrics_));
-    first.scope().Spawn(RefreshForever(&first.scope(), &first.clock(), &metrics_, store_.get()));
-    first.scope().Spawn(SampleForever(&first.scope(), &first.clock(), &request_stats_));
-    first.scope().Spawn(RecordForever(&first.scope(), &first.clock(), &statistics_history_));
+    Scope* const scope = &first.scope();
+    Clock* const clock = &first.clock();
+    scope->Spawn(StartInto(service_.get(), outcome));
+    WatchDescriptors(scope, clock, limiters_.get(), shards_.size(), &metrics_);
+    PollMetrics(scope, clock, &metrics_, store_.get());
+    Job::Every(scope, clock, config_.tls_reload_interval, [this] { security_->Reload(); });
+    Job::Every(scope, clock, RequestStats::kSampleInterval, [this] { request_stats_.Sample(); });
+    Job::Every(scope, clock, StatisticsHistory::kInterval,
+               [this, clock] { statistics_history_.Record(clock->WallNow(), ProcessorMicros()); });
   });
   return outcome->get_future().get();
 }

@@ -30,7 +30,7 @@ Reflector::Reflector(RestClient* client, Store* store, Logger log, Options optio
       stop_(client->clock()),
       // Random, so that the watches of many clients do not all end at the same time.
       stream_(client, {Duration(rng_.Between(options_.watch_min.count(), options_.watch_max.count()))}),
-      backoff_(options_.backoff_min) {}
+      backoff_(options_.backoff_min, options_.backoff_max) {}
 
 void Reflector::Run() {
   while (!stop_.is_set()) {
@@ -75,13 +75,13 @@ bool Reflector::Watch() {
       stream_.Run(options_.resource, options_.namespace_, options_.list, version_, [this, &any](WatchEvent event) {
         any = true;
         version_ = ResourceVersionOf(event.object);
-        backoff_ = options_.backoff_min;
+        backoff_.Reset();
         if (options_.labels_only) event.object = NameAndLabelsOf(event.object);
         store_->Take(std::move(event));
       });
   if (stop_.is_set()) return true;
   if (end && (any || client_->clock()->Now() - begun >= kWatchLeast)) {
-    backoff_ = options_.backoff_min;
+    backoff_.Reset();
     return true;
   }
   if (end) {
@@ -97,10 +97,6 @@ bool Reflector::Watch() {
   return end.error().kind == ApiError::Kind::kUnknown;
 }
 
-void Reflector::BackOff() {
-  const auto jitter = static_cast<Duration::rep>(rng_.Fraction() * static_cast<double>(backoff_.count()));
-  backoff_ = std::min(backoff_ * 2, options_.backoff_max);
-  stop_.WaitFor(backoff_ / 2 + Duration(jitter / 2));
-}
+void Reflector::BackOff() { stop_.WaitFor(backoff_.NextJittered(rng_)); }
 
 }  // namespace dynamo::kube

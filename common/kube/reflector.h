@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "common/base/backoff.h"
 #include "common/base/log.h"
 #include "common/base/rng.h"
 #include "common/kube/store.h"
@@ -45,7 +46,7 @@ class Reflector {
   StopFlag stop_;
   WatchStream stream_;
   std::string version_;
-  Duration backoff_;
+  Backoff backoff_;
 };
 
 }  // namespace dynamo::kube

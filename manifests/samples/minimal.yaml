@@ -4,4 +4,4 @@ kind: DynamoCluster
 metadata: {name: demo}
 spec:
   replicas: 3
-  version: 0.2.0
+  version: 0.3.0

@@ -28,6 +28,9 @@ struct ShardEnv {
   // To other sites, whose ids are IdOfSite. Comparisons use the second, so that new writes do not wait behind them.
   // After each SetAddress, calls use a new connection. nullptr: the node has no site port.
   Transport *to_sites = nullptr, *to_sites_bulk = nullptr;
+
+  Async<> Sleep(Duration time) const { return SleepUntil(clock->Now() + time); }
+  Async<> SleepUntil(TimePoint when) const { return dynamo::SleepUntil(*scope, *clock, when); }
 };
 
 }  // namespace dynamo

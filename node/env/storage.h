@@ -16,7 +16,7 @@ enum class ColumnFamily : uint8_t {
   kObjects = 0,
   kHints = 1,
   kMeta = 2,
-  kElements = 3,  // Elements of large sets and hashes; see service/values/stored/records.h.
+  kElements = 3,  // Elements of large sets and hashes; see service/records/records.h.
   kNames = 4,     // Names of all objects in order; see service/replica/key_index.h.
 };
 inline constexpr size_t kColumnFamilies = 5;

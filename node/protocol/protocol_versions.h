@@ -35,20 +35,9 @@ inline constexpr uint8_t kManyObjectsVersion = 3;
 // The first version whose releases run Redis commands, and find the keys of them.
 inline constexpr uint8_t kRedisVersion = 3;
 
-// The first version whose releases read tombstones with metadata, and the second format of a Redis key's metadata.
-inline constexpr uint8_t kRedisLivesVersion = 4;
-
-// The first version whose releases answer CopiesGet.
-inline constexpr uint8_t kCopiesVersion = 5;
-// The first version whose releases offer consistent bucket types.
-inline constexpr uint8_t kConsistentVersion = 6;
-// The first version whose releases have ordered buckets and tables.
-inline constexpr uint8_t kTablesVersion = 7;
-
-// The first version whose releases have the transactions and streams of tables.
-inline constexpr uint8_t kTransactionsVersion = 8;
-// The first version whose releases have sites.
-inline constexpr uint8_t kSitesVersion = 9;
+// Release 0.2.0 and later ones answer CopiesGet, read tombstones with metadata and the second format of a Redis key's
+// metadata, and have consistent bucket types, tables and sites. No release has the versions 4 to 8 as its newest.
+inline constexpr uint8_t kRelease020Version = 9;
 
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);

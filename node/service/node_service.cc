@@ -84,7 +84,7 @@ struct NodeService::State {
   std::vector<std::unique_ptr<Shard>> shards;
   std::vector<std::unique_ptr<ClientRequests>> api_servers;
   NodeAdmin admin;
-  SiteContacts contacts{&shards.front()->sites(), &shards.front()->coordinator()};
+  SiteContacts contacts{&shards.front()->sites(), &shards.front()->router()};
   std::vector<std::unique_ptr<SiteServer>> site_servers;
   std::unique_ptr<Restore> restore;
   BucketTable buckets;  // Used by shard 0 only.

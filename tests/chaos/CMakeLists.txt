@@ -23,6 +23,8 @@ target_link_options(skewed-clock PRIVATE -fno-sanitize=all)
 add_executable(dynamo-chaos main.cc)
 target_link_libraries(dynamo-chaos PRIVATE dynamo_chaos CLI11::CLI11)
 add_dependencies(dynamo-chaos dynamo-node chaos-packets skewed-clock)
+dynamo_program_test(chaos_short cluster NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --form smoke)
 dynamo_program_test(chaos chaos NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_linearizable chaos PROPERTIES RUN_SERIAL ON

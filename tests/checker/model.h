@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/core/replication/chosen_replicas.h"
+#include "node/core/replication/own_role.h"
 #include "node/core/replication/replicated_write.h"
 #include "tests/checker/objects.h"
 #include "tests/checker/rules.h"
@@ -36,7 +36,7 @@ class Model {
   struct Plan {
     NodeNo coordinator;
     uint8_t unavailable;
-    ChosenReplicas replicas;
+    PlanWithRole replicas;
     LocalWrite local;
   };
   using Text = std::function<std::string()>;

@@ -31,7 +31,8 @@ add_dependencies(kill_test dynamo-node)
 # The tests run one at a time, since they have deadlines. With sanitizers, only the tests that exercise threads and
 # sockets run by default, and the others in the soak form.
 dynamo_test_layer(layer cluster)
-dynamo_program_test(kill_test cluster NEEDS kill_test cluster_test COMMAND kill_test PROPERTIES RUN_SERIAL ON)
+add_dependencies(test_${layer} cluster_test)
+dynamo_program_test(kill_test races NEEDS kill_test COMMAND kill_test PROPERTIES RUN_SERIAL ON)
 set(discover NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60)
 if(DYNAMO_SANITIZE)
   set(threaded "Start*:BadInput*:Tls*:Users*")

@@ -1,5 +1,5 @@
 # The simulator: the ports over virtual time, and whole clusters over the ports.
-dynamo_layer(sim EXCLUDE "/simulate\\.cc$" "_test\\.cc$" "/tests/sim/.*/"
+dynamo_layer(sim EXCLUDE "/(simulate|no_planted_bugs)\\.cc$" "_test\\.cc$" "/tests/sim/.*/"
   USES dynamo_env dynamo_protocol dynamo_core dynamo_base dynamo_adapter)
 
 file(GLOB sim_test_sources CONFIGURE_DEPENDS "*_test.cc")
@@ -15,6 +15,9 @@ list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc"
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
 list(APPEND service_sources ${consistent_sources} "${PROJECT_SOURCE_DIR}/node/core/table/procedures.cc"
   "${PROJECT_SOURCE_DIR}/node/core/topology/site_change.cc")
+foreach(part IN ITEMS redis_batch commands/redis_copy_commands redis_requests redis_session)
+  list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/api/redis/${part}.cc")
+endforeach()
 set(service_bugs "${CMAKE_CURRENT_BINARY_DIR}/service_bugs")
 set(source_names)
 set(planted_sources "${service_bugs}/planted_bugs.cc")
@@ -23,56 +26,57 @@ foreach(source IN LISTS service_sources)
   list(APPEND source_names "${name}")
   list(APPEND planted_sources "${service_bugs}/${name}")
 endforeach()
-set(session_sources)
-set(planted_session_sources)
-foreach(part IN ITEMS redis_batch commands/redis_copy_commands redis_requests redis_session)
-  list(APPEND source_names "node/api/redis/${part}.cc")
-  list(APPEND session_sources "${PROJECT_SOURCE_DIR}/node/api/redis/${part}.cc")
-  list(APPEND planted_session_sources "${service_bugs}/node/api/redis/${part}.cc")
-endforeach()
-add_custom_command(OUTPUT ${planted_sources} ${planted_session_sources}
+add_custom_command(OUTPUT ${planted_sources}
   COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/plant_bugs.py" "${service_bugs}" ${source_names}
   WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-  DEPENDS plant_bugs.py planted_bugs.txt ${service_sources} ${session_sources}
+  DEPENDS plant_bugs.py planted_bugs.txt ${service_sources}
   COMMENT "Planting bugs in the service" VERBATIM)
-add_library(dynamo_service_bugs STATIC EXCLUDE_FROM_ALL ${planted_sources})
-target_include_directories(dynamo_service_bugs PUBLIC "${PROJECT_SOURCE_DIR}")
-target_compile_definitions(dynamo_service_bugs PUBLIC DYNAMO_PLANTED_BUGS)
-target_link_libraries(dynamo_service_bugs PUBLIC dynamo_env dynamo_protocol dynamo_core dynamo_base)
-# The sessions of the Redis API likewise. Their originals share an object file with other parts of the API, so the linker
-# gets both, and takes the first.
-add_library(dynamo_api_bugs STATIC EXCLUDE_FROM_ALL ${planted_session_sources})
-add_dependencies(dynamo_api_bugs dynamo_service_bugs) # One target at a time may run the command above.
-target_link_libraries(dynamo_api_bugs PUBLIC dynamo_api)
-target_compile_definitions(dynamo_api_bugs PUBLIC DYNAMO_PLANTED_BUGS)
-target_link_options(dynamo_api_bugs INTERFACE LINKER:--allow-multiple-definition)
+add_library(dynamo_service_bugs OBJECT EXCLUDE_FROM_ALL ${planted_sources})
+target_link_libraries(dynamo_service_bugs PUBLIC dynamo_api dynamo_env)
+if(NOT DYNAMO_SANITIZE)
+  target_compile_options(dynamo_service_bugs PRIVATE -O1)
+endif()
+if(DYNAMO_FOLDER_UNITS)
+  dynamo_precompile(dynamo_service_bugs node/env/shard_env.h node/protocol/messages.h)
+endif()
+if(NOT DYNAMO_SANITIZE)
+  dynamo_program_test(planted_bugs_apply lint PROPERTIES WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/plant_bugs.py" "${service_bugs}" ${source_names})
+endif()
 dynamo_program_test(plant_bugs unit COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/plant_bugs_test.py")
 
-# Clusters of real nodes, once over the service of production and once over the
-# one with bugs planted in it.
+# Clusters of real nodes. A program links them with dynamo_sim_plain, the service of production, or with
+# dynamo_sim_planted.
 file(GLOB cluster_sources CONFIGURE_DEPENDS "cluster/*.cc")
 list(FILTER cluster_sources EXCLUDE REGEX "_test\\.cc$")
-foreach(suffix IN ITEMS "" "_bugs")
-  add_library(dynamo_sim_cluster${suffix} STATIC ${cluster_sources})
-  target_link_libraries(dynamo_sim_cluster${suffix}
-    PUBLIC dynamo_service${suffix} dynamo_api${suffix} dynamo_sim dynamo_oracle Boost::json)
-  add_executable(simulate${suffix} simulate.cc)
-  target_link_libraries(simulate${suffix} PRIVATE dynamo_sim_cluster${suffix} CLI11::CLI11)
-endforeach()
-if(DYNAMO_SANITIZE)
-  set_target_properties(dynamo_sim_cluster_bugs simulate_bugs PROPERTIES EXCLUDE_FROM_ALL ON)
-endif()
+add_library(dynamo_sim_cluster STATIC ${cluster_sources})
+target_link_libraries(dynamo_sim_cluster PUBLIC dynamo_api dynamo_sim dynamo_oracle Boost::json)
+add_library(dynamo_no_planted_bugs STATIC no_planted_bugs.cc)
+target_link_libraries(dynamo_no_planted_bugs PRIVATE dynamo_base)
+add_library(dynamo_sim_plain INTERFACE)
+target_link_libraries(dynamo_sim_plain INTERFACE dynamo_sim_cluster dynamo_service dynamo_no_planted_bugs)
+# The originals of the planted parts of the core and the API share object files with other parts. The linker gets both,
+# and takes the first: object files precede libraries.
+add_library(dynamo_sim_planted INTERFACE)
+target_sources(dynamo_sim_planted INTERFACE $<TARGET_OBJECTS:dynamo_service_bugs>)
+target_link_libraries(dynamo_sim_planted INTERFACE dynamo_sim_cluster dynamo_service_bugs)
+target_link_options(dynamo_sim_planted INTERFACE LINKER:--allow-multiple-definition)
+
+add_library(simulate_main OBJECT simulate.cc)
+target_link_libraries(simulate_main PRIVATE dynamo_sim_cluster CLI11::CLI11)
+add_executable(simulate $<TARGET_OBJECTS:simulate_main>)
+target_link_libraries(simulate PRIVATE dynamo_sim_plain)
+add_executable(simulate_bugs EXCLUDE_FROM_ALL $<TARGET_OBJECTS:simulate_main>)
+target_link_libraries(simulate_bugs PRIVATE dynamo_sim_planted)
 
 file(GLOB cluster_test_sources CONFIGURE_DEPENDS "cluster/*_test.cc")
 add_executable(sim_cluster_test ${cluster_test_sources})
-target_link_libraries(sim_cluster_test PRIVATE dynamo_sim_cluster GTest::gtest_main GTest::gmock)
+target_link_libraries(sim_cluster_test PRIVATE dynamo_sim_plain GTest::gtest_main GTest::gmock)
 dynamo_register_tests(sim_cluster_test unit)
 
-# They go the same ways as the seeds below.
-dynamo_soak("." scenarios)
+add_subdirectory(scenarios)
 if(NOT DYNAMO_SANITIZE)
   add_subdirectory(membership)
-  add_subdirectory(sites)
 endif()
 
 # 2,000 seeds, every tenth of them under sanitizers, 50,000 in the soak form

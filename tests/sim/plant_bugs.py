@@ -70,7 +70,8 @@ def plant_all(bugs: list[Bug], sources: dict[str, str]) -> dict[str, str]:
             if edit.file not in sources:
                 raise ValueError(f"{TABLE}: {bug.name}: {edit.file} is no source of the service")
             planted[edit.file] = plant(bug.name, edit, planted[edit.file])
-    return {name: f'#include "tests/sim/planted_bug.h"\n#line 1 "{name}"\n{text}' for name, text in planted.items()}
+    unchecked = {name: text.replace("DYNAMO_CHECK(", "DYNAMO_CHECK_WITHOUT_BUG(") for name, text in planted.items()}
+    return {name: f'#include "tests/sim/planted_bug.h"\n#line 1 "{name}"\n{text}' for name, text in unchecked.items()}
 
 
 def list_of(bugs: list[Bug]) -> str:

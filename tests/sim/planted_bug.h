@@ -1,9 +1,11 @@
 // Bugs that are planted in the service on purpose, to prove that the simulator finds them; planted_bugs.txt describes
-// them. Only the library dynamo_service_bugs has them, and DYNAMO_PLANTED_BUGS is defined for the targets that use it.
+// them. Only the library dynamo_service_bugs has them.
 #pragma once
 
 #include <string_view>
 #include <vector>
+
+#include "common/base/check.h"
 
 namespace dynamo::sim {
 
@@ -11,15 +13,17 @@ struct PlantedBug {
   std::string_view name, found_by;
 };
 
-#if defined(DYNAMO_PLANTED_BUGS)
+// Each library of the service has its own definition.
 std::vector<PlantedBug> PlantedBugs();
-#else
-inline std::vector<PlantedBug> PlantedBugs() { return {}; }
-#endif
 
 inline constexpr std::string_view kNoBug;
 // The bug of the simulated cluster that was created last (SimClusterConfig::planted).
 inline std::string_view planted_bug;
+// A bug is planted in the service or in a port. The assertions of the service are then off: the properties must find
+// it.
+inline bool has_bug = false;
 inline bool IsPlanted(std::string_view name) { return name == planted_bug; }
 
 }  // namespace dynamo::sim
+
+#define DYNAMO_CHECK_WITHOUT_BUG(condition) (::dynamo::sim::has_bug ? static_cast<void>(0) : DYNAMO_CHECK(condition))

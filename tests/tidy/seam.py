@@ -1,4 +1,4 @@
-"""Only node/service/values knows the kinds of value. The rest of the service asks a value or a key for a property."""
+"""Only node/service/values and records know the kinds of value. The rest of the service asks a value or a key for a property."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _DATATYPE = re.compile(r"(?:\.|->)datatype\b")
 
 def check(tree: Tree) -> Iterator[Violation]:
     for file in tree.cpp:
-        if not file.path.startswith("node/service/") or file.path.startswith("node/service/values/"):
+        if not file.path.startswith("node/service/") or file.path.startswith(("node/service/values/", "node/service/records/")):
             continue
         for number, line in enumerate(file.code_lines, start=1):
             match = _KIND.search(line) or (None if file.path.startswith(_DESCRIBE_TYPES) else _DATATYPE.search(line))

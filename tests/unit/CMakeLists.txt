@@ -3,3 +3,4 @@ foreach(layer IN ITEMS base cli http kube tls users env adapter api node operato
   add_subdirectory(${layer})
 endforeach()
 dynamo_soak(thread core table protocol service)
+dynamo_soak("." searches)

@@ -111,12 +111,13 @@ Answer FinishBatch(const TableFigures& figures, std::vector<TableBatch> batches,
 
 Async<Result<table::Got>> GetOfBatch(const Request& request, const TableBatch& batch, size_t entry, size_t bytes_max) {
   return request.tables->Get(batch.table, batch.items[entry], {batch.projection, bytes_max},
-                             batch.given["ConsistentRead"].flag());
+                             batch.given["ConsistentRead"].flag(), request.deadline);
 }
 
 Async<Result<table::Written>> WriteOfBatch(Request* request, table::TablePtr table, Parameter entry, table::Item item) {
   using enum table::WriteItem::Kind;
-  return request->tables->Write(std::move(table), {entry["PutRequest"] ? kPut : kDelete, std::move(item)});
+  return request->tables->Write(std::move(table), {entry["PutRequest"] ? kPut : kDelete, std::move(item)},
+                                request->deadline);
 }
 
 // Another table may have the name by now. Repeating the whole batch would write the items of other tables twice.

@@ -140,6 +140,7 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   if (Status valid = CheckShape(shapes::Structure("", operation->members), &*parsed); !valid)
     co_return Fail(std::move(valid.error()));
   request.body = *parsed;
+  request.deadline = env_->tables->NewDeadline();
   request.only_reads = operation->only_reads;
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);

@@ -93,18 +93,19 @@ Async<HttpResponse> DynamodbApi::AnswerConsole(HttpRequest request, std::shared_
 }
 
 Async<Result<std::string>> DynamodbApi::Describe(std::string name) {
+  const TimePoint deadline = env_->tables->NewDeadline();
   boost::json::object out;
   if (name.empty()) {
-    const auto names = co_await env_->tables->List("", table::CatalogHead::kTablesMax);
+    const auto names = co_await env_->tables->List("", table::CatalogHead::kTablesMax, deadline);
     if (!names) co_return Fail(names.error());
     out["tables"] = boost::json::array(names->begin(), names->end());
     co_return serialize(out);
   }
-  const Result<table::TablePtr> found = co_await env_->tables->Load(name);
+  const Result<table::TablePtr> found = co_await env_->tables->Load(name, deadline);
   if (!found)
     co_return found.error().code == Errc::kNotFound ? Fail(Errc::kNotFound, "there is no table " + name)
                                                     : Fail(found.error());
-  const Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks();
+  const Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks(deadline);
   if (!tasks) co_return Fail(tasks.error());
   const dynamodb::Caller administrator;
   out["table"] = DescriptionOf(dynamodb::Request(env_, &administrator, "", {}), (*found)->definition, *found);

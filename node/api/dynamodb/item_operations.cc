@@ -63,7 +63,8 @@ Async<Result<table::Written>> WriteAlone(Request* request, table::TableWrite wri
   Status ready = CheckWrite(*request, *write.table, write.write);
   if (ready && write.write.may_return()) ready = co_await request->AwaitMemory(table::kItemSizeMax);
   if (!ready) co_return Fail(std::move(ready.error()));
-  Result<table::Written> written = co_await request->tables->Write(std::move(write.table), std::move(write.write));
+  Result<table::Written> written =
+      co_await request->tables->Write(std::move(write.table), std::move(write.write), request->deadline);
   if (!written || written->attributes.size() <= kSmallItemBytes) co_return written;
   Status room = co_await request->AwaitMemoryForJson(table::AsMap(written->attributes));
   if (room) co_return written;
@@ -77,11 +78,11 @@ Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
   if (Status valid = CheckKey(get.table->schema(), get.key); !valid) co_return Fail(std::move(valid.error()));
   const bool consistent = (*request)["ConsistentRead"].flag();
   table::GetItem call{std::move(get.projection), kSmallItemBytes};
-  Result<table::Got> got = co_await request->tables->Get(get.table, get.key, call, consistent);
+  Result<table::Got> got = co_await request->tables->Get(get.table, get.key, call, consistent, request->deadline);
   if (!got && got.error().code == Errc::kTooLarge) {
     if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
     call.bytes_max = SIZE_MAX;
-    got = co_await request->tables->Get(get.table, get.key, call, consistent);
+    got = co_await request->tables->Get(get.table, get.key, call, consistent, request->deadline);
   }
   // The JSON of a small item can be large, too.
   if (!got || !got->item || kJsonGrowthMax * got->item->size() <= BodyReservation::kUncountedBytesMax) co_return got;

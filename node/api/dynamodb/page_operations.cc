@@ -167,8 +167,9 @@ Async<Answer> ReadItems(Request* request) {
   if (!plan) co_return Fail(std::move(plan.error()));
   const table::Index* const index = (*table)->schema().IndexWithId(plan->select.index_id);
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
-  Result<table::ItemPage> page = co_await request->tables->Read(*table, *plan);
-  while (page && Shorten(page->selected, &*plan)) page = co_await request->tables->Read(*table, *plan);
+  Result<table::ItemPage> page = co_await request->tables->Read(*table, *plan, request->deadline);
+  while (page && Shorten(page->selected, &*plan))
+    page = co_await request->tables->Read(*table, *plan, request->deadline);
   if (!page) co_return Fail(page.error());
   if (Status room = co_await request->AwaitMemoryForJson({table::Type::kList, page->selected.items}); !room)
     co_return Fail(std::move(room.error()));

@@ -38,7 +38,7 @@ Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string 
   if (Status allowed = Authorize(permission, name); !allowed) co_return Fail(std::move(allowed.error()));
   Result<table::TablePtr> table = tables->Cached(name);
   if (*table == nullptr && !table::IsValidName(name)) co_return Invalid("Invalid table name: {}", name);
-  if (*table == nullptr) table = co_await tables->Load(std::move(name));
+  if (*table == nullptr) table = co_await tables->Load(std::move(name), deadline);
   if (table && (*table)->definition.state != table::State::kActive) co_return Fail(table::NoSuchTable());
   if (table && std::ranges::count(opened_, *table) == 0) opened_.push_back(*table);
   co_return table;
@@ -50,7 +50,7 @@ Async<bool> Request::MayBeOutdated(Errc code) {
   path_bytes_ = code_bytes_ = 0;
   const std::vector<table::TablePtr> opened = std::exchange(opened_, {});
   for (const table::TablePtr& used : opened) {
-    const Result<table::TablePtr> now = co_await tables->Load(used->definition.name);
+    const Result<table::TablePtr> now = co_await tables->Load(used->definition.name, deadline);
     if (!now && now.error().code != Errc::kNotFound) break;
     outdated |= !now || (*now)->version != used->version;
   }

@@ -43,6 +43,7 @@ class Request {
         caller(batch.caller),
         operation(batch.operation),
         body(part),
+        deadline(batch.deadline),
         memory_(nullptr),
         json_memory_(nullptr),
         memory_bytes_(SIZE_MAX / 2) {}
@@ -53,6 +54,7 @@ class Request {
   const std::string_view operation;
   const std::span<const ShapeMember> members;
   Parameter body;
+  TimePoint deadline;       // Of all that the request asks of the tables, also if it runs again.
   bool only_reads = false;  // The operation may run again.
 
   Parameter operator[](std::string_view name) const { return body[name]; }

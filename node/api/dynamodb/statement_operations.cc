@@ -249,7 +249,7 @@ Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr tabl
        *place = {place->range + 1}) {
     plan.range = ranges[place->range];
     if (!place->after.empty()) plan.range.KeepAfter(place->after);
-    const Result<table::ItemPage> page = co_await request->tables->Read(table, plan);
+    const Result<table::ItemPage> page = co_await request->tables->Read(table, plan, request->deadline);
     if (!page) co_return Fail(page.error());
     all.selected.items += page->selected.items;
     all.selected.count += page->selected.count;

@@ -64,7 +64,7 @@ Async<Result<table::StreamEntry>> LoadNamedStream(Request* request, bool reads) 
     if (Status allowed = request->Authorize(Permission::kReadItems, name->table); !allowed)
       co_return Fail(std::move(allowed.error()));
   }
-  Result<table::StreamEntry> entry = co_await request->tables->LoadStream(name->text());
+  Result<table::StreamEntry> entry = co_await request->tables->LoadStream(name->text(), request->deadline);
   if (!entry && entry.error().code == Errc::kNotFound)
     entry.error().message += fmt::format(": Stream: {} not found", arn);
   co_return entry;
@@ -111,7 +111,7 @@ Async<Result<table::StreamPosition>> FindSecond(Request* request, table::ShardCu
   for (uint64_t low = bounds.last_trimmed.version, high = bounds.last.version + 1; low < high;) {
     const uint64_t middle = std::midpoint(low, high);
     cursor.from = {middle == bounds.last_trimmed.version ? 0 : middle};
-    const Result<table::ShardPage> page = co_await request->tables->ReadShard(cursor, 1);
+    const Result<table::ShardPage> page = co_await request->tables->ReadShard(cursor, 1, request->deadline);
     if (!page) co_return Fail(page.error());
     if (page->trimmed ||
         (!page->records.empty() && std::cmp_less(page->records.front().second.written_us / 1'000'000, second))) {
@@ -155,7 +155,8 @@ Async<Answer> ListStreams(Request* request) {
   if (!after) co_return Fail(std::move(after.error()));
   json::array streams;
   for (bool more = true; more && streams.size() <= limit;) {
-    const auto entries = co_await request->tables->ListStreams(prefix, *after, kListedStreamsMax + 1);
+    const auto entries =
+        co_await request->tables->ListStreams(prefix, *after, kListedStreamsMax + 1, request->deadline);
     if (!entries) co_return Fail(entries.error());
     for (const table::StreamEntry& entry : *entries) {
       if (request->MaySee(entry.table)) streams.push_back(StreamNamesJson(*request, entry));
@@ -192,7 +193,8 @@ Async<Answer> DescribeStream(Request* request) {
     json::object range;
     range["StartingSequenceNumber"] = SequenceNumberOf(shard, {});
     if (entry->closed_us != 0) {
-      const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(stream.id, shard);
+      const Result<table::ShardBounds> bounds =
+          co_await request->tables->BoundsOfShard(stream.id, shard, request->deadline);
       if (!bounds) co_return Fail(bounds.error());
       range["EndingSequenceNumber"] = SequenceNumberOf(shard, bounds->last);
     }
@@ -209,7 +211,8 @@ Async<Answer> GetShardIterator(Request* request) {
   while (shard < entry->stream.shards && ShardIdOf(entry->stream, shard) != (*request)["ShardId"].text()) ++shard;
   if (shard == entry->stream.shards)
     co_return Fail(Errc::kNotFound, "Requested resource not found: Shard does not exist");
-  const Result<table::ShardBounds> bounds = co_await request->tables->BoundsOfShard(entry->stream.id, shard);
+  const Result<table::ShardBounds> bounds =
+      co_await request->tables->BoundsOfShard(entry->stream.id, shard, request->deadline);
   if (!bounds) co_return Fail(bounds.error());
   table::ShardCursor cursor{entry->table, entry->stream.label, shard};
   Result<table::StreamPosition> from = StartOfIterator(*request, shard, *bounds);
@@ -230,8 +233,8 @@ Async<Answer> GetRecords(Request* request) {
     co_return Refuse("ExpiredIteratorException",
                      "The shard iterator has expired, because it is more than 15 minutes old");
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
-  auto page =
-      co_await request->tables->ReadShard(cursor, static_cast<uint32_t>((*request)["Limit"].number(kRecordsMax)));
+  auto page = co_await request->tables->ReadShard(
+      cursor, static_cast<uint32_t>((*request)["Limit"].number(kRecordsMax)), request->deadline);
   if (!page) co_return Fail(page.error());
   if (page->trimmed) co_return TrimmedData();
 

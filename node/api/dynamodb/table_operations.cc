@@ -31,7 +31,7 @@ Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
         !allowed)
       co_return Fail(std::move(allowed.error()));
   }
-  Result<table::TablePtr> table = co_await request->tables->Load(name);
+  Result<table::TablePtr> table = co_await request->tables->Load(name, request->deadline);
   if (!table && table.error().code == Errc::kNotFound && request->operation != "UntagResource")
     table.error().message += fmt::format(": {}: {} not found", by_arn ? "ResourcArn" : "Table", by_arn ? given : name);
   co_return table;
@@ -53,7 +53,7 @@ Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionCh
     json::value settings = SettingsOf(next);
     if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
     next.settings = json::serialize(settings);
-    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next));
+    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next), request->deadline);
     if (stored || stored.error().code != Errc::kConflict || attempt == kChangeAttemptsMax) co_return stored;
   }
 }
@@ -93,7 +93,7 @@ Async<Answer> CreateTable(Request* request) {
   if (!definition) co_return Fail(std::move(definition.error()));
   if (Status allowed = request->Authorize(Permission::kManageTable, definition->name); !allowed)
     co_return Fail(std::move(allowed.error()));
-  const Result<table::Definition> created = co_await request->tables->Create(*std::move(definition));
+  const Result<table::Definition> created = co_await request->tables->Create(*std::move(definition), request->deadline);
   if (!created && created.error().code == Errc::kTooLarge)
     co_return Refuse("LimitExceededException", created.error().message);
   co_return Described(*request, created);
@@ -119,8 +119,8 @@ Async<Answer> ListTables(Request* request) {
   const auto limit = static_cast<size_t>((*request)["Limit"].number(kListedTablesMax));
   // A user may see only some of the names.
   const size_t wanted = request->MaySee("") ? limit + 1 : table::CatalogHead::kTablesMax;
-  Result<std::vector<std::string>> names =
-      co_await request->tables->List(std::string((*request)["ExclusiveStartTableName"].text()), wanted);
+  Result<std::vector<std::string>> names = co_await request->tables->List(
+      std::string((*request)["ExclusiveStartTableName"].text()), wanted, request->deadline);
   if (!names) co_return Fail(std::move(names.error()));
   std::erase_if(*names, [request](const std::string& name) { return !request->MaySee(name); });
   json::object out;

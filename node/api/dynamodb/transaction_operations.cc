@@ -115,7 +115,8 @@ Async<Answer> WriteTogether(Request* request, std::vector<table::TableWrite> wri
   Bytes token((*request)["ClientRequestToken"].text());
   if (!token.empty() && request->caller->user != nullptr) token = table::Encode(request->caller->user->name, token);
 
-  Result<table::Transacted> done = co_await request->tables->Transact(std::move(writes), std::move(token));
+  Result<table::Transacted> done =
+      co_await request->tables->Transact(std::move(writes), std::move(token), request->deadline);
   if (!done) co_return Fail(std::move(done.error()));
   if (done->outcome == kCancelled)
     co_return co_await ExplainCancellation(request, std::move(summaries), std::move(done->writes));
@@ -148,11 +149,11 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
   request->only_reads = true;
   if (Status room = co_await request->AwaitMoreMemory(kBytesOfARead * gets.size()); !room)
     co_return Fail(std::move(room.error()));
-  auto items = co_await request->tables->GetTogether(gets, 2 * kSmallItemBytes);
+  auto items = co_await request->tables->GetTogether(gets, 2 * kSmallItemBytes, request->deadline);
   if (!items && items.error().code == Errc::kTooLarge) {
     if (Status room = co_await request->AwaitMoreMemory(2 * table::kTransactionSizeMax); !room)
       co_return Fail(std::move(room.error()));
-    items = co_await request->tables->GetTogether(gets, SIZE_MAX);
+    items = co_await request->tables->GetTogether(gets, SIZE_MAX, request->deadline);
   }
   if (!items) co_return Fail(std::move(items.error()));
   std::vector<Status> reasons;

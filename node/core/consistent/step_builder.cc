@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "common/base/check.h"
+
 namespace dynamo::consistent {
 
 Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page) const {
@@ -23,10 +25,12 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
 
   View view(&names, &objects_, ++last_version_, inputs_.now, page);
   Reply reply = procedure(&view);
+  DYNAMO_CHECK(view.version() >= last_version_);  // Rule 8.
   last_version_ = view.version();
   if (reply) {
     if (Status kept = Keep(&view, reply->size()); !kept) reply = Fail(std::move(kept.error()));
   }
+  DYNAMO_CHECK(!receipt.Find(id.number));  // Rule 9: the change has run for the first time.
   receipt.Add(id, reply);
   return reply;
 }

@@ -1,5 +1,7 @@
 #include "node/core/consistent/term.h"
 
+#include "common/base/check.h"
+
 namespace dynamo::consistent {
 
 Term::Term(const Slot& opening, bool after_loss)
@@ -8,11 +10,13 @@ Term::Term(const Slot& opening, bool after_loss)
       inherited_(after_loss ? last_version_ : opening.head.previous) {}
 
 Slot Term::Next(Version last) const {
+  DYNAMO_CHECK(last >= last_version_);  // Rule 8.
   const StepHead& before = decided_.head;
   return {decided_.term, {before.number + 1, before.previous, before.last, last}};
 }
 
 void Term::OnDecided(const Slot& step) {
+  DYNAMO_CHECK(step.Holds(decided_.term, decided_.head.number + 1));  // Rule 2.
   decided_ = step;
   last_version_ = step.head.last;
 }

@@ -6,8 +6,6 @@
 namespace dynamo {
 namespace {
 
-constexpr uint32_t kDoublingsMax = 16;
-
 bool IsEnd(Proposer::Phase phase) {
   return phase != Proposer::Phase::kPreparing && phase != Proposer::Phase::kAccepting;
 }
@@ -64,12 +62,6 @@ void Proposer::UpdateState() {
   const auto lost = std::ranges::count_if(refused_, [this](NodeId voter) { return !agreed_.contains(voter); });
   if (voters_.size() - static_cast<size_t>(lost) >= majority()) return;
   phase_ = outbid_ ? Phase::kOutbid : Phase::kUnreachable;
-}
-
-Duration RetryDelay(uint32_t attempt, Duration base, Duration max, Rng& rng) {
-  const uint32_t doublings = std::min(attempt, kDoublingsMax);
-  const int64_t mean = std::min(base.count() << doublings, max.count());
-  return Duration(rng.Between(mean / 2, mean + mean / 2));
 }
 
 }  // namespace dynamo

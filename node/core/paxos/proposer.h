@@ -7,8 +7,6 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "common/base/rng.h"
-#include "common/base/time.h"
 #include "node/core/paxos/acceptor.h"
 #include "node/core/paxos/ballot.h"
 
@@ -66,10 +64,5 @@ class Proposer {
   Ballot best_accepted_;
   Bytes value_;
 };
-
-// How long to wait before retry number `attempt`, starting from 1. The mean doubles
-// with each attempt, and the delay is random, so that two competing proposers soon
-// stop interrupting each other.
-Duration RetryDelay(uint32_t attempt, Duration base, Duration max, Rng& rng);
 
 }  // namespace dynamo

@@ -63,16 +63,19 @@ ReplicatedWrite::Actions ReplicatedWrite::OnReply(const Send& request, const Rep
       // Other nodes check this themselves before they answer.
       if (to.node == self_ && CountsAsOwner(to) && !IsAmong(now_.owners, self_)) break;
       return Stored(request, reply.kind == ReplicaReply::Kind::kDurable);
-    case ReplicaReply::Kind::kWrongEpoch:
-      if (to.fallback_for || reply.current <= request.epoch) break;
+    case ReplicaReply::Kind::kOtherEpoch:
+      if (reply.current <= request.epoch) break;
       return {SendAtEpoch{request, reply.current}};
-    case ReplicaReply::Kind::kStaleGeneration: return {ResendCurrent{request, reply.current}};
+    case ReplicaReply::Kind::kNewerGeneration:
+    case ReplicaReply::Kind::kNeedsWhole: return {ResendCurrent{request, reply.current}};
+    case ReplicaReply::Kind::kNotBatched: return OnReady(request, /*ready=*/true);
     case ReplicaReply::Kind::kTimedOut: {
       if (!MayTakeLonger(to.node)) break;
       Send again = SendTo(to);
       again.uses_client_deadline = true;
       return {KeepHint{OwnerOf(to)}, again};
     }
+    case ReplicaReply::Kind::kLeaving:
     case ReplicaReply::Kind::kFailed: break;
   }
   return Failed(request);
@@ -80,7 +83,7 @@ ReplicatedWrite::Actions ReplicatedWrite::OnReply(const Send& request, const Rep
 
 ReplicatedWrite::Actions ReplicatedWrite::OnReady(const Send& request, bool ready) {
   const bool wanted = request.to.fallback_for || IsAmong(now_.owners, request.to.node);
-  if (!ready || !wanted || late_) return Failed(request);
+  if (!ready || !wanted || past_deadline_) return Failed(request);
   return {SendTo(request.to)};
 }
 
@@ -98,7 +101,7 @@ void ReplicatedWrite::SendToNewOwner(NodeId owner, Actions* actions) {
   if (!new_owners_.insert(owner).second) return;
   if (owner == self_) {
     actions->emplace_back(MergeHere{});
-  } else if (late_ || IsAmong(now_.down, owner)) {
+  } else if (past_deadline_ || IsAmong(now_.down, owner)) {
     actions->emplace_back(KeepHint{owner});
   } else {
     Send uncounted = SendTo({owner, {}});
@@ -161,13 +164,13 @@ bool ReplicatedWrite::IsFallbackUnneeded(const ReplicaTarget& failed) const {
 }
 
 bool ReplicatedWrite::MayAskAnotherFor(NodeId owner) {
-  if (late_) return false;
+  if (past_deadline_) return false;
   return !decided() || ++late_fallbacks_[owner] <= kLateFallbacksMax;
 }
 
 // If no other node is left to ask, a slow replica may take until the client's deadline.
 bool ReplicatedWrite::MayTakeLonger(NodeId node) {
-  return fallbacks_.empty() && !late_ && !decided() && shortfall() && slow_.insert(node).second;
+  return fallbacks_.empty() && !past_deadline_ && !decided() && shortfall() && slow_.insert(node).second;
 }
 
 }  // namespace dynamo

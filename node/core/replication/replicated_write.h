@@ -6,9 +6,11 @@
 //   event of a request      condition                                            action
 //   ----------------------  ---------------------------------------------------  ------------------------------------
 //   stored                  for a hint, or by a node that owns the key           count it
-//   wrong epoch             newer than the request's, and sent to an owner       SendAtEpoch
-//   stale reap generation                                                        ResendCurrent
-//   ready, after these (3)  before the deadline, if an owner still owns the key  Send, to the same node
+//   other epoch             newer than the request's                             SendAtEpoch
+//   newer generation                                                             ResendCurrent
+//   needs whole                                                                  ResendCurrent
+//   ready, after these      before the deadline, if an owner still owns the key  Send, to the same node
+//   not batched             likewise                                             Send, to the same node
 //   timed out               the first time; no quorum yet, no fallback left      KeepHint, and Send to the same node
 //   anything else           a fallback is left and may be asked (1)              Send, a hint to the fallback
 //                           else, if another node failed                         KeepHint
@@ -22,8 +24,7 @@
 //   not stored by it                                                             KeepHint
 //
 //   (1) Before the deadline, and for each owner kLateFallbacksMax times after the verdict. See also
-//   DeferUnneededFallbacks. (2) A pending owner, or an owner that the plan did not include. (3) Also if the request was
-//   one of many in a message, and was not stored.
+//   DeferUnneededFallbacks. (2) A pending owner, or an owner that the plan did not include.
 //
 // Guarantees:
 //  - Each request is counted once: when it is stored, or has failed. The fallback that replaces a failed node is
@@ -67,7 +68,17 @@ struct WriteOwners {
 };
 
 struct ReplicaReply {
-  enum class Kind : uint8_t { kStored, kDurable, kWrongEpoch, kStaleGeneration, kTimedOut, kFailed };
+  enum class Kind : uint8_t {
+    kStored,
+    kDurable,
+    kOtherEpoch,       // By the owner's topology the write was not sent to all its owners, or to the wrong node.
+    kNewerGeneration,  // Tombstones were removed since the object was read.
+    kNeedsWhole,       // The change does not apply to the replica's state.
+    kNotBatched,       // The write was one of many in a message, and was not stored.
+    kLeaving,          // The fallback takes no hints.
+    kTimedOut,
+    kFailed,
+  };
   Kind kind = Kind::kFailed;
   uint64_t current = 0;  // The replica's epoch or reap generation, if that is why it rejects the write.
 
@@ -121,7 +132,7 @@ class ReplicatedWrite {
   // owners whenever so many answer. A read of R owners then finds it.
   void PreferOwners() { tally_.PreferPrimaries(); }
   // The client's deadline has passed.
-  void OnDeadline() { late_ = true; }
+  void OnDeadline() { past_deadline_ = true; }
 
   uint64_t epoch() const { return now_.epoch; }
   Verdict verdict() const { return by_all_owners_ ? *by_all_owners_ : tally_.verdict(); }
@@ -153,7 +164,7 @@ class ReplicatedWrite {
   std::vector<std::pair<NodeId, Verdict>> asked_owners_;
   std::optional<Verdict> by_all_owners_;  // Overrides the tally.
   WriteOwners now_;
-  bool late_ = false;
+  bool past_deadline_ = false;
   bool defers_fallbacks_ = false;
   std::vector<NodeId> planned_for_;  // The owners when the write was planned.
   std::vector<NodeId> fallbacks_;    // Not asked yet; the next one first.

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "node/core/ring/placement.h"
+#include "node/core/ring/token_assignment.h"
 
 namespace dynamo {
 namespace {

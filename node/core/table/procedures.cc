@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/base/check.h"
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/item/codec.h"
@@ -316,6 +317,8 @@ class ProcedureRun {
     Lock lock = LockOf(transaction, view_->names()[1]);
     lock.fence = fence_.revision;
     lock.shared = !change;
+    // Rule 13: only locks that change nothing are held together.
+    DYNAMO_CHECK(lock.shared || std::ranges::count(fence_.locks, lock.item, &Lock::item) == 0);
     fence_.locks.push_back(lock);
     PutAt(0, Encode(fence_));
     if (change) view_->Put(layout_.Prepared(partition(), transaction.attempt, lock.item), Encode(*change));

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "node/core/ring/placement.h"
+#include "node/core/ring/token_assignment.h"
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 

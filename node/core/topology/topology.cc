@@ -6,7 +6,7 @@
 #include <array>
 #include <set>
 
-#include "node/core/ring/placement.h"
+#include "node/core/ring/token_assignment.h"
 
 namespace dynamo {
 namespace {

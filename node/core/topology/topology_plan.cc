@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "node/core/ring/placement.h"
+#include "node/core/ring/token_assignment.h"
 #include "node/core/topology/member_change.h"
 #include "node/core/topology/preference_list.h"
 

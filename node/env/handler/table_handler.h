@@ -97,40 +97,45 @@ class TableHandler {
 
   // Whether this node takes the requests of clients.
   virtual Status CheckServing() const = 0;
+  // For a request that begins now. All its calls get this deadline. Only the end of a transaction, which must follow
+  // its commit or cancellation, takes time beyond it.
+  virtual TimePoint NewDeadline() const = 0;
 
   // An active table, perhaps with an outdated definition. nullptr: call Load.
   virtual TablePtr Cached(const std::string& name) const = 0;
   // Reads the catalog. The table may be in any state.
-  virtual Async<Result<TablePtr>> Load(std::string name) = 0;
+  virtual Async<Result<TablePtr>> Load(std::string name, TimePoint deadline) = 0;
   // In order.
-  virtual Async<Result<std::vector<std::string>>> List(std::string after, size_t limit) = 0;
-  virtual Async<Result<std::vector<Task>>> Tasks() = 0;
+  virtual Async<Result<std::vector<std::string>>> List(std::string after, size_t limit, TimePoint deadline) = 0;
+  virtual Async<Result<std::vector<Task>>> Tasks(TimePoint deadline) = 0;
   // An estimate that is up to ten minutes old. The first call returns zeros, and starts to count.
   virtual TableSize SizeOf(const TablePtr& table, uint64_t index_id) = 0;
 
   // These two draw the ids that are 0. kAlreadyExists: the name is in use. kTooLarge: there are too many tables.
-  virtual Async<Result<Definition>> Create(Definition definition) = 0;
+  virtual Async<Result<Definition>> Create(Definition definition, TimePoint deadline) = 0;
   // Returns the definition as it was stored, after its tasks have ended or two seconds have passed. kConflict: `table`
   // is outdated.
-  virtual Async<Result<Definition>> Replace(TablePtr table, Definition next) = 0;
+  virtual Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) = 0;
 
   // These go by the current definition, also if `table` is outdated.
-  virtual Async<Result<Written>> Write(TablePtr table, WriteItem write) = 0;
-  virtual Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent) = 0;
-  // Reads until a limit or the end of the range.
-  virtual Async<Result<ItemPage>> Read(TablePtr table, PageRequest request) = 0;
+  virtual Async<Result<Written>> Write(TablePtr table, WriteItem write, TimePoint deadline) = 0;
+  virtual Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline) = 0;
+  // Reads until a limit or the end of the range. A long page also ends when half of the time is used.
+  virtual Async<Result<ItemPage>> Read(TablePtr table, PageRequest request, TimePoint deadline) = 0;
 
   // All writes or none, which are of different items. `token`: empty, or it makes a repetition have no effect.
-  virtual Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token) = 0;
+  virtual Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token, TimePoint deadline) = 0;
   // The items at one moment, unless any is nullopt, because it kept changing. kTooLarge: they exceed `bytes_max`.
-  virtual Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max) = 0;
+  virtual Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max,
+                                                                     TimePoint deadline) = 0;
 
   // A stream's name is that of its table, a slash and its label. `prefix` and `after` limit the names.
-  virtual Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit) = 0;
-  virtual Async<Result<StreamEntry>> LoadStream(std::string name) = 0;
-  virtual Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard) = 0;
+  virtual Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit,
+                                                              TimePoint deadline) = 0;
+  virtual Async<Result<StreamEntry>> LoadStream(std::string name, TimePoint deadline) = 0;
+  virtual Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard, TimePoint deadline) = 0;
   // Up to about kPageSizeMax.
-  virtual Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit) = 0;
+  virtual Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit, TimePoint deadline) = 0;
 };
 
 }  // namespace dynamo::table

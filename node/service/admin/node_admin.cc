@@ -10,7 +10,7 @@
 #include "node/protocol/protocol_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -170,7 +170,7 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   // Other removed nodes might agree to the change, and the cluster would never learn of it.
   if (Removed()) co_return Fail(shards_->front()->context().WhyNotServing());
   Shard& here = *shards_->front();
-  if (here.context().has_topology() && UsesAllowMult(here.coordinator().buckets())) {
+  if (here.context().has_topology() && UsesAllowMult(here.router().buckets())) {
     const Status speak = CheckSupport(*here.context().view(), NewcomersOf(change), kAllowMultVersion, "allow_mult");
     if (!speak) co_return Fail(speak.error());
   }

@@ -28,18 +28,19 @@ AntiEntropy::AntiEntropy(LocalShard* shard, PeerHandlers* handlers)
       awaited_(&shard->env, &shard->background_admission, Urgency::kAwaited, /*bytes_per_second=*/0),
       trees_(shard, &throttle_, &awaited_),
       server_(shard, &trees_, handlers),
-      wake_(*shard->env.scope) {
+      job_(shard->env, [this] { return Turn(); }),
+      refetching_(shard->env, {{2 * kFirstRefetchWait, kLastRefetchWait}}, [this] { return RefetchLost(); }) {
   trees_.OnCorrupt([this](const Bytes& storage_key) { OnCorrupt(storage_key); });
 }
 
 void AntiEntropy::OnCorrupt(const Bytes& storage_key) {
   if (corrupt_.size() >= shard_->config->corrupt_keys_max) return;
-  if (corrupt_.insert(storage_key).second) wake_.Set();
+  if (corrupt_.insert(storage_key).second) job_.Hurry();
 }
 
 void AntiEntropy::StartRepair(RepairRequest request) {
   requests_.push_back(std::move(request));
-  wake_.Set();
+  job_.Hurry();
 }
 
 TimePoint AntiEntropy::DrawNext(TimePoint now) {
@@ -48,29 +49,27 @@ TimePoint AntiEntropy::DrawNext(TimePoint now) {
   return now + interval / 2 + Duration(shard_->env.random->rng().Between(0, interval.count()));
 }
 
-Async<> AntiEntropy::Run() {
-  if (!shard_->lost_objects.partitions().empty()) shard_->env.scope->Spawn(RefetchLost());
+void AntiEntropy::Start() {
+  if (!shard_->lost_objects.partitions().empty()) refetching_.Wake(kFirstRefetchWait);
   rescan_ = shard_->Now() + shard_->config->anti_entropy_rescan;
-  TimePoint next = DrawNext(shard_->Now());
-  for (;;) {
-    const TimePoint retry = corrupt_.empty() ? TimePoint::max() : shard_->Now() + kCorruptRetry;
-    const TimePoint until = std::min(next, retry);
-    if (until == TimePoint::max()) {
-      co_await wake_.Wait();
-    } else {
-      co_await WaitUntil(wake_, *shard_->env.clock, until);
-    }
-    wake_ = Event(*shard_->env.scope);
-    static_cast<void>(co_await RepairCorrupt());
-    while (!requests_.empty()) {
-      RepairRequest request = std::move(requests_.front());
-      requests_.pop_front();
-      co_await RunRepair(std::move(request));
-    }
-    if (shard_->Now() < next) continue;
-    co_await RunSchedule();
-    next = DrawNext(shard_->Now());
+  next_schedule_ = DrawNext(shard_->Now());
+  job_.Wake();
+}
+
+Async<Result<Duration>> AntiEntropy::Turn() {
+  if (!shard_->serving) co_return Job::kUntilWoken;
+  static_cast<void>(co_await RepairCorrupt());
+  while (!requests_.empty()) {
+    RepairRequest request = std::move(requests_.front());
+    requests_.pop_front();
+    co_await RunRepair(std::move(request));
   }
+  if (shard_->Now() >= next_schedule_) {
+    co_await RunSchedule();
+    next_schedule_ = DrawNext(shard_->Now());
+  }
+  const Duration pause = next_schedule_ == TimePoint::max() ? Job::kUntilWoken : next_schedule_ - shard_->Now();
+  co_return corrupt_.empty() ? pause : std::min(pause, kCorruptRetry);
 }
 
 std::vector<AntiEntropy::Step> AntiEntropy::StepsOf(ReplicaRange tree, bool all_owners) {
@@ -101,7 +100,7 @@ Async<> AntiEntropy::RunSchedule() {
       static_cast<void>(co_await Exchange(step, nullptr));
       static_cast<void>(co_await RepairCorrupt());
       // Repairs on demand take precedence over the schedule.
-      if (!requests_.empty()) co_return wake_.Set();
+      if (!requests_.empty()) co_return job_.Hurry();
     }
   }
 }
@@ -167,16 +166,15 @@ Async<bool> AntiEntropy::FetchAll(Step step) {
   co_return true;
 }
 
-Async<> AntiEntropy::RefetchLost() {
+Async<Result<Duration>> AntiEntropy::RefetchLost() {
+  if (!shard_->serving) co_return Job::kUntilWoken;
   LostObjects& lost = shard_->lost_objects;
-  for (Duration wait = kFirstRefetchWait; !lost.partitions().empty(); wait = std::min(2 * wait, kLastRefetchWait)) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + wait);
-    if (!shard_->serving) co_return;
-    for (const PartitionId partition : std::set(lost.partitions())) {
-      if (co_await Refetch(partition)) co_await lost.OnRefetched(partition);
-    }
+  for (const PartitionId partition : std::set(lost.partitions())) {
+    if (co_await Refetch(partition)) co_await lost.OnRefetched(partition);
   }
+  if (!lost.partitions().empty()) co_return Fail(Errc::kUnavailable, "some partitions were not fetched");
   shard_->env.log.Info("lost_objects_fetched shard={}", shard_->env.link->self());
+  co_return Job::kUntilWoken;
 }
 
 Async<bool> AntiEntropy::Refetch(PartitionId partition) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/env/async/job.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/antientropy/tree_exchange.h"
@@ -32,8 +33,8 @@ class AntiEntropy {
   // Both outlive it.
   AntiEntropy(LocalShard* shard, PeerHandlers* handlers);
 
-  // Ends with the shard's scope. Needs a topology, as all below.
-  Async<> Run();
+  // Call it once the shard serves. Needs a topology, as all below.
+  void Start();
   void OnObjectWritten(const PlacedKey& key) { trees_.OnObjectWritten(key); }
   // The stored object fails its checksum: it is soon repaired from the other owners.
   void OnCorrupt(const Bytes& storage_key);
@@ -74,9 +75,10 @@ class AntiEntropy {
   // Until nothing is left. False: this node may still lack objects of the peer.
   Async<bool> FetchAll(Step step);
   // Fetches what dropped tables have held, also if no exchanges are scheduled. Ends when nothing can be missing.
-  Async<> RefetchLost();
+  Async<Result<Duration>> RefetchLost();
   // False: an owner may still have objects of the partition that this node lacks.
   Async<bool> Refetch(PartitionId partition);
+  Async<Result<Duration>> Turn();
   Async<> RunSchedule();
   Async<> RunRepair(RepairRequest request);
   // Reads all objects of the tree, and repairs those that this node cannot read. False: some cannot be read.
@@ -92,7 +94,8 @@ class AntiEntropy {
   Throttle awaited_;  // Of comparisons that somebody waits for.
   MerkleTrees trees_;
   TreeServer server_;
-  Event wake_;
+  TimePoint next_schedule_;
+  Job job_, refetching_;
   std::deque<RepairRequest> requests_;
   std::set<Bytes> corrupt_;  // Storage keys.
   std::map<std::pair<ReplicaRange, NodeId>, LeafIndex> continue_at_;

@@ -6,7 +6,7 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/values/stored/records.h"
+#include "node/service/records/records.h"
 
 namespace dynamo {
 namespace {

@@ -42,7 +42,7 @@ class Throttle {
     // Requests of peers must not block this node's own work for hours.
     if (latest != TimePoint::max()) paid_until_ = std::min(paid_until_, latest + kPeerWaitsMax);
     co_await admission_->Spend(bytes, urgency_);
-    if (paid - env_->clock->Now() >= kWorthWaiting) co_await SleepUntil(*env_->scope, *env_->clock, paid);
+    if (paid - env_->clock->Now() >= kWorthWaiting) co_await env_->SleepUntil(paid);
   }
 
   const ShardEnv* env_;

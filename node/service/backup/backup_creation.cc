@@ -223,7 +223,7 @@ Async<Status> BackupCreation::WriteTrees() {
     const bool hopeless = progress_->trees_done == done_before && !may_pass;
     if (hopeless || shard.Now() >= give_up) break;
     progress_->error = trees.front().error.message;
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kRetryAfter);
+    co_await shard.env.Sleep(kRetryAfter);
   }
   if (progress_->trees_done == 0) co_return Fail(trees.front().error);
   for (const Tree& tree : trees) gaps_["no owner has written it: " + tree.error.message].insert(tree.partition);

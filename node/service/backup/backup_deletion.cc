@@ -53,7 +53,7 @@ Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, 
   if (!kept) co_return kept;
   const TimePoint seen = shard->Now() + (progress->job.url.starts_with("file:") ? kFoldersCached : Duration(0));
   while (shard->Now() < seen && !progress->cancelled) {
-    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookForCancellation);
+    co_await shard->env.Sleep(kLookForCancellation);
   }
   if (progress->cancelled) co_return Fail(Errc::kUnavailable, "cancelled");
   auto files = co_await FilesOf(storage);

@@ -28,7 +28,7 @@ Async<bool> EarlierHints::AwaitDelivery(BackupProgressPtr progress) {
   const size_t copies = FewestCopiesOf(progress->job, shard.topology());
   for (;;) {
     // Before the first report, too: nodes count their hints a moment later.
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kAskEvery);
+    co_await shard.env.Sleep(kAskEvery);
     const bool delivered = co_await AreDelivered();
     const std::set<std::string> absent = Absent(progress->job);
     if ((delivered && absent.size() < copies) || progress->cancelled) co_return true;

@@ -7,7 +7,7 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {

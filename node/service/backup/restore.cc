@@ -372,7 +372,7 @@ Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, BackupPro
                              std::shared_ptr<const bool> over) {
   const ShardContext& shard = *restore->shard_;
   for (TimePoint next = shard.Now() + kHoldAgain;;) {
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kLookForCancelling);
+    co_await shard.env.Sleep(kLookForCancelling);
     if (*over) co_return;
     if (shard.Now() < next && hold.cancelled() == progress->cancelled) continue;
     hold.set_cancelled(progress->cancelled);
@@ -436,7 +436,7 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
       shard_->env.log.Warn("restore_waits operation={} error={}", progress.operation_id, Quoted(progress.error));
     }
     ++member;
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kTryTreeAgain);
+    co_await shard_->env.Sleep(kTryTreeAgain);
   }
   if (failed > 0) {
     trees->lacks_items |= !tree.run().tables().empty();

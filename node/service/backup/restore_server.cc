@@ -56,12 +56,12 @@ struct RestoreServer::Batch {
   std::optional<Error> again;  // Why the message must be repeated.
 };
 
-RestoreServer::RestoreServer(LocalShard* shard, Coordinator* coordinator, Values* values, PeerHandlers* handlers,
+RestoreServer::RestoreServer(LocalShard* shard, Router* router, Values* values, PeerHandlers* handlers,
                              OfShard of_shard)
     : shard_(shard),
-      coordinator_(coordinator),
+      router_(router),
       tables_(&values->tables()),
-      keys_(shard, coordinator, values),
+      keys_(shard, router, values),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
   handlers->Add(this, &RestoreServer::OnHold);

@@ -20,7 +20,7 @@ class RestoreServer {
   using OfShard = std::function<RestoreServer*(ShardIndex)>;
 
   // All outlive it.
-  RestoreServer(LocalShard* shard, Coordinator* coordinator, Values* values, PeerHandlers* handlers, OfShard of_shard);
+  RestoreServer(LocalShard* shard, Router* router, Values* values, PeerHandlers* handlers, OfShard of_shard);
 
   // The answers to the messages of the same names, also for restores that this node leads. On shard 0.
   Async<Result<peer::RestoreHeld>> Hold(peer::RestoreHold hold);
@@ -28,7 +28,7 @@ class RestoreServer {
   Async<Result<peer::RestoreCounts>> Restore(peer::RestoreObjects objects);
 
   table::Tables* tables() const { return tables_; }
-  const BucketMap& buckets() const { return coordinator_->buckets(); }
+  const BucketMap& buckets() const { return router_->buckets(); }
 
   // Without a word for so long, a restore no longer holds back the removal of tombstones.
   static constexpr Duration kHeldFor = std::chrono::hours(1);
@@ -61,7 +61,7 @@ class RestoreServer {
   static Async<> RestoreNext(RestoreServer* server, std::shared_ptr<Batch> batch);
 
   LocalShard* shard_;
-  const Coordinator* coordinator_;
+  const Router* router_;
   table::Tables* tables_;
   RestoredKeys keys_;
   Throttle throttle_;

@@ -110,7 +110,7 @@ Async<> SendAll(WorkPtr work, std::vector<peer::BackupRecord> records) {
       co_return;
     }
     records = std::move(left);
-    co_await SleepUntil(*shard.env.scope, *shard.env.clock, shard.Now() + kTryOwnerAgain);
+    co_await shard.env.Sleep(kTryOwnerAgain);
   }
 }
 

@@ -31,7 +31,7 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
     const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
     const Result<Bytes> there = co_await Look(key, deadline);
     if (!there) co_return Fail(there.error());
-    const Result<BucketProperties> properties = coordinator_->PropertiesOf(key->key.type, key->key.bucket);
+    const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
     if (!properties) co_return Fail(properties.error());
     Result<RestoreDecision> decision = values_->DecideRestore(key, *there, backed_up, *properties, terms);
     if (!decision) co_return Fail(std::move(decision.error()));
@@ -99,7 +99,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
   for (size_t i = 0; i < objects->size(); ++i) {
     const BackedUpObject& one = (*objects)[i];
     if (!is_new[i]) continue;
-    const Result<BucketProperties> properties = coordinator_->PropertiesOf(one.key->key.type, one.key->key.bucket);
+    const Result<BucketProperties> properties = router_->PropertiesOf(one.key->key.type, one.key->key.bucket);
     auto decision =
         properties ? values_->DecideRestore(one.key, {}, one.object, *properties, terms) : Fail(properties.error());
     if (decision && decision->outcome == RestoreOutcome::kRestored) messages[i] = std::move(decision->first_write);
@@ -148,7 +148,7 @@ Async<Status> RestoredKeys::WriteAgain(KeyPtr key, ObjectAtGeneration there, Tim
 
 Async<Result<Bytes>> RestoredKeys::Look(KeyPtr key, TimePoint deadline) {
   const auto owners = static_cast<uint32_t>(shard_->PreferenceListOf(*key).owners.size());
-  ChosenReplicas replicas = ChooseReplicas(*shard_, shard_->PreferenceListOf(*key), /*sloppy=*/true, {});
+  PlanWithRole replicas = ChooseReplicas(*shard_, shard_->PreferenceListOf(*key), /*sloppy=*/true, {});
   if (!replicas.self || replicas.self_is_fallback_for)
     co_return Fail(Errc::kUnavailable, "this node does not own the key: ask an owner");
   const auto up =

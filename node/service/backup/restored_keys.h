@@ -21,8 +21,8 @@ struct BackedUpObject {
 class RestoredKeys {
  public:
   // All outlive it. `coordinator`: of the same shard; it knows the buckets.
-  RestoredKeys(LocalShard* shard, const Coordinator* coordinator, const Values* values)
-      : shard_(shard), coordinator_(coordinator), values_(values), restoring_(shard->env.scope, kWaitingMax) {}
+  RestoredKeys(LocalShard* shard, const Router* router, const Values* values)
+      : shard_(shard), router_(router), values_(values), restoring_(shard->env.scope, kWaitingMax) {}
 
   // Restores all those at once that no owner has anything of, while all owners are up. Returns which: the others are
   // left to Restore.
@@ -44,7 +44,7 @@ class RestoredKeys {
   Async<Result<Bytes>> Look(KeyPtr key, TimePoint deadline);
 
   LocalShard* shard_;
-  const Coordinator* coordinator_;
+  const Router* router_;
   const Values* values_;
   // From the look at a key until it is written. Two restores that look at the same time would both write: a value would
   // be its own sibling, and a counter would have twice its value.

@@ -74,7 +74,7 @@ Async<Status> RestoredSites::AwaitTheirWrites(const bool* cancelled) {
         co_return Fail(Errc::kTimeout, fmt::format("site {} has not sent its earlier writes within five minutes, so "
                                                    "nothing was restored; see dynamoctl site status there",
                                                    site));
-      co_await Pause(shard, std::chrono::seconds(1));
+      co_await shard->env.Sleep(std::chrono::seconds(1));
     }
   }
   co_return Status{};

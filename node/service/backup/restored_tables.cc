@@ -60,26 +60,27 @@ bool GoesOnWith(const table::Definition& there, const table::Definition& wanted)
 Async<Result<uint64_t>> CreateOrResume(LocalShard* shard, table::TableHandler* tables, table::Definition definition,
                                        bool dry_run) {
   for (const TimePoint until = shard->Now() + kTryCatalogFor;;) {
-    const Result<table::TablePtr> there = co_await tables->Load(definition.name);
+    const Result<table::TablePtr> there = co_await tables->Load(definition.name, tables->NewDeadline());
     if (there && GoesOnWith((*there)->definition, definition)) co_return (*there)->schema().id;
     if (there)
       co_return Fail(Errc::kConflict, "the name is in use; delete that table first, or restore under another name");
     Result<table::Definition> created = Fail(there.error());
-    if (there.error().code == Errc::kNotFound) created = dry_run ? definition : co_await tables->Create(definition);
+    if (there.error().code == Errc::kNotFound)
+      created = dry_run ? definition : co_await tables->Create(definition, tables->NewDeadline());
     if (created) co_return created->schema.id;
     if (created.error().code == Errc::kTooLarge || shard->Now() >= until) co_return Fail(created.error());
-    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kTryCatalogAgain);
+    co_await shard->env.Sleep(kTryCatalogAgain);
   }
 }
 
 Async<Status> Activate(table::TableHandler* tables, peer::RestoredTable restored) {
-  const Result<table::TablePtr> there = co_await tables->Load(restored.name());
+  const Result<table::TablePtr> there = co_await tables->Load(restored.name(), tables->NewDeadline());
   if (!there) co_return Fail(there.error());
   table::Definition next = (*there)->definition;
   if (next.schema.id != restored.id() || next.state == table::State::kDeleting)
     co_return Fail(Errc::kNotFound, "it was deleted");
   next.state = table::State::kActive;
-  const Result<table::Definition> replaced = co_await tables->Replace(*there, std::move(next));
+  const Result<table::Definition> replaced = co_await tables->Replace(*there, std::move(next), tables->NewDeadline());
   co_return replaced ? Status{} : Fail(replaced.error());
 }
 
@@ -142,7 +143,7 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, B
     Status active;
     while (!(active = co_await Activate(tables, restored)) && active.error().code != Errc::kNotFound &&
            shard->Now() < until)
-      co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kTryCatalogAgain);
+      co_await shard->env.Sleep(kTryCatalogAgain);
     if (!active)
       AddGap(progress.get(), fmt::format("table {} is not active: {}", restored.name(), active.error().message));
   }

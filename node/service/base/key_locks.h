@@ -48,4 +48,16 @@ class KeyLocks {
   std::unordered_map<Hash128, std::list<Scope::Ticket>> held_;  // tidy: lookup only
 };
 
+// One critical section.
+class Mutex {
+ public:
+  Mutex(Scope* scope, size_t waiters_max) : locks_(scope, waiters_max) {}
+
+  // Errors as KeyLocks::Acquire.
+  Async<Result<KeyLocks::Guard>> Lock() { return locks_.Acquire({}); }
+
+ private:
+  KeyLocks locks_;
+};
+
 }  // namespace dynamo

@@ -2,24 +2,19 @@
 
 #include <utility>
 
+#include "node/env/async/job.h"
+
 namespace dynamo {
 
 TimePoint PauseWatch::LastEnd(TimePoint now) {
   const TimePoint before = std::exchange(last_run_, now);
   if (!std::exchange(watching_, true)) {
-    scope_->Spawn(Tick());
+    Job::Every(scope_, clock_, kTick, [this] { LastEnd(clock_->Now()); });
   } else if (now - before >= kPauseMin) {
     if (before >= counts_from_) last_end_ = now;
     counts_from_ = now + kBetweenPausesMin;
   }
   return last_end_;
-}
-
-Async<> PauseWatch::Tick() {
-  for (;;) {
-    co_await SleepUntil(*scope_, *clock_, clock_->Now() + kTick);
-    LastEnd(clock_->Now());
-  }
 }
 
 }  // namespace dynamo

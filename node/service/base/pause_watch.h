@@ -29,8 +29,6 @@ class PauseWatch {
   static constexpr Duration kTick = std::chrono::milliseconds(100);
   static constexpr Duration kBetweenPausesMin = std::chrono::seconds(1);
 
-  Async<> Tick();
-
   Scope* scope_;
   Clock* clock_;
   bool watching_ = false;

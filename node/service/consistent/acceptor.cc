@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/check.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/consistent/decided_objects.h"
 #include "node/service/consistent/ranges.h"
@@ -93,7 +94,7 @@ Async<Status> Acceptor::WatchLog() {
 }
 
 Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
-  Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(std::move(turn.error()));
   if (Status watched = co_await WatchLog(); !watched) co_return Fail(std::move(watched.error()));
   if (!IsAt(at)) co_return OtherTopology();
@@ -109,6 +110,7 @@ Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
   if (!room) co_return Fail(room.error());
   Follow(term, BytesOf(held->step));
   large_opening_until_ = shard_->DeadlineAfter(Duration(0), BytesOf(held->step));
+  DYNAMO_CHECK(promise_ == term);  // Rule 1: the stored promise never falls.
   WriteOps ops;
   ops.push_back(PutMeta(kPromisePrefix, group_->id, EncodeSlot({term, {}})));
   const Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
@@ -132,7 +134,7 @@ Async<Answer> Acceptor::Accept(Proposal proposal, TopologyVersion at) {
 }
 
 Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
-  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(turn.error());
   if (Status watched = co_await WatchLog(); !watched) co_return Fail(std::move(watched.error()));
   if (!IsAt(at)) co_return OtherTopology();
@@ -151,10 +153,13 @@ Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
     if (step.previous == nullptr) co_return AnswerWith(peer::GroupAnswer::NEEDS_PREVIOUS);
     ops.push_back(PutMeta(WritesPrefix(step.head.number - 1), group_->id, *step.previous));
   }
+  DYNAMO_CHECK(*previous != nullptr);  // Rule 4.
   ops.push_back(PutMeta(WritesPrefix(step.head.number), group_->id, *step.writes));
   ops.push_back(PutMeta(kSlotPrefix, group_->id, EncodeSlot(proposal.slot())));
   const Status written = co_await MergeDecided(group_, *previous, std::nullopt, std::move(ops));
   if (!written) co_return Fail(written.error());
+  // Rules 1 and 2: the step is of the promised term, and the slot never goes back.
+  DYNAMO_CHECK(promise_ == proposal.term && IsEarlier(slot_, proposal.slot()));
   OnMerged();
   merged_ = false;
   slot_ = proposal.slot();
@@ -188,7 +193,7 @@ Async<Answer> Acceptor::Fetch(peer::GroupFetch fetch, TopologyVersion at) {
 }
 
 Async<Status> Acceptor::OnDecided(Slot decided) {
-  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(turn.error());
   if (!slot_.Holds(decided.term, decided.head.number)) co_return Fail(Errc::kNotFound, "another step");
   const Result<ObjectList> writes = co_await Unmerged();
@@ -215,7 +220,7 @@ Async<bool> Acceptor::AwaitMerge(TimePoint deadline) {
 }
 
 Async<Result<Proposal>> Acceptor::Read() {
-  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(turn.error());
   co_return co_await ReadSlot();
 }

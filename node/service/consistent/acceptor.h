@@ -66,7 +66,7 @@ class Acceptor {
 
   GroupContext* group_;
   LocalShard* shard_;
-  KeyLocks turns_;
+  Mutex turns_;
   Ballot promise_;
   Slot slot_;
   TimePoint large_opening_until_;  // Until then, another node may need the time to open its term.

@@ -29,7 +29,7 @@ Async<bool> CatchUps::FetchAllOf(GroupContext* group, NodeId owner) {
 }
 
 Async<bool> CatchUps::Run(GroupContext* group) {
-  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   const TopologyVersion version = group->shard->topology().version;
   const Majorities majorities = group->majorities().OfStores();
   if (!turn || !majorities.IsPresent(group->shard->self)) co_return false;

@@ -26,7 +26,7 @@ class CatchUps {
   Async<bool> FetchAllOf(GroupContext* group, NodeId owner);
 
   AntiEntropy* anti_entropy_;
-  KeyLocks turns_;
+  Mutex turns_;
 };
 
 }  // namespace dynamo::consistent

@@ -89,7 +89,7 @@ void Group::OnCall(WaitingCall waiting) {
 }
 
 Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
-  const Result<KeyLocks::Guard> turn = co_await stale_reads_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await stale_reads_.Lock();
   if (!turn || shard_->Now() >= deadline)
     co_return Fail(Errc::kOverloaded, "overload: too many requests wait for the key's partition");
   if (Status counts = CheckStoreCounts(&context); !counts) co_return Fail(std::move(counts.error()));
@@ -139,15 +139,14 @@ Async<bool> Group::RepairSlot() {
   }
 }
 
-Async<> Group::RepairSlotInBackground() {
+Async<Result<Duration>> Group::RepairSlotInBackground() {
   static_cast<void>(co_await RepairSlot());
-  repairing_ = false;
+  co_return Job::kUntilWoken;
 }
 
 void Group::Review() {
   sender.Review();
-  if (acceptor.damaged() && context.majorities().IsPresent(shard_->self) && !std::exchange(repairing_, true))
-    shard_->env.scope->Spawn(RepairSlotInBackground());
+  if (acceptor.damaged() && context.majorities().IsPresent(shard_->self) && !repairing_.running()) repairing_.Wake();
   const bool should_lead = context.BestOwner() == shard_->self;
   if (!leader.leads() || should_lead) give_back_at_ = TimePoint::max();
   if (!leader.leads()) {

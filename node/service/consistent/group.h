@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 
+#include "node/env/async/job.h"
 #include "node/service/consistent/sender.h"
 
 namespace dynamo::consistent {
@@ -41,14 +42,14 @@ class Group {
   void OnCall(WaitingCall waiting);
   Async<Answer> ReadStale(peer::GroupCall call, TimePoint deadline);
   Async<> Merge(Slot decided);
-  Async<> RepairSlotInBackground();
+  Async<Result<Duration>> RepairSlotInBackground();
 
   LocalShard* shard_;
-  KeyLocks stale_reads_;  // They take turns, since only the first read of an object may show its size.
+  Mutex stale_reads_;  // They take turns, since only the first read of an object may show its size.
   // The last call from each node. A call that was refused must not run when the network delivers it again.
   std::map<NodeId, ChangeNumber> last_calls_;
   TimePoint give_back_at_ = TimePoint::max();
-  bool repairing_ = false;
+  Job repairing_{shard_->env, [this] { return RepairSlotInBackground(); }};
 };
 
 }  // namespace dynamo::consistent

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/base/check.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/messages.h"
 #include "node/service/consistent/group.h"
@@ -64,12 +65,11 @@ Group& Groups::Of(const GroupId& id) {
 
 void Groups::OnTopology() {
   const Topology& topology = shard_->topology();
-  const bool had_types = !types_.empty();
   for (const auto& [name, type] : topology.types) {
     if (type.consistent()) types_.insert(name);
   }
   if (types_.empty()) return;
-  if (!had_types) shard_->env.scope->Spawn(KeepReviewing());
+  reviewing_.Wake(kReviewEvery);
   env_.future.reset();
   if (!topology.pending.empty()) env_.future.emplace(AfterChange(topology));
   // A former owner deletes its objects (rule 6).
@@ -79,41 +79,38 @@ void Groups::OnTopology() {
   }
 }
 
-Async<> Groups::KeepReviewing() {
-  for (;;) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kReviewEvery);
-    size_t changes = 0;
-    for (const auto& [id, group] : groups_) {
-      if (!shard_->serving || env_.stopping) break;
-      const auto state = [&leader = group->leader] { return std::pair(leader.leads(), leader.busy()); };
-      const auto before = state();
-      group->Review();
-      if (state() != before && ++changes % kReviewedAtOnce == 0)
-        co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kShortPause);
-    }
-    const auto led = std::ranges::count_if(groups_, [](const auto& group) { return group.second->leader.leads(); });
-    shard_->metrics->groups_led.Add(led - std::exchange(led_, led));
+Async<Result<Duration>> Groups::ReviewAll() {
+  size_t changes = 0;
+  for (const auto& [id, group] : groups_) {
+    if (!shard_->serving || env_.stopping) break;
+    const auto state = [&leader = group->leader] { return std::pair(leader.leads(), leader.busy()); };
+    const auto before = state();
+    group->Review();
+    if (state() != before && ++changes % kReviewedAtOnce == 0) co_await shard_->env.Sleep(kShortPause);
   }
+  const auto led = std::ranges::count_if(groups_, [](const auto& group) { return group.second->leader.leads(); });
+  shard_->metrics->groups_led.Add(led - std::exchange(led_, led));
+  co_return kReviewEvery;
 }
 
 void Groups::OnSlowWork() {
-  if (!std::exchange(announces_until_, shard_->Now() + kAnnounceFor)) shard_->env.scope->Spawn(AnnounceBusyLeaders());
+  announces_until_ = shard_->Now() + kAnnounceFor;
+  announcing_.Wake();
 }
 
 // Otherwise the senders would make other owners take over, which would repeat the work and send the large slots, too.
-Async<> Groups::AnnounceBusyLeaders() {
-  while (shard_->Now() < *announces_until_) {
-    for (const auto& [id, group] : groups_) {
-      if (!group->leader.busy()) continue;
-      group->context.OnBusy(shard_->self);
-      notices_.OnBusy(&group->context);
-    }
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kAnnounceEvery);
+Async<Result<Duration>> Groups::AnnounceBusyLeaders() {
+  if (shard_->Now() >= announces_until_) co_return Job::kUntilWoken;
+  for (const auto& [id, group] : groups_) {
+    if (!group->leader.busy()) continue;
+    group->context.OnBusy(shard_->self);
+    notices_.OnBusy(&group->context);
   }
-  announces_until_.reset();
+  co_return kAnnounceEvery;
 }
 
-Async<Reply> Groups::Run(Call call, TimePoint deadline) {
+Async<Reply> Groups::Run(Call call) {
+  DYNAMO_CHECK(call.deadline != kNoDeadline);
   if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
   if (call.keys.size() > kCallKeysMax || call.arguments.size() > kArgumentBytesMax) {
     co_return Fail({Errc::kTooLarge,
@@ -131,7 +128,7 @@ Async<Reply> Groups::Run(Call call, TimePoint deadline) {
   message.set_procedure(static_cast<uint32_t>(call.procedure));
   message.set_arguments(std::move(call.arguments));
   Sender& sender = Of(call.group).sender;
-  Reply reply = co_await sender.Run(std::move(message), deadline);
+  Reply reply = co_await sender.Run(std::move(message), call.deadline);
   if (call.returns_values && call.mode == peer::GroupCall::CHANGE) sender.OnValuesInReceipt();
   co_return reply;
 }
@@ -144,7 +141,7 @@ std::optional<Ballot> Groups::TermLed(const GroupId& id) const {
 
 Async<GroupState> Groups::Describe(GroupId id) {
   Call nothing{.group = id, .keys = {}, .mode = peer::GroupCall::READ};
-  const Reply read = co_await Run(std::move(nothing), shard_->Now() + 2 * Sender::kWithoutMajorityMax);
+  const Reply read = co_await Run(Until(shard_->Now() + 2 * Sender::kWithoutMajorityMax, std::move(nothing)));
   const Group& group = Of(id);
   const Ballot& term = group.context.highest_term();
   GroupState state{read ? term.node : NodeId{}, term.round, read ? "" : read.error().message};
@@ -217,7 +214,7 @@ Async<Result<std::unique_ptr<StorageScanner>>> Groups::OpenSnapshot(const GroupI
   // While nobody leads, each owner may expect another one to. A call ends that.
   Call nothing{.group = id, .keys = {}, .mode = peer::GroupCall::READ};
   Group& group = Of(id);
-  const Reply read = co_await Run(std::move(nothing), shard_->Now() + shard_->config->request_timeout);
+  const Reply read = co_await Run(Until(shard_->Now() + shard_->config->request_timeout, std::move(nothing)));
   if (!read) co_return Fail(read.error());
   co_return co_await group.OpenSnapshot();
 }
@@ -244,7 +241,7 @@ std::vector<GroupId> Groups::GroupsIn(ReplicaRange range) const {
 Async<Status> Groups::Settle(ReplicaRange range) {
   for (GroupId& id : GroupsIn(range)) {
     Call nothing{std::move(id), {}};
-    const Reply reply = co_await Run(std::move(nothing), shard_->Now() + shard_->config->request_timeout);
+    const Reply reply = co_await Run(Until(shard_->Now() + shard_->config->request_timeout, std::move(nothing)));
     if (!reply) co_return Fail(reply.error());
   }
   co_return Status{};

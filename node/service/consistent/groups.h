@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/env/async/job.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/service/consistent/catch_up.h"
 #include "node/service/consistent/group_context.h"
@@ -22,6 +23,8 @@ namespace dynamo::consistent {
 
 class Group;
 
+inline constexpr TimePoint kNoDeadline = TimePoint::max();
+
 struct Call {
   GroupId group;
   std::vector<KeyName> keys;  // All that the procedure reads, besides its range.
@@ -31,9 +34,15 @@ struct Call {
   // ones. A LEADER_READ is a READ that is not confirmed if the owners have just supported the leader, so only clocks
   // keep it from being stale.
   peer::GroupCall::Mode mode = peer::GroupCall::CHANGE;
-  bool returns_values = false;      // The reply may have a value that the change deletes.
-  std::optional<Range> range = {};  // The procedure gets the first page of its part in the group.
+  bool returns_values = false;       // The reply may have a value that the change deletes.
+  std::optional<Range> range = {};   // The procedure gets the first page of its part in the group.
+  TimePoint deadline = kNoDeadline;  // Groups::Run needs one.
 };
+
+inline Call Until(TimePoint deadline, Call call) {
+  call.deadline = deadline;
+  return call;
+}
 
 // All functions but the first two need a topology.
 class Groups {
@@ -50,7 +59,7 @@ class Groups {
   // Runs a call at the leader of its group, which must be of this shard. kTimeout: a change may still take effect.
   // After all other errors nothing was changed: kUnavailable (no majority), kOverloaded, kReadOnly, kTooLarge,
   // kInvalidArgument, kStorage, and those of the procedure.
-  Async<Reply> Run(Call call, TimePoint deadline);
+  Async<Reply> Run(Call call);
 
   // nullopt: this shard does not lead the group.
   std::optional<Ballot> TermLed(const GroupId& id) const;
@@ -91,9 +100,9 @@ class Groups {
   void Serve(NodeId from, peer::GroupRequest request, OnAnswer answer);
   Async<> ServeAtItsTopology(NodeId from, peer::GroupRequest request, OnAnswer answer);
   void OnNotices(NodeId from, peer::GroupNotices notices, PeerReply<peer::Done> reply);
-  Async<> KeepReviewing();
+  Async<Result<Duration>> ReviewAll();
   void OnSlowWork();
-  Async<> AnnounceBusyLeaders();
+  Async<Result<Duration>> AnnounceBusyLeaders();
 
   LocalShard* shard_;
   VoteBatches votes_;
@@ -101,9 +110,11 @@ class Groups {
   Notices notices_;
   CatchUps catch_ups_;
   std::set<std::string, std::less<>> types_;
-  std::optional<TimePoint> announces_until_;
+  TimePoint announces_until_;
   int64_t led_ = 0;                                   // This shard's part of the metric.
   std::map<GroupId, std::unique_ptr<Group>> groups_;  // Those that were used. None is ever removed.
+  Job reviewing_{shard_->env, [this] { return ReviewAll(); }};
+  Job announcing_{shard_->env, [this] { return AnnounceBusyLeaders(); }};
 };
 
 }  // namespace dynamo::consistent

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/check.h"
 #include "node/core/antientropy/leaf_range.h"
 #include "node/service/consistent/ranges.h"
 #include "node/service/replica/replica_calls.h"
@@ -150,7 +151,7 @@ Async<Status> Leader::Read(std::function<void()> before_run) {
 
 Async<Result<std::unique_ptr<StorageScanner>>> Leader::OpenSnapshot() {
   if (Status led = co_await Read(nullptr); !led) co_return Fail(std::move(led.error()));
-  if (term_ && !term_->caught_up()) co_await CatchUp(term_->ballot());
+  if (term_ && !term_->caught_up()) static_cast<void>(co_await CatchUp());
   // The confirmation of the read shows that the snapshot has nothing of a later leader (rule 7).
   const auto snapshot = std::make_shared<std::unique_ptr<StorageScanner>>();
   const Status confirmed = co_await Read([this, snapshot] {
@@ -188,6 +189,7 @@ Async<Status> Leader::ServeSome() {
     co_return Fail(Resigned());
   }
 
+  DYNAMO_CHECK(term_ && term_->ballot().node == shard_->self);  // Rule 5: no call runs before the opening is decided.
   StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(),
                                                !is_full && MajorityHasSpace(), group_->id.partition});
   const TimePoint began = shard_->Now();
@@ -385,8 +387,7 @@ Async<Result<std::optional<Bytes>>> Leader::FetchRange(Range range) {
 }
 
 Async<Result<Agreements>> Leader::AskStores(peer::GroupFetch fetch) {
-  if (++fetches_ >= shard_->config->fetches_before_catch_up && !std::exchange(catching_up_, true))
-    shard_->env.scope->Spawn(CatchUp(term_->ballot()));
+  if (++fetches_ >= shard_->config->fetches_before_catch_up && !catching_up_.running()) catching_up_.Wake();
   Round::Question question{{}, [this, fetch](TopologyVersion at) { return acceptor_->Fetch(fetch, at); }};
   *question.request.mutable_fetch() = std::move(fetch);
   const auto round = std::make_shared<Round>(group_, std::move(question));
@@ -409,11 +410,13 @@ Async<Result<Leader::Fetched>> Leader::Fetch(peer::GroupFetch fetch) {
   co_return outcome;
 }
 
-Async<> Leader::CatchUp(Ballot term) {
+Async<Result<Duration>> Leader::CatchUp() {
+  if (!term_) co_return Job::kUntilWoken;
+  const Ballot term = term_->ballot();
   const bool caught_up = co_await catch_ups_->Run(group_);
-  catching_up_ = false;
   fetches_ = 0;
   if (caught_up && term_ && term_->ballot() == term) term_->OnCaughtUp();
+  co_return Job::kUntilWoken;
 }
 
 // ---- Asking the owners

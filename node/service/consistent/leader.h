@@ -13,6 +13,7 @@
 
 #include "node/core/consistent/step_builder.h"
 #include "node/core/consistent/term.h"
+#include "node/env/async/job.h"
 #include "node/service/consistent/acceptor.h"
 #include "node/service/consistent/catch_up.h"
 #include "node/service/consistent/decided_objects.h"
@@ -74,7 +75,7 @@ class Leader {
   Async<Status> LoadRange(size_t place, LoadedObjects* loaded);
   // Makes this node's keys in the range current, through the key that it returns; nullopt: all.
   Async<Result<std::optional<Bytes>>> FetchRange(Range range);
-  Async<> CatchUp(Ballot term);
+  Async<Result<Duration>> CatchUp();
   Status CheckStillWanted(const WaitingCall& waiting) const;
   peer::GroupAnswer RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const;
   KeyName ReceiptOf(const peer::GroupCall& call) const;
@@ -93,7 +94,8 @@ class Leader {
   CatchUps* catch_ups_;
   std::deque<WaitingCall> queue_;
   std::optional<Term> term_;
-  bool busy_ = false, resigning_ = false, catching_up_ = false;
+  bool busy_ = false, resigning_ = false;
+  Job catching_up_{shard_->env, [this] { return CatchUp(); }};
   uint32_t fetches_ = 0;    // Since the last attempt to catch up.
   size_t room_wanted_ = 0;  // The last attempt to serve the first call has lacked so much room.
   std::shared_ptr<Round> deciding_;

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <optional>
 
-#include "node/core/paxos/proposer.h"
+#include "common/base/backoff.h"
+#include "common/base/check.h"
 
 namespace dynamo::consistent {
 namespace {
 
-constexpr Duration kPauseFirst = std::chrono::milliseconds(5), kPauseMax = std::chrono::milliseconds(100);
+constexpr Duration kPauseFirst = std::chrono::milliseconds(10), kPauseMax = std::chrono::milliseconds(100);
 
 // The last two are errors of responses that cannot be read.
 bool MayHaveRun(Errc code) { return code == Errc::kTimeout || code == Errc::kCorrupt || code == Errc::kInternal; }
@@ -88,7 +89,7 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
   const auto attempts = std::make_shared<Attempts>(shard_->env.scope, group_->NoMajority());
   const TimePoint began = shard_->Now(), patient_until = began + kWithoutMajorityMax;
   std::set<NodeId> asked;
-  for (uint32_t pauses = 0; !attempts->reply && shard_->Now() < deadline;) {
+  for (Backoff backoff(kPauseFirst, kPauseMax); !attempts->reply && shard_->Now() < deadline;) {
     if (std::exchange(attempts->must_defer, false)) {
       asked.clear();
       Defer(*call, attempts);
@@ -108,6 +109,7 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     if (const NodeId owner = may_succeed ? NextOwner(asked) : NodeId{}) {
       call->set_route(asked.empty() ? peer::GroupCall::FIND_LEADER : peer::GroupCall::TAKE_OVER);
       if (call->mode() == peer::GroupCall::CHANGE) call->set_floor(*waiting_.begin());
+      DYNAMO_CHECK(call->floor() <= call->count());  // Rule 9: a receipt keeps the reply that is waited for.
       asked.insert(owner);
       Attempt(owner, *call, deadline, attempts);
       continue;
@@ -120,7 +122,7 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     const bool may_give_up = attempts->had_no_effect() || (!may_succeed && call->mode() != peer::GroupCall::CHANGE);
     if (may_give_up && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
     asked.clear();
-    attempts->next_at = shard_->Now() + RetryDelay(++pauses, kPauseFirst, kPauseMax, shard_->env.random->rng());
+    attempts->next_at = shard_->Now() + backoff.NextJittered(shard_->env.random->rng());
   }
   if (!attempts->reply && shard_->Now() >= deadline && deadline < group_->BusyUntil(group_->ExpectedLeader()))
     attempts->error = {Errc::kOverloaded, "overload: large values or long-running requests delay the key's leader"};

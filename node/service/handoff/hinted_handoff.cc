@@ -60,37 +60,28 @@ struct HintedHandoff::Delivery {
   std::vector<NodeId> failed;  // Of `route.to`.
 };
 
+HintedHandoff::HintedHandoff(LocalShard* shard)
+    : shard_(shard), job_(shard->env, {{shard->config->hint_retry, kBackOffMax * shard->config->hint_retry}}, [this] {
+        return Turn();
+      }) {}
+
 void HintedHandoff::Wake(bool at_once) {
   // While deliveries fail, a new hint does not cut the back-off short.
-  if (at_once || idle_) wake_.Set();
+  at_once ? job_.Hurry() : job_.Wake();
 }
 
 void HintedHandoff::ReloadAll() {
   look_again_ = true;
-  wake_.Set();
+  job_.Hurry();
 }
 
-Async<> HintedHandoff::Run() {
-  int back_off = 1;
+Async<Result<Duration>> HintedHandoff::Turn() {
   // A stale volume must not send anything to other nodes.
-  while (shard_->serving) {
-    wake_ = Event(*shard_->env.scope);
-    if (!AnyDeliverable()) {
-      idle_ = true;
-      co_await wake_.Wait();
-      idle_ = false;
-      back_off = 1;
-      continue;
-    }
-    const bool all_looked_at = std::exchange(look_again_, false);
-    if (co_await DeliverAll()) {
-      back_off = 1;
-      continue;
-    }
-    look_again_ = look_again_ || all_looked_at;
-    const TimePoint next = shard_->Now() + shard_->config->hint_retry * back_off;
-    back_off = co_await WaitUntil(wake_, *shard_->env.clock, next) ? 1 : std::min(2 * back_off, kBackOffMax);
-  }
+  if (!shard_->serving || !AnyDeliverable()) co_return Job::kUntilWoken;
+  const bool all_looked_at = std::exchange(look_again_, false);
+  if (co_await DeliverAll()) co_return Job::kNoPause;
+  look_again_ = look_again_ || all_looked_at;
+  co_return Fail(Errc::kUnavailable, "some hints were not delivered");
 }
 
 bool HintedHandoff::AnyDeliverable() const {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/failure_log.h"
+#include "node/env/async/job.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
@@ -16,17 +17,16 @@ namespace dynamo {
 // RouteHint (core/replication/hint.h) decides where a hint goes.
 class HintedHandoff {
  public:
-  explicit HintedHandoff(LocalShard* shard) : shard_(shard), wake_(*shard->env.scope) {}
+  explicit HintedHandoff(LocalShard* shard);
 
-  // Ends with the shard's scope.
-  Async<> Run();
-  // A node came up, or there is a new hint.
+  // The shard has begun to serve, a node came up, or there is a new hint.
   void Wake(bool at_once);
   // Ownership may have changed: checks all hints again.
   void ReloadAll();
 
  private:
   struct Delivery;
+  Async<Result<Duration>> Turn();
   HintRoute RouteOf(const PlacedKey& key, NodeId owner) const;
   bool MayDeliver(NodeId owner) const;
   bool IsTried(NodeId owner) const;
@@ -48,8 +48,7 @@ class HintedHandoff {
   Async<bool> Conclude(const Delivery* delivery, ReapGeneration reap_generation);
 
   LocalShard* shard_;
-  Event wake_;
-  bool idle_ = false;          // Waiting, with nothing to deliver.
+  Job job_;
   bool look_again_ = true;     // All hints must be checked: ownership may have changed.
   std::set<NodeId> refusing_;  // Nodes that rejected a whole batch in this pass.
   FailureLog failures_{LogLevel::kError, "hints_not_read"};

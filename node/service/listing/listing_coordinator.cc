@@ -7,7 +7,7 @@
 
 #include "node/env/async/task_group.h"
 #include "node/protocol/names_messages.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {

@@ -9,7 +9,7 @@
 #include "node/protocol/names_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/base/sorted_reads.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {

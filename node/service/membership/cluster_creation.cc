@@ -99,7 +99,7 @@ Result<Topology> Draw(const CreateCluster& request, const std::vector<NodeInfo>&
   while (spec.ring_seed == 0) spec.ring_seed = random.Secret();
   spec.context_secret = DrawSecret(random);
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (!spec.sites.name.empty() && nodes[i].protocol_version < kSitesVersion)
+    if (!spec.sites.name.empty() && nodes[i].protocol_version < kRelease020Version)
       return Fail(Errc::kConflict, "create: the release of " + nodes[i].name + " has no sites; upgrade it first");
     const CreateMember& asked = request.members[i];
     Member member;
@@ -177,7 +177,7 @@ Async<Result<TopologyPtr>> ClusterCreation::Create(CreateCluster request) {
   if (Status valid = CheckRequest(request); !valid) co_return Fail(std::move(valid.error()));
   // A repeated request waits for the result of the first one.
   while (running_ == request.operation_id) {
-    co_await SleepUntil(*context_->env.scope, *context_->env.clock, context_->In(kPollForSameOperation));
+    co_await context_->env.Sleep(kPollForSameOperation);
   }
   if (context_->topology) co_return CreatedBefore(request);
   if (!running_.empty()) {

@@ -37,20 +37,16 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::vector<Member> newcomers = next.members;
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
   // A member that is down may be of an unknown release.
-  if (HasRedisKeys(next) && CheckMembersSupport(view, kRedisLivesVersion, "", UnknownRelease::kIgnored)) {
-    Status reads = CheckSupport(view, newcomers, kRedisLivesVersion, "the bucket type redis", UnknownRelease::kIgnored);
+  if (HasRedisKeys(next) && CheckMembersSupport(view, kRelease020Version, "", UnknownRelease::kIgnored)) {
+    Status reads = CheckSupport(view, newcomers, kRelease020Version, "the bucket type redis", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
   if (!next.sites.name.empty())
-    return CheckSupport(view, view.topology->sites.name.empty() ? next.members : newcomers, kSitesVersion, "a site");
-  if (HasTables(next)) {
-    Status orders = CheckSupport(view, HasTables(*view.topology) ? newcomers : next.members, kTransactionsVersion,
-                                 "the bucket type tables");
-    if (!orders) return orders;
-  }
+    return CheckSupport(view, view.topology->sites.name.empty() ? next.members : newcomers, kRelease020Version,
+                        "a site");
   if (next.HasConsistentTypes()) {
     Status votes = CheckSupport(view, view.topology->HasConsistentTypes() ? newcomers : next.members,
-                                kConsistentVersion, "a consistent bucket type");
+                                kRelease020Version, "a consistent bucket type");
     if (!votes) return votes;
   }
   if (!HasCrdts(next)) return {};

@@ -60,20 +60,18 @@ Async<> Gossip::ExchangeOnce(NodeId member) {
 // for a new round.
 Async<> Gossip::CatchUp() {
   const auto caught_up = caught_up_.emplace_back(std::make_shared<Event>(*context_->env.scope));
-  if (!std::exchange(catching_up_, true)) context_->env.scope->Spawn(CatchUpLoop());
+  catching_up_.Wake();
   co_await caught_up->Wait();
 }
 
-Async<> Gossip::CatchUpLoop() {
-  while (!caught_up_.empty()) {
-    const auto waiting = std::exchange(caught_up_, {});
-    TaskGroup exchanges(context_->env.scope);
-    for (const NodeId member : DrawMembers()) exchanges.Spawn(Exchange(member, /*introduce=*/false));
-    co_await exchanges.WaitAll();
-    co_await topology_->WaitStored();
-    for (const auto& caught_up : waiting) caught_up->Set();
-  }
-  catching_up_ = false;
+Async<Result<Duration>> Gossip::RunCatchUpRound() {
+  const auto waiting = std::exchange(caught_up_, {});
+  TaskGroup exchanges(context_->env.scope);
+  for (const NodeId member : DrawMembers()) exchanges.Spawn(Exchange(member, /*introduce=*/false));
+  co_await exchanges.WaitAll();
+  co_await topology_->WaitStored();
+  for (const auto& caught_up : waiting) caught_up->Set();
+  co_return Job::kUntilWoken;
 }
 
 Async<> Gossip::Announce(Bytes change) {

@@ -10,6 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "node/env/async/async.h"
+#include "node/env/async/job.h"
 #include "node/env/async/scope.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/membership/clock_check.h"
@@ -68,7 +69,7 @@ class Gossip {
   Async<> Exchange(PeerTarget target, bool introduce);
   Async<> Exchange(PeerTarget target, peer::Request first);
   Async<> ExchangeOnce(NodeId member);
-  Async<> CatchUpLoop();
+  Async<Result<Duration>> RunCatchUpRound();
   peer::Request NewRequest() const;
   // Returns the second request, if the other node lacks something.
   Async<std::optional<peer::Request>> OnReply(peer::GossipReply reply, TimePoint sent);
@@ -89,7 +90,7 @@ class Gossip {
   // Addresses that non-members have named since the last round: they may lead to a non-member again, and so on.
   std::set<std::string> tried_;
   std::vector<std::shared_ptr<Event>> caught_up_;  // Callers of CatchUp that wait for the next round.
-  bool catching_up_ = false;
+  Job catching_up_{context_->env, [this] { return RunCatchUpRound(); }};
 };
 
 // Cluster ids in messages: 16 bytes, or empty without a cluster. Malformed ids are decoded as no cluster.

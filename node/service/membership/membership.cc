@@ -19,21 +19,17 @@ Async<Status> Membership::Start() {
     updates_.Spread(context_.table.self());
     context_.Publish();
   }
-  Scope& scope = *context_.env.scope;
-  scope.Spawn(discovery_.Loop());
-  scope.Spawn(GossipLoop());
-  scope.Spawn(probes_.Loop());
+  discovery_.Start();
+  gossiping_.Wake(context_.Jittered(context_.config.gossip_interval));
+  probes_.Start();
   co_return Status();
 }
 
-Async<> Membership::GossipLoop() {
-  for (;;) {
-    co_await SleepUntil(*context_.env.scope, *context_.env.clock,
-                        context_.In(context_.Jittered(context_.config.gossip_interval)));
-    gossip_.WithRandomMember();
-    clocks_.Compare();
-    if (addresses_.changed()) co_await addresses_.Store();
-  }
+Async<Result<Duration>> Membership::GossipOnce() {
+  gossip_.WithRandomMember();
+  clocks_.Compare();
+  if (addresses_.changed()) co_await addresses_.Store();
+  co_return context_.Jittered(context_.config.gossip_interval);
 }
 
 void Membership::OnRequest(NodeId from, const peer::Request& request, Responder respond) {

@@ -16,6 +16,7 @@
 #include "common/base/result.h"
 #include "node/core/membership/member_table.h"
 #include "node/env/async/async.h"
+#include "node/env/async/job.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/env/seed_source.h"
 #include "node/env/shard_env.h"
@@ -87,7 +88,7 @@ class Membership {
   }
 
  private:
-  Async<> GossipLoop();
+  Async<Result<Duration>> GossipOnce();
 
   MembershipContext context_;
   PeerAddresses addresses_{&context_};
@@ -98,6 +99,7 @@ class Membership {
   Gossip gossip_;
   PeerDiscovery discovery_;
   ClusterCreation creation_{&context_, &probes_, &topology_, &gossip_};
+  Job gossiping_{context_.env, [this] { return GossipOnce(); }};
 };
 
 }  // namespace dynamo

@@ -1,29 +1,24 @@
 #include "node/service/membership/peer_discovery.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace dynamo {
 
-Async<> PeerDiscovery::Loop() {
-  const ShardEnv& env = context_->env;
-  const MembershipConfig& config = context_->config;
-  Duration back_off = config.seed_retry_min;
-  for (;;) {
-    // Seeds also help while a member is down: after many changes of addresses, two parts of the cluster may look for
-    // each other at the old ones.
-    if (context_->up_peers().empty() || (context_->misses_member() && IsSelected())) {
-      co_await TryAddresses();
-      back_off = std::min(back_off * 2, config.seed_retry_max);
-    } else {
-      back_off = config.seed_retry_min;
-    }
-    if (!introduced_ && !context_->up_peers().empty()) {
-      introduced_ = true;
-      gossip_->WithSeveralMembers(/*introduce=*/true);
-    }
-    co_await SleepUntil(*env.scope, *env.clock, context_->In(context_->Jittered(back_off)));
+Async<Result<Duration>> PeerDiscovery::Turn() {
+  Duration pause = context_->config.seed_retry_min;
+  // Seeds also help while a member is down: after many changes of addresses, two parts of the cluster may look for
+  // each other at the old ones.
+  if (context_->up_peers().empty() || (context_->misses_member() && IsSelected())) {
+    co_await TryAddresses();
+    pause = backoff_.Next();
+  } else {
+    backoff_.Reset();
   }
+  if (!introduced_ && !context_->up_peers().empty()) {
+    introduced_ = true;
+    gossip_->WithSeveralMembers(/*introduce=*/true);
+  }
+  co_return context_->Jittered(pause);
 }
 
 // Only a few members resolve the seeds at a time, since that may load a shared service such as the Kubernetes API.
@@ -44,7 +39,7 @@ Async<> PeerDiscovery::TryAddresses() {
     }
   }
   // Enough for a round trip to a live node.
-  co_await SleepUntil(*context_->env.scope, *context_->env.clock, context_->In(context_->config.seed_retry_min / 2));
+  co_await context_->env.Sleep(context_->config.seed_retry_min / 2);
 }
 
 }  // namespace dynamo

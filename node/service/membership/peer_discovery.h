@@ -1,6 +1,7 @@
 #pragma once
 
 #include "node/env/async/async.h"
+#include "node/env/async/job.h"
 #include "node/env/seed_source.h"
 #include "node/service/membership/gossip.h"
 #include "node/service/membership/membership_context.h"
@@ -17,9 +18,10 @@ class PeerDiscovery {
       : context_(context), addresses_(addresses), gossip_(gossip), seeds_(seeds) {}
 
   // Runs until the shard's Scope ends.
-  Async<> Loop();
+  void Start() { job_.Wake(); }
 
  private:
+  Async<Result<Duration>> Turn();
   bool IsSelected();
   Async<> TryAddresses();
 
@@ -28,6 +30,8 @@ class PeerDiscovery {
   Gossip* gossip_;
   SeedSource* seeds_;
   bool introduced_ = false;  // To several members since the start.
+  Backoff backoff_{2 * context_->config.seed_retry_min, context_->config.seed_retry_max};
+  Job job_{context_->env, [this] { return Turn(); }};
 };
 
 }  // namespace dynamo

@@ -57,19 +57,16 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
 
 }  // namespace
 
-Async<> Probes::Loop() {
+Async<Result<Duration>> Probes::Tick() {
   const ShardEnv& env = context_->env;
-  for (;;) {
-    Perform(context_->detector.Tick(env.clock->Now()));
-    AnnounceHealth();
-    NoteFullDisks();
-    context_->Refresh();
-    // A failed request may give the detector earlier work in the meantime, so do not sleep for long.
-    const TimePoint now = env.clock->Now();
-    const TimePoint latest = now + context_->config.failure_detector.probe_interval / 10;
-    co_await SleepUntil(*env.scope, *env.clock,
-                        std::clamp(context_->detector.NextWake(), now + Duration(1000), latest));
-  }
+  Perform(context_->detector.Tick(env.clock->Now()));
+  AnnounceHealth();
+  NoteFullDisks();
+  context_->Refresh();
+  // A failed request may give the detector earlier work in the meantime, so do not sleep for long.
+  const TimePoint now = env.clock->Now();
+  const TimePoint latest = now + context_->config.failure_detector.probe_interval / 10;
+  co_return std::clamp(context_->detector.NextWake(), now + Duration(1000), latest) - now;
 }
 
 // Nodes choose the owner that runs a key's commands by these flags. Probes alone would take a second for each member to

@@ -7,6 +7,7 @@
 #include "common/base/ids.h"
 #include "node/core/membership/failure_detector.h"
 #include "node/env/async/async.h"
+#include "node/env/async/job.h"
 #include "node/protocol/peer.pb.h"
 #include "node/service/membership/clock_check.h"
 #include "node/service/membership/member_updates.h"
@@ -23,7 +24,7 @@ class Probes {
       : context_(context), updates_(updates), clocks_(clocks) {}
 
   // Probes the other nodes until the shard's Scope ends.
-  Async<> Loop();
+  void Start() { job_.Wake(); }
 
   // Applies gossip updates that `from` sent.
   void OnUpdates(NodeId from, const EncodedUpdates& encoded);
@@ -37,6 +38,7 @@ class Probes {
   void HandlePingRequest(NodeId from, const peer::PingRequest& request, Responder respond);
 
  private:
+  Async<Result<Duration>> Tick();
   using Health = std::array<bool, 3>;
 
   // Tells the state of this node's disk and clock to each member that is up and may not know it.
@@ -55,6 +57,7 @@ class Probes {
   Health announced_{};
   std::vector<NodeId> told_;               // Up since they were sent `announced_`.
   std::map<NodeId, TimePoint> last_full_;  // When the disk of each node was last known to be full.
+  Job job_{context_->env, [this] { return Tick(); }};
 };
 
 }  // namespace dynamo

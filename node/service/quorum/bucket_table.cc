@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {

@@ -5,17 +5,17 @@
 
 namespace dynamo {
 
-ForwardedRequests::Admission ForwardedRequests::Begin(const RequestId& id, TimePoint now, TimePoint keep_until,
-                                                      Responder respond) {
-  if (Repeat(id, respond)) return Admission::kDuplicate;
+ForwardedRequests::Arrival ForwardedRequests::Begin(const RequestId& id, TimePoint now, TimePoint keep_until,
+                                                    Responder respond) {
+  if (Repeat(id, respond)) return Arrival::kDuplicate;
   Purge(now);
-  if (requests_.size() >= requests_max_) return Admission::kFull;
+  if (requests_.size() >= requests_max_) return Arrival::kFull;
   Entry& entry = requests_[id];
   entry.keep_until = keep_until;
   entry.end = awake_ + (keep_until - now) + kStretchMax;
   entry.waiting.push_back(std::move(respond));
   by_end_.insert({entry.end, id});
-  return Admission::kNew;
+  return Arrival::kNew;
 }
 
 bool ForwardedRequests::Repeat(const RequestId& id, const Responder& respond) {

@@ -18,7 +18,7 @@ class ForwardedRequests {
   explicit ForwardedRequests(size_t requests_max) : requests_max_(requests_max) {}
 
   using RequestId = std::pair<NodeId, uint64_t>;  // The forwarding node, and its number for the request.
-  enum class Admission : uint8_t { kNew, kDuplicate, kFull };
+  enum class Arrival : uint8_t { kNew, kDuplicate, kFull };
 
   // kNew: the caller runs the request and calls Finish. kDuplicate: `respond` gets the answer of the first request.
   // kFull: too many requests are in progress, and this one must be rejected.
@@ -26,7 +26,7 @@ class ForwardedRequests {
   // An entry is kept until a second after `keep_until`. Time without requests counts for one second at most, because
   // a process that was suspended reads frames that arrived long ago. At `requests_max` entries the requests that were
   // answered first are forgotten.
-  Admission Begin(const RequestId& id, TimePoint now, TimePoint keep_until, Responder respond);
+  Arrival Begin(const RequestId& id, TimePoint now, TimePoint keep_until, Responder respond);
   // Gives `respond` the answer of the first request. False: the request is not known.
   bool Repeat(const RequestId& id, const Responder& respond);
   // Answers the request and its duplicates.

@@ -6,7 +6,7 @@
 #include "node/core/values/encoded_value.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/read_repair.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -78,7 +78,7 @@ void GetOperation::Start() {
 }
 
 NodeId GetOperation::DataNode(const std::vector<NodeId>& owners) const {
-  const ChosenReplicas& replicas = plan_.replicas;
+  const PlanWithRole& replicas = plan_.replicas;
   // A fallback has only hints: the whole object comes from an owner.
   if (replicas.self && (!replicas.self_is_fallback_for || owners.empty())) return shard_->self;
   if (owners.empty()) return replicas.plan.targets.front().node;
@@ -360,7 +360,7 @@ void GetOperation::Hedge() {
   const NodeId self = shard_->self;
   hedge_ = 0;
   if (decided_.is_set() || !data_node_ || asked_[data_node_].whole) return;
-  if (!std::exchange(late_, true)) {
+  if (!std::exchange(whole_is_late_, true)) {
     // Its digest counts once another node has given the object, and shows that it does not hang.
     if (data_node_ != self) AskReplica(data_node_, Ask::kDigest);
     // A large object takes longer. The other replicas have reported its size.

@@ -24,7 +24,7 @@ struct GetPlan {
   bool notfound_ok = true;
   bool basic_quorum = false;
   TimePoint deadline;
-  ChosenReplicas replicas;
+  PlanWithRole replicas;
   ReadLimits limits = {};  // The read ends as soon as another node keeps its object back; see ReadState.
   // Of a key that MayBePatched: so many owners are awaited for a replica's timeout, if that is more than R. Then R
   // decides.
@@ -113,10 +113,10 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   SharedBytes digest_body_, whole_body_;
   ReapGeneration reap_generation_ = 0;  // The lowest of all joined objects.
   int outstanding_ = 0;
-  bool late_ = false;     // The first whole object is late.
-  bool awaited_ = false;  // The first whole object is also one to fetch.
-  NodeId data_node_;      // While it has not answered with the first whole object.
-  bool fetches_ = false;  // The first whole object has arrived, failed or is late: others may be fetched.
+  bool whole_is_late_ = false;  // The first whole object is late.
+  bool awaited_ = false;        // The first whole object is also one to fetch.
+  NodeId data_node_;            // While it has not answered with the first whole object.
+  bool fetches_ = false;        // The first whole object has arrived, failed or is late: others may be fetched.
   TimerId hedge_ = 0;
   NodeId large_at_;
   size_t withheld_bytes_ = 0;

@@ -14,13 +14,16 @@ namespace {
 
 Error BusyUntilDeadline() { return TimeoutBeforeWrite("the key was busy until the deadline"); }
 
-ReplicaReply ReplyOf(const Result<peer::Response>& response) {
+// On the wire, WrongEpoch and StaleGeneration each stand for two outcomes.
+ReplicaReply ReplyOf(const Result<peer::Response>& response, const ReplicaTarget& from, ReapGeneration sent_at) {
   using Kind = ReplicaReply::Kind;
   if (!response) return {response.error().code == Errc::kTimeout ? Kind::kTimedOut : Kind::kFailed};
   if (response->has_replica_stored()) return {response->replica_stored().durable() ? Kind::kDurable : Kind::kStored};
-  if (response->has_wrong_epoch()) return {Kind::kWrongEpoch, response->wrong_epoch().epoch()};
+  if (response->has_wrong_epoch())
+    return {from.fallback_for ? Kind::kLeaving : Kind::kOtherEpoch, response->wrong_epoch().epoch()};
   if (response->has_stale_generation()) {
-    return {Kind::kStaleGeneration, response->stale_generation().reap_generation()};
+    const ReapGeneration theirs = response->stale_generation().reap_generation();
+    return {theirs > sent_at ? Kind::kNewerGeneration : Kind::kNeedsWhole, theirs};
   }
   return {Kind::kFailed};
 }
@@ -80,7 +83,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
     op->delta_ = op->message_;
   if (op->task_.traits().at_first_owner) op->write_.PreferOwners();
   // A fallback would need the whole value for each change.
-  if (op->OwnsLarge()) {
+  if (op->StoresRecordsAsOwner()) {
     DeferUnneededFallbacks(op->task_.quorum, &op->replicas_.plan);
     op->write_.DeferUnneededFallbacks();
   }
@@ -179,7 +182,7 @@ void PutOperation::OnReply(const Send& request, const ReplicaReply& reply) {
 
 void PutOperation::OnResponse(const Send& request, const Result<peer::Response>& response) {
   if (!response && response.error().code == Errc::kReadOnly) no_space_ = response.error();
-  OnReply(request, ReplyOf(response));
+  OnReply(request, ReplyOf(response, request.to, reap_generation_));
 }
 
 void PutOperation::OnReady(const Send& request, bool ready) {
@@ -197,13 +200,13 @@ void PutOperation::PerformAll(const ReplicatedWrite::Actions& actions) {
 
 bool PutOperation::SendInBatch(const Send& request) {
   // Pending owners, which are not counted, must be sent the write first.
-  if (alone_ || !request.counted || request.uses_client_deadline || request.to.fallback_for) return false;
+  if (sends_unbatched_ || !request.counted || request.uses_client_deadline || request.to.fallback_for) return false;
   if (!shard_->write_batches.Takes(request.to.node, *message_, task_.deadline)) return false;
   auto done = [op = shared_from_this(), request](const Result<WriteBatches::Outcome>& stored) {
     if (!stored) return op->OnResponse(request, Fail(stored.error()));
     if (*stored == WriteBatches::Outcome::kStored) return op->OnReply(request, op->ReplyOfStored());
-    op->alone_ = true;
-    op->OnReady(request, /*ready=*/true);
+    op->sends_unbatched_ = true;
+    op->OnReply(request, {ReplicaReply::Kind::kNotBatched});
   };
   shard_->write_batches.Add(request.to.node, {task_.key, message_, reap_generation_, task_.sync, std::move(done)});
   return true;
@@ -259,7 +262,7 @@ Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::Rese
 
 Async<> PutOperation::Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::KeepHint action) {
   const KeyPtr key = op->task_.key;
-  if (op->OwnsLarge()) {
+  if (op->StoresRecordsAsOwner()) {
     const Status referred = co_await op->shard_->hint_writer.KeepReference(key, action.owner);
     if (!referred) op->shard_->hint_writer.LogHintNotKept(*key, action.owner, referred.error());
     co_return;

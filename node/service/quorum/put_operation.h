@@ -47,7 +47,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   Status Begin();
   // Whether this node stores the write as an owner of a large set or hash, which has one record for each element. Its
   // hints then refer to its object.
-  bool OwnsLarge() const {
+  bool StoresRecordsAsOwner() const {
     return new_version_->state.summary.has_records && !replicas_.self_is_fallback_for && !failed_here_;
   }
   WriteOwners OwnersNow() const;
@@ -87,7 +87,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   WriteTask task_;
   ReplicatedWrite write_;
   Event decided_;
-  ChosenReplicas replicas_;
+  PlanWithRole replicas_;
   std::optional<NewVersion> new_version_;
   SharedBytes message_;  // To all replicas.
   SharedBytes delta_;    // The first message, if that is an operation or a patch.
@@ -98,7 +98,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   std::vector<NodeId> stored_by_;  // Before the verdict.
   std::optional<Error> refused_;
   std::optional<Error> no_space_;  // Of a replica that has refused the write for that reason.
-  bool alone_ = false;             // No batch has stored it: it was refused, or had no company.
+  bool sends_unbatched_ = false;   // No batch has stored it: it was refused, or had no company.
   bool replan_ = false;
   bool failed_here_ = false;
   bool written_here_ = false;

@@ -62,7 +62,7 @@ Async<> RepairLater(LocalShard* shard, KeyPtr key, Bytes joined, ReapGeneration 
                     std::vector<ReplicaTarget> behind, KeptBytes::Share /*counts_joined*/) {
   const Result<KeyLocks::Guard> guard = co_await shard->comparisons.Acquire(key->position);
   if (!guard) co_return;
-  co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kOnTheWay);
+  co_await shard->env.Sleep(kOnTheWay);
   std::vector<ReplicaTarget> lacking;
   for (const ReplicaTarget& target : behind) {
     // A fallback keeps single operations, and a large hash only if a quorum needs it.

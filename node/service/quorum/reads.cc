@@ -8,7 +8,7 @@
 #include "node/core/values/encoded_value.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/quorum_errors.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -103,7 +103,7 @@ bool ComparesTheRest(LocalShard* shard, const OwnerCopy& copy, size_t owners_ask
 Async<> CompareTheRest(LocalShard* shard, GetPlan plan, std::vector<NodeId> asked, Hash128 digest) {
   std::vector<NodeId> rest;
   for (const ReplicaTarget& target : plan.replicas.plan.targets) {
-    const bool answers = !target.fallback_for && shard->Supports(target.node, kCopiesVersion);
+    const bool answers = !target.fallback_for && shard->Supports(target.node, kRelease020Version);
     if (answers && std::ranges::count(asked, target.node) == 0) rest.push_back(target.node);
   }
   if (rest.empty()) co_return;
@@ -201,7 +201,7 @@ Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
     const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };
     if (std::ranges::all_of(*others, covered)) co_return true;
     if (wait > kLastWaitForPatch || shard->store.read_only()) co_return false;
-    co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + wait);
+    co_await shard->env.Sleep(wait);
   }
 }
 

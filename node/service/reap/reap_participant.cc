@@ -151,7 +151,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::Remove(const ReapItems& it
     if (!key) co_return Fail(std::move(key.error()));
     objects.push_back({std::move(*key), object.digest});
   }
-  const Result<std::vector<Removal>> removed = co_await shard_->reaping.ReapAll(std::move(objects));
+  const Result<std::vector<Removal>> removed = co_await shard_->pruner.ReapAll(std::move(objects));
   if (!removed) co_return Fail(removed.error());
   std::vector<uint32_t> kept;
   for (uint32_t index = 0; index < removed->size(); ++index) {
@@ -159,7 +159,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::Remove(const ReapItems& it
   }
   for (const EntriesToPrune& vector : items.vectors) {
     const Result<KeyPtr> key = PlaceStorageKey(vector.storage_key, shard_->topology());
-    const Status pruned = key ? co_await shard_->reaping.PruneVector(*key, vector.entries) : Status{};
+    const Status pruned = key ? co_await shard_->pruner.PruneVector(*key, vector.entries) : Status{};
     if (!pruned) co_return Fail(pruned.error());
   }
   co_return kept;

@@ -9,7 +9,7 @@
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -102,20 +102,24 @@ Async<Result<ReapGeneration>> Reaper::AskGeneration(PartitionId partition, NodeI
       if (!state && state.error().code == Errc::kUnsupported) co_return 0;
     }
     if (shard_->removed() || shard_->rolled_back) co_return Fail(shard_->WhyNotServing());
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kAskAgain);
+    co_await shard_->env.Sleep(kAskAgain);
   }
 }
 
 // ---- Leading rounds
 
-Async<> Reaper::Run() {
+void Reaper::Start() {
+  if (IsOn(*shard_->config)) job_.Wake(DrawPause());
+}
+
+Duration Reaper::DrawPause() {
   const Duration interval = shard_->config->reap_interval;
-  if (!IsOn(*shard_->config)) co_return;
-  while (shard_->serving) {
-    const Duration pause = interval / 2 + Duration(shard_->env.random->rng().Between(0, interval.count()));
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + pause);
-    co_await ReapAll();
-  }
+  return interval / 2 + Duration(shard_->env.random->rng().Between(0, interval.count()));
+}
+
+Async<Result<Duration>> Reaper::Turn() {
+  co_await ReapAll();
+  co_return shard_->serving ? DrawPause() : Job::kUntilWoken;
 }
 
 bool Reaper::MayBegin() const {

@@ -10,6 +10,7 @@
 
 #include "node/core/reap/items.h"
 #include "node/core/reap/round.h"
+#include "node/env/async/job.h"
 #include "node/service/background/throttle.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/reap/reap_participant.h"
@@ -24,8 +25,8 @@ class Reaper {
 
   // Called before this shard serves: asks other members for the reap generations that a new volume lacks.
   Async<Status> LearnGenerations();
-  // Ends with the shard's scope. Needs a topology, as all below.
-  Async<> Run();
+  // Call it once the shard serves. Needs a topology, as all below.
+  void Start();
   // Whether rounds are possible: all members are up, and none joins or leaves.
   bool MayBegin() const;
   // Removes these items at all owners where they are the same. The first owner calls it. False: nothing was removed.
@@ -55,6 +56,8 @@ class Reaper {
   void SearchAgain() { quiet_.clear(); }
 
  private:
+  Duration DrawPause();
+  Async<Result<Duration>> Turn();
   Async<> ReapAll();
   // Runs rounds until the tree has nothing left that is worth reaping.
   Async<> ReapTree(ReplicaRange tree);
@@ -78,6 +81,7 @@ class Reaper {
   TopologyVersion quiet_at_;             // With another topology, trees may have other objects.
   PartitionId next_ = 0;                 // Where the next search begins.
   std::map<ReplicaRange, Bytes> go_on_;  // Where the next search in a tree begins; empty: at its start.
+  Job job_{shard_->env, [this] { return Turn(); }};
 };
 
 }  // namespace dynamo

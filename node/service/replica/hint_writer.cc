@@ -6,8 +6,8 @@
 #include <iterator>
 
 #include "node/service/base/sorted_reads.h"
+#include "node/service/records/key_properties.h"
 #include "node/service/replica/local_shard.h"
-#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 

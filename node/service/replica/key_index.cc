@@ -9,7 +9,7 @@
 #include "node/core/version/ordered_bucket.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/membership/node_identity.h"
-#include "node/service/values/stored/expiry_notes.h"
+#include "node/service/records/expiry_notes.h"
 
 namespace dynamo {
 namespace {
@@ -98,7 +98,7 @@ Async<> KeyIndex::Run(std::function<Async<Status>(PartitionId)> prepare) {
       written_.clear();
     }
     if (incomplete_ == 0) break;
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kCollectAgainAfter);
+    co_await shard_->env.Sleep(kCollectAgainAfter);
   }
   if (to_collect > 0) {
     shard_->env.log.Info("names_collected shard={} partitions={}", shard_->env.link->self(), to_collect);
@@ -165,7 +165,7 @@ Async<> KeyIndex::DeleteOlder() {
       begin = page->back().key;
       co_await throttle_.Spend(BytesOf(*page));
     } else {
-      co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kCollectAgainAfter);
+      co_await shard_->env.Sleep(kCollectAgainAfter);
     }
   }
 }

@@ -8,9 +8,9 @@
 #include "node/service/replica/hint_writer.h"
 #include "node/service/replica/key_index.h"
 #include "node/service/replica/lost_objects.h"
+#include "node/service/replica/object_pruner.h"
 #include "node/service/replica/patch_queues.h"
 #include "node/service/replica/read_batches.h"
-#include "node/service/replica/reaping.h"
 #include "node/service/replica/replica.h"
 #include "node/service/replica/shard_clock.h"
 #include "node/service/replica/write_batches.h"
@@ -41,7 +41,7 @@ class LocalShard : public ShardContext {
   LocalStore store{this};
   Replica replica{this};
   HintWriter hint_writer{this};
-  Reaping reaping{this};
+  ObjectPruner pruner{this};
 
   Peers peers{this};
   PeerHandlers peer_handlers;

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "node/env/space_need.h"
+#include "node/service/records/expiry_notes.h"
+#include "node/service/records/headless_records.h"
 #include "node/service/replica/local_shard.h"
-#include "node/service/values/stored/expiry_notes.h"
-#include "node/service/values/stored/headless_records.h"
 
 namespace dynamo {
 
@@ -28,7 +28,7 @@ void LocalStore::StartBackgroundWork() {
 
 void LocalStore::CheckLocked(const PlacedKey& key) const { DYNAMO_CHECK(locks_.IsHeld(key.position)); }
 
-Async<Result<LocalStore::Admission>> LocalStore::Admit(KeyPtr key, ReapGeneration reap_generation, Writes writes) {
+Async<Result<LocalStore::LockedWrite>> LocalStore::Admit(KeyPtr key, ReapGeneration reap_generation, Writes writes) {
   const Status raised = co_await shard_->generations.Raise(key->partition, reap_generation);
   if (!raised) co_return Fail(raised.error());
   Result<KeyLocks::Guard> guard = co_await locks_.Acquire(key->position);
@@ -37,7 +37,7 @@ Async<Result<LocalStore::Admission>> LocalStore::Admit(KeyPtr key, ReapGeneratio
                                          : shard_->generations.WritingObject(key->partition);
   if (Status admitted = shard_->generations.Admit(key->partition, reap_generation); !admitted)
     co_return Fail(std::move(admitted.error()));
-  co_return Admission{std::move(*guard), std::move(writing)};
+  co_return LockedWrite{std::move(*guard), std::move(writing)};
 }
 
 // ---- Reads

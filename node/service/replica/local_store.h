@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "common/base/failure_log.h"
+#include "node/service/records/discarded_records.h"
+#include "node/service/records/records.h"
 #include "node/service/replica/reap_generations.h"
-#include "node/service/values/stored/discarded_records.h"
-#include "node/service/values/stored/records.h"
 
 namespace dynamo {
 
@@ -36,13 +36,13 @@ class LocalStore {
   Async<Result<KeyLocks::Guard>> Lock(const KeyPtr& key) { return locks_.Acquire(key->position); }
   KeyLocks& locks() { return locks_; }
   // Held by a write from another node until the write is visible.
-  struct Admission {
+  struct LockedWrite {
     KeyLocks::Guard guard;
     ReapGenerations::Writing writing;
   };
   enum class Writes : uint8_t { kObject, kHint };
   // kConflict: the object was read at an older reap generation than this node's.
-  Async<Result<Admission>> Admit(KeyPtr key, ReapGeneration reap_generation, Writes writes);
+  Async<Result<LockedWrite>> Admit(KeyPtr key, ReapGeneration reap_generation, Writes writes);
 
   // ---- Reads, without hints. kCorrupt: the object fails its checksum.
   ObjectCache& cache() { return cache_; }

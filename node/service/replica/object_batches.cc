@@ -72,7 +72,7 @@ Async<> SendGroup(LocalShard* shard, NodeId owner, const std::vector<SentObject>
 }
 
 Async<std::vector<Status>> StoreHere(LocalShard* shard, std::vector<SentObject> objects, Caching caching, bool sync) {
-  std::vector<Status> merged = co_await MergeAll(shard, std::move(objects), caching);
+  std::vector<Status> merged = co_await MergeInBatches(shard, std::move(objects), caching);
   if (!sync) co_return merged;
   const Status synced = co_await shard->store.SyncAll();
   if (!synced) co_return std::vector<Status>(merged.size(), synced);

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/service/base/typed_call.h"
-#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/batched_merge.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {

@@ -14,7 +14,7 @@ std::optional<std::vector<NodeId>> ReadBatches::Choose(const std::vector<Replica
   if (count == 0) return others;
   others.reserve(targets.size());
   for (const ReplicaTarget& target : targets) {
-    if (target.node != shard_->self && !target.fallback_for && shard_->Supports(target.node, kCopiesVersion)) {
+    if (target.node != shard_->self && !target.fallback_for && shard_->Supports(target.node, kRelease020Version)) {
       others.push_back(target.node);
     }
   }

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "node/core/replication/local_state.h"
+#include "node/service/records/key_properties.h"
 #include "node/service/replica/local_shard.h"
-#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 
@@ -146,9 +146,9 @@ Async<Status> Replica::Merge(KeyPtr key, Bytes object, ReapGeneration reap_gener
 }
 
 Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
-  if (shard_->reaping.WasPruned(*key)) {
+  if (shard_->pruner.WasPruned(*key)) {
     Result<Object> incoming = DecodeObject(object);
-    if (incoming) object = EncodeObject(shard_->reaping.WithoutPrunedVclockEntries(*key, std::move(*incoming)));
+    if (incoming) object = EncodeObject(shard_->pruner.WithoutPrunedVclockEntries(*key, std::move(*incoming)));
   }
   Result<ObjectHeader> header = DecodeValueHeader(object);
   if (!header) co_return Fail(std::move(header.error()));
@@ -221,8 +221,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   if (!known || !Dominates(*known, header)) {
     const bool has_base = IsPatchableHead(*stored) && DigestOf(*stored) == decoded->before;
     const bool has_pruned_entries =
-        shard_->reaping.WithoutPrunedVclockEntries(*key, std::move(decoded->head)).vclock.size() !=
-        header.vclock.size();
+        shard_->pruner.WithoutPrunedVclockEntries(*key, std::move(decoded->head)).vclock.size() != header.vclock.size();
     if (!has_base || has_pruned_entries) co_return Patched::kNeedsWhole;
     const Result<bool> complete = co_await HasRecordsOf(shard_->env.storage, key, *std::move(stored));
     if (!complete) co_return Fail(complete.error());

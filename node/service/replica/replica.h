@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "node/core/replication/chosen_replicas.h"
+#include "node/core/replication/own_role.h"
 #include "node/service/replica/local_store.h"
 
 namespace dynamo {

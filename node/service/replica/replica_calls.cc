@@ -8,8 +8,8 @@
 
 namespace dynamo {
 
-ChosenReplicas ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
-                              const std::set<NodeId>& unavailable) {
+PlanWithRole ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
+                            const std::set<NodeId>& unavailable) {
   const auto is_up = [&](NodeId node) { return shard.IsUp(node) && !unavailable.contains(node); };
   return WithOwnRole(PlanReplicas(list, sloppy, is_up), shard.self);
 }

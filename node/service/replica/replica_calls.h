@@ -16,8 +16,8 @@ struct ObjectAtGeneration {
 };
 
 // As PlanReplicas over the nodes that are up, without those in `unavailable`, which this request found unreachable.
-ChosenReplicas ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
-                              const std::set<NodeId>& unavailable);
+PlanWithRole ChooseReplicas(const ShardContext& shard, const PreferenceList& list, bool sloppy,
+                            const std::set<NodeId>& unavailable);
 
 // When a replica sends the digest instead of the object that it is asked for.
 struct ReadLimits {

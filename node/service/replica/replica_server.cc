@@ -72,6 +72,11 @@ SharedBytes EncodeStale(PartitionId partition, ReapGeneration generation) {
   return EncodeResponse(response);
 }
 
+// On the wire, it is a StaleGeneration with the sender's own generation.
+SharedBytes EncodeNeedsWhole(PartitionId partition, ReapGeneration of_sender) {
+  return EncodeStale(partition, of_sender);
+}
+
 }  // namespace
 
 Status CheckSentToOwner(ShardContext* shard, const PlacedKey& key, uint64_t epoch) {
@@ -156,7 +161,7 @@ Async<> ReplicaServer::Put(KeyPtr key, peer::ReplicaPut put, Responder respond) 
   // The coordinator then reads the object again, and sends all of it, which a full disk would refuse.
   if (stored == Replica::Patched::kNeedsWhole) {
     const Status space = co_await shard_->store.CheckSpace();
-    co_return respond(space ? EncodeStale(key->partition, reap_generation) : EncodeFailure(space.error()));
+    co_return respond(space ? EncodeNeedsWhole(key->partition, reap_generation) : EncodeFailure(space.error()));
   }
   if (!stored && stored.error().code == Errc::kConflict) {
     // This node may be adopting the next generation: one that reads again with it is not rejected again.

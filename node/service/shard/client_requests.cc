@@ -9,8 +9,8 @@
 #include "node/protocol/error_text.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/reads.h"
+#include "node/service/records/key_properties.h"
 #include "node/service/replica/replica_calls.h"
-#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -126,7 +126,7 @@ Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
 Async<Result<BucketProperties>> ClientRequests::GetProperties(std::string type, std::string bucket) {
   if (!shard_->context().has_topology()) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster");
   co_await shard_->context().FetchTopologyIfTypeUnknown({type, bucket, {}});
-  Result<BucketProperties> properties = shard_->coordinator().PropertiesOf(type, bucket);
+  Result<BucketProperties> properties = shard_->router().PropertiesOf(type, bucket);
   if (properties) properties->site_state = shard_->context().sites().StateOf(type);
   co_return properties;
 }
@@ -153,7 +153,7 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (!speak && change.allow_mult == now->allow_mult) change.allow_mult.reset();
   if (change.reset && !change.allow_mult) {
     // Objects that older releases cannot read may stay behind: new members must be told as long as the cluster lives.
-    BucketMap others = shard_->coordinator().buckets();
+    BucketMap others = shard_->router().buckets();
     const bool used = UsesAllowMult(others);
     others.erase({type, bucket});
     if (used && !UsesAllowMult(others)) change.allow_mult = AllowMultOf(*here.TypeOf({type, bucket, {}}));

@@ -45,7 +45,7 @@ void ForwardServer::Reject(NodeId from, TimePoint deadline, const peer::Request&
   const ForwardedRequests::RequestId id{from, NumberOf(request)};
   const TimePoint now = shard_->Now();
   const TimePoint keep_until = std::max(deadline, now + shard_->config->request_id_retention);
-  if (id.second != 0 && rejected_.Begin(id, now, keep_until, respond) == ForwardedRequests::Admission::kNew) {
+  if (id.second != 0 && rejected_.Begin(id, now, keep_until, respond) == ForwardedRequests::Arrival::kNew) {
     return rejected_.Finish(id, std::move(answer));
   }
   respond(std::move(answer));
@@ -72,11 +72,11 @@ void ForwardServer::OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer:
   const ForwardedRequests::RequestId id{from, number};
   const TimePoint keep_until = std::max(deadline, now + shard_->config->request_id_retention);
   switch (requests_.Begin(id, now, keep_until, respond)) {
-    case ForwardedRequests::Admission::kDuplicate: return;
-    case ForwardedRequests::Admission::kFull:
+    case ForwardedRequests::Arrival::kDuplicate: return;
+    case ForwardedRequests::Arrival::kFull:
       shard_->metrics->shed.Add();
       return respond(EncodeFailure({Errc::kOverloaded, "overload: too many forwarded requests in progress"}));
-    case ForwardedRequests::Admission::kNew: break;
+    case ForwardedRequests::Arrival::kNew: break;
   }
   // The age may be a difference of the clocks, which must take little of the write's time.
   const Duration age_max = request.by_receivers_clock() ? (deadline - now) * 3 / 4 : (deadline - now) / 10;

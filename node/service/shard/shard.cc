@@ -15,10 +15,10 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
              const std::vector<std::unique_ptr<Shard>>* shards)
     : context_(std::move(env), config, metrics),
       object_batches_(&context_, &context_.peer_handlers),
-      coordinator_(&context_),
+      router_(&context_),
       anti_entropy_(&context_, &context_.peer_handlers),
       groups_(&context_, &anti_entropy_),
-      values_(&context_, &coordinator_, &groups_, &reaper_),
+      values_(&context_, &router_, &groups_, &reaper_),
       handoff_(&context_),
       transfer_(&context_, &anti_entropy_.trees(), &groups_, &context_.peer_handlers),
       unowned_(&context_, &transfer_.source()),
@@ -29,7 +29,7 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
           &context_, &context_.peer_handlers, [shards](ShardIndex index) { return &(*shards)[index]->names_server(); },
           [this](std::string type) { return groups_.AwaitMerges(std::move(type)); }),
       listings_(&context_, &names_server_),
-      restores_(&context_, &coordinator_, &values_, &context_.peer_handlers,
+      restores_(&context_, &router_, &values_, &context_.peer_handlers,
                 [shards](ShardIndex index) { return &(*shards)[index]->restores(); }),
       replica_server_(&context_),
       forward_server_(&context_, &values_),
@@ -40,7 +40,7 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
   context_.env.transport->SetHandler(&peer_requests_);
   context_.hides_siblings = [this](const ObjectKey& key) {
     const BucketType* type = context_.TypeOf(key);
-    return type != nullptr && HidesSiblings(*type, coordinator_.buckets(), context_.config->buckets_max, key);
+    return type != nullptr && HidesSiblings(*type, router_.buckets(), context_.config->buckets_max, key);
   };
   context_.peers.OnAlive([this](NodeId peer) {
     if (reports_.on_sign) reports_.on_sign(peer, true);
@@ -86,7 +86,7 @@ void Shard::SetSelf(NodeId self) {
 
 void Shard::SetBuckets(std::shared_ptr<const BucketMap> buckets) {
   if (UsesAllowMult(*buckets)) reaper_.SearchAgain();
-  coordinator_.SetBuckets(std::move(buckets));
+  router_.SetBuckets(std::move(buckets));
 }
 
 void Shard::OnView(ClusterViewPtr view) {
@@ -153,7 +153,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->context_.env.log.Error("shard_not_loaded shard={} error={}", shard->context_.env.link->self(),
                                   shard->load_status_.error().message);
     shard->loaded_.Set();
-    co_await SleepUntil(*shard->context_.env.scope, *shard->context_.env.clock, shard->context_.Now() + kLoadRetry);
+    co_await shard->context_.env.Sleep(kLoadRetry);
   }
   if (shard->context_.rolled_back) {
     shard->context_.env.log.Error("shard_not_serving shard={} reason=volume_rolled_back",
@@ -161,12 +161,12 @@ Async<> Shard::LoadAndServe(Shard* shard) {
   } else {
     shard->context_.serving = true;
     shard->context_.hybrid_clock.SetBackIfAhead(shard->context_.env.clock->WallNow());
-    shard->context_.env.scope->Spawn(shard->handoff_.Run());
-    shard->context_.env.scope->Spawn(shard->anti_entropy_.Run());
-    shard->context_.env.scope->Spawn(shard->transfer_.Run());
-    shard->context_.env.scope->Spawn(shard->unowned_.Run());
-    shard->context_.env.scope->Spawn(shard->reaper_.Run());
-    shard->context_.env.scope->Spawn(shard->values_.Run());
+    shard->handoff_.Wake(/*at_once=*/true);
+    shard->anti_entropy_.Start();
+    shard->transfer_.Start();
+    shard->unowned_.Start();
+    shard->reaper_.Start();
+    shard->values_.Start();
     shard->context_.store.StartBackgroundWork();
     shard->ReportHintsSoon();
     if (shard->reports_.on_serving) shard->reports_.on_serving();

@@ -41,7 +41,7 @@ class Shard {
   Async<Status> WaitLoaded();
 
   LocalShard& context() { return context_; }
-  Coordinator& coordinator() { return coordinator_; }
+  Router& router() { return router_; }
   Values& values() { return values_; }
   ListingCoordinator& listings() { return listings_; }
   NamesServer& names_server() { return names_server_; }
@@ -75,7 +75,7 @@ class Shard {
 
   LocalShard context_;
   ObjectBatches object_batches_;
-  Coordinator coordinator_;
+  Router router_;
   AntiEntropy anti_entropy_;
   consistent::Groups groups_;
   Values values_;

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "node/service/base/replica_range.h"
 #include "node/service/replica/local_shard.h"
 
 namespace dynamo {
@@ -36,9 +37,6 @@ const PreferenceList& PreferenceListOf(ShardContext& shard, const SharedRange& r
 Status CheckOwnsShared(ShardContext& shard, const SharedRange& range);
 // kConflict: the type's data must not cross to or from the site.
 Status CheckFlows(const ShardContext& shard, const std::string& type, const std::string& site);
-inline Async<> Pause(ShardContext* shard, Duration time) {
-  return SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + time);
-}
 
 class SiteLinks {
  public:

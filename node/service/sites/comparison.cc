@@ -151,7 +151,7 @@ Async<Status> SiteComparison::SendOffer() {
   constexpr Duration kChangesArriveWithin = std::chrono::seconds(1);
   const Status done = co_await OfferOnce(/*again=*/true);
   if (!done || offered_.empty()) co_return done;
-  co_await Pause(shard_, kChangesArriveWithin);
+  co_await shard_->env.Sleep(kChangesArriveWithin);
   co_return co_await OfferOnce(/*again=*/false);
 }
 

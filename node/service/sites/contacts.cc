@@ -3,7 +3,7 @@
 #include "common/base/site_name.h"
 #include "common/base/text.h"
 #include "node/protocol/protocol_versions.h"
-#include "node/service/values/stored/key_properties.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -66,7 +66,7 @@ Async<> SiteContacts::KeepGreeting(std::string site) {
       failures.Failed(shard_->env.log, shard_->Now(),
                       fmt::format("site={} error={}", site, Quoted(outcome.error().message)));
     }
-    co_await Pause(shard_, kGreetEvery);
+    co_await shard_->env.Sleep(kGreetEvery);
   }
   contact = {};
 }
@@ -156,8 +156,8 @@ bool SiteContacts::IsSeeded(const std::string& type) {
 }
 
 uint64_t SiteContacts::HashOfAllowMult(const std::string& type) const {
-  const BucketMap& buckets = coordinator_->buckets();
-  const bool of_type = coordinator_->PropertiesOf(type, "")->allow_mult;
+  const BucketMap& buckets = router_->buckets();
+  const bool of_type = router_->PropertiesOf(type, "")->allow_mult;
   uint64_t hash = of_type ? 1 : 0;
   for (auto bucket = buckets.lower_bound({type, ""}); bucket != buckets.end() && bucket->first.first == type;
        ++bucket) {
@@ -191,7 +191,7 @@ Async<Result<peer::SiteState>> SiteContacts::StateFor(std::string site) {
   state->set_running_for(AgeOf(started_, shard_->Now()));
   state->set_wall_us(shard_->CorrectedWallTime());
   uint32_t version = kProtocolVersions.newest;
-  while (version > kSitesVersion && !CheckMembersSupport(*shard_->view(), version, "")) --version;
+  while (version > kRelease020Version && !CheckMembersSupport(*shard_->view(), version, "")) --version;
   state->set_protocol_version(version);
   for (const std::string& name : topology.sites.TypesWith(site)) {
     const Sharing& sharing = topology.sites.types.at(name);

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "node/env/handler/site_handler.h"
-#include "node/service/quorum/coordinator.h"
+#include "node/service/quorum/router.h"
 #include "node/service/sites/lag_watch.h"
 
 namespace dynamo {
@@ -11,8 +11,8 @@ namespace dynamo {
 class SiteContacts : public SiteHandler {
  public:
   // Both are those of shard 0, and outlive it.
-  SiteContacts(ShardSites* sites, const Coordinator* coordinator)
-      : sites_(sites), shard_(sites->shard), coordinator_(coordinator), lags_(sites) {}
+  SiteContacts(ShardSites* sites, const Router* router)
+      : sites_(sites), shard_(sites->shard), router_(router), lags_(sites) {}
 
   // Starts the loops for sites that are new.
   void OnTopology();
@@ -45,7 +45,7 @@ class SiteContacts : public SiteHandler {
 
   ShardSites* sites_;
   LocalShard* shard_;
-  const Coordinator* coordinator_;
+  const Router* router_;
   LagWatch lags_;
   const TimePoint started_ = shard_->Now();
   bool watches_ = false;

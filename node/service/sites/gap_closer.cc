@@ -6,7 +6,7 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kComparisonsAtOnce = 8, kQuestionsAtOnce = 16;
-constexpr Duration kLookForGaps = std::chrono::milliseconds(250), kLongestSetback = std::chrono::seconds(16);
+constexpr Duration kLookForGaps = std::chrono::milliseconds(250);
 // Bounds the messages of a shard that has gaps in many types.
 constexpr Duration kTimeForAQuestion = std::chrono::milliseconds(2);
 
@@ -36,7 +36,7 @@ Async<> GapCloser::KeepComparing(SiteSender* sender) {
   TaskGroup running(shard_->env.scope);
   Setbacks setbacks;
   for (TimePoint scheduled = shard_->Now() + Duration(rng.Between(interval.count() / 2, interval.count()));;) {
-    co_await Pause(shard_, kLookForGaps);
+    co_await shard_->env.Sleep(kLookForGaps);
     if (shard_->Now() >= scheduled) {
       scheduled = shard_->Now() + interval;
       sender->OpenAllGaps(kNoneMissing);
@@ -68,14 +68,14 @@ Async<> GapCloser::Compare(SiteSender* sender, SharedRange range, Setbacks* setb
     compared = co_await comparison.Run();
     compared ? sender->gaps().OnCompared(range, began) : sender->OnFailure(compared.error());
   }
-  const Duration wait = std::clamp(2 * (*setbacks)[range].wait, kLookForGaps, kLongestSetback);
-  (*setbacks)[range] = {shard_->Now() + wait, wait};
+  Setback& setback = (*setbacks)[range];
+  setback.until = shard_->Now() + setback.backoff.Next();
   if (compared) setbacks->erase(range);
 }
 
 Async<> GapCloser::KeepAsking(SiteSender* sender) {
   for (int64_t asked = 0;;) {
-    co_await Pause(shard_, kLookForGaps + std::exchange(asked, 0) * kTimeForAQuestion);
+    co_await shard_->env.Sleep(kLookForGaps + std::exchange(asked, 0) * kTimeForAQuestion);
     if (!parts_.links->reachable.contains(sender->site())) continue;
     TaskGroup asking(shard_->env.scope);
     const auto open = sender->gaps().open();

@@ -2,6 +2,7 @@
 // has, so one comparison closes the gaps of all.
 #pragma once
 
+#include "common/base/backoff.h"
 #include "node/service/sites/comparison.h"
 
 namespace dynamo {
@@ -21,7 +22,7 @@ class GapCloser {
  private:
   struct Setback {
     TimePoint until;
-    Duration wait{0};
+    Backoff backoff{std::chrono::milliseconds(250), std::chrono::seconds(16)};
   };
   using Setbacks = std::map<SharedRange, Setback>;
 

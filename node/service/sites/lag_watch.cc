@@ -49,7 +49,7 @@ Async<> LagWatch::Run() {
     co_await Refresh(/*of_all=*/false);
     SetMetrics(asked);
     if (round % kStoredEvery == 0) co_await Store();
-    co_await Pause(shard_, std::chrono::seconds(1));
+    co_await shard_->env.Sleep(std::chrono::seconds(1));
   }
 }
 

@@ -1,10 +1,11 @@
 #include "node/service/sites/receiver.h"
 
+#include "common/base/check.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/values/key_text.h"
 #include "node/env/async/task_group.h"
+#include "node/service/records/key_properties.h"
 #include "node/service/replica/object_batches.h"
-#include "node/service/values/stored/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -59,7 +60,7 @@ Status SiteReceiver::Admit(const std::string& site, const Arrival& arrival) cons
 Async<Result<peer::SiteLacks>> SiteReceiver::Store(std::string site, std::vector<Arrival> arrivals) {
   Result<KeyLocks::Guard> turn;
   if (std::ranges::any_of(arrivals, [](const Arrival& each) { return each.object.parts_size() > kFewOperations; }))
-    turn = co_await turns_.Acquire(Hash128());
+    turn = co_await turns_.Lock();
   if (!turn) co_return Fail(turn.error());
   peer::SiteLacks lacks;
   for (auto arrival = arrivals.begin(); arrival != arrivals.end();) {
@@ -71,6 +72,7 @@ Async<Result<peer::SiteLacks>> SiteReceiver::Store(std::string site, std::vector
       }
       // Rule 6: the reap generation is that of the instant of the admission.
       const KeyPtr& key = arrival->key;
+      DYNAMO_CHECK(arrival->object.proved() >= shard_->generations.ProofOf(key->partition, site).needed);
       for (Bytes& part : *arrival->object.mutable_parts())
         deliveries.push_back({{key, std::move(part), shard_->generations.Of(key->partition)},
                               arrival->place,
@@ -141,6 +143,7 @@ Async<Status> SiteReceiver::KeepHints(const Delivery* delivery) {
              needs_this_disk = copies < MajorityAmong(owners.size());
   if (copies == 0 || copies + (owns ? 0 : 1) < MajorityAmong(owners.size()))
     co_return Fail(ReasonToRefuse(*shard_, owners, failed));
+  DYNAMO_CHECK(!needs_this_disk || (!owns && !failed.empty()));  // Rule 2: a hint here completes the majority.
   for (const auto& [node, error] : failed) {
     Status kept = Fail(error);
     if (MergeMethodOf(sent.object) != MergeMethod::kAsPatch) {

@@ -1,7 +1,7 @@
 // Stores what another site has sent at the owners of its keys. What arrives is never sent on (rule 1).
 #pragma once
 
-#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/batched_merge.h"
 #include "node/service/sites/calls.h"
 
 namespace dynamo {
@@ -37,7 +37,7 @@ class SiteReceiver {
   LocalShard* shard_;
   Suspect suspect_;
   // Many operations on one key come in turns, so that clients find room among the key's waiting writers.
-  KeyLocks turns_{shard_->env.scope, shard_->config->key_waiters_max};
+  Mutex turns_{shard_->env.scope, shard_->config->key_waiters_max};
 };
 
 }  // namespace dynamo

@@ -1,5 +1,6 @@
 #include "node/service/sites/sender.h"
 
+#include "common/base/check.h"
 #include "common/base/text.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/values/key_text.h"
@@ -10,7 +11,7 @@ namespace {
 
 constexpr Duration kBatchWait = std::chrono::milliseconds(5), kSendAgainAfter = std::chrono::milliseconds(250);
 constexpr size_t kSiteBatchBytes = 1u << 20, kWindowBytes = 4u << 20, kBytesOfAnEntry = 512;
-constexpr uint8_t kRefusalsMax = 4;
+constexpr uint8_t kRefusalsOfAPatchMax = 3, kRefusalsMax = kRefusalsOfAPatchMax + 3;
 
 // False: the whole state has to go instead.
 bool AddDeltas(const std::list<SiteQueue::Delta>& deltas, peer::SiteObject* object) {
@@ -62,6 +63,7 @@ SiteSender::SiteSender(LocalShard* shard, SiteLinks* links, std::string site)
                                              {{"site", site_}})) {}
 
 void SiteSender::Add(const PlacedKey& key, SiteQueue::Entry entry) {
+  DYNAMO_CHECK(site_ != shard_->sites().name);  // Rule 1.
   // While the link is down, the comparison that is due anyway brings this write, too.
   if (const SharedRange range{key.partition, key.key.type};
       failing_ && queue_.has_ready() && gaps_.open().contains(range))
@@ -119,22 +121,23 @@ std::string SiteSender::RecentError() const {
 bool SiteSender::MaySend() const { return queue_.has_ready() && bytes_on_the_way_ < (failing_ ? 1 : kWindowBytes); }
 
 void SiteSender::Wake() {
-  if (MaySend() && !std::exchange(pumping_, true)) shard_->env.scope->Spawn(Pump());
+  if (MaySend()) job_.Wake(failing_ ? kSendAgainAfter : kBatchWait);
 }
 
-Async<> SiteSender::Pump() {
-  for (bool was_full = false; MaySend();) {
-    if (failing_ || !was_full) co_await Pause(shard_, failing_ ? kSendAgainAfter : kBatchWait);
-    Batch batch = co_await Fill();
-    was_full = batch.bytes >= kSiteBatchBytes;
-    // An empty batch finds out whether the site answers again.
-    if (batch.entries.empty() && !failing_) continue;
+Async<Result<Duration>> SiteSender::SendBatch() {
+  if (!MaySend()) co_return Job::kUntilWoken;
+  Batch batch = co_await Fill();
+  const bool was_full = batch.bytes >= kSiteBatchBytes;
+  // An empty batch finds out whether the site answers again.
+  if (!batch.entries.empty() || failing_) {
     batch.bytes += kBytesOfAnEntry;
     bytes_on_the_way_ += batch.bytes;
     shard_->env.scope->Spawn(Send(std::move(batch)));
     co_await shard_->env.scope->Yield();
   }
-  pumping_ = false;
+  if (!MaySend()) co_return Job::kUntilWoken;
+  if (failing_) co_return kSendAgainAfter;
+  co_return was_full ? Job::kNoPause : kBatchWait;
 }
 
 Async<SiteSender::Batch> SiteSender::Fill() {
@@ -212,8 +215,8 @@ void SiteSender::OnRefused(SiteQueue::Entry entry, bool owners_down) {
     OpenGap(entry);
     return queue_.Finish(entry);
   }
-  // A patch gets a second try, because a round of reaping refuses whatever it meets on the way.
-  if (entry.refusals > 1 && !owners_down && !entry.deltas.empty() &&
+  // A patch gets further tries, because each round of reaping refuses whatever it meets on the way.
+  if (entry.refusals > kRefusalsOfAPatchMax && !owners_down && !entry.deltas.empty() &&
       MergeMethodOf(*entry.deltas.front().message) == MergeMethod::kAsPatch)
     entry.deltas.clear();
   queue_.PutBack(std::move(entry));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/base/failure_log.h"
+#include "node/env/async/job.h"
 #include "node/service/sites/calls.h"
 
 namespace dynamo {
@@ -47,7 +48,7 @@ class SiteSender {
 
   bool MaySend() const;
   void Wake();
-  Async<> Pump();
+  Async<Result<Duration>> SendBatch();
   Async<Batch> Fill();
   // Errors: a comparison has to bring the key.
   Async<Result<peer::SiteObject>> ObjectOf(SiteQueue::Entry* entry);
@@ -61,11 +62,12 @@ class SiteSender {
   SiteQueue queue_;
   Gaps gaps_;
   size_t bytes_on_the_way_ = 0;
-  bool pumping_ = false, failing_ = false;
+  bool failing_ = false;
   std::string error_;
   TimePoint error_at_ = kSinceEver;
   FailureLog failures_{LogLevel::kWarn, "site_not_updated"};
   Counter &sent_, &overflows_;
+  Job job_{shard_->env, [this] { return SendBatch(); }};
 };
 
 }  // namespace dynamo

@@ -107,7 +107,7 @@ Async<> ShardSites::Stop() {
   for (const TimePoint until = shard->Now() + kSendsFor;
        writes.undecided > 0 || std::ranges::any_of(senders, is_sending);) {
     if (shard->Now() >= until) co_return;
-    co_await Pause(shard, kLookEvery);
+    co_await shard->env.Sleep(kLookEvery);
   }
   if (std::ranges::any_of(senders, [](const auto& sender) { return sender.second.Oldest() != kNoneMissing; }))
     co_return;

@@ -31,7 +31,8 @@ SharedTrees::SharedTrees(LocalShard* shard)
       scheduled_(&shard->env, &shard->background_admission, Urgency::kScheduled,
                  shard->config->anti_entropy_bytes_per_second),
       awaited_(&shard->env, &shard->background_admission, Urgency::kAwaited, /*bytes_per_second=*/0),
-      hashing_(shard->env.scope, shard->config->key_waiters_max) {
+      hashing_(shard->env.scope, shard->config->key_waiters_max),
+      reading_(shard->env.scope, shard->config->key_waiters_max) {
   shard->peer_handlers.Add(shard->env.scope, this, &SharedTrees::OnTreeGet);
   shard->peer_handlers.Add(shard->env.scope, this, &SharedTrees::OnOffer);
 }
@@ -64,7 +65,7 @@ Async<SharedLeaves> SharedTrees::Leaves(SharedRange range, bool awaited, TimePoi
   // One partition is hashed at a time, to bound the memory. The lock is held for a few pages, because hashing a
   // partition may take longer than another site waits.
   for (LeafIndex leaf = 0; leaf < kTreeLeaves && shard_->Now() < until;) {
-    const Result<KeyLocks::Guard> alone = co_await hashing_.Acquire(Hash128());
+    const Result<KeyLocks::Guard> alone = co_await hashing_.Lock();
     if (!alone) break;
     LeafIndex first = leaf;
     while (first < kTreeLeaves && tree->hashed[first]) ++first;

@@ -30,7 +30,7 @@ class SharedTrees {
   Throttle& throttle(bool awaited) { return awaited ? awaited_ : scheduled_; }
 
   // The size of a page is known only once it is read. So the comparisons of a shard read in turns.
-  Async<Result<KeyLocks::Guard>> AwaitTurnToRead() { co_return co_await hashing_.Acquire(Hash128{0, 1}); }
+  Async<Result<KeyLocks::Guard>> AwaitTurnToRead() { return reading_.Lock(); }
 
   // What a majority of the owners has synced, for another site. kUnavailable: too few owners answer.
   Async<Result<peer::SiteTree>> AskOwners(peer::SiteTreeGet get);
@@ -58,7 +58,7 @@ class SharedTrees {
 
   LocalShard* shard_;
   Throttle scheduled_, awaited_;
-  KeyLocks hashing_;
+  Mutex hashing_, reading_;
   std::map<PartitionId, std::shared_ptr<Tree>> trees_;
 };
 

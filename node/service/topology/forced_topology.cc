@@ -141,7 +141,7 @@ Async<Status> ForcedTopology::Adopt(std::shared_ptr<const Topology> next, TimePo
     if (*topology() == *next) co_return Status{};
     const bool again = adopted.error().code == Errc::kUnavailable && env_.clock->Now() < deadline;
     if (!again) co_return adopted;
-    co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + kRetry);
+    co_await env_.Sleep(kRetry);
   }
 }
 

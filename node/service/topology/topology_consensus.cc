@@ -28,7 +28,7 @@ Async<Status> TopologyConsensus::Start() {
   Status loaded = co_await voter_.Load();
   if (!loaded) co_return loaded;
   env_.scope->Spawn(voter_.ConfirmVolume());
-  env_.scope->Spawn(FinishLoop());
+  finishing_.Wake();
   co_return Status{};
 }
 
@@ -77,7 +77,7 @@ Status TopologyConsensus::CheckCanPropose() const {
 Async<Result<uint64_t>> TopologyConsensus::RunChange(TopologyChange change) {
   Progress progress;
   progress.deadline = env_.clock->Now() + config_.change_timeout;
-  for (;;) {
+  for (Backoff backoff(2 * config_.retry_min, config_.retry_max);;) {
     if (Status can = CheckCanPropose(); !can) co_return Fail(std::move(can.error()));
     const auto base = topology();
     auto changed = ApplyChange(*base, change);
@@ -98,8 +98,8 @@ Async<Result<uint64_t>> TopologyConsensus::RunChange(TopologyChange change) {
       progress.may_be_decided = false;
       continue;
     }
-    const Duration delay = RetryDelay(++progress.attempts, config_.retry_min, config_.retry_max, env_.random->rng());
-    co_await SleepUntil(*env_.scope, *env_.clock, std::min(progress.deadline, env_.clock->Now() + delay));
+    const Duration delay = backoff.NextJittered(env_.random->rng());
+    co_await env_.SleepUntil(std::min(progress.deadline, env_.clock->Now() + delay));
   }
 }
 
@@ -199,27 +199,25 @@ Async<> TopologyConsensus::Adopt(std::shared_ptr<const Topology> decided, TimePo
   while (topology()->version < decided->version) {
     const Status adopted = co_await membership_->Adopt(decided);
     if (adopted || adopted.error().code != Errc::kUnavailable || env_.clock->Now() >= deadline) co_return;
-    co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + config_.retry_min);
+    co_await env_.Sleep(config_.retry_min);
   }
 }
 
 // An acknowledged change must take effect even if its proposer is lost with its
 // disk. So a voter that accepted a proposal and does not see its outcome finishes
 // the decision itself.
-Async<> TopologyConsensus::FinishLoop() {
-  for (;;) {
-    const TopologyVersion before = voter_.state().decision;
-    const int64_t mean = config_.finish_after.count();
-    const Duration wait(env_.random->rng().Between(mean / 2, mean + mean / 2));
-    co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + wait);
-    const auto base = topology();
-    const AcceptorState& state = voter_.state();
-    const bool unfinished = base && state.accepted && state.decision == NextDecision(base->version);
-    if (!unfinished || state.decision != before || voter_.disabled()) continue;
+Async<Result<Duration>> TopologyConsensus::FinishAbandoned() {
+  const auto base = topology();
+  const AcceptorState& state = voter_.state();
+  const bool unfinished = base && state.accepted && state.decision == NextDecision(base->version);
+  if (unfinished && state.decision == decision_seen_ && !voter_.disabled()) {
     Progress progress;
     progress.deadline = env_.clock->Now() + config_.change_timeout;
     co_await TryDecide(state.value, base, &progress);
   }
+  decision_seen_ = voter_.state().decision;
+  const int64_t mean = config_.finish_after.count();
+  co_return Duration(env_.random->rng().Between(mean / 2, mean + mean / 2));
 }
 
 }  // namespace dynamo

@@ -10,6 +10,7 @@
 
 #include "node/core/paxos/proposer.h"
 #include "node/core/topology/topology_change.h"
+#include "node/env/async/job.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/topology/consensus_config.h"
@@ -61,7 +62,6 @@ class TopologyConsensus {
   // Progress of one change over all its attempts.
   struct Progress {
     TimePoint deadline;
-    uint32_t attempts = 0;
     bool may_be_decided = false;  // Voters were asked to accept the change.
     size_t answered = 0, voters = 0;
   };
@@ -75,7 +75,7 @@ class TopologyConsensus {
   Async<> AskVoter(AttemptPtr attempt, NodeId voter, Phase phase, TimePoint deadline);
   Async<Result<VoterAnswer>> AskOnce(NodeId voter, VoteRequest request, TimePoint deadline);
   Async<> Adopt(std::shared_ptr<const Topology> decided, TimePoint deadline);
-  Async<> FinishLoop();
+  Async<Result<Duration>> FinishAbandoned();
   Ballot NextBallot(const TopologyVersion& decision);
   static Error ErrorOf(const Progress& progress);
 
@@ -89,6 +89,8 @@ class TopologyConsensus {
   Ballot last_ballot_;        // The last one that this node used.
   Ballot highest_;            // The highest one that a voter reported.
   size_t changes_in_flight_ = 0;
+  std::optional<TopologyVersion> decision_seen_;  // By the last turn of the job.
+  Job finishing_{env_, [this] { return FinishAbandoned(); }};
 };
 
 }  // namespace dynamo

@@ -55,7 +55,7 @@ Async<> TopologyVoter::ConfirmVolume() {
         if (voter != self_ && !confirmed_by_.contains(voter)) env_.scope->Spawn(ConfirmWith(voter));
       }
     }
-    co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + config_.check_interval);
+    co_await env_.Sleep(config_.check_interval);
   }
 }
 
@@ -94,16 +94,16 @@ void TopologyVoter::OnVote(NodeId from, VoteRequest request, Responder respond) 
     return respond(EncodeFailure({Errc::kInvalidArgument, "the ballot belongs to another node than the sender"}));
   }
   waiting_.push_back({std::move(request), std::move(respond)});
-  if (!std::exchange(draining_, true)) env_.scope->Spawn(Drain());
+  voting_.Wake();
 }
 
-Async<> TopologyVoter::Drain() {
+Async<Result<Duration>> TopologyVoter::VoteOnAll() {
   while (!waiting_.empty()) {
     Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     co_await Vote(std::move(next));
   }
-  draining_ = false;
+  co_return Job::kUntilWoken;
 }
 
 Status TopologyVoter::CheckVote(const Topology* topology, const VoteRequest& request) const {

@@ -8,6 +8,7 @@
 
 #include "common/base/failure_log.h"
 #include "node/core/paxos/acceptor.h"
+#include "node/env/async/job.h"
 #include "node/env/shard_env.h"
 #include "node/service/membership/membership.h"
 #include "node/service/topology/consensus_config.h"
@@ -46,7 +47,7 @@ class TopologyVoter {
     Responder respond;
   };
 
-  Async<> Drain();
+  Async<Result<Duration>> VoteOnAll();
   Async<> Vote(Waiting vote);
   Status CheckVote(const Topology* topology, const VoteRequest& request) const;
   Async<Status> Store(AcceptorState next);
@@ -64,7 +65,7 @@ class TopologyVoter {
   std::set<NodeId> confirmed_by_;
   // Votes are processed one by one: each stores its state before the next one starts.
   std::deque<Waiting> waiting_;
-  bool draining_ = false;
+  Job voting_{env_, [this] { return VoteOnAll(); }};
   FailureLog failures_{LogLevel::kError, "vote_not_stored"};
 };
 

@@ -9,6 +9,7 @@
 
 #include "common/base/log.h"
 #include "node/core/topology/topology_change.h"
+#include "node/env/async/job.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
 #include "node/env/shard_link.h"
@@ -29,9 +30,8 @@ class Decommission {
 
  private:
   bool Drained() const { return drained_.size() == shards_; }
-  static Async<> Run(Decommission* self, NodeId node);
-  // Proposes it at that epoch until it is decided (true) or the epoch has changed.
-  static Async<bool> Ask(Decommission* self, NodeId node, uint64_t epoch);
+  // Proposes it until it is decided or the epoch has changed.
+  Async<Result<Duration>> Propose();
 
   Scope* scope_;
   Clock* clock_;
@@ -41,7 +41,8 @@ class Decommission {
   ShardIndex shards_ = 1;
   uint64_t epoch_ = 0;
   std::set<ShardIndex> drained_;  // At that epoch.
-  bool asking_ = false;
+  NodeId self_;
+  Job job_{scope_, clock_, [this] { return Propose(); }};
 };
 
 }  // namespace dynamo

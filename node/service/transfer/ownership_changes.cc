@@ -20,8 +20,7 @@ void OwnershipChanges::OnCovered(uint64_t since, const std::vector<PartitionId>&
   since_ = since;
   if (covered_.empty()) first_ = clock_->Now();
   covered_.insert(partitions.begin(), partitions.end());
-  reported_.Set();
-  if (!covered_.empty() && !std::exchange(asking_, true)) scope_->Spawn(Ask(this));
+  job_.Hurry();
 }
 
 TimePoint OwnershipChanges::Due() {
@@ -36,28 +35,22 @@ TimePoint OwnershipChanges::Due() {
 }
 
 // Partitions that are reported while a change is being decided go into the next one.
-Async<> OwnershipChanges::Ask(OwnershipChanges* self) {
-  for (;;) {
-    const TimePoint due = self->Due();
-    if (self->covered_.empty()) break;
-    if (self->clock_->Now() < due) {
-      self->reported_ = Event(*self->scope_);
-      co_await WaitUntil(self->reported_, *self->clock_, due);
-      continue;
-    }
-    const std::set<PartitionId> asked = std::exchange(self->covered_, {});
-    TopologyChange change;
-    change.what = FinishTransfer{self->since_, {asked.begin(), asked.end()}};
-    self->last_ = self->clock_->Now();
-    const auto epoch = co_await self->decide_(std::move(change));
-    if (!epoch) {
-      self->log_.Debug("ownership_change_failed partitions={} error={}", asked.size(), epoch.error().message);
-      break;
-    }
-    self->log_.Info("ownership_changed partitions={} epoch={}", asked.size(), *epoch);
+Async<Result<Duration>> OwnershipChanges::Propose() {
+  const TimePoint due = Due();
+  if (covered_.empty()) co_return Job::kUntilWoken;
+  if (clock_->Now() < due) co_return due - clock_->Now();
+  const std::set<PartitionId> asked = std::exchange(covered_, {});
+  TopologyChange change;
+  change.what = FinishTransfer{since_, {asked.begin(), asked.end()}};
+  last_ = clock_->Now();
+  const auto epoch = co_await decide_(std::move(change));
+  if (epoch) {
+    log_.Info("ownership_changed partitions={} epoch={}", asked.size(), *epoch);
+  } else {
+    log_.Debug("ownership_change_failed partitions={} error={}", asked.size(), epoch.error().message);
+    covered_.clear();
   }
-  self->asking_ = false;
-  self->covered_.clear();
+  co_return Job::kUntilWoken;
 }
 
 }  // namespace dynamo

@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "node/core/topology/topology_change.h"
+#include "node/env/async/job.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
 
@@ -22,32 +23,29 @@ class OwnershipChanges {
 
   // `decide` proposes a topology change. It, the scope, the clock and `topology` outlive this.
   OwnershipChanges(Scope* scope, Clock* clock, Logger log, TopologyNow topology, Decide decide)
-      : scope_(scope),
-        clock_(clock),
+      : clock_(clock),
         log_(std::move(log)),
         topology_(std::move(topology)),
         decide_(std::move(decide)),
-        reported_(*scope) {}
+        job_(scope, clock, [this] { return Propose(); }) {}
 
   // In the change that began at epoch `since`, all future owners of these partitions have copied them.
   void OnCovered(uint64_t since, const std::vector<PartitionId>& partitions);
 
  private:
-  static Async<> Ask(OwnershipChanges* self);
+  Async<Result<Duration>> Propose();
   // When to propose what is covered. Forgets what has moved.
   TimePoint Due();
 
-  Scope* scope_;
   Clock* clock_;
   Logger log_;
   TopologyNow topology_;
   Decide decide_;
-  Event reported_;
+  Job job_;
   uint64_t since_ = 0;
   std::set<PartitionId> covered_;
   TimePoint first_{};  // When the first of these was reported.
   TimePoint last_{};   // The last proposal.
-  bool asking_ = false;
 };
 
 }  // namespace dynamo

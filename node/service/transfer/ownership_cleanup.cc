@@ -41,7 +41,7 @@ OwnershipCleanup::OwnershipCleanup(LocalShard* shard, const TransferSource* sour
     : shard_(shard),
       source_(source),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
-      wake_(*shard->env.scope) {}
+      job_(shard->env, [this] { return Turn(); }) {}
 
 // Most changes concern few partitions, or none.
 void OwnershipCleanup::OnTopology() {
@@ -61,7 +61,8 @@ void OwnershipCleanup::OnTopology() {
     last = {std::move(holders), changes_};
     Forget(partition);
   }
-  wake_.Set();
+  scan_by_ = TimePoint::min();
+  job_.Hurry();
 }
 
 void OwnershipCleanup::Forget(PartitionId partition) {
@@ -76,30 +77,22 @@ void OwnershipCleanup::OnObjectWritten(const PlacedKey& key) {
   Forget(key.partition);
 }
 
-Async<> OwnershipCleanup::Run() {
+Async<Result<Duration>> OwnershipCleanup::Turn() {
   // A stale volume must not send anything to other nodes.
-  while (shard_->serving) {
-    wake_ = Event(*shard_->env.scope);
+  if (!shard_->serving) co_return Job::kUntilWoken;
+  // Objects that wait for owners that are down are not read again before one of these is up.
+  const auto is_up = [this](NodeId owner) { return shard_->TakesWrites(owner); };
+  if (waits_for_.empty() || std::ranges::any_of(waits_for_, is_up) || shard_->Now() >= scan_by_) {
     const uint64_t changes = changes_;
     const std::optional<Left> left = co_await CleanUpAll();
-    if (changes != changes_) continue;
+    if (changes != changes_) co_return Job::kNoPause;
     left_ = left;
     if (drained() && on_drained_) on_drained_();
-    co_await Pause();
+    scan_by_ = shard_->Now() + kScanAgain;
   }
-}
-
-// Objects that wait for owners that are down are not read again before one of these is up.
-Async<> OwnershipCleanup::Pause() {
-  const TimePoint latest = shard_->Now() + kScanAgain;
   // Unreadable objects, and a storage that rejects deletions, need no early retry.
   const bool soon = !(left_ && left_->objects == 0) && !shard_->env.storage->refuses_writes();
-  const Duration pause = soon ? kCleanAgainAfter : kScanAgain;
-  const auto is_up = [this](NodeId owner) { return shard_->TakesWrites(owner); };
-  do {
-    if (co_await WaitUntil(wake_, *shard_->env.clock, shard_->Now() + pause)) co_return;
-    wake_ = Event(*shard_->env.scope);
-  } while (!waits_for_.empty() && std::ranges::none_of(waits_for_, is_up) && shard_->Now() < latest);
+  co_return soon ? kCleanAgainAfter : kScanAgain;
 }
 
 // Somebody waits for a transfer, and both need the same disks and processors. A full disk needs the clean-up more.
@@ -107,7 +100,7 @@ Async<> OwnershipCleanup::LetTransfersGoFirst(Duration worked) {
   const TimePoint latest = shard_->Now() + kRestsPerWork * worked;
   const auto rest_ends = [&] { return std::min(latest, source_->sending_until()); };
   while (!shard_->store.read_only() && shard_->Now() < rest_ends()) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, rest_ends());
+    co_await shard_->env.SleepUntil(rest_ends());
   }
 }
 

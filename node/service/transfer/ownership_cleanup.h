@@ -13,9 +13,10 @@
 #include <string>
 #include <vector>
 
+#include "node/env/async/job.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/batched_merge.h"
 #include "node/service/transfer/transfer_source.h"
 
 namespace dynamo {
@@ -26,8 +27,8 @@ class OwnershipCleanup {
   // All outlive it.
   OwnershipCleanup(LocalShard* shard, const TransferSource* source);
 
-  // Ends with the shard's scope. Needs a topology, as all below.
-  Async<> Run();
+  // Call it once the shard serves. Needs a topology, as all below.
+  void Start() { job_.Wake(); }
   // Ownership may have changed.
   void OnTopology();
 
@@ -69,7 +70,7 @@ class OwnershipCleanup {
   };
 
   void Forget(PartitionId partition);
-  Async<> Pause();
+  Async<Result<Duration>> Turn();
   Async<> LetTransfersGoFirst(Duration worked);
   // nullopt: not all partitions could be scanned.
   Async<std::optional<Left>> CleanUpAll();
@@ -92,7 +93,8 @@ class OwnershipCleanup {
   const TransferSource* source_;
   Throttle throttle_;
   bool clients_wait_ = true;  // Until a page need not give way to them.
-  Event wake_;
+  Job job_;
+  TimePoint scan_by_;     // Also if the owners that objects wait for stay down.
   uint64_t changes_ = 0;  // Of the topology.
   // Of one partition, for each N: the owners, then the pending owners.
   using Holders = std::vector<std::vector<NodeId>>;

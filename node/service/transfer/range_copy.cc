@@ -97,7 +97,7 @@ Async<Status> RangeCopy::Merge(std::vector<SentObject> objects) {
     co_return Fail(Errc::kNotOwner, "this node is no longer a future owner of the partition");
   }
   const size_t count = objects.size();
-  if (!bulk_) co_return co_await CountMerged(co_await MergeAll(shard_, std::move(objects)), count);
+  if (!bulk_) co_return co_await CountMerged(co_await MergeInBatches(shard_, std::move(objects)), count);
   bulk_->count += count;
   co_return co_await bulk_->objects.Add(std::move(objects));
 }

@@ -10,7 +10,7 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/background/throttle.h"
-#include "node/service/replica/bulk_load.h"
+#include "node/service/replica/batched_merge.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {

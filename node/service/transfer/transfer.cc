@@ -51,7 +51,7 @@ Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* gr
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
       turns_(shard->env.scope),
       source_(shard, &throttle_, handlers),
-      wake_(*shard->env.scope) {
+      job_(shard->env, [this] { return Advance(); }) {
   handlers->Add(this, &Transfer::OnStatus);
 }
 
@@ -74,7 +74,7 @@ void Transfer::OnTopology() {
     }
   }
   LookAtAll();
-  wake_.Set();
+  job_.Hurry();
 }
 
 bool Transfer::IsMoving(PartitionId partition) const {
@@ -211,23 +211,17 @@ CopyShares Transfer::Copies() {
 
 // ---- Receiving
 
-Async<> Transfer::Run() {
-  TimePoint look = shard_->Now();
-  for (;;) {
-    if (receiving_.empty()) {
-      co_await wake_.Wait();
-    } else {
-      co_await WaitUntil(wake_, *shard_->env.clock, look);
-    }
-    wake_ = Event(*shard_->env.scope);
-    const bool due = shard_->Now() >= look;
-    if (due) look = shard_->Now() + kProposeEvery;
-    if (shard_->config->transfer_max_concurrent == 0) continue;
-    if (due) LookAtAll();
-    StartSome();
-    // The last partitions do not wait for the next look.
-    if (due || (running_ == 0 && waiting_.empty())) ProposeReady(/*ask=*/due);
+Async<Result<Duration>> Transfer::Advance() {
+  if (!shard_->serving || shard_->config->transfer_max_concurrent == 0) co_return Job::kUntilWoken;
+  const bool due = shard_->Now() >= look_at_;
+  if (due) {
+    look_at_ = shard_->Now() + kProposeEvery;
+    LookAtAll();
   }
+  StartSome();
+  // The last partitions do not wait for the next look.
+  if (due || (running_ == 0 && waiting_.empty())) ProposeReady(/*ask=*/due);
+  co_return receiving_.empty() ? Job::kUntilWoken : look_at_ - shard_->Now();
 }
 
 void Transfer::LookAtAll() {
@@ -265,7 +259,7 @@ Async<> Transfer::ReceivePartition(Transfer* self, PartitionId partition, Round 
       self->waiting_.insert(partition);
     }
   }
-  self->wake_.Set();
+  self->job_.Hurry();
 }
 
 Async<bool> Transfer::ReceiveTree(ReplicaRange range, Round round) {

@@ -17,6 +17,7 @@
 #include "common/base/failure_log.h"
 #include "node/core/transfer/copy_progress.h"
 #include "node/core/transfer/coverage.h"
+#include "node/env/async/job.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
 #include "node/service/consistent/groups.h"
@@ -31,8 +32,8 @@ class Transfer {
   // All outlive it.
   Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* groups, PeerHandlers* handlers);
 
-  // Ends with the shard's scope. Needs a topology, as all below.
-  Async<> Run();
+  // Call it once the shard serves. Needs a topology, as all below.
+  void Start() { job_.Wake(); }
   void OnTopology();
 
   // Called with partitions whose receivers all hold what they must, again and again
@@ -72,6 +73,7 @@ class Transfer {
   std::set<NodeId> OtherReceiversOf(PartitionId partition);
   bool Leads(PartitionId partition);
   // Finds the partitions that still have to be received.
+  Async<Result<Duration>> Advance();
   void LookAtAll();
   void StartSome();
   // `ask`: also asks the other receivers of what is ready here.
@@ -107,7 +109,8 @@ class Transfer {
   Throttle throttle_;
   BulkTurns turns_;
   TransferSource source_;
-  Event wake_;
+  Job job_;
+  TimePoint look_at_;  // At all partitions.
   std::map<PartitionId, Receiving> receiving_;
   std::set<PartitionId> waiting_;  // Of these: not complete, and not being received.
   uint32_t running_ = 0;

@@ -13,7 +13,6 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration kInterval{5'000'000};
 constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
 // Each owner reads the values of a round again, and deletes the first records of large keys with them.
 constexpr size_t kReapBytesAtOnce = 16u << 20;
@@ -32,15 +31,13 @@ size_t BytesOfRemoval(std::string_view stored) {
 
 }  // namespace
 
-Async<> Expirer::Run() {
-  for (bool moved = false;;) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kInterval);
-    if (!moved) moved = co_await MoveEarlierNotes();
-    // A full disk does not take them at their new place.
-    if (!moved) co_await RemoveDue(NotesOfEarlierReleases());
-    co_await RemoveDue(NotesOfIndex(shard_->key_index.prefix()));
-    co_await ReapExpired();
-  }
+Async<Result<Duration>> Expirer::Turn() {
+  if (!notes_moved_) notes_moved_ = co_await MoveEarlierNotes();
+  // A full disk does not take them at their new place.
+  if (!notes_moved_) co_await RemoveDue(NotesOfEarlierReleases());
+  co_await RemoveDue(NotesOfIndex(shard_->key_index.prefix()));
+  co_await ReapExpired();
+  co_return kInterval;
 }
 
 // All shards have their notes in one place. Those that name no key belong to the first one.
@@ -112,7 +109,7 @@ Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
 Async<size_t> Expirer::Examine(DueKey* due_key) {
   const KeyPtr key = due_key->key;
   const WallMicros now = shard_->CorrectedWallTime();
-  const bool leads = coordinator_->RunsCommandsOf(*key);
+  const bool leads = commands_->RunsCommandsOf(*key);
   if (!leads && now < due_key->due + kLeaderTakes) co_return 0;
   // A clock that is ahead would delete keys that live.
   if (!shard_->IsClockConfirmed() || !shard_->CheckClock()) co_return 0;
@@ -142,7 +139,7 @@ Async<> Expirer::RemoveAsClient(DueKey* key) {
   const Origin origin{shard_->Now() + shard_->config->request_timeout, /*forwarded=*/true};
   CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
   removal.key = key->key->key;
-  if (co_await coordinator_->Execute(key->key, std::move(removal), origin)) key->verdict = Verdict::kServed;
+  if (co_await commands_->Execute(key->key, std::move(removal), origin)) key->verdict = Verdict::kServed;
 }
 
 // The notes go with their keys, or are settled next time.

@@ -8,9 +8,10 @@
 #include <map>
 #include <span>
 
+#include "node/env/async/job.h"
 #include "node/service/reap/reaper.h"
-#include "node/service/values/redis/redis_coordinator.h"
-#include "node/service/values/stored/expiry_notes.h"
+#include "node/service/records/expiry_notes.h"
+#include "node/service/values/redis/command_requests.h"
 #include "node/service/values/table/tables.h"
 
 namespace dynamo {
@@ -18,13 +19,15 @@ namespace dynamo {
 class Expirer {
  public:
   // All outlive it.
-  Expirer(LocalShard* shard, RedisCoordinator* coordinator, table::Tables* tables, Reaper* reaper)
-      : shard_(shard), coordinator_(coordinator), tables_(tables), reaper_(reaper) {}
+  Expirer(LocalShard* shard, CommandRequests* commands, table::Tables* tables, Reaper* reaper)
+      : shard_(shard), commands_(commands), tables_(tables), reaper_(reaper) {}
 
-  // Ends with the shard's scope.
-  Async<> Run();
+  // Call it once the shard serves.
+  void Start() { job_.Wake(kInterval); }
 
  private:
+  static constexpr Duration kInterval = std::chrono::seconds(5);
+
   // What becomes of a note.
   enum class Verdict : uint8_t {
     kServed,  // The key is gone, or was renewed and has another note.
@@ -42,6 +45,7 @@ class Expirer {
     size_t bytes = 0;  // The memory that its removal takes at each owner.
   };
 
+  Async<Result<Duration>> Turn();
   bool IsHere(const Result<KeyPtr>& key) const;
   Async<bool> MoveEarlierNotes();
   Async<> RemoveDue(NotesPlace place);
@@ -53,11 +57,13 @@ class Expirer {
   Async<> ReapExpired();
 
   LocalShard* shard_;
-  RedisCoordinator* coordinator_;
+  CommandRequests* commands_;
   table::Tables* tables_;
   Reaper* reaper_;
   std::map<ReplicaRange, std::map<Bytes, Expired>> expired_;  // By storage key.
   size_t expired_keys_ = 0;
+  bool notes_moved_ = false;
+  Job job_{shard_->env, [this] { return Turn(); }};
 };
 
 }  // namespace dynamo

@@ -1,21 +1,21 @@
 // The kinds of value of one shard. The type of a request chooses the kind that serves it.
 #pragma once
 
-#include "node/service/values/crdt/crdt_coordinator.h"
+#include "node/service/values/crdt/crdt_requests.h"
 #include "node/service/values/expirer.h"
-#include "node/service/values/object/object_coordinator.h"
+#include "node/service/values/object/object_requests.h"
 
 namespace dynamo {
 
 class Values {
  public:
   // All outlive it.
-  Values(LocalShard* shard, Coordinator* coordinator, consistent::Groups* groups, Reaper* reaper)
+  Values(LocalShard* shard, Router* router, consistent::Groups* groups, Reaper* reaper)
       : shard_(shard),
         redis_format_(shard),
-        objects_(shard, coordinator, groups, &redis_format_),
-        crdts_(shard, coordinator),
-        redis_(shard, coordinator, groups, &redis_format_),
+        objects_(shard, router, groups, &redis_format_),
+        crdts_(shard, router),
+        redis_(shard, router, groups, &redis_format_),
         tables_(shard, groups),
         expirer_(shard, &redis_, &tables_, reaper) {}
 
@@ -25,7 +25,7 @@ class Values {
     redis_format_.OnView();
     tables_.OnView();
   }
-  Async<> Run() { return expirer_.Run(); }
+  void Start() { expirer_.Start(); }
 
   auto Serve(KeyPtr key, GetRequest get, Origin origin) { return objects_.Get(std::move(key), std::move(get), origin); }
   auto Serve(KeyPtr key, PutRequest put, Origin origin) { return objects_.Put(std::move(key), std::move(put), origin); }
@@ -55,9 +55,9 @@ class Values {
  private:
   LocalShard* shard_;
   RedisFormat redis_format_;
-  ObjectCoordinator objects_;
-  CrdtCoordinator crdts_;
-  RedisCoordinator redis_;
+  ObjectRequests objects_;
+  CrdtRequests crdts_;
+  CommandRequests redis_;
   table::Tables tables_;
   Expirer expirer_;
 };

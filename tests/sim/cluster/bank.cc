@@ -27,19 +27,19 @@ int64_t BalanceOf(std::string_view item) {
 Async<Result<table::TablePtr>> OpenAccounts(table::TableHandler* tables) {
   if (table::TablePtr cached = tables->Cached("accounts")) co_return cached;
   table::Definition accounts{"accounts", {.key = {{"id"}}, .stream = table::WithBothImages("all", 2)}};
-  static_cast<void>(co_await tables->Create(std::move(accounts)));
-  co_return co_await tables->Load("accounts");
+  static_cast<void>(co_await tables->Create(std::move(accounts), tables->NewDeadline()));
+  co_return co_await tables->Load("accounts", tables->NewDeadline());
 }
 
 }  // namespace
 
 Async<Result<std::vector<table::StreamRecord>>> ReadWholeStream(table::TableHandler* tables, std::string name) {
-  const Result<table::StreamEntry> entry = co_await tables->LoadStream(name);
+  const Result<table::StreamEntry> entry = co_await tables->LoadStream(name, tables->NewDeadline());
   if (!entry) co_return Fail(entry.error());
   std::vector<table::StreamRecord> records;
   std::map<table::Item, table::Item> images;
   for (table::ShardCursor cursor{entry->table, entry->stream.label}; cursor.shard < entry->stream.shards;) {
-    const Result<table::ShardPage> page = co_await tables->ReadShard(cursor, 50);
+    const Result<table::ShardPage> page = co_await tables->ReadShard(cursor, 50, tables->NewDeadline());
     if (!page) co_return Fail(page.error());
     for (const auto& [position, record] : page->records) {
       if (std::exchange(images.emplace(record.key, record.old_image).first->second, record.new_image) !=
@@ -59,7 +59,8 @@ Async<Status> Bank::Use(int client, Rng rng, table::TableHandler* tables) {
   if (!accounts) co_return Fail(accounts.error());
   if (rng.Chance(0.5)) co_return co_await Move(client, rng, tables, *accounts);
   if (rng.Chance(0.7)) co_return co_await Audit(tables, *accounts);
-  co_return (co_await tables->Write(*accounts, AddTo(rng.Below(kBankAccounts), "visits", 1))).map([](const auto&) {});
+  co_return (co_await tables->Write(*accounts, AddTo(rng.Below(kBankAccounts), "visits", 1), tables->NewDeadline()))
+      .map([](const auto&) {});
 }
 
 Async<Status> Bank::Move(int client, Rng rng, table::TableHandler* tables, table::TablePtr accounts) {
@@ -77,7 +78,8 @@ Async<Status> Bank::Move(int client, Rng rng, table::TableHandler* tables, table
   std::vector<table::TableWrite> writes{{accounts, AddTo(transfer.from, "balance", -amount)},
                                         {accounts, AddTo(transfer.to, "balance", amount)}};
   ++transfer.unknown;
-  const Result<table::Transacted> done = co_await tables->Transact(std::move(writes), std::to_string(amount));
+  const Result<table::Transacted> done =
+      co_await tables->Transact(std::move(writes), std::to_string(amount), tables->NewDeadline());
   const bool known = done || done.error().code != Errc::kTimeout,
              applied = done && (done->outcome == kCommitted || done->outcome == kRepeated);
   transfer.unknown -= known;
@@ -89,7 +91,7 @@ Async<Status> Bank::Move(int client, Rng rng, table::TableHandler* tables, table
 Async<Status> Bank::Audit(table::TableHandler* tables, table::TablePtr accounts) {
   std::vector<table::TableGet> gets;
   for (uint64_t account = 0; account < kBankAccounts; ++account) gets.push_back({accounts, AccountKey(account)});
-  const auto items = co_await tables->GetTogether(std::move(gets), SIZE_MAX);
+  const auto items = co_await tables->GetTogether(std::move(gets), SIZE_MAX, tables->NewDeadline());
   const bool complete = items && std::ranges::all_of(*items, [](const auto& got) { return got.has_value(); });
   ++(complete ? counts_->reads : counts_->reads_failed);
   if (!complete) co_return Fail(Errc::kConflict, "the accounts cannot be read together");
@@ -132,7 +134,7 @@ Async<Status> Bank::Inspect(table::TableHandler* tables, std::map<Bytes, std::mu
     const auto [ahead, behind] = cluster_->node(node).clock_errors();
     if (std::max(ahead, behind) > kClocksOffMax) co_return Status{};
   }
-  const auto streams = co_await tables->ListStreams("", "", 1000);
+  const auto streams = co_await tables->ListStreams("", "", 1000, tables->NewDeadline());
   if (!streams) co_return Fail(streams.error());
   for (const table::StreamEntry& entry : *streams) {
     if (entry.stream.state != table::State::kActive && entry.closed_us == 0)

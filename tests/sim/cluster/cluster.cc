@@ -48,7 +48,7 @@ struct TimedCall {
 Async<Result<Bytes>> Handle(Shard* shard, TimedCall timed) {
   if (Status serving = shard->context().CheckServing(); !serving) co_return Fail(serving.error());
   if (!shard->groups().Has(timed.call.group.type)) co_return Fail(Errc::kNotFound, "no such type");
-  co_return co_await shard->groups().Run(std::move(timed.call), shard->context().Now() + timed.timeout);
+  co_return co_await shard->groups().Run(Until(shard->context().Now() + timed.timeout, std::move(timed.call)));
 }
 Async<Result<std::vector<SiteStatus>>> Handle(SiteHandler* handler, std::monostate /*request*/) {
   return handler->Report();
@@ -79,6 +79,7 @@ SimCluster::SimCluster(SimWorld* world, SimClusterConfig config)
       client_clock_(world, kNobody, TimePoint{}, 0),
       clients_(world->executor()) {
   planted_bug = config_.planted;
+  has_bug = config_.planted != kNoBug || config_.bug != PortBug::kNone;
   auto address = [](size_t index) { return "10.0.0." + std::to_string(index + 1) + ":8099"; };
   for (size_t index = 0; index < config_.nodes; ++index) {
     SimNodeConfig node;

@@ -10,8 +10,8 @@
 #include "node/core/redis/large_key.h"
 #include "node/core/values/key_text.h"
 #include "node/core/version/object_key.h"
+#include "node/service/records/crdt_records.h"
 #include "node/service/replica/hint_store.h"
-#include "node/service/values/stored/crdt_records.h"
 #include "tests/sim/names.h"
 
 namespace dynamo::sim {

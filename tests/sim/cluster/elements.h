@@ -1,4 +1,4 @@
-// What the disks have besides objects: the elements of sets (node/service/values/stored/crdt_records.h), and names
+// What the disks have besides objects: the elements of sets (node/service/records/crdt_records.h), and names
 // (node/service/replica/key_index.h).
 #pragma once
 

@@ -38,7 +38,7 @@ std::set<Bytes> StoredTableBuckets(SimCluster* cluster) {
 }
 
 Async<Result<table::Written>> WriteInTransaction(table::TableHandler* tables, table::TableWrite write) {
-  const Result<table::Transacted> done = co_await tables->Transact(std::vector(1, write), "");
+  const Result<table::Transacted> done = co_await tables->Transact(std::vector(1, write), "", tables->NewDeadline());
   co_return done ? done->writes.at(0) : Fail(done.error());
 }
 
@@ -47,7 +47,7 @@ Async<Result<table::Written>> WriteInTransaction(table::TableHandler* tables, ta
 Async<Result<std::vector<table::Item>>> ReadAllPages(table::TableHandler* tables, table::TablePtr table,
                                                      table::PageRequest request) {
   for (std::vector<table::Item> items;;) {
-    const Result<table::ItemPage> page = co_await tables->Read(table, request);
+    const Result<table::ItemPage> page = co_await tables->Read(table, request, tables->NewDeadline());
     if (!page) co_return Fail(page.error());
     std::ranges::move(ItemsIn(page->selected), std::back_inserter(items));
     if (!page->selected.through) co_return items;
@@ -78,7 +78,7 @@ Async<> TableWorkload::Operate(int id, Rng rng, std::string* changed) {
 
 Async<Result<table::TablePtr>> TableWorkload::Load(table::TableHandler* tables) {
   const uint64_t began = ++events_;
-  Result<table::TablePtr> table = co_await tables->Load("orders");
+  Result<table::TablePtr> table = co_await tables->Load("orders", tables->NewDeadline());
   if (!table && table.error().code != Errc::kNotFound) co_return table;
   const uint64_t current = table ? (*table)->schema().id : 0;
   for (auto& [id, history] : histories_) {
@@ -93,7 +93,7 @@ Async<Status> TableWorkload::Administer(Rng rng, table::TableHandler* tables) {
   if (!table) {
     table::Definition orders = table::Orders();
     if (rng.Chance(0.3)) orders.schema.indexes.push_back(table::ByTag());
-    co_return (co_await tables->Create(std::move(orders))).map([](const auto&) {});
+    co_return (co_await tables->Create(std::move(orders), tables->NewDeadline())).map([](const auto&) {});
   }
   table::Definition next = (*table)->definition;
   const bool has_index = next.schema.indexes.back().global;
@@ -109,7 +109,7 @@ Async<Status> TableWorkload::Administer(Rng rng, table::TableHandler* tables) {
   } else {
     next.schema.indexes.push_back(table::ByTag());
   }
-  co_return (co_await tables->Replace(*table, std::move(next))).map([](const auto&) {});
+  co_return (co_await tables->Replace(*table, std::move(next), tables->NewDeadline())).map([](const auto&) {});
 }
 
 Async<Status> TableWorkload::Use(Rng rng, table::TableHandler* tables) {
@@ -121,7 +121,7 @@ Async<Status> TableWorkload::Use(Rng rng, table::TableHandler* tables) {
   if (rng.Chance(0.7)) co_return co_await ReadPages(rng, tables, *table);
   const table::Item key = table::ItemWith(DrawTableKey(rng));
   const uint64_t began = ++events_;
-  const Result<table::Got> got = co_await tables->Get(*table, key, {}, /*consistent=*/true);
+  const Result<table::Got> got = co_await tables->Get(*table, key, {}, /*consistent=*/true, tables->NewDeadline());
   ++(got ? counts_.reads : counts_.reads_failed);
   if (got) histories_[(*table)->schema().id].items[key].reads.push_back({got->item.value_or(""), began, ++events_});
   co_return Status{};
@@ -143,7 +143,7 @@ Async<Status> TableWorkload::Write(Rng rng, table::TableHandler* tables, table::
   writes.push_back({deletes ? "" : write.item, expires, began});
   const Result<table::Written> written =
       co_await (rng.Chance(0.25) ? WriteInTransaction(tables, {table, std::move(write)})
-                                 : tables->Write(table, std::move(write)));
+                                 : tables->Write(table, std::move(write), tables->NewDeadline()));
   if (written && written->outcome == table::Written::Outcome::kDone) {
     ++counts_.writes_ok;
     writes[place].ended = ++events_;
@@ -196,8 +196,8 @@ bool TableWorkload::ItemHistory::Explains(const ItemRead& read) const {
 }
 
 Async<Status> TableWorkload::Inspect(table::TableHandler* tables) {
-  static_cast<void>(co_await tables->Create(table::Orders()));
-  const Result<std::vector<table::Task>> tasks = co_await tables->Tasks();
+  static_cast<void>(co_await tables->Create(table::Orders(), tables->NewDeadline()));
+  const Result<std::vector<table::Task>> tasks = co_await tables->Tasks(tables->NewDeadline());
   const Result<table::TablePtr> loaded = co_await Load(tables);
   if (!tasks || !loaded) co_return Fail(tasks ? loaded.error() : tasks.error());
   const table::Table& table = **loaded;

@@ -8,7 +8,7 @@
 #include <functional>
 #include <numeric>
 
-#include "tests/unit/service/membership/membership_testing.h"
+#include "tests/sim/scenarios/membership/membership_testing.h"
 
 namespace dynamo::sim {
 namespace {

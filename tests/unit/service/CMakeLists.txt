@@ -1,1 +1,1 @@
-dynamo_test(service_test USES dynamo_sim_cluster rapidcheck_gtest rapidcheck LABELS unit)
+dynamo_test(service_test USES dynamo_service dynamo_sim rapidcheck_gtest rapidcheck LABELS unit)

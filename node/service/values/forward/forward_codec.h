@@ -4,7 +4,7 @@
 
 #include "node/env/handler/crdt_handler.h"
 #include "node/env/handler/redis_handler.h"
-#include "node/service/quorum/coordinator.h"
+#include "node/service/quorum/router.h"
 
 namespace dynamo {
 

@@ -148,8 +148,8 @@ Async<Result<GetReply>> ConsistentObjects::Get(KeyPtr key, ReadOptions options, 
     Bytes arguments = ArgumentsOf(ObjectVerb::kGet, {});
     // A value that grows a little meanwhile needs no further read.
     ByteWriter(&arguments).Varint(room->bytes() + room->bytes() / 2);
-    const consistent::Reply read =
-        co_await groups_->Run(CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode), deadline);
+    const consistent::Reply read = co_await groups_->Run(
+        Until(deadline, CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode)));
     if (!read || !read->starts_with(kWithheldObject)) co_return ReplyOf(*key, read);
     bytes = ByteReader(std::string_view(*read).substr(1)).Varint();
     if (options.bytes_max != 0 && bytes > options.bytes_max)
@@ -173,7 +173,7 @@ Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request
   // Many large writes may wait for a silent leader.
   if (!request.return_object) Bytes().swap(request.content.value);
   consistent::Call call = CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments));
-  Result<GetReply> written = ReplyOf(*key, co_await groups_->Run(std::move(call), deadline));
+  Result<GetReply> written = ReplyOf(*key, co_await groups_->Run(Until(deadline, std::move(call))));
   if (!written) co_return Fail(std::move(written.error()));
   PutReply reply{std::move(written->context), std::nullopt, std::move(written->participants)};
   if (request.return_object && !written->object.siblings.empty()) {
@@ -186,7 +186,7 @@ Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request
 Async<Status> ConsistentObjects::Change(KeyPtr key, DeleteRequest request, TimePoint deadline) {
   consistent::Call call =
       CallFor(*key, consistent::ProcedureId::kObject, ArgumentsOf(ObjectVerb::kDelete, request.context));
-  const Result<GetReply> deleted = ReplyOf(*key, co_await groups_->Run(std::move(call), deadline));
+  const Result<GetReply> deleted = ReplyOf(*key, co_await groups_->Run(Until(deadline, std::move(call))));
   co_return deleted ? Status{} : Fail(deleted.error());
 }
 
@@ -200,7 +200,7 @@ Async<Result<RestoreOutcome>> ConsistentObjects::Restore(KeyPtr key, Bytes backe
   out.String(backed_up);
   consistent::Call call = CallFor(*key, consistent::ProcedureId::kRestore, std::move(arguments),
                                   dry_run ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
-  const consistent::Reply outcome = co_await groups_->Run(std::move(call), deadline);
+  const consistent::Reply outcome = co_await groups_->Run(Until(deadline, std::move(call)));
   if (!outcome) co_return Fail(outcome.error());
   co_return static_cast<RestoreOutcome>(ByteReader(*outcome).U8());
 }

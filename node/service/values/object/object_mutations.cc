@@ -46,7 +46,7 @@ class RestoredObjectMutation final : public Mutation {
   Result<NewVersion> Apply() override {
     ObjectBefore before = std::exchange(before_, {});
     const Object after =
-        shard_->reaping.WithoutPrunedVclockEntries(*key_, Join(std::move(restored_), std::move(before.object)));
+        shard_->pruner.WithoutPrunedVclockEntries(*key_, Join(std::move(restored_), std::move(before.object)));
     return VersionOf(*shard_, *key_, actor_, before, after);
   }
 
@@ -141,7 +141,7 @@ Result<NewVersion> ObjectMutation::Apply() {
   }
   write.highest_reaped_counter = shard_->actors.HighestReapedCounterOf(key.partition);
   write.tombstone_has_content = redis::IsRedisKey(key.key);
-  after = shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, context, std::move(write), conflicts_));
+  after = shard_->pruner.WithoutPrunedVclockEntries(key, ApplyWrite(before, context, std::move(write), conflicts_));
   NewVersion version = VersionOf(*shard_, key, actor, state, after);
   if (Status within = CheckLimits(*shard_->config, key.key, before, after, version.state.message->size()); !within)
     return Fail(std::move(within.error()));

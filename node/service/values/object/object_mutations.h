@@ -3,7 +3,7 @@
 
 #include "node/core/version/allow_mult.h"
 #include "node/service/quorum/mutation.h"
-#include "node/service/values/stored/redis_format.h"
+#include "node/service/records/redis_format.h"
 
 namespace dynamo {
 

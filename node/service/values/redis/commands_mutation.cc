@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "node/core/redis/key_state.h"
+#include "node/service/records/expiry_notes.h"
+#include "node/service/records/field_records.h"
 #include "node/service/values/redis/step_memory.h"
-#include "node/service/values/stored/expiry_notes.h"
-#include "node/service/values/stored/field_records.h"
 
 namespace dynamo {
 namespace {
@@ -143,7 +143,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   change.highest_reaped_counter = shard_->actors.HighestReapedCounterOf(key.partition);
   change.tombstone_has_content = true;
   const Object after =
-      shard_->reaping.WithoutPrunedVclockEntries(key, ApplyWrite(before, ContextOf(before), std::move(change)));
+      shard_->pruner.WithoutPrunedVclockEntries(key, ApplyWrite(before, ContextOf(before), std::move(change)));
   if (value.is_part())
     return PatchedVersionOf(actor, state, redis::ChangesBetween(state.fields->fields, value.fields()), after);
   // The value can be long. The write needs it only as it is encoded.

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/core/paxos/proposer.h"
+#include "common/base/backoff.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/consistent_limits.h"
 #include "node/core/redis/key_name.h"
@@ -165,17 +165,17 @@ ConsistentCommands::ConsistentCommands(RedisKeys* keys, consistent::Groups* grou
 }
 
 Async<consistent::Reply> ConsistentCommands::RunWhenAdmitted(const consistent::Call* call, TimePoint deadline) {
-  constexpr Duration kWaitFirst = std::chrono::milliseconds(2), kWaitMax = std::chrono::milliseconds(100);
-  for (uint32_t attempt = 1;; ++attempt) {
-    consistent::Reply reply = co_await groups_->Run(*call, deadline);
+  constexpr Duration kWaitFirst = std::chrono::milliseconds(4), kWaitMax = std::chrono::milliseconds(100);
+  for (Backoff backoff(kWaitFirst, kWaitMax);;) {
+    consistent::Reply reply = co_await groups_->Run(Until(deadline, *call));
     if (!reply || *reply != kNotAdmitted) co_return reply;
-    const TimePoint again = shard_->Now() + RetryDelay(attempt, kWaitFirst, kWaitMax, shard_->env.random->rng());
+    const TimePoint again = shard_->Now() + backoff.NextJittered(shard_->env.random->rng());
     // A change that is sent just before its deadline would have an unknown outcome.
     if (again + kWaitMax >= deadline) {
       co_return Fail({Errc::kOverloaded, "overload: long scripts or a RENAME of the key take the time; try again later",
                       Effect::kNone});
     }
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, again);
+    co_await shard_->env.SleepUntil(again);
   }
 }
 

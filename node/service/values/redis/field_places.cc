@@ -9,7 +9,7 @@
 
 #include "node/core/redis/large_key.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/values/stored/records.h"
+#include "node/service/records/records.h"
 
 namespace dynamo {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/service/values/stored/field_records.h"
+#include "node/service/records/field_records.h"
 
 namespace dynamo {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "node/core/redis/large_key.h"
 #include "node/service/quorum/reads.h"
+#include "node/service/records/expiry_notes.h"
 #include "node/service/values/redis/field_places.h"
-#include "node/service/values/stored/expiry_notes.h"
 
 namespace dynamo {
 namespace {

@@ -30,9 +30,9 @@ TablePtr Catalog::Cached(const std::string& name) const {
   return found == cache_.end() ? nullptr : found->second;
 }
 
-Async<Result<TablePtr>> Catalog::Load(std::string name) {
+Async<Result<TablePtr>> Catalog::Load(std::string name, TimePoint deadline) {
   if (Status there = co_await CheckType(); !there) co_return Fail(std::move(there.error()));
-  const Result<Records> found = co_await calls_->ReadRecord(calls_->layout().DefinitionOf(name));
+  const Result<Records> found = co_await calls_->ReadRecord(calls_->layout().DefinitionOf(name), deadline);
   if (!found) co_return Fail(found.error());
   const Record& record = found->records.front();
   cache_.erase(name);
@@ -50,23 +50,16 @@ Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   return table;
 }
 
-Async<> Catalog::KeepRefreshing() {
-  constexpr Duration kEvery = std::chrono::seconds(5);
-  for (consistent::Version known = 0;;) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kEvery);
-    if (shard_->CheckServing()) known = (co_await RefreshIfNewerThan(known)).value_or(known);
-  }
-}
-
-Async<Result<consistent::Version>> Catalog::RefreshIfNewerThan(consistent::Version known) {
+Async<Result<Duration>> Catalog::Refresh() {
+  if (!shard_->CheckServing()) co_return kRefreshEvery;
   constexpr size_t kBytesMax = 2u << 20;  // Further definitions are read when they are used.
-  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead());
+  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead(), kNoDeadline);
   if (!head) co_return Fail(head.error());
   const consistent::Version changed = head->records.front().version;
-  if (changed == known) co_return known;
+  if (changed == refreshed_) co_return kRefreshEvery;
   Range range = RangeWithPrefix(calls_->layout().DefinitionOf(""));
   for (size_t bytes = 0; bytes < kBytesMax; bytes += range.bytes_max) {
-    const Result<Records> page = co_await calls_->ReadRecords(range);
+    const Result<Records> page = co_await calls_->ReadRecords(range, kNoDeadline);
     if (!page) co_return Fail(page.error());
     for (const Record& record : page->records) {
       if (auto table = Remember(record, page->next_version - 1); !table) co_return Fail(std::move(table.error()));
@@ -75,41 +68,43 @@ Async<Result<consistent::Version>> Catalog::RefreshIfNewerThan(consistent::Versi
     range.KeepAfter(*page->through);
   }
   std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
-  co_return changed;
+  refreshed_ = changed;
+  co_return kRefreshEvery;
 }
 
-Async<Result<TablePtr>> Catalog::FindById(uint64_t id) {
+Async<Result<TablePtr>> Catalog::FindById(uint64_t id, TimePoint deadline) {
   const Result<KeyLocks::Guard> turn = co_await loading_.Acquire({id, id});
   for (const auto& [name, table] : cache_) {
     if (table->schema().id == id) co_return table;
   }
   if (Status there = co_await CheckType(); !there) co_return Fail(std::move(there.error()));
-  const Result<Records> name = co_await calls_->ReadRecord(calls_->layout().NameOfId(id));
+  const Result<Records> name = co_await calls_->ReadRecord(calls_->layout().NameOfId(id), deadline);
   if (!name) co_return Fail(name.error());
-  Result<TablePtr> table = co_await Load(name->records.front().value);
+  Result<TablePtr> table = co_await Load(name->records.front().value, deadline);
   if (table && (*table)->schema().id != id) co_return Fail(NoSuchTable());
   co_return table;
 }
 
-Async<Result<std::vector<std::string>>> Catalog::List(std::string after, size_t limit) {
+Async<Result<std::vector<std::string>>> Catalog::List(std::string after, size_t limit, TimePoint deadline) {
   std::vector<std::string> names;
   const Status there = co_await CheckType();
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (!there) co_return names;
   const KeyName prefix = calls_->layout().DefinitionOf("");
-  const auto records = co_await ListRecords(prefix, prefix.key + after, limit, {.with_values = false});
+  const auto records = co_await ListRecords(prefix, prefix.key + after, limit, {.with_values = false}, deadline);
   if (!records) co_return Fail(records.error());
   for (const Record& record : *records) names.push_back(record.key.substr(prefix.key.size()));
   co_return names;
 }
 
-Async<Result<std::vector<Record>>> Catalog::ListRecords(KeyName prefix, Bytes after, size_t limit, Look look) {
+Async<Result<std::vector<Record>>> Catalog::ListRecords(KeyName prefix, Bytes after, size_t limit, Look look,
+                                                        TimePoint deadline) {
   std::vector<Record> records;
   Range range = RangeWithPrefix(prefix);
   for (std::optional<Bytes> through = after; through && records.size() < limit;) {
     range.KeepAfter(*through);
     range.keys_max = static_cast<uint32_t>(limit - records.size());
-    Result<Records> page = co_await calls_->ReadRecords(range, look);
+    Result<Records> page = co_await calls_->ReadRecords(range, deadline, look);
     if (!page) co_return Fail(page.error());
     std::ranges::move(page->records, std::back_inserter(records));
     through = page->through;
@@ -117,10 +112,10 @@ Async<Result<std::vector<Record>>> Catalog::ListRecords(KeyName prefix, Bytes af
   co_return records;
 }
 
-Async<Result<std::map<Bytes, Task>>> Catalog::Tasks() {
+Async<Result<std::map<Bytes, Task>>> Catalog::Tasks(TimePoint deadline) {
   std::map<Bytes, Task> tasks;
   for (Range range{.bucket = calls_->layout().Bucket(BucketKind::kTasks), .bytes_max = kSmallPageBytes};;) {
-    const Result<Records> page = co_await calls_->ReadRecords(range);
+    const Result<Records> page = co_await calls_->ReadRecords(range, deadline);
     if (!page) co_return Fail(page.error());
     for (const Record& record : page->records) {
       Result<Task> task = Decode<Task>(record.value);
@@ -132,28 +127,26 @@ Async<Result<std::map<Bytes, Task>>> Catalog::Tasks() {
   }
 }
 
-Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap) {
+Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap, TimePoint deadline) {
   consistent::Call call = CallOn({calls_->layout().CatalogHead(), calls_->layout().DefinitionOf(name)}, swap);
-  const consistent::Reply reply = co_await calls_->Run(std::move(call));
+  const consistent::Reply reply = co_await calls_->Run(Until(deadline, std::move(call)));
   if (reply) cache_.erase(name);
   co_return reply.and_then(Decode<SwapDefinition::Reply>);
 }
 
-Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated) {
-  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
+Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated, TimePoint deadline) {
   const Result<KeyLocks::Guard> turn = co_await loading_.Acquire(HashOf(outdated->definition.name));
   if (!turn) co_return Fail(turn.error());
   if (TablePtr cached = Cached(outdated->definition.name); cached && cached->revision > outdated->revision)
     co_return cached;
-  if (shard_->Now() >= deadline) co_return Fail(Errc::kUnavailable, "the catalog of the tables does not answer");
-  co_return co_await Load(outdated->definition.name);
+  co_return co_await Load(outdated->definition.name, deadline);
 }
 
 Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Call* call, uint64_t index_id) {
   const uint64_t id = table->schema().id;
   const Bytes& arguments = call->arguments;
   peer::GroupCall::Mode mode = call->mode;
-  for (const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;;) {
+  for (const TimePoint deadline = std::min(call->deadline, calls_->NewDeadline());;) {
     const Index* const index = table->schema().IndexWithId(index_id);
     const bool lacks_index = index_id != 0 && (index == nullptr || index->state == State::kDeleting);
     if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
@@ -164,6 +157,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
       room = co_await room_for_schemas_.Await(std::min(bytes, ValueRoom::kSmallBytes), deadline);
     if (!room) co_return Fail(std::move(room.error()));
     consistent::Call attempt{call->group, {}, call->procedure, {}, mode, call->returns_values, call->range};
+    attempt.deadline = mode == peer::GroupCall::LEADER_READ ? calls_->ShortlyBefore(deadline) : deadline;
     attempt.keys.reserve(1 + call->keys.size());
     attempt.keys.push_back(table->layout.Fence(call->group.partition));
     attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());
@@ -179,7 +173,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     if (code != Errc::kConflict) co_return reply;
     if (shard_->Now() >= deadline)
       co_return Fail(Errc::kOverloaded, "overload: the catalog of the tables keeps changing");
-    Result<TablePtr> newer = co_await NewerThan(table);
+    Result<TablePtr> newer = co_await NewerThan(table, deadline);
     if (!newer)
       co_return Fail(newer.error().code == Errc::kTimeout ? newer.error().WithCode(Errc::kUnavailable) : newer.error());
     table = *std::move(newer);

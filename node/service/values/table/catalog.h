@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "node/env/async/job.h"
 #include "node/env/handler/table_handler.h"
 #include "node/service/values/table/table_calls.h"
 
@@ -23,17 +24,18 @@ class Catalog {
 
   // Never a table that was read as being deleted.
   TablePtr Cached(const std::string& name) const;
-  Async<Result<TablePtr>> Load(std::string name);
+  Async<Result<TablePtr>> Load(std::string name, TimePoint deadline);
   // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
-  Async<> KeepRefreshing();
+  void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }
   // From the cache if possible.
-  Async<Result<TablePtr>> FindById(uint64_t id);
-  Async<Result<std::vector<std::string>>> List(std::string after, size_t limit);
+  Async<Result<TablePtr>> FindById(uint64_t id, TimePoint deadline);
+  Async<Result<std::vector<std::string>>> List(std::string after, size_t limit, TimePoint deadline);
   // Those whose keys begin with that of `prefix`, and follow `after`.
-  Async<Result<std::vector<Record>>> ListRecords(KeyName prefix, Bytes after, size_t limit, Look look);
+  Async<Result<std::vector<Record>>> ListRecords(KeyName prefix, Bytes after, size_t limit, Look look,
+                                                 TimePoint deadline);
   // By their keys, the oldest first.
-  Async<Result<std::map<Bytes, Task>>> Tasks();
-  Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap);
+  Async<Result<std::map<Bytes, Task>>> Tasks(TimePoint deadline);
+  Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap, TimePoint deadline);
 
   // Adds the fence, the revision and the schema to a call on items, and repeats the call with a newer definition while
   // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.
@@ -42,12 +44,12 @@ class Catalog {
 
  private:
   static constexpr size_t kWaitingMax = 1u << 16;
+  static constexpr Duration kRefreshEvery = std::chrono::seconds(5);
 
-  // Returns the version of the catalog's head.
-  Async<Result<consistent::Version>> RefreshIfNewerThan(consistent::Version known);
+  Async<Result<Duration>> Refresh();
   Result<TablePtr> Remember(const Record& record, Revision revision);
   // Of the calls that one fence refuses, only the first reads the catalog.
-  Async<Result<TablePtr>> NewerThan(TablePtr outdated);
+  Async<Result<TablePtr>> NewerThan(TablePtr outdated, TimePoint deadline);
 
   TableCalls* calls_;
   LocalShard* shard_;
@@ -55,6 +57,9 @@ class Catalog {
   std::map<std::string, TablePtr> cache_;
   // Each call holds several copies of its table's schema, which a few bytes of a request can multiply.
   ValueRoom room_for_schemas_{shard_->env.scope, shard_->env.clock, 4 * ValueRoom::kBytesMin};
+  consistent::Version refreshed_ = 0;  // Of the catalog's head.
+  FailureLog failures_{LogLevel::kWarn, "table_catalog_waits"};
+  Job refreshing_{shard_->env, {{kRefreshEvery, kRefreshEvery}, &failures_}, [this] { return Refresh(); }};
 };
 
 }  // namespace dynamo::table

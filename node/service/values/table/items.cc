@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "node/core/paxos/proposer.h"
+#include "common/base/backoff.h"
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/procedures.h"
@@ -13,6 +13,8 @@ namespace dynamo::table {
 namespace {
 
 constexpr size_t kItemsOfIndexAtOnce = 8;
+// A long page ends rather than misses its deadline. A short one does not: applications with little data do not page.
+constexpr uint64_t kItemsOfALongPage = 1000;
 
 peer::GroupCall::Mode ReadMode(bool consistent) {
   return consistent ? peer::GroupCall::READ : peer::GroupCall::LEADER_READ;
@@ -29,7 +31,8 @@ Async<Result<Reply>> ReadPastLocks(Catalog* catalog, TablePtr table, consistent:
                        (!range->end.empty() && KeyOfPrefix(lock.prefix) >= range->end));
     });
     if (first->locks.empty()) co_return first;
-    const Result<bool> decided = co_await ResolveLocks(catalog->calls(), std::move(first->locks), Decision::kPending);
+    const Result<bool> decided =
+        co_await ResolveLocks(catalog->calls(), std::move(first->locks), Decision::kPending, call.deadline);
     if (!decided) co_return Fail(decided.error());
     if (!*decided) co_return first;
   }
@@ -37,18 +40,21 @@ Async<Result<Reply>> ReadPastLocks(Catalog* catalog, TablePtr table, consistent:
 }
 
 template <class Get>
-Async<Result<typename Get::Reply>> ReadOne(Catalog* catalog, TablePtr table, Item key, Get get, bool consistent) {
+Async<Result<typename Get::Reply>> ReadOne(Catalog* catalog, TablePtr table, Item key, Get get, bool consistent,
+                                           TimePoint deadline) {
   std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, key);
   if (!name) co_return Fail(WrongKey());
-  consistent::Call call = CallOn({*std::move(name)}, get, ReadMode(consistent));
+  consistent::Call call = Until(deadline, CallOn({*std::move(name)}, get, ReadMode(consistent)));
   co_return co_await ReadPastLocks<typename Get::Reply>(catalog, std::move(table), std::move(call));
 }
 
 class PageReader {
  public:
-  PageReader(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request)
+  PageReader(Catalog* catalog, TablePtr table, PageRequest request, TimePoint deadline)
       : catalog_(catalog),
-        scope_(scope),
+        shard_(catalog->calls()->shard()),
+        deadline_(deadline),
+        half_time_(deadline - (deadline - shard_->Now()) / 2),
         table_(std::move(table)),
         request_(std::move(request)),
         whole_range_(request_.range) {}
@@ -60,7 +66,7 @@ class PageReader {
       if (calls.size() == 1) {
         replies.push_back(co_await std::move(calls.front()));
       } else {
-        replies = co_await AwaitAll(scope_, std::move(calls));
+        replies = co_await AwaitAll(shard_->env.scope, std::move(calls));
       }
       const uint64_t size_before = all().size, scanned_before = all().scanned;
       size_t whole = 0;
@@ -104,7 +110,10 @@ class PageReader {
   uint64_t SizeLeft() const {
     return request_.size_max - std::min(request_.size_max, page_.selected.size + size_of_items_);
   }
-  bool IsFull() const { return ItemsLeft() == 0 || SizeLeft() == 0; }
+  bool IsFull() const {
+    return ItemsLeft() == 0 || SizeLeft() == 0 ||
+           (page_.selected.scanned >= kItemsOfALongPage && shard_->Now() >= half_time_);
+  }
   const Index* index() const { return table_->schema().IndexWithId(request_.select.index_id); }
   std::optional<KeyName> NameInRange(std::string_view item) const {
     return table_->layout.NameOf(table_->schema(), index(), item);
@@ -123,7 +132,7 @@ class PageReader {
       select.size_max = calls.empty() ? SizeLeft() : SizeLeft() / width;
       part.keys_max = static_cast<uint32_t>(std::min<uint64_t>(ItemsLeft(), consistent::kPageKeysMax));
       part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
-      consistent::Call call = CallOnRange(std::move(part), select, ReadMode(request_.consistent));
+      consistent::Call call = Until(deadline_, CallOnRange(std::move(part), select, ReadMode(request_.consistent)));
       argument_bytes += call.arguments.size();
       calls.push_back(ReadPastLocks<Selected>(catalog_, table_, std::move(call), select.index_id));
     }
@@ -152,8 +161,8 @@ class PageReader {
     for (size_t done = 0; done < entries.size() && !IsFull();) {
       std::vector<Async<Result<Got>>> gets;
       for (size_t i = done; i < std::min(entries.size(), done + kItemsOfIndexAtOnce); ++i)
-        gets.push_back(GetOne(catalog_, table_, Item(entries[i].value.payload), {}, request_.consistent));
-      const std::vector<Result<Got>> items = co_await AwaitAll(scope_, std::move(gets));
+        gets.push_back(GetOne(catalog_, table_, Item(entries[i].value.payload), {}, request_.consistent, deadline_));
+      const std::vector<Result<Got>> items = co_await AwaitAll(shard_->env.scope, std::move(gets));
       for (const Result<Got>& got : items) {
         if (!got) co_return Fail(got.error());
         const std::string_view entry = entries[done++].value.payload;
@@ -180,13 +189,14 @@ class PageReader {
       const uint64_t turns = all().work / kWorkOfATurn;
       if (Status tested = SelectItem(request_.select, item, &all()); !tested) co_return tested;
       if (all().work > kWorkOfAPageMax) co_return Fail(TooMuchWork());
-      if (all().work / kWorkOfATurn > turns) co_await scope_->Yield();
+      if (all().work / kWorkOfATurn > turns) co_await shard_->env.scope->Yield();
     }
     co_return Status{};
   }
 
   Catalog* catalog_;
-  Scope* scope_;
+  LocalShard* shard_;
+  const TimePoint deadline_, half_time_;
   TablePtr table_;
   PageRequest request_;  // Its range is what is left.
   const Range whole_range_;
@@ -198,43 +208,44 @@ class PageReader {
 
 }  // namespace
 
-Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, Duration patience) {
-  constexpr Duration kFirstWait = std::chrono::milliseconds(2), kLongestWait = std::chrono::milliseconds(50);
+Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, TimePoint patient_until) {
   const ShardEnv& env = catalog->calls()->shard()->env;
-  const TimePoint until = env.clock->Now() + patience;
-  for (uint32_t attempt = 1;; ++attempt) {
+  for (Backoff backoff(std::chrono::milliseconds(4), std::chrono::milliseconds(50));;) {
     Result<Written> written = (co_await catalog->RunFenced(table, &call)).and_then(Decode<Written>);
-    if (!written || written->outcome != Written::Outcome::kLocked || env.clock->Now() >= until) co_return written;
-    co_await SleepUntil(*env.scope, *env.clock,
-                        env.clock->Now() + RetryDelay(attempt, kFirstWait, kLongestWait, env.random->rng()));
+    if (!written || written->outcome != Written::Outcome::kLocked) co_return written;
+    const TimePoint again = env.clock->Now() + backoff.NextJittered(env.random->rng());
+    if (again >= patient_until) co_return written;
+    co_await env.SleepUntil(again);
   }
 }
 
-consistent::Call CallOfWrite(KeyName name, const WriteItem& write) {
-  consistent::Call call = CallOn({std::move(name)}, write);
+consistent::Call CallOfWrite(KeyName name, const WriteItem& write, TimePoint deadline) {
+  consistent::Call call = Until(deadline, CallOn({std::move(name)}, write));
   call.returns_values = write.may_return();
   return call;
 }
 
-Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write) {
+Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write, TimePoint deadline) {
   std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, write.item);
   if (!name) co_return Fail(WrongKey());
-  consistent::Call call = CallOfWrite(*std::move(name), write);
+  consistent::Call call = CallOfWrite(*std::move(name), write, deadline);
   Item().swap(write.item);
-  co_return co_await RunWrite(catalog, std::move(table), std::move(call),
-                              catalog->calls()->shard()->config->request_timeout);
+  // A change that is sent just before its deadline would have an unknown outcome.
+  co_return co_await RunWrite(catalog, std::move(table), std::move(call), catalog->calls()->ShortlyBefore(deadline));
 }
 
-Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent) {
-  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), consistent);
+Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent,
+                          TimePoint deadline) {
+  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), consistent, deadline);
 }
 
-Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get) {
-  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), /*consistent=*/true);
+Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get,
+                                        TimePoint deadline) {
+  return ReadOne(catalog, std::move(table), std::move(key), std::move(get), /*consistent=*/true, deadline);
 }
 
-Async<Result<ItemPage>> ReadPage(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request) {
-  PageReader reader(catalog, scope, std::move(table), std::move(request));
+Async<Result<ItemPage>> ReadPage(Catalog* catalog, TablePtr table, PageRequest request, TimePoint deadline) {
+  PageReader reader(catalog, std::move(table), std::move(request), deadline);
   co_return co_await reader.Read();
 }
 

@@ -5,14 +5,14 @@
 
 namespace dynamo::table {
 
-// Repeats a WriteItem while a transaction holds the item, until `patience` has passed.
-Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, Duration patience);
-consistent::Call CallOfWrite(KeyName name, const WriteItem& write);
+// Repeats a WriteItem while a transaction holds the item, but not after `patient_until`.
+Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, TimePoint patient_until);
+consistent::Call CallOfWrite(KeyName name, const WriteItem& write, TimePoint deadline);
 
-Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write);
-Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent);
-Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get);
+Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write, TimePoint deadline);
+Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline);
+Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get, TimePoint deadline);
 // The one loop of Query and Scan.
-Async<Result<ItemPage>> ReadPage(Catalog* catalog, Scope* scope, TablePtr table, PageRequest request);
+Async<Result<ItemPage>> ReadPage(Catalog* catalog, TablePtr table, PageRequest request, TimePoint deadline);
 
 }  // namespace dynamo::table

@@ -6,34 +6,22 @@
 
 namespace dynamo::table {
 
-void LeaderJob::Wake() {
-  woken_ = true;
-  if (!std::exchange(running_, true)) calls_->shard()->env.scope->Spawn(Run());
-}
+LeaderJob::LeaderJob(const TableCalls* calls, FailureLog* failures, PartitionId partition, Job::Turn turn)
+    : calls_(calls),
+      partition_(partition),
+      turn_(std::move(turn)),
+      job_(calls->shard()->env, {{10 * kSoon, 10 * kSoon}, failures}, [this] { return TurnIfLeading(); }) {}
 
 void LeaderJob::Review() {
   const std::optional<Ballot> term = calls_->TermLed(partition_);
   if (std::exchange(reviewed_, term) != term && term) Wake();
 }
 
-Async<> LeaderJob::Run() {
-  constexpr Duration kPause = std::chrono::milliseconds(50), kPauseAfterError = std::chrono::milliseconds(500);
-  const ShardEnv& env = calls_->shard()->env;
-  // A procedure may have woken the job, and its step comes first.
-  co_await env.scope->Yield();
-  while (std::exchange(woken_, false) && calls_->TermLed(partition_)) {
-    const Result<Next> next = co_await turn_();
-    if (next) {
-      failures_->Worked(env.log);
-    } else {
-      failures_->Failed(env.log, env.clock->Now(),
-                        fmt::format("partition={} error={}", partition_, Quoted(next.error().message)));
-    }
-    woken_ |= next != Next::kWhenWoken;
-    if (!next || next == Next::kSoon)
-      co_await SleepUntil(*env.scope, *env.clock, env.clock->Now() + (next ? kPause : kPauseAfterError));
-  }
-  running_ = false;
+Async<Result<Duration>> LeaderJob::TurnIfLeading() {
+  if (!calls_->TermLed(partition_)) co_return Job::kUntilWoken;
+  Result<Duration> pause = co_await turn_();
+  if (!pause) pause.error().message = fmt::format("partition {}: {}", partition_, pause.error().message);
+  co_return pause;
 }
 
 Async<> KeepDeletingOld(LocalShard* shard, Duration age, Duration pause, const char* event,
@@ -45,8 +33,7 @@ Async<> KeepDeletingOld(LocalShard* shard, Duration age, Duration pause, const c
   for (FailureLog failures{LogLevel::kWarn, event};;) {
     // A clock may jump and return within one pause.
     for (const TimePoint until = shard->Now() + pause; shard->Now() < until; last_offset = offset()) {
-      co_await SleepUntil(*shard->env.scope, *shard->env.clock,
-                          std::min(until, shard->Now() + std::chrono::seconds(1)));
+      co_await shard->env.SleepUntil(std::min(until, shard->Now() + std::chrono::seconds(1)));
       // While only two members ran, the slower one has stamped with its own time.
       const ptrdiff_t wrong = std::ranges::count_if(shard->topology().MemberIds(),
                                                     [shard](NodeId member) { return shard->HasWrongClock(member); });

@@ -4,36 +4,33 @@
 
 #include <functional>
 
-#include "common/base/failure_log.h"
+#include "node/env/async/job.h"
 #include "node/service/values/table/table_calls.h"
 
 namespace dynamo::table {
 
 class LeaderJob {
  public:
-  // After an error the turn is repeated, as after kSoon.
-  enum class Next : uint8_t { kWhenWoken, kSoon, kAtOnce };
-  using Turn = std::function<Async<Result<Next>>()>;
+  // The pause of a job that waits for others.
+  static constexpr Duration kSoon = std::chrono::milliseconds(50);
 
   // The pointers outlive it. The partition is of this shard.
-  LeaderJob(const TableCalls* calls, FailureLog* failures, PartitionId partition, Turn turn)
-      : calls_(calls), failures_(failures), partition_(partition), turn_(std::move(turn)) {}
+  LeaderJob(const TableCalls* calls, FailureLog* failures, PartitionId partition, Job::Turn turn);
 
   // A turn begins after this call, unless this shard no longer leads.
-  void Wake();
+  void Wake() { job_.Wake(); }
   // Wakes the job in each new term, since an earlier leader may have left work.
   void Review();
-  bool running() const { return running_; }
+  bool running() const { return job_.running(); }
 
  private:
-  Async<> Run();
+  Async<Result<Duration>> TurnIfLeading();
 
   const TableCalls* calls_;
-  FailureLog* failures_;
   PartitionId partition_;
-  Turn turn_;
+  Job::Turn turn_;
   std::optional<Ballot> reviewed_;
-  bool running_ = false, woken_ = false;
+  Job job_;
 };
 
 // Runs `work`, which deletes what is `age` old, after each pause until the shard stops. After a jump of the wall clock,

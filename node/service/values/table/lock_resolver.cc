@@ -1,5 +1,6 @@
 #include "node/service/values/table/lock_resolver.h"
 
+#include "common/base/check.h"
 #include "node/env/async/task_group.h"
 
 namespace dynamo::table {
@@ -12,34 +13,38 @@ PartitionId PartitionOf(const Layout& layout, const Lock& lock) {
   return lock.prefix * layout.partitions() / kPrefixes;
 }
 
-Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted) {
-  const Result<Decision> decision = co_await DecideTransaction(calls, locks.front().transaction, wanted);
+Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted,
+                                       TimePoint deadline) {
+  const Result<Decision> decision = co_await DecideTransaction(calls, locks.front().transaction, wanted, deadline);
   if (!decision) co_return Fail(decision.error());
   if (*decision == Decision::kPending) co_return false;
   std::vector<consistent::Call> finishes;
-  for (const Lock& lock : locks) finishes.push_back(CallOfFinish(calls->layout(), lock, *decision));
+  for (const Lock& lock : locks) finishes.push_back(Until(deadline, CallOfFinish(calls->layout(), lock, *decision)));
   co_return (co_await calls->RunAll(std::move(finishes))).map([] { return true; });
 }
 
 }  // namespace
 
-Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted) {
+Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
+                                          TimePoint deadline) {
   consistent::Call call = CallOn({calls->layout().StatusOf(transaction.token)}, Decide{transaction.attempt, wanted},
                                  wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
-  co_return (co_await calls->Run(std::move(call))).and_then(Decode<Decision>);
+  co_return (co_await calls->Run(Until(deadline, std::move(call)))).and_then(Decode<Decision>);
 }
 
 consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision) {
+  DYNAMO_CHECK(decision != Decision::kPending);  // Rule 15.
   const PartitionId partition = PartitionOf(layout, lock);
   return CallOn({layout.Fence(partition), layout.Prepared(partition, lock.transaction.attempt, lock.item)},
                 Finish{lock.transaction.attempt, lock.item, decision == Decision::kCommitted});
 }
 
-Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted) {
+Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline) {
   std::map<TransactionId, std::vector<Lock>> by_transaction;
   for (const Lock& lock : locks) by_transaction[lock.transaction].push_back(lock);
   std::vector<Async<Result<bool>>> each;
-  for (auto& [transaction, own] : by_transaction) each.push_back(ResolveTransaction(calls, std::move(own), wanted));
+  for (auto& [transaction, own] : by_transaction)
+    each.push_back(ResolveTransaction(calls, std::move(own), wanted, deadline));
   const std::vector<Result<bool>> results = co_await AwaitAll(calls->shard()->env.scope, std::move(each));
   bool any = false;
   for (const Result<bool>& decided : results) {
@@ -52,15 +57,16 @@ Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Dec
 Async<Status> AwaitUnlocked(TableCalls* calls, std::vector<Lock> locks) {
   constexpr Duration kLookEvery = std::chrono::milliseconds(20);
   LocalShard* const shard = calls->shard();
-  for (const TimePoint until = shard->Now() + shard->config->request_timeout; !locks.empty();) {
+  for (const TimePoint until = calls->NewDeadline(); !locks.empty();) {
     if (shard->Now() >= until) co_return Fail(Errc::kUnavailable, "a transaction does not end");
-    const auto held = (co_await calls->ReadRecord(calls->layout().Fence(PartitionOf(calls->layout(), locks.front()))))
-                          .and_then(LocksIn);
+    const auto held =
+        (co_await calls->ReadRecord(calls->layout().Fence(PartitionOf(calls->layout(), locks.front())), until))
+            .and_then(LocksIn);
     if (!held) co_return Fail(held.error());
     std::erase_if(locks, [&held](const Lock& lock) {
       return std::ranges::count(*held, lock.transaction, &Lock::transaction) == 0;
     });
-    if (!locks.empty()) co_await SleepUntil(*shard->env.scope, *shard->env.clock, shard->Now() + kLookEvery);
+    if (!locks.empty()) co_await shard->env.Sleep(kLookEvery);
   }
   co_return Status{};
 }
@@ -84,8 +90,8 @@ Duration LockResolver::age() const {
   return oldest;
 }
 
-Async<Result<LeaderJob::Next>> LockResolver::Turn() {
-  const auto locks = (co_await calls_->ReadRecord(calls_->layout().Fence(partition_))).and_then(LocksIn);
+Async<Result<Duration>> LockResolver::Turn() {
+  const auto locks = (co_await calls_->ReadRecord(calls_->layout().Fence(partition_), kNoDeadline)).and_then(LocksIn);
   if (!locks) co_return Fail(locks.error());
   const TimePoint now = calls_->shard()->Now();
   const std::map<uint64_t, TimePoint> earlier = std::exchange(first_seen_, {});
@@ -95,9 +101,9 @@ Async<Result<LeaderJob::Next>> LockResolver::Turn() {
     first_seen_[lock.transaction.attempt] = seen == earlier.end() ? now : seen->second;
     if (seen != earlier.end()) (now - seen->second < kCancelledAfter ? slow : abandoned).push_back(lock);
   }
-  const Result<bool> asked = co_await ResolveLocks(calls_, std::move(slow), Decision::kPending);
-  const Result<bool> cancelled = co_await ResolveLocks(calls_, std::move(abandoned), Decision::kCancelled);
-  co_return (asked ? cancelled : asked).map([](bool) { return LeaderJob::Next::kWhenWoken; });
+  const Result<bool> asked = co_await ResolveLocks(calls_, std::move(slow), Decision::kPending, kNoDeadline);
+  const Result<bool> cancelled = co_await ResolveLocks(calls_, std::move(abandoned), Decision::kCancelled, kNoDeadline);
+  co_return (asked ? cancelled : asked).map([](bool) { return Job::kUntilWoken; });
 }
 
 }  // namespace dynamo::table

@@ -9,10 +9,11 @@
 namespace dynamo::table {
 
 // `calls` outlives these four. kPending decides nothing, and only asks.
-Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted);
+Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
+                                          TimePoint deadline);
 consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision);
 // Removes the locks of the transactions that are decided, and returns whether there were any.
-Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted);
+Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline);
 // The locks are of one partition. kUnavailable: one has stayed for the timeout of a request.
 Async<Status> AwaitUnlocked(TableCalls* calls, std::vector<Lock> locks);
 
@@ -34,7 +35,7 @@ class LockResolver {
   Duration age() const;
 
  private:
-  Async<Result<LeaderJob::Next>> Turn();
+  Async<Result<Duration>> Turn();
 
   TableCalls* calls_;
   PartitionId partition_;

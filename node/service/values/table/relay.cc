@@ -35,18 +35,18 @@ Range Relay::FeedAfter(const Bytes& key) const {
   return feed;
 }
 
-Async<Result<LeaderJob::Next>> Relay::Turn() {
+Async<Result<Duration>> Relay::Turn() {
   const Range feed = FeedAfter(delivered_);
   Result<ValueRoom::Share> room = co_await room_->Await(std::max(feed.bytes_max, std::exchange(room_wanted_, 0)),
                                                         calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
-  const Result<Records> page = co_await calls_->ReadRecords(feed);
+  const Result<Records> page = co_await calls_->ReadRecords(feed, kNoDeadline);
   if (!page) co_return Fail(page.error());
   for (std::span<const Record> left = page->records; !left.empty();) {
     oldest_us_ = left.front().written_us;
     const Result<size_t> count = co_await DeliverSome(left, &*room);
     if (!count) co_return Fail(count.error());
-    if (*count == 0) co_return LeaderJob::Next::kAtOnce;
+    if (*count == 0) co_return Job::kNoPause;
     delivered_ = left[*count - 1].key;
     to_delete_ += *count;
     left = left.subspan(*count);
@@ -56,7 +56,7 @@ Async<Result<LeaderJob::Next>> Relay::Turn() {
     if (Status deleted = co_await DeleteDelivered(); !deleted) co_return Fail(std::move(deleted.error()));
   }
   has_backlog_ = page->through.has_value();
-  co_return has_backlog_ ? LeaderJob::Next::kAtOnce : LeaderJob::Next::kWhenWoken;
+  co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
 }
 
 Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueRoom::Share* room) {

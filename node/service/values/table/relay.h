@@ -28,7 +28,7 @@ class Relay {
   Duration delay() const;
 
  private:
-  Async<Result<LeaderJob::Next>> Turn();
+  Async<Result<Duration>> Turn();
   // Delivers the first records, and returns their number; 0: the room is too small. Both outlive the call.
   Async<Result<size_t>> DeliverSome(std::span<const Record> records, ValueRoom::Share* room);
   Async<Status> DeleteDelivered();

@@ -37,7 +37,7 @@ Async<Status> DeleteStatuses(TableCalls* calls) {
   std::map<PartitionId, Forget> forgets;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition) {
     if (!calls->TermLed(partition)) continue;
-    const Result<Records> first = co_await calls->ReadRecords(StatusesIn(layout, partition, 1));
+    const Result<Records> first = co_await calls->ReadRecords(StatusesIn(layout, partition, 1), kNoDeadline);
     if (!first) co_return Fail(first.error());
     if (!first->records.empty()) forgets[partition].before = first->next_version;
   }

@@ -15,21 +15,21 @@ consistent::Call CallOnShard(Range range, const Arguments& arguments, peer::Grou
 }
 
 // The first record is the shard's own, with the last trimmed key.
-Async<Result<Records>> LookAtShard(TableCalls* calls, Range range, Look look) {
-  Result<Records> found =
-      (co_await calls->Run(CallOnShard(std::move(range), look, peer::GroupCall::READ))).and_then(Decode<Records>);
+Async<Result<Records>> LookAtShard(TableCalls* calls, Range range, Look look, TimePoint deadline) {
+  consistent::Call call = Until(deadline, CallOnShard(std::move(range), look, peer::GroupCall::READ));
+  Result<Records> found = (co_await calls->Run(std::move(call))).and_then(Decode<Records>);
   if (found && found->records.empty()) co_return Fail(MalformedRecord());
   co_return found;
 }
 
 // Readers of an open stream need no catalog. They learn of its end once the cache is refreshed.
-Async<Result<StreamEntry>> EntryOf(Catalog* catalog, ShardCursor cursor) {
+Async<Result<StreamEntry>> EntryOf(Catalog* catalog, ShardCursor cursor, TimePoint deadline) {
   if (const TablePtr table = catalog->Cached(cursor.table)) {
     const std::optional<Stream>& stream = table->schema().stream;
     if (stream && stream->label == cursor.label && stream->state != State::kDeleting)
       co_return StreamEntry{{}, {}, *stream};
   }
-  co_return co_await LoadStreamEntry(catalog, cursor.table + '/' + cursor.label);
+  co_return co_await LoadStreamEntry(catalog, cursor.table + '/' + cursor.label, deadline);
 }
 
 Async<Status> TrimStream(TableCalls* calls, StreamEntry entry) {
@@ -54,7 +54,7 @@ Async<Status> TrimAllStreams(Catalog* catalog) {
   constexpr size_t kStreamsAtOnce = 4;
   Status all;
   for (std::string after; catalog->calls()->TermLed(kCatalogPartition);) {
-    const auto entries = co_await ListStreamEntries(catalog, "", after, kStreamsAtOnce);
+    const auto entries = co_await ListStreamEntries(catalog, "", after, kStreamsAtOnce, kNoDeadline);
     if (!entries) co_return Fail(entries.error());
     if (entries->empty()) break;
     std::vector<Async<Status>> trims;
@@ -69,14 +69,14 @@ Async<Status> TrimAllStreams(Catalog* catalog) {
 }  // namespace
 
 Async<Result<std::vector<StreamEntry>>> ListStreamEntries(Catalog* catalog, std::string prefix, std::string after,
-                                                          size_t limit) {
+                                                          size_t limit, TimePoint deadline) {
   std::vector<StreamEntry> entries;
   const Status there = co_await catalog->CheckType();
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (!there) co_return entries;
   const Layout layout = catalog->calls()->layout();
-  const auto records =
-      co_await catalog->ListRecords(layout.StreamEntryOf(prefix), layout.StreamEntryOf(after).key, limit, Look());
+  const auto records = co_await catalog->ListRecords(layout.StreamEntryOf(prefix), layout.StreamEntryOf(after).key,
+                                                     limit, Look(), deadline);
   if (!records) co_return Fail(records.error());
   for (const Record& record : *records) {
     Result<StreamEntry> entry = Decode<StreamEntry>(record.value);
@@ -86,20 +86,21 @@ Async<Result<std::vector<StreamEntry>>> ListStreamEntries(Catalog* catalog, std:
   co_return entries;
 }
 
-Async<Result<StreamEntry>> LoadStreamEntry(Catalog* catalog, std::string name) {
+Async<Result<StreamEntry>> LoadStreamEntry(Catalog* catalog, std::string name, TimePoint deadline) {
   if (Status there = co_await catalog->CheckType(); !there) co_return Fail(std::move(there.error()));
-  const Result<Records> found = co_await catalog->calls()->ReadRecord(catalog->calls()->layout().StreamEntryOf(name));
+  const Result<Records> found =
+      co_await catalog->calls()->ReadRecord(catalog->calls()->layout().StreamEntryOf(name), deadline);
   if (!found) co_return Fail(found.error());
   if (found->records.front().value.empty()) co_return Fail(NoSuchTable());
   co_return Decode<StreamEntry>(found->records.front().value);
 }
 
-Async<Result<ShardBounds>> ReadShardBounds(TableCalls* calls, uint64_t stream_id, uint32_t shard) {
+Async<Result<ShardBounds>> ReadShardBounds(TableCalls* calls, uint64_t stream_id, uint32_t shard, TimePoint deadline) {
   Range range = calls->layout().ShardRecords(stream_id, shard);
   range.backward = true;
   range.keys_max = 1;
   for (;;) {
-    const Result<Records> found = co_await LookAtShard(calls, range, {.with_values = false});
+    const Result<Records> found = co_await LookAtShard(calls, range, {.with_values = false}, deadline);
     if (!found) co_return Fail(found.error());
     const StreamPosition trimmed = PositionInShard(found->records.front().value);
     if (found->records.size() > 1) co_return ShardBounds{trimmed, PositionInShard(found->records[1].key)};
@@ -109,15 +110,15 @@ Async<Result<ShardBounds>> ReadShardBounds(TableCalls* calls, uint64_t stream_id
 }
 
 // Rule 11: the entry is read before the records.
-Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uint32_t limit) {
-  const Result<StreamEntry> entry = co_await EntryOf(catalog, cursor);
+Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uint32_t limit, TimePoint deadline) {
+  const Result<StreamEntry> entry = co_await EntryOf(catalog, cursor, deadline);
   if (!entry) co_return Fail(entry.error());
   if (cursor.shard >= entry->stream.shards) co_return Fail(NoSuchTable());
   ShardPage page{.stream = entry->stream, .next = cursor.from};
   Range range = catalog->calls()->layout().ShardRecords(entry->stream.id, cursor.shard, cursor.from);
   for (size_t bytes = 0; page.records.size() < limit && bytes + kSmallPageBytes < kPageSizeMax;) {
     range.keys_max = limit - static_cast<uint32_t>(page.records.size());
-    const Result<Records> found = co_await LookAtShard(catalog->calls(), range, {});
+    const Result<Records> found = co_await LookAtShard(catalog->calls(), range, {}, deadline);
     if (!found) co_return Fail(found.error());
     if (*page.next != StreamPosition() && *page.next <= PositionInShard(found->records.front().value)) {
       page.trimmed = page.records.empty();

@@ -9,17 +9,17 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
   if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
   // Shards adopt a topology one after the other.
   if (!groups_->Has(kTablesType)) co_return Fail(Errc::kUnavailable, "the bucket type tables is being created");
-  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
+  const TimePoint deadline = call.deadline = std::min(call.deadline, NewDeadline());
+  if (shard_->Now() >= deadline) co_return Fail({Errc::kUnavailable, "the request has taken too long", Effect::kNone});
   const ShardIndex index = shard_->ShardOf(call.group.partition);
   TableCalls* const there = of_shard_(index);
-  if (there == this) co_return co_await groups_->Run(std::move(call), deadline);
+  if (there == this) co_return co_await groups_->Run(std::move(call));
   ShardWork<consistent::Reply> work = [there, call = std::move(call)]() mutable { return there->Run(std::move(call)); };
   co_return co_await CallShard<consistent::Reply>(shard_->env, there->shard_->env, index, deadline + kShardGrace,
                                                   std::move(work));
 }
 
-Async<Result<KeyLocks::Guard>> TableCalls::AwaitTurnIn(PartitionId partition) {
-  const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
+Async<Result<KeyLocks::Guard>> TableCalls::AwaitTurnIn(PartitionId partition, TimePoint deadline) {
   Result<KeyLocks::Guard> turn = co_await turns_.Acquire(Hash128{partition, 0});
   if (turn && shard_->Now() < deadline) co_return turn;
   co_return Fail(Errc::kOverloaded, "overload: too many large transactions wait for the partition of their items");
@@ -56,16 +56,17 @@ Async<Status> TableCalls::SweepRange(consistent::Call call) {
   co_return Status{};
 }
 
-Async<Result<Records>> TableCalls::ReadRecord(KeyName name) {
-  consistent::Call call = CallOn({std::move(name)}, Look(), peer::GroupCall::READ);
+Async<Result<Records>> TableCalls::ReadRecord(KeyName name, TimePoint deadline) {
+  consistent::Call call = Until(deadline, CallOn({std::move(name)}, Look(), peer::GroupCall::READ));
   Result<Records> found = (co_await Run(std::move(call))).and_then(Decode<Records>);
   if (found && found->records.size() != 1) co_return Fail(MalformedRecord());
   co_return found;
 }
 
-Async<Result<Records>> TableCalls::ReadRecords(Range range, Look look) {
+Async<Result<Records>> TableCalls::ReadRecords(Range range, TimePoint deadline, Look look) {
   for (;;) {
-    Result<Records> page = (co_await Run(CallOnRange(range, look, peer::GroupCall::READ))).and_then(Decode<Records>);
+    consistent::Call call = Until(deadline, CallOnRange(range, look, peer::GroupCall::READ));
+    Result<Records> page = (co_await Run(std::move(call))).and_then(Decode<Records>);
     if (!page || !page->records.empty() || !page->through) co_return page;
     range.KeepAfter(*page->through);
   }

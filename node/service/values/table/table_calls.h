@@ -10,6 +10,8 @@
 
 namespace dynamo::table {
 
+using consistent::kNoDeadline;
+
 // Of a call that needs no turn among large values. The rest of the room is for the last object.
 inline constexpr size_t kSmallPageBytes = ValueRoom::kSmallBytes - 2 * KeyIndex::kCopiedBytesMax;
 
@@ -45,7 +47,11 @@ class TableCalls {
   Layout layout() const { return Layout(shard_->topology().partitions); }
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
 
-  // As Groups::Run, within the timeout of a request.
+  TimePoint NewDeadline() const { return shard_->Now() + shard_->config->request_timeout; }
+  // Leaves a tenth of the time for what has to follow.
+  TimePoint ShortlyBefore(TimePoint deadline) const { return deadline - (deadline - shard_->Now()) / 10; }
+
+  // As Groups::Run. The call of a job has no deadline, and gets a new one.
   Async<consistent::Reply> Run(consistent::Call call);
   // Runs some at a time, and starts no more after a failure. The replies are in any order.
   Async<Result<std::vector<Bytes>>> Collect(std::vector<consistent::Call> calls);
@@ -54,12 +60,12 @@ class TableCalls {
   // Repeats a call whose reply is Swept for each page of its range.
   Async<Status> SweepRange(consistent::Call call);
   // Linearizable reads. The page is empty only at the end of the range's part in its first partition.
-  Async<Result<Records>> ReadRecord(KeyName name);
-  Async<Result<Records>> ReadRecords(Range range, Look look = {});
+  Async<Result<Records>> ReadRecord(KeyName name, TimePoint deadline);
+  Async<Result<Records>> ReadRecords(Range range, TimePoint deadline, Look look = {});
 
   // For a transaction with many items in the partition. Too many of those at once would use up its locks before any has
   // all that it needs. kOverloaded.
-  Async<Result<KeyLocks::Guard>> AwaitTurnIn(PartitionId partition);
+  Async<Result<KeyLocks::Guard>> AwaitTurnIn(PartitionId partition, TimePoint deadline);
 
   static constexpr size_t kCallsAtOnce = 64;
 

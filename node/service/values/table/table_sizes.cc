@@ -25,14 +25,14 @@ TableSize TableSizes::Of(const TablePtr& table, uint64_t index_id) {
 }
 
 Async<> TableSizes::Count(TablePtr table, uint64_t index_id) {
-  const Result<KeyLocks::Guard> turn = co_await turns_.Acquire({});
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   const Schema& schema = table->schema();
   PageRequest request{table->layout.Segment(schema, schema.IndexWithId(index_id)),
                       {.index_id = index_id, .only_counts = true}};
   TableSize counted;
   while (turn) {
     request.limit = kCountedItemsMax + 1 - counted.items;
-    const Result<ItemPage> page = co_await ReadPage(catalog_, shard_->env.scope, table, request);
+    const Result<ItemPage> page = co_await ReadPage(catalog_, table, request, catalog_->calls()->NewDeadline());
     if (!page) break;
     const std::optional<Bytes>& through = page->selected.through;
     counted = {counted.items + page->selected.scanned, counted.bytes + page->selected.size};

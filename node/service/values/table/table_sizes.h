@@ -27,7 +27,7 @@ class TableSizes {
 
   LocalShard* shard_;
   Catalog* catalog_;
-  KeyLocks turns_;
+  Mutex turns_;
   std::map<std::pair<uint64_t, uint64_t>, Estimate> estimates_;  // By the ids of table and index.
 };
 

@@ -30,13 +30,20 @@ struct Tables::Parts {
         sizes(shard, &catalog),
         relay_room(shard->env.scope, shard->env.clock, kBytesOfRelays),
         expired(shard->env.metrics->counter("dynamo_table_items_expired_total",
-                                            "Number of items that their TTL has deleted.")) {}
+                                            "Number of items that their TTL has deleted.")),
+        delay(
+            shard->env.metrics->gauge("dynamo_table_index_delay_seconds",
+                                      "Age of the oldest write that has not reached its global indexes or its stream.",
+                                      {{"shard", std::to_string(shard->env.link->self())}})),
+        lock_age(shard->env.metrics->gauge("dynamo_table_lock_age_seconds", "Age of the oldest lock of a transaction.",
+                                           {{"shard", std::to_string(shard->env.link->self())}})) {}
 
   TableCalls calls;
   Catalog catalog;
   TableSizes sizes;
   ValueRoom relay_room;
   Counter& expired;
+  Gauge &delay, &lock_age;  // Also without tables, because alerts use them.
   FailureLog relay_failures{LogLevel::kWarn, "table_index_waits"};
   FailureLog lock_failures{LogLevel::kWarn, "table_lock_waits"};
 
@@ -82,33 +89,23 @@ void Tables::OnView() {
     parts_->jobs.try_emplace(partition, parts_.get(), partition);
     if (partition == kCatalogPartition) parts_->tasks.emplace(&parts_->calls, &parts_->catalog);
   }
-  shard_->env.scope->Spawn(KeepReviewing());
-  shard_->env.scope->Spawn(parts_->catalog.KeepRefreshing());
+  Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Review(); });
+  parts_->catalog.KeepRefreshing();
   shard_->env.scope->Spawn(KeepDeletingStatuses(&parts_->calls));
   if (parts_->tasks) shard_->env.scope->Spawn(KeepTrimmingStreams(&parts_->catalog));
 }
 
-Async<> Tables::KeepReviewing() {
-  Gauge& delay =
-      shard_->env.metrics->gauge("dynamo_table_index_delay_seconds",
-                                 "Age of the oldest write that has not reached its global indexes or its stream.",
-                                 {{"shard", std::to_string(shard_->env.link->self())}});
-  Gauge& lock_age =
-      shard_->env.metrics->gauge("dynamo_table_lock_age_seconds", "Age of the oldest lock of a transaction.",
-                                 {{"shard", std::to_string(shard_->env.link->self())}});
-  for (;;) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + std::chrono::seconds(1));
-    Duration longest{0}, oldest{0};
-    for (auto& [partition, jobs] : parts_->jobs) {
-      jobs.relay.Review();
-      jobs.locks.Review();
-      longest = std::max(longest, jobs.relay.delay());
-      oldest = std::max(oldest, jobs.locks.age());
-    }
-    lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
-    delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
-    if (parts_->tasks) parts_->tasks->Review();
+void Tables::Review() {
+  Duration longest{0}, oldest{0};
+  for (auto& [partition, jobs] : parts_->jobs) {
+    jobs.relay.Review();
+    jobs.locks.Review();
+    longest = std::max(longest, jobs.relay.delay());
+    oldest = std::max(oldest, jobs.locks.age());
   }
+  parts_->lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
+  parts_->delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
+  if (parts_->tasks) parts_->tasks->Review();
 }
 
 consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::View* view) {
@@ -140,20 +137,24 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
 
 // ---- Definitions
 
+TimePoint Tables::NewDeadline() const { return parts_->calls.NewDeadline(); }
+
 TablePtr Tables::Cached(const std::string& name) const {
   TablePtr table = parts_->catalog.Cached(name);
   return table != nullptr && table->definition.state == State::kActive ? table : nullptr;
 }
 
-Async<Result<TablePtr>> Tables::Load(std::string name) { return parts_->catalog.Load(std::move(name)); }
-
-Async<Result<std::vector<std::string>>> Tables::List(std::string after, size_t limit) {
-  return parts_->catalog.List(std::move(after), limit);
+Async<Result<TablePtr>> Tables::Load(std::string name, TimePoint deadline) {
+  return parts_->catalog.Load(std::move(name), deadline);
 }
 
-Async<Result<std::vector<Task>>> Tables::Tasks() {
+Async<Result<std::vector<std::string>>> Tables::List(std::string after, size_t limit, TimePoint deadline) {
+  return parts_->catalog.List(std::move(after), limit, deadline);
+}
+
+Async<Result<std::vector<Task>>> Tables::Tasks(TimePoint deadline) {
   if (Status there = co_await parts_->catalog.CheckType(); !there) co_return Fail(std::move(there.error()));
-  Result<std::map<Bytes, Task>> by_key = co_await parts_->catalog.Tasks();
+  Result<std::map<Bytes, Task>> by_key = co_await parts_->catalog.Tasks(deadline);
   if (!by_key) co_return Fail(std::move(by_key.error()));
   std::vector<Task> tasks;
   for (auto& [key, task] : *by_key) tasks.push_back(std::move(task));
@@ -168,11 +169,6 @@ void Tables::DrawIds(Schema* schema) {
   for (Index& index : schema->indexes) {
     if (index.id == 0) index.id = shard_->env.random->Secret() | 1;
   }
-}
-
-Status Tables::CheckMembersSupport(uint32_t version, std::string_view feature) const {
-  const Status supported = dynamo::CheckMembersSupport(*shard_->view(), version, feature, UnknownRelease::kIgnored);
-  return supported ? supported : Fail(supported.error().WithCode(Errc::kUnavailable));
 }
 
 Async<Status> Tables::CreateType() {
@@ -190,32 +186,28 @@ Async<Status> Tables::CreateType() {
                  "cannot create the bucket type tables: " + (epoch ? "timeout" : epoch.error().message));
 }
 
-Async<Result<Definition>> Tables::Create(Definition definition) {
+Async<Result<Definition>> Tables::Create(Definition definition, TimePoint deadline) {
   Status ready = co_await parts_->catalog.CheckType();
   if (!ready && ready.error().code == Errc::kNotFound) ready = co_await CreateType();
   if (!ready) co_return Fail(std::move(ready.error()));
-  ready = definition.schema.stream ? CheckMembersSupport(kTransactionsVersion, "a stream")
-                                   : CheckMembersSupport(kTablesVersion, "a table");
-  if (!ready) co_return Fail(std::move(ready.error()));
   DrawIds(&definition.schema);
   definition.created_us = shard_->CorrectedWallTime();
-  const auto stored = co_await parts_->catalog.Swap(definition.name, SwapDefinition{0, definition});
+  const auto stored = co_await parts_->catalog.Swap(definition.name, SwapDefinition{0, definition}, deadline);
   if (stored) co_return definition;
   if (stored.error().code == Errc::kConflict)
     co_return Fail(Errc::kAlreadyExists, "Table already exists: " + definition.name);
   co_return Fail(stored.error());
 }
 
-Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next) {
-  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a stream"); !ready && next.schema.stream)
-    co_return Fail(std::move(ready.error()));
+Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next, TimePoint deadline) {
   DrawIds(&next.schema);
-  auto stored = co_await parts_->catalog.Swap(next.name, SwapDefinition{table->version, next});
+  auto stored = co_await parts_->catalog.Swap(next.name, SwapDefinition{table->version, next}, deadline);
   if (!stored) co_return Fail(std::move(stored.error()));
   const bool has_tasks = next.state == State::kDeleting || Encode(next.schema) != Encode(table->schema());
-  for (const TimePoint until = shard_->Now() + kTasksAwaitedFor; has_tasks && shard_->Now() < until;) {
-    co_await SleepUntil(*shard_->env.scope, *shard_->env.clock, shard_->Now() + kLookAtTasksEvery);
-    const Result<TablePtr> now = co_await Load(next.name);
+  for (const TimePoint until = std::min(shard_->Now() + kTasksAwaitedFor, deadline);
+       has_tasks && shard_->Now() < until;) {
+    co_await shard_->env.Sleep(kLookAtTasksEvery);
+    const Result<TablePtr> now = co_await Load(next.name, deadline);
     if (!now || (*now)->definition.settled()) break;
   }
   co_return stored->value_or(next);
@@ -230,38 +222,41 @@ void Tables::OnServed(Operation operation, const Error* error, TimePoint began) 
   if (error == nullptr) shard_->background_admission.RecordClientLatency(shard_->Now() - began);
 }
 
-Async<Result<Written>> Tables::Write(TablePtr table, WriteItem write) {
+Async<Result<Written>> Tables::Write(TablePtr table, WriteItem write, TimePoint deadline) {
   const TimePoint began = shard_->Now();
   const Operation operation = write.kind == WriteItem::Kind::kDelete ? Operation::kDelete : Operation::kPut;
-  Result<Written> written = co_await WriteOne(&parts_->catalog, std::move(table), std::move(write));
+  Result<Written> written = co_await WriteOne(&parts_->catalog, std::move(table), std::move(write), deadline);
   OnServed(operation, written ? nullptr : &written.error(), began);
   co_return written;
 }
 
-Async<Result<Got>> Tables::Get(TablePtr table, Item key, GetItem get, bool consistent) {
+Async<Result<Got>> Tables::Get(TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline) {
   const TimePoint began = shard_->Now();
-  Result<Got> got = co_await GetOne(&parts_->catalog, std::move(table), std::move(key), std::move(get), consistent);
+  Result<Got> got =
+      co_await GetOne(&parts_->catalog, std::move(table), std::move(key), std::move(get), consistent, deadline);
   OnServed(Operation::kGet, got ? nullptr : &got.error(), began);
   co_return got;
 }
 
-Async<Result<ItemPage>> Tables::Read(TablePtr table, PageRequest request) {
-  return ReadPage(&parts_->catalog, shard_->env.scope, std::move(table), std::move(request));
+Async<Result<ItemPage>> Tables::Read(TablePtr table, PageRequest request, TimePoint deadline) {
+  return ReadPage(&parts_->catalog, std::move(table), std::move(request), deadline);
 }
 
 Async<> Tables::Expire(KeyPtr key) {
-  const Result<TablePtr> table = co_await parts_->catalog.FindById(IdOf(key->key.bucket));
+  const TimePoint deadline = NewDeadline();
+  const Result<TablePtr> table = co_await parts_->catalog.FindById(IdOf(key->key.bucket), deadline);
   if (!table) co_return;
   consistent::Call call =
       CallOn({{key->key.bucket, key->key.key}},
              WriteItem{.kind = WriteItem::Kind::kExpire, .item = {}, .expired_by = shard_->CorrectedWallTime()});
   const Result<Written> written =
-      co_await RunWrite(&parts_->catalog, *table, std::move(call), shard_->config->request_timeout);
+      co_await RunWrite(&parts_->catalog, *table, Until(deadline, std::move(call)), deadline);
   if (written && written->outcome == Written::Outcome::kDone) parts_->expired.Add();
 }
 
 Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
-  const Result<TablePtr> table = co_await parts_->catalog.FindById(table_id);
+  const TimePoint deadline = NewDeadline();
+  const Result<TablePtr> table = co_await parts_->catalog.FindById(table_id, deadline);
   if (!table)
     co_return Fail(table.error().code, "cannot find a table that is being restored: " + table.error().message);
   const auto fail = [&table](const Error& why) {
@@ -272,7 +267,7 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
   if (!stored) co_return fail(stored.error());
   if (!MeasureItem(stored->item)) co_return fail(NestedTooDeeply());
   WriteItem write{WriteItem::Kind::kRestore, Item(stored->item)};
-  const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write));
+  const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write), deadline);
   if (!written) co_return fail(written.error());
   if (written->outcome == Written::Outcome::kIndexesBehind)
     co_return fail({Errc::kOverloaded, "the global indexes are behind"});
@@ -281,32 +276,30 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
 
 // ---- Transactions and streams
 
-Async<Result<Transacted>> Tables::Transact(std::vector<TableWrite> writes, Bytes token) {
-  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a transaction"); !ready)
-    co_return Fail(std::move(ready.error()));
-  co_return co_await RunTransaction(&parts_->catalog, std::move(writes), std::move(token));
+Async<Result<Transacted>> Tables::Transact(std::vector<TableWrite> writes, Bytes token, TimePoint deadline) {
+  return RunTransaction(&parts_->catalog, std::move(writes), std::move(token), deadline);
 }
 
-Async<Result<std::vector<std::optional<Got>>>> Tables::GetTogether(std::vector<TableGet> gets, size_t bytes_max) {
-  if (Status ready = CheckMembersSupport(kTransactionsVersion, "a transaction"); !ready)
-    co_return Fail(std::move(ready.error()));
-  co_return co_await ReadAtOneMoment(&parts_->catalog, std::move(gets), bytes_max);
+Async<Result<std::vector<std::optional<Got>>>> Tables::GetTogether(std::vector<TableGet> gets, size_t bytes_max,
+                                                                   TimePoint deadline) {
+  return ReadAtOneMoment(&parts_->catalog, std::move(gets), bytes_max, deadline);
 }
 
-Async<Result<std::vector<StreamEntry>>> Tables::ListStreams(std::string prefix, std::string after, size_t limit) {
-  return ListStreamEntries(&parts_->catalog, std::move(prefix), std::move(after), limit);
+Async<Result<std::vector<StreamEntry>>> Tables::ListStreams(std::string prefix, std::string after, size_t limit,
+                                                            TimePoint deadline) {
+  return ListStreamEntries(&parts_->catalog, std::move(prefix), std::move(after), limit, deadline);
 }
 
-Async<Result<StreamEntry>> Tables::LoadStream(std::string name) {
-  return LoadStreamEntry(&parts_->catalog, std::move(name));
+Async<Result<StreamEntry>> Tables::LoadStream(std::string name, TimePoint deadline) {
+  return LoadStreamEntry(&parts_->catalog, std::move(name), deadline);
 }
 
-Async<Result<ShardBounds>> Tables::BoundsOfShard(uint64_t stream_id, uint32_t shard) {
-  return ReadShardBounds(&parts_->calls, stream_id, shard);
+Async<Result<ShardBounds>> Tables::BoundsOfShard(uint64_t stream_id, uint32_t shard, TimePoint deadline) {
+  return ReadShardBounds(&parts_->calls, stream_id, shard, deadline);
 }
 
-Async<Result<ShardPage>> Tables::ReadShard(ShardCursor cursor, uint32_t limit) {
-  return ReadShardPage(&parts_->catalog, std::move(cursor), limit);
+Async<Result<ShardPage>> Tables::ReadShard(ShardCursor cursor, uint32_t limit, TimePoint deadline) {
+  return ReadShardPage(&parts_->catalog, std::move(cursor), limit, deadline);
 }
 
 }  // namespace dynamo::table

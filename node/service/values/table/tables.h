@@ -25,22 +25,25 @@ class Tables final : public TableHandler {
   void OnView();
 
   Status CheckServing() const override { return shard_->CheckServing(); }
+  TimePoint NewDeadline() const override;
   TablePtr Cached(const std::string& name) const override;
-  Async<Result<TablePtr>> Load(std::string name) override;
-  Async<Result<std::vector<std::string>>> List(std::string after, size_t limit) override;
-  Async<Result<std::vector<Task>>> Tasks() override;
+  Async<Result<TablePtr>> Load(std::string name, TimePoint deadline) override;
+  Async<Result<std::vector<std::string>>> List(std::string after, size_t limit, TimePoint deadline) override;
+  Async<Result<std::vector<Task>>> Tasks(TimePoint deadline) override;
   TableSize SizeOf(const TablePtr& table, uint64_t index_id) override;
-  Async<Result<Definition>> Create(Definition definition) override;
-  Async<Result<Definition>> Replace(TablePtr table, Definition next) override;
-  Async<Result<Written>> Write(TablePtr table, WriteItem write) override;
-  Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent) override;
-  Async<Result<ItemPage>> Read(TablePtr table, PageRequest request) override;
-  Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token) override;
-  Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max) override;
-  Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit) override;
-  Async<Result<StreamEntry>> LoadStream(std::string name) override;
-  Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard) override;
-  Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit) override;
+  Async<Result<Definition>> Create(Definition definition, TimePoint deadline) override;
+  Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) override;
+  Async<Result<Written>> Write(TablePtr table, WriteItem write, TimePoint deadline) override;
+  Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline) override;
+  Async<Result<ItemPage>> Read(TablePtr table, PageRequest request, TimePoint deadline) override;
+  Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token, TimePoint deadline) override;
+  Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max,
+                                                             TimePoint deadline) override;
+  Async<Result<std::vector<StreamEntry>>> ListStreams(std::string prefix, std::string after, size_t limit,
+                                                      TimePoint deadline) override;
+  Async<Result<StreamEntry>> LoadStream(std::string name, TimePoint deadline) override;
+  Async<Result<ShardBounds>> BoundsOfShard(uint64_t stream_id, uint32_t shard, TimePoint deadline) override;
+  Async<Result<ShardPage>> ReadShard(ShardCursor cursor, uint32_t limit, TimePoint deadline) override;
 
   // Deletes the item as a client would, if it has expired by the current definition. Otherwise corrects its expiry.
   Async<> Expire(KeyPtr key);
@@ -51,10 +54,9 @@ class Tables final : public TableHandler {
   struct Parts;
 
   consistent::Reply RunAsLeader(std::string_view arguments, consistent::View* view);
-  Async<> KeepReviewing();
+  void Review();
   Async<Status> CreateType();
   void DrawIds(Schema* schema);
-  Status CheckMembersSupport(uint32_t version, std::string_view feature) const;
   // `error`: nullptr if there was none.
   void OnServed(Operation operation, const Error* error, TimePoint began);
 

@@ -1,5 +1,6 @@
 #include "node/service/values/table/task_runner.h"
 
+#include "common/base/check.h"
 #include "node/core/table/tasks.h"
 #include "node/env/async/task_group.h"
 #include "node/service/values/table/lock_resolver.h"
@@ -34,11 +35,11 @@ void TaskRunner::Review() {
   if (!fences_job_.running() && !walks_job_.running()) tasks_metric_.Set(0);
 }
 
-Async<Result<LeaderJob::Next>> TaskRunner::RaiseFences() {
-  Result<std::map<Bytes, Task>> tasks = co_await catalog_->Tasks();
+Async<Result<Duration>> TaskRunner::RaiseFences() {
+  Result<std::map<Bytes, Task>> tasks = co_await catalog_->Tasks(kNoDeadline);
   if (!tasks) co_return Fail(std::move(tasks.error()));
   std::erase_if(*tasks, [](const auto& task) { return task.second.fenced; });
-  if (tasks->empty()) co_return Next::kWhenWoken;
+  if (tasks->empty()) co_return Job::kUntilWoken;
   const Layout layout = calls_->layout();
   std::vector<consistent::Call> raises;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition)
@@ -58,28 +59,28 @@ Async<Result<LeaderJob::Next>> TaskRunner::RaiseFences() {
     walks_job_.Wake();
     if (!done) co_return Fail(done.error());
   }
-  co_return Next::kWhenWoken;
+  co_return Job::kUntilWoken;
 }
 
-Async<Result<LeaderJob::Next>> TaskRunner::WalkAll() {
-  const Result<std::map<Bytes, Task>> tasks = co_await catalog_->Tasks();
+Async<Result<Duration>> TaskRunner::WalkAll() {
+  const Result<std::map<Bytes, Task>> tasks = co_await catalog_->Tasks(kNoDeadline);
   if (!tasks) co_return Fail(tasks.error());
   tasks_metric_.Set(std::ssize(*tasks));
   std::erase_if(walks_, [&tasks](const auto& walk) { return !tasks->contains(walk.first); });
   // A former leader may still mark a task as fenced.
-  Next next = tasks->empty() ? Next::kWhenWoken : Next::kSoon;
+  Duration pause = tasks->empty() ? Job::kUntilWoken : LeaderJob::kSoon;
   std::optional<Error> failure;
   for (const auto& [key, task] : *tasks) {
     if (!task.fenced || !calls_->TermLed(kCatalogPartition)) continue;
-    const Result<Next> walked = co_await WalkOne(key, task, &walks_[key]);
+    const Result<Duration> walked = co_await WalkOne(key, task, &walks_[key]);
     if (!walked) failure = walked.error();
-    next = std::max(next, walked.value_or(next));
+    pause = std::min(pause, walked.value_or(pause));
   }
-  if (failure && next != Next::kAtOnce) co_return Fail(*std::move(failure));
-  co_return next;
+  if (failure && pause != Job::kNoPause) co_return Fail(*std::move(failure));
+  co_return pause;
 }
 
-Async<Result<LeaderJob::Next>> TaskRunner::WalkOne(Bytes key, Task task, Walk* walk) {
+Async<Result<Duration>> TaskRunner::WalkOne(Bytes key, Task task, Walk* walk) {
   const Result<TablePtr> table = co_await TableOf(task);
   if (!table) co_return Fail(table.error());
   if (task.kind == Task::Kind::kCloseStream) {
@@ -96,18 +97,19 @@ Async<Result<LeaderJob::Next>> TaskRunner::WalkOne(Bytes key, Task task, Walk* w
   const size_t awaited = walk->feeds.size();
   Status done = co_await LookAtFeeds(walk);
   if (!done) co_return Fail(std::move(done.error()));
-  if (!walk->feeds.empty()) co_return walk->feeds.size() < awaited ? Next::kAtOnce : Next::kSoon;
+  if (!walk->feeds.empty()) co_return walk->feeds.size() < awaited ? Job::kNoPause : LeaderJob::kSoon;
   if (walk->stage == Walk::Stage::kEnded) {
     done = co_await Finish(std::move(key), std::move(task));
   } else {
     done = co_await SweepSome(*table, &task, walk);
     if (done && walk->stage != Walk::Stage::kEnded) done = co_await Save(std::move(key), SaveTask{std::move(task)});
   }
-  co_return done.map([] { return Next::kAtOnce; });
+  co_return done.map([] { return Job::kNoPause; });
 }
 
 // Most partitions of a small table are empty, which a read shows for less than a change.
 Async<Status> TaskRunner::SweepSome(TablePtr table, Task* task, Walk* walk) {
+  DYNAMO_CHECK(task->fenced && walk->feeds.empty());  // Rules 3 and 8.
   const bool builds = task->kind == Task::Kind::kBuildIndex;
   const PartitionId first = PartitionIn(task->bucket, task->next_key);
   const auto end = std::min<PartitionId>(first + TableCalls::kCallsAtOnce, calls_->layout().partitions());
@@ -174,24 +176,25 @@ Async<std::vector<Result<Records>>> TaskRunner::Probe(std::vector<Range> ranges)
   for (Range& range : ranges) {
     range.keys_max = 1;
     range.bytes_max = ValueRoom::kUncountedBytes;
-    reads.push_back(calls_->ReadRecords(std::move(range), {.with_values = false}));
+    reads.push_back(calls_->ReadRecords(std::move(range), kNoDeadline, {.with_values = false}));
   }
   return AwaitAll(shard_->env.scope, std::move(reads));
 }
 
 Async<Result<TablePtr>> TaskRunner::TableOf(Task task) {
   if (task.kind == Task::Kind::kPurge || task.kind == Task::Kind::kCloseStream) co_return nullptr;
-  Result<TablePtr> table = co_await catalog_->Load(task.table);
+  Result<TablePtr> table = co_await catalog_->Load(task.table, kNoDeadline);
   if (table ? !IsWanted(task, (*table)->definition) : table.error().code == Errc::kNotFound) co_return nullptr;
   co_return table;
 }
 
 Async<Status> TaskRunner::Finish(Bytes key, Task task) {
+  DYNAMO_CHECK(task.fenced);  // Rule 3.
   const Result<TablePtr> table = co_await TableOf(task);
   if (!table) co_return Fail(table.error());
   if (*table != nullptr) {
     SwapDefinition swap{(*table)->version, AfterTask(task, (*table)->definition)};
-    if (auto swapped = co_await catalog_->Swap(task.table, std::move(swap)); !swapped)
+    if (auto swapped = co_await catalog_->Swap(task.table, std::move(swap), kNoDeadline); !swapped)
       co_return Fail(std::move(swapped.error()));
   }
   if (task.kind == Task::Kind::kCloseStream) {

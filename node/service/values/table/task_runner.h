@@ -20,7 +20,6 @@ class TaskRunner {
   void Review();
 
  private:
-  using Next = LeaderJob::Next;
   // What a walk keeps only in memory.
   struct Walk {
     enum class Stage : uint8_t { kNew, kWalking, kEnded };
@@ -29,10 +28,10 @@ class TaskRunner {
     std::map<PartitionId, consistent::Version> feeds;
   };
 
-  Async<Result<Next>> RaiseFences();
-  Async<Result<Next>> WalkAll();
+  Async<Result<Duration>> RaiseFences();
+  Async<Result<Duration>> WalkAll();
   // The pointers outlive these calls.
-  Async<Result<Next>> WalkOne(Bytes key, Task task, Walk* walk);
+  Async<Result<Duration>> WalkOne(Bytes key, Task task, Walk* walk);
   Async<Status> SweepSome(TablePtr table, Task* task, Walk* walk);
   Async<Status> LookAtFeeds(Walk* walk);
   void AwaitAllFeeds(Walk* walk) const;

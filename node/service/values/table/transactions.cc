@@ -3,6 +3,7 @@
 #include <map>
 #include <numeric>
 
+#include "common/base/check.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/env/async/task_group.h"
 #include "node/service/values/table/items.h"
@@ -32,8 +33,13 @@ tl::unexpected<Error> TooLarge(const std::string& which) {
 
 class Transaction {
  public:
-  Transaction(Catalog* catalog, std::vector<TableWrite> writes)
-      : catalog_(catalog), calls_(catalog->calls()), env_(calls_->shard()->env), writes_(std::move(writes)) {}
+  Transaction(Catalog* catalog, std::vector<TableWrite> writes, TimePoint deadline)
+      : catalog_(catalog),
+        calls_(catalog->calls()),
+        env_(calls_->shard()->env),
+        deadline_(deadline),
+        prepared_by_(calls_->ShortlyBefore(deadline)),
+        writes_(std::move(writes)) {}
 
   Async<Result<Transacted>> Run(Bytes token) {
     using Outcome = Transacted::Outcome;
@@ -46,14 +52,16 @@ class Transaction {
       if (!token.empty()) hash = HashOf(Encode(table->definition.name, write), hash).low | 1;
     }
     Result<KeyLocks::Guard> turn;
-    if (const std::optional<PartitionId> crowded = CrowdedPartition()) turn = co_await calls_->AwaitTurnIn(*crowded);
+    if (const std::optional<PartitionId> crowded = CrowdedPartition())
+      turn = co_await calls_->AwaitTurnIn(*crowded, prepared_by_);
     if (!turn) co_return Fail(turn.error());
     id_.attempt = env_.random->Secret() | 1;
     id_.token = token.empty() ? HashOf("", id_.attempt) : HashOf(token);
 
     // Rule 12.
     consistent::Call begin = CallOn({calls_->layout().StatusOf(id_.token)}, Begin{{id_.attempt, hash}});
-    const auto status = (co_await calls_->Run(std::move(begin))).and_then(Decode<TransactionStatus>);
+    const auto status =
+        (co_await calls_->Run(Until(prepared_by_, std::move(begin)))).and_then(Decode<TransactionStatus>);
     if (!status) co_return NotApplied(status.error());
     if (status->attempt == id_.attempt) co_return co_await PrepareAndDecide();
     if (status->request_hash != hash) co_return Transacted{Outcome::kOtherRequest};
@@ -76,10 +84,11 @@ class Transaction {
   // A lock that stays would cancel the client's repetition.
   Async<consistent::Reply> RunDespiteOverload(consistent::Call call) {
     constexpr Duration kWaitMax = std::chrono::seconds(2);
-    for (Duration wait = std::chrono::milliseconds(20);; wait *= 2) {
+    for (Backoff backoff(std::chrono::milliseconds(20), kWaitMax);;) {
+      const Duration wait = backoff.Next();
       consistent::Reply reply = co_await calls_->Run(call);
-      if (reply || reply.error().code != Errc::kOverloaded || wait > kWaitMax) co_return reply;
-      co_await SleepUntil(*env_.scope, *env_.clock, env_.clock->Now() + wait);
+      if (reply || reply.error().code != Errc::kOverloaded || wait == kWaitMax) co_return reply;
+      co_await env_.Sleep(wait);
     }
   }
 
@@ -88,7 +97,11 @@ class Transaction {
     Status usable = CheckResults();
     const bool prepared = usable && Count(Written::Outcome::kDone) == results_.size();
     if (prepared) {
-      const Result<Decision> decision = co_await DecideTransaction(calls_, id_, Decision::kCommitted);
+      // Rules 13 and 14: each item has a lock of this attempt.
+      DYNAMO_CHECK(std::ranges::all_of(writes_, [this](const TableWrite& each) {
+        return each.write.part_of && each.write.part_of->transaction == id_;
+      }));
+      const Result<Decision> decision = co_await DecideTransaction(calls_, id_, Decision::kCommitted, deadline_);
       if (decision == Decision::kCommitted) co_return co_await ApplyAll(Transacted::Outcome::kCommitted);
       // Rule 15: the transaction may have committed, so its locks are left to their leaders.
       if (!decision && decision.error().effect != Effect::kNone)
@@ -127,11 +140,14 @@ class Transaction {
   }
 
   Async<> Prepare(std::vector<size_t> places, bool waits) {
+    DYNAMO_CHECK(id_.attempt != 0);  // Rule 12: 0 is the attempt of an absent status.
+    const TimePoint patient_until =
+        waits ? std::min(env_.clock->Now() + kLockAwaitedFor, prepared_by_) : TimePoint::min();
     std::vector<Async<Result<Written>>> prepares;
     for (const size_t i : places) {
       writes_[i].write.part_of = {id_, waits};
-      prepares.push_back(RunWrite(catalog_, writes_[i].table, CallOfWrite(names_[i], writes_[i].write),
-                                  waits ? kLockAwaitedFor : Duration(0)));
+      prepares.push_back(
+          RunWrite(catalog_, writes_[i].table, CallOfWrite(names_[i], writes_[i].write, prepared_by_), patient_until));
     }
     std::vector<Result<Written>> answers = co_await AwaitAll(env_.scope, std::move(prepares));
     auto answer = answers.begin();
@@ -188,6 +204,7 @@ class Transaction {
   Catalog* catalog_;
   TableCalls* calls_;
   const ShardEnv& env_;
+  const TimePoint deadline_, prepared_by_;  // A commit just before the deadline would have an unknown outcome.
   std::vector<TableWrite> writes_;
   std::vector<KeyName> names_;
   std::vector<Result<Written>> results_;  // kDone also for the writes that were not tried after a failure.
@@ -197,22 +214,24 @@ class Transaction {
 
 }  // namespace
 
-Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token) {
-  Transaction transaction(catalog, std::move(writes));
+Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token,
+                                         TimePoint deadline) {
+  Transaction transaction(catalog, std::move(writes), deadline);
   co_return co_await transaction.Run(std::move(token));
 }
 
 // Rule 17. Each round asks for as many bytes as the round before has found, so the first brings no item. A single item
 // needs one round.
 Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog, std::vector<TableGet> gets,
-                                                               size_t bytes_max) {
+                                                               size_t bytes_max, TimePoint deadline) {
   const bool is_single = gets.size() == 1;
   std::vector<std::pair<uint64_t, size_t>> known(gets.size(),
                                                  {0, is_single ? bytes_max : 0});  // The version and the bytes.
   for (int round = 1;; ++round) {
     std::vector<Async<Result<GotVersion>>> reads;
     for (size_t i = 0; i < gets.size(); ++i)
-      reads.push_back(GetOneVersion(catalog, gets[i].table, gets[i].key, {{gets[i].projection, known[i].second}}));
+      reads.push_back(
+          GetOneVersion(catalog, gets[i].table, gets[i].key, {{gets[i].projection, known[i].second}}, deadline));
     std::vector<Result<GotVersion>> found = co_await AwaitAll(catalog->calls()->shard()->env.scope, std::move(reads));
 
     std::vector<std::optional<Got>> items(gets.size());

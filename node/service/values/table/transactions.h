@@ -6,8 +6,9 @@
 namespace dynamo::table {
 
 // As TableHandler::Transact and TableHandler::GetTogether. The catalog outlives the calls.
-Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token);
+Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token,
+                                         TimePoint deadline);
 Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog, std::vector<TableGet> gets,
-                                                               size_t bytes_max);
+                                                               size_t bytes_max, TimePoint deadline);
 
 }  // namespace dynamo::table

@@ -7,7 +7,7 @@
 
 #include "node/core/redis/key_name.h"
 #include "tests/sim/cluster/redis_connection.h"
-#include "tests/sim/scenarios/backup_jobs.h"
+#include "tests/sim/scenarios/backup/backup_jobs.h"
 #include "tests/sim/scenarios/consistent/consistent_cluster.h"
 #include "tests/sim/written_backup.h"
 

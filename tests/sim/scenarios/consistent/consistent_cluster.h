@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tests/sim/cluster/clients.h"
-#include "tests/unit/service/service_testing.h"
+#include "tests/sim/scenarios/service_testing.h"
 
 namespace dynamo::sim {
 

@@ -124,16 +124,6 @@ TEST(Proposer, DecidesWithSingleVoter) {
 
 TEST(Proposer, DecidesNothingWithoutVoters) { EXPECT_EQ(Proposer({}, B(5), "ours").phase(), Phase::kUnreachable); }
 
-TEST(RetryDelay, DoublesMeanUpToMaximum) {
-  Rng rng(1);
-  for (uint32_t attempt = 1; attempt < 100; ++attempt) {
-    const Duration delay = RetryDelay(attempt, Duration(10), Duration(1000), rng);
-    const int64_t mean = attempt < 7 ? 10 << attempt : 1000;
-    EXPECT_GE(delay.count(), mean / 2);
-    EXPECT_LE(delay.count(), mean + mean / 2);
-  }
-}
-
 TEST(Ballot, OutbidsBothBallotsAndKeepsNode) {
   const Ballot own{3, 2, NodeId{1}}, heard{8, 1, NodeId{5}};
   const Ballot next = Outbid(own, heard);

@@ -3,7 +3,7 @@
 //   write ABC then DE down B at A w 2     A begins a write to the owners A, B and C, with the fallbacks D and E
 //   epoch 2 owners ABD pending E down E   the topology changes; `all suffice` if N has fallen
 //   deadline
-//   B durable | stored | failed | timed out | epoch 2 | generation 7 | ready | not ready
+//   B durable | stored | failed | timed out | epoch 2 | generation 7 | leaving | unbatched | ready | not ready
 #include "node/core/replication/replicated_write.h"
 
 #include <gtest/gtest.h>
@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/core/replication/chosen_replicas.h"
+#include "node/core/replication/own_role.h"
 #include "tests/unit/core/nodes.h"
 
 namespace dynamo {
@@ -110,7 +110,7 @@ class Script {
     const PreferenceList list{NodesOf(plan["write"]), NodesOf(plan["then"])};
     const WriteQuorum quorum{static_cast<uint32_t>(list.owners.size()), number("w"), number("pw"), number("dw"), 0};
     write_.emplace(self, quorum);
-    ChosenReplicas replicas = WithOwnRole(PlanOf(list, NodesOf(plan["down"])), self);
+    PlanWithRole replicas = WithOwnRole(PlanOf(list, NodesOf(plan["down"])), self);
     if (plan["fallbacks"] == "spared") {
       DeferUnneededFallbacks(quorum, &replicas.plan);
       write_->DeferUnneededFallbacks();
@@ -129,12 +129,11 @@ class Script {
 
   static ReplicaReply ReplyOf(const std::string& word, const std::string& event) {
     const auto number = [&event] { return std::stoul(event.substr(event.find_first_of("0123456789"))); };
-    if (word == "epoch") return {ReplyKind::kWrongEpoch, number()};
-    if (word == "generation") return {ReplyKind::kStaleGeneration, number()};
-    const std::map<std::string, ReplyKind> kinds{{"stored", ReplyKind::kStored},
-                                                 {"durable", ReplyKind::kDurable},
-                                                 {"timed", ReplyKind::kTimedOut},
-                                                 {"failed", ReplyKind::kFailed}};
+    if (word == "epoch") return {ReplyKind::kOtherEpoch, number()};
+    if (word == "generation") return {ReplyKind::kNewerGeneration, number()};
+    const std::map<std::string, ReplyKind> kinds{
+        {"stored", ReplyKind::kStored},        {"durable", ReplyKind::kDurable}, {"leaving", ReplyKind::kLeaving},
+        {"unbatched", ReplyKind::kNotBatched}, {"timed", ReplyKind::kTimedOut},  {"failed", ReplyKind::kFailed}};
     return {kinds.at(word)};
   }
 
@@ -283,7 +282,7 @@ TEST(ReplicatedWrite, ReplacesANodeWhoseEpochIsNotAdopted) {
     write ABC then DE w 3      | send B, send C
     B epoch 2                  | send B at epoch 2
     B not ready                | send D for B
-    D epoch 2                  | send E for B
+    D leaving                  | send E for B
 )");
 }
 
@@ -423,8 +422,9 @@ class RandomWrite {
   void Reply(const Send& request) {
     const bool own = request.counted && request.to == own_.to;
     constexpr ReplyKind kReplies[] = {ReplyKind::kDurable,         ReplyKind::kStored,   ReplyKind::kFailed,
-                                      ReplyKind::kStaleGeneration, ReplyKind::kTimedOut, ReplyKind::kWrongEpoch};
+                                      ReplyKind::kNewerGeneration, ReplyKind::kTimedOut, ReplyKind::kOtherEpoch};
     ReplicaReply reply{kReplies[rng_.Below(own ? 3 : 6)], rng_.Below(now_.epoch + 2)};
+    if (reply.kind == ReplyKind::kOtherEpoch && request.to.fallback_for) reply.kind = ReplyKind::kLeaving;
     // The coordinator then asks for it.
     if (reply.stored() && quorum_.dw > 0) reply.kind = ReplyKind::kDurable;
     const ReplicatedWrite::Actions actions = write_->OnReply(request, reply);

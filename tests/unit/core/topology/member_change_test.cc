@@ -6,7 +6,7 @@
 #include <cmath>
 #include <set>
 
-#include "node/core/ring/placement.h"
+#include "node/core/ring/token_assignment.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/topology/topology_plan.h"
 #include "tests/lib/pending_owners.h"

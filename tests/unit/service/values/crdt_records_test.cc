@@ -1,5 +1,5 @@
 // A large set that has lost records never looks whole.
-#include "node/service/values/stored/crdt_records.h"
+#include "node/service/records/crdt_records.h"
 
 #include <gtest/gtest.h>
 

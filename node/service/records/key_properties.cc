@@ -1,0 +1,102 @@
+#include "node/service/records/key_properties.h"
+
+#include <utility>
+
+#include "node/core/crdt/crdt_codec.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/redis/key_outline.h"
+#include "node/core/redis/key_state.h"
+#include "node/core/redis/large_key.h"
+#include "node/core/table/layout.h"
+#include "node/core/values/encoded_value.h"
+#include "node/core/version/allow_mult.h"
+#include "node/protocol/protocol_versions.h"
+#include "node/service/records/expiry_notes.h"
+
+namespace dynamo {
+namespace {
+
+// The siblings of a Redis key merge, whatever the properties of its bucket are.
+bool ShowsOnlyLatest(const ShardContext& shard, const ObjectKey& key) {
+  return !redis::IsRedisKey(key) && shard.hides_siblings && shard.hides_siblings(key);
+}
+
+}  // namespace
+
+bool MergesByContent(const ShardContext& shard, const ObjectKey& key) {
+  const BucketType* type = shard.TypeOf(key);
+  return type != nullptr && type->datatype;
+}
+
+// A later operation on a counter includes the earlier ones of its actor.
+bool HintsSupersede(const ShardContext& shard, const ObjectKey& key) {
+  return !MergesByContent(shard, key) || shard.TypeOf(key)->datatype == CrdtType::kCounter;
+}
+
+bool MayBePatched(const ObjectKey& key) { return redis::IsRedisKey(key); }
+
+bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, const std::string& bucket) {
+  return MergesByContent(shard, {type, {}, {}}) || redis::DatabaseIn(type, bucket);
+}
+
+bool AllowMultOf(const BucketType& type) { return type.datatype || ConflictRule::DefaultOf(type.policy).allow_mult; }
+
+Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after) {
+  const BucketType& type = *shard.TypeOf(bucket);
+  if (after && *after != AllowMultOf(type)) {
+    if (type.consistent())
+      return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a consistent type has no siblings");
+    if (type.datatype)
+      return Fail(Errc::kInvalidArgument, "Invalid bucket properties: allow_mult is fixed for types with a datatype");
+    // An older release cannot read what such a bucket stores.
+    if (Status all = CheckMembersSupport(*shard.view(), kAllowMultVersion, "allow_mult"); !all) return all;
+  }
+  if (!before || after != false || !redis::DatabaseIn(bucket.type, bucket.bucket)) return {};
+  return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a database of Redis needs allow_mult");
+}
+
+Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key) {
+  if (key.type != kTablesType || (!HasTables(shard.topology()) && !IsOrdered(key))) return {};
+  return Fail(Errc::kInvalidArgument, "the bucket type tables holds the tables of the DynamoDB API; use that API");
+}
+
+bool IsBackedUp(const ObjectKey& key) {
+  const table::BucketKind kind = table::KindOf(key.bucket);
+  return !IsOrdered(key) || kind == table::BucketKind::kCatalog || kind == table::BucketKind::kItems;
+}
+
+bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
+  return redis::IsRedisKey(key) || ShowsOnlyLatest(shard, key);
+}
+
+bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
+  Result<Object> object = redis::DecodeOutline(stored);
+  if (!object) return HasValue(stored);
+  if (!redis::IsRedisKey(key)) return !AsShown(shard, key, std::move(*object)).deleted();
+  const WallMicros now = shard.CorrectedWallTime();
+  return (redis::IsHead(stored) ? redis::KeyState(*object, /*some=*/{}, now) : redis::KeyState(*object, now)).exists();
+}
+
+Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object) {
+  if (object.siblings.size() <= 1) return object;
+  return AsRead(std::move(object), /*allow_mult=*/!ShowsOnlyLatest(shard, key));
+}
+
+Result<std::optional<DeadValue>> AsDeadValue(const ShardContext& shard, const PlacedKey& key, std::string_view stored,
+                                             WallMicros now) {
+  if (IsCrdt(stored)) {
+    Result<CrdtHead> head = DecodeHead(stored);
+    if (!head) return Fail(head.error());
+    return head->absent() ? std::optional(DeadValue{{}, std::move(head->applied)}) : std::nullopt;
+  }
+  Result<Object> object = redis::DecodeStored(stored);
+  if (!object) return Fail(object.error());
+  if (!AsShown(shard, key.key, *object).deleted() && !HasExpired(key, stored, now)) return std::nullopt;
+  return DeadValue{std::move(object->vclock), {}};
+}
+
+uint64_t TimeOfDeletion(const ObjectKey& key, const Object& deleted, WallMicros now) {
+  return std::max(deleted.timestamp, redis::IsRedisKey(key) ? redis::KeyState(deleted, now).latest() : 0);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,171 @@
+#include "node/service/values/object/object_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/redis/key_state.h"
+#include "node/core/redis/restored_key.h"
+#include "node/service/quorum/put_operation.h"
+#include "node/service/quorum/reads.h"
+#include "node/service/values/forward/forward_codec.h"
+#include "node/service/values/object/condition.h"
+#include "node/service/values/object/object_mutations.h"
+
+namespace dynamo {
+namespace {
+
+Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& properties) {
+  if (!properties.datatype) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("the bucket type '{}' holds the data type {}, not objects: use datatypes/KEY over HTTP, "
+                          "DtFetchReq and DtUpdateReq over Protocol Buffers, or dynamoctl counter and set",
+                          key.type, CrdtTypeName(*properties.datatype)));
+}
+
+}  // namespace
+
+Async<Result<GetReply>> ObjectRequests::Get(KeyPtr key, GetRequest request, Origin origin) {
+  return router_->RunCounted(Operation::kGet, key, origin, Read(key, request.options, origin));
+}
+
+Async<Result<GetReply>> ObjectRequests::Read(KeyPtr key, ReadOptions options, Origin origin) {
+  const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
+  if (!properties) co_return Fail(properties.error());
+  Result<GetReply> reply = co_await (properties->policy == ConflictPolicy::kConsistent
+                                         ? consistent_.Get(key, options, origin.deadline)
+                                         : ReadObject(key, *properties, options, origin.deadline));
+  if (reply && !origin.forwarded) reply->object = ForClient(*key, *properties, std::move(reply->object));
+  co_return reply;
+}
+
+Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
+                                                   TimePoint deadline) {
+  if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
+  ValueRoom::Share share;
+  Result<ReadState> state = co_await ReadInRoom(shard_, key, properties, options, deadline, &room_, &share);
+  if (!state) co_return Fail(std::move(state.error()));
+  GetReply reply;
+  reply.participants = std::move(state->participants);
+  if (state->joined.empty()) co_return reply;
+  Result<Object> object = DecodeObject(state->joined);
+  if (!object) co_return Fail(std::move(object.error()));
+  Result<Bytes> context = shard_->SignerOf(key->key).Sign(ContextOf(*object), key->storage_key);
+  if (!context) co_return Fail(std::move(context.error()));
+  reply.object = std::move(*object);
+  reply.context = *std::move(context);
+  co_return reply;
+}
+
+Object ObjectRequests::ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const {
+  return redis::IsRedisKey(key.key)
+             ? redis::WithMergedSiblings(std::move(object), shard_->CorrectedWallTime(), redis_format_->Current())
+             : AsRead(std::move(object), properties.allow_mult);
+}
+
+template <class Reply, class Request>
+Async<Reply> ObjectRequests::Change(KeyPtr key, Request request, Origin origin) {
+  const BucketType* type = shard_->TypeOf(key->key);
+  co_return co_await (type != nullptr && type->consistent()
+                          ? consistent_.Change(key, std::move(request), origin.deadline)
+                          : router_->Write<Reply>(this, key, std::move(request), origin));
+}
+
+// ---- Puts
+
+Async<Result<PutReply>> ObjectRequests::Put(KeyPtr key, PutRequest request, Origin origin) {
+  auto reply = co_await router_->RunCounted(Operation::kPut, key, origin,
+                                            Change<Result<PutReply>>(key, std::move(request), origin));
+  if (!reply || !reply->object || origin.forwarded) co_return reply;
+  const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
+  if (properties) reply->object = ForClient(*key, *properties, *std::move(reply->object));
+  co_return reply;
+}
+
+Result<WriteTask> ObjectRequests::PrepareObject(const KeyPtr& key, const BucketProperties& properties,
+                                                const WriteOptions& options, const Bytes& context,
+                                                TimePoint deadline) const {
+  if (Status fits = CheckHoldsObjects(key->key, properties); !fits) return Fail(std::move(fits.error()));
+  Result<WriteTask> task = MakeWriteTask(*shard_, key, properties, options, deadline);
+  if (!task) return task;
+  Result<CausalContext> seen = shard_->SignerOf(key->key).Verify(context, key->storage_key);
+  if (!seen) return Fail(std::move(seen.error()));
+  task->mutation =
+      std::make_shared<ObjectMutation>(shard_, key, redis_format_, properties.conflicts(), std::move(*seen));
+  return task;
+}
+
+Result<WriteTask> ObjectRequests::Prepare(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+                                          TimePoint deadline) const {
+  if (request->content.value.size() > shard_->config->object_bytes_max) {
+    return Fail(Errc::kTooLarge, "the value is larger than object_bytes_max allows");
+  }
+  return PrepareObject(key, properties, request->options, request->context, deadline);
+}
+
+Async<std::optional<Result<PutReply>>> ObjectRequests::RunHere(WriteTask task, BucketProperties properties,
+                                                               PutRequest* request) {
+  const KeyPtr key = task.key;
+  const Status holds = co_await CheckCondition(key, properties, request->condition, task.deadline);
+  if (!holds) co_return Fail(holds.error());
+  const auto put = std::static_pointer_cast<ObjectMutation>(task.mutation);
+  put->content = std::move(request->content);
+  PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));
+  if (done.replan) {
+    request->content = std::move(put->content);
+    co_return std::nullopt;
+  }
+  if (!done.written) co_return Fail(done.written.error());
+  const Object& written = put->after;
+  PutReply reply;
+  // The write is acknowledged even if its context is too large to be returned.
+  Result<Bytes> signed_context = shard_->SignerOf(key->key).Sign(ContextOf(written), key->storage_key);
+  if (signed_context) reply.context = *std::move(signed_context);
+  if (request->return_object) reply.object = written;
+  reply.participants = std::move(done.participants);
+  co_return reply;
+}
+
+// Reads first. This is not a transaction, as the interface says.
+Async<Status> ObjectRequests::CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition,
+                                             TimePoint deadline) {
+  if (condition.kind == PutCondition::Kind::kNone) co_return Status{};
+  Result<GetReply> now = co_await ReadObject(key, properties, {}, deadline);
+  if (!now) co_return Fail(std::move(now.error()));
+  const Object shown = ForClient(*key, properties, std::move(now->object));
+  co_return CheckPutCondition(condition, shown, shard_->SignerOf(key->key), key->storage_key);
+}
+
+// ---- Deletes
+
+Async<Status> ObjectRequests::Delete(KeyPtr key, DeleteRequest request, Origin origin) {
+  return router_->RunCounted(Operation::kDelete, key, origin, Change<Status>(key, std::move(request), origin));
+}
+
+Result<WriteTask> ObjectRequests::Prepare(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
+                                          TimePoint deadline) const {
+  if (request->read_options.r.is_default()) request->read_options.r = properties.rw;
+  if (request->options.w.is_default()) request->options.w = properties.rw;
+  return PrepareObject(key, properties, request->options, request->context, deadline);
+}
+
+Async<std::optional<Status>> ObjectRequests::RunHere(WriteTask task, BucketProperties properties,
+                                                     DeleteRequest* request) {
+  auto& removal = static_cast<ObjectMutation&>(*task.mutation);
+  if (request->context.empty()) {
+    // The deletion covers what a read finds, and no later writes.
+    const Result<GetReply> found = co_await ReadObject(task.key, properties, request->read_options, task.deadline);
+    if (!found) co_return Fail(found.error());
+    if (found->object.never_written() || found->object.deleted()) co_return Status{};
+    removal.context = ContextOf(found->object);
+    if (redis::IsRedisKey(task.key->key) && redis_format_->Current() != redis::MetadataFormat::kFirst)
+      removal.content = redis::TombstoneOf(found->object);
+  }
+  removal.tombstone = true;
+  const PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));
+  if (done.replan) co_return std::nullopt;
+  co_return done.written;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,53 @@
+// Gets, puts and deletes of objects, for the keys of one shard. Dynamo section 4.1.
+#pragma once
+
+#include "node/service/quorum/router.h"
+#include "node/service/records/redis_format.h"
+#include "node/service/values/object/consistent_objects.h"
+
+namespace dynamo {
+
+class ObjectRequests {
+ public:
+  // All outlive it.
+  ObjectRequests(LocalShard* shard, Router* router, consistent::Groups* groups, const RedisFormat* redis_format)
+      : shard_(shard),
+        router_(router),
+        redis_format_(redis_format),
+        room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)),
+        consistent_(shard, groups, &room_) {}
+
+  // As RequestHandler.
+  Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
+  Async<Result<PutReply>> Put(KeyPtr key, PutRequest request, Origin origin);
+  Async<Status> Delete(KeyPtr key, DeleteRequest request, Origin origin);
+  const ConsistentObjects& consistent() const { return consistent_; }
+
+  // For Router::Write.
+  Result<WriteTask> Prepare(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
+                            TimePoint deadline) const;
+  Result<WriteTask> Prepare(const KeyPtr& key, const BucketProperties& properties, DeleteRequest* request,
+                            TimePoint deadline) const;
+  Async<std::optional<Result<PutReply>>> RunHere(WriteTask task, BucketProperties properties, PutRequest* request);
+  Async<std::optional<Status>> RunHere(WriteTask task, BucketProperties properties, DeleteRequest* request);
+
+ private:
+  // Coroutines, because the key's bucket type may be known only once the request is admitted.
+  template <class Reply, class Request>
+  Async<Reply> Change(KeyPtr key, Request request, Origin origin);
+  Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
+  Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
+  // The siblings that a client is shown.
+  Object ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const;
+  Result<WriteTask> PrepareObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
+                                  const Bytes& context, TimePoint deadline) const;
+  Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
+
+  LocalShard* shard_;
+  Router* router_;
+  const RedisFormat* redis_format_;
+  ValueRoom room_;  // For the objects that are being read.
+  ConsistentObjects consistent_;
+};
+
+}  // namespace dynamo

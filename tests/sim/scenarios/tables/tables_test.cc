@@ -1,0 +1,241 @@
+// The rules of docs/dev/tables.md that storms need many seeds for, and tables beside backups, full disks and
+// minorities.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "node/service/records/expiry_notes.h"
+#include "tests/sim/scenarios/backup/backup_jobs.h"
+#include "tests/sim/scenarios/tables/orders_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+Async<bool> ExpireNow(OrdersCluster* cluster, ObjectKey key) {
+  co_await cluster->tables().Expire(PlaceOnRing(std::move(key), *cluster->NewestTopology()));
+  co_return true;
+}
+
+TEST(Tables, RenewedItemDoesNotExpire) {
+  TablesHoldOnlyWithout("expiry-not-checked", [](OrdersCluster& cluster) {
+    const table::Item renewed = cluster.Order(1, "tag", 1, cluster.client_clock().WallNow() / 1'000'000 + 3600);
+    cluster.Write(renewed);
+    // As an owner would that has missed the renewal.
+    cluster.On(ExpireNow(&cluster, cluster.KeyOf(renewed)));
+    return cluster.Scan().size() == 1;
+  });
+}
+
+// The expirer may be about to delete any note that is due.
+TEST(Tables, ItemThatIsWrittenAfterItsTimeGetsANoteThatIsNotYetDue) {
+  OrdersCluster cluster;
+  const WallMicros now = cluster.client_clock().WallNow();
+  const table::Item item = cluster.Order(1, "tag", 1, now / 1'000'000 - 3600);
+  cluster.Write(item);
+  cluster.RunFor(100ms);
+  const KeyPtr key = PlaceOnRing(cluster.KeyOf(item), *cluster.NewestTopology());
+  const WriteOp note = ExpiryNote({}, *key, *cluster.StoredAt(0, key->key), now).value_or(WriteOp());
+  EXPECT_GT(TimeOfExpiryNote(note.key.substr(NotesOfIndex({}).prefix.size())), now);
+  cluster.RunFor(30s);
+  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
+}
+
+TEST(Tables, NameIsNotFreeWhileAPartitionTakesWrites) {
+  const auto holds = [](OrdersCluster& cluster) {
+    const table::Item item = cluster.CutAnItemFromTheCatalog();
+    cluster.DeleteTable();
+    const bool exists = cluster.On(cluster.tables().Load("orders", cluster.tables().NewDeadline())).has_value();
+    cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+    return cluster.Write(item) == table::Written::Outcome::kDone && exists;
+  };
+  TablesHoldOnlyWithout("name-freed-before-fence", holds, /*n_val=*/1);
+}
+
+TEST(Tables, DeleteWithAnOldDefinitionLeavesNoEntryInANewIndex) {
+  const auto holds = [](OrdersCluster& cluster) {
+    const table::Item item = cluster.CutAnItemFromTheCatalog();
+    table::Definition next = cluster.orders->definition;
+    next.schema.indexes.emplace_back(table::ByTag()).name = "added";
+    Must(cluster.On(cluster.tables().Replace(cluster.orders, next, cluster.tables().NewDeadline())));
+    const table::TablePtr newer = Must(cluster.On(cluster.tables().Load("orders", cluster.tables().NewDeadline())));
+    cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+    Must(cluster.On(cluster.tables().Write(newer, {{}, item}, cluster.tables().NewDeadline())));
+    cluster.Write(item, table::WriteItem::Kind::kDelete);
+    cluster.network().HealAll();
+    cluster.RunFor(30s);
+    cluster.orders = newer;
+    return cluster.Scan(cluster.global()).empty();
+  };
+  TablesHoldOnlyWithout("index-before-fence", holds, /*n_val=*/1);
+}
+
+TEST(Tables, LateCopyOfADeliveryChangesNothing) {
+  TablesHoldOnlyWithout("mark-not-stored", [](OrdersCluster& cluster) {
+    const table::Item item = cluster.Order(1);
+    cluster.Write(item);
+    cluster.Write(item, table::WriteItem::Kind::kDelete);
+    cluster.RunFor(1s);
+    const table::Layout layout = cluster.orders->layout;
+    const ObjectKey source = cluster.KeyOf(item), target = cluster.KeyOf(item, cluster.global());
+    const PartitionId from = PartitionIn(source.bucket, source.key);
+    const table::Deliver late{{{item, {{target.bucket, target.key}}, layout.FeedEntry(from, 1).key}}};
+    Must(cluster.Await(cluster.RunInGroup(
+        0, table::CallOn({layout.Mark(PartitionIn(target.bucket, target.key), from)}, late), 5s, 6s)));
+    return cluster.Scan(cluster.global()).empty();
+  });
+}
+
+TEST(Tables, EntryThatArrivesAfterDeleteTableIsDeleted) {
+  const auto holds = [](OrdersCluster& cluster) {
+    for (int attempt = 0; attempt < 8; ++attempt) {
+      const table::Item item = cluster.Order(1, cluster.TagElsewhere());
+      const ObjectKey entry = cluster.KeyOf(item, cluster.global());
+      const size_t source = cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+      cluster.CutLink(source, cluster.WalkOf(entry)[0]);
+      cluster.Write(item);
+      cluster.DeleteTable();
+      cluster.RunFor(5s);
+      cluster.network().HealAll();
+      cluster.RunFor(30s);
+      if (cluster.Stores(entry)) return false;
+      table::Definition again = table::Orders();
+      again.schema.indexes.push_back(table::ByTag());
+      Must(cluster.On(cluster.tables().Create(again, cluster.tables().NewDeadline())));
+      cluster.orders = Must(cluster.On(cluster.tables().Load("orders", cluster.tables().NewDeadline())));
+    }
+    return true;
+  };
+  TablesHoldOnlyWithout("purge-before-feeds", holds, /*n_val=*/1);
+}
+
+TEST(Tables, LeaderThatMissedManyChangesReadsWholePages) {
+  TablesHoldOnlyWithout("range-of-own-names", [](OrdersCluster& cluster) {
+    const std::vector<size_t> walk = cluster.WalkOf(cluster.KeyOf(cluster.Order(0)));
+    cluster.at = walk[1];
+    for (int i = 100; i < 400; ++i) cluster.Write(cluster.Order(i));
+    cluster.Crash({walk[0]});
+    for (int i = 100; i < 400; ++i) cluster.Write(cluster.Order(i), table::WriteItem::Kind::kDelete);
+    std::vector<table::Item> large;
+    for (int i = 400; i < 430; ++i) cluster.Write(large.emplace_back(cluster.Order(i, "tag", 400'000)));
+    cluster.StartAll();
+    cluster.RunFor(30s);
+    const table::PageRequest by_twos{cluster.orders->layout.Segment(cluster.orders->schema(), nullptr), {}, 2};
+    return Must(cluster.On(ReadAllPages(&cluster.tables(), cluster.orders, by_twos))) == large;
+  });
+}
+
+TEST(Tables, LateFeedRefusesWritesUntilItIsDelivered) {
+  OrdersCluster cluster(kNoBug, 3, /*n_val=*/1);
+  const table::Item item = cluster.Order(1, cluster.TagElsewhere());
+  cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
+  cluster.Crash({cluster.WalkOf(cluster.KeyOf(item, cluster.global()))[0]});
+  EXPECT_EQ(cluster.Write(item), table::Written::Outcome::kDone);
+  cluster.RunFor(70s);
+  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kIndexesBehind);
+  cluster.StartAll();
+  cluster.RunFor(10s);
+  EXPECT_EQ(cluster.Scan(cluster.global()), std::vector{item});
+  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kDone);
+}
+
+TEST(Tables, MinorityAnswersOnlyReadsThatNeedNotBeConsistent) {
+  OrdersCluster cluster;
+  const table::Item item = cluster.Order(1);
+  cluster.Write(item);
+  cluster.RunFor(1s);
+  cluster.Crash({1, 2});
+  EXPECT_EQ(cluster.Scan(), std::vector{item});
+  EXPECT_EQ(
+      cluster.On(cluster.tables().Get(cluster.orders, item, {}, /*consistent=*/true, cluster.tables().NewDeadline()))
+          .error()
+          .code,
+      Errc::kUnavailable);
+}
+
+TEST(Tables, NodeKnowsAllTablesWithoutTheCatalogAlsoAfterAnotherWasDeleted) {
+  OrdersCluster cluster;
+  table::Definition kept = table::Orders();
+  kept.name = "kept";
+  Must(cluster.On(cluster.tables().Create(kept, cluster.tables().NewDeadline())));
+  cluster.RunFor(6s);
+  cluster.DeleteTable();
+  cluster.RunFor(6s);
+  cluster.Crash({1, 2});
+  EXPECT_EQ(cluster.tables().Cached("orders"), nullptr);
+  cluster.orders = cluster.tables().Cached("kept");
+  ASSERT_NE(cluster.orders, nullptr);
+  EXPECT_TRUE(cluster.Scan().empty());
+}
+
+TEST(Tables, RefuseWritesForAnIndexOnAFullDisk) {
+  OrdersCluster cluster(kNoBug, 3, /*n_val=*/1);
+  const table::Item item = cluster.Order(1, cluster.TagElsewhere());
+  cluster.node(cluster.WalkOf(cluster.KeyOf(item, cluster.global()))[0]).disk().SetLittleSpace(1u << 20);
+  cluster.RunFor(10s);
+  const auto written = cluster.On(cluster.tables().Write(cluster.orders, {{}, item}, cluster.tables().NewDeadline()));
+  ASSERT_FALSE(written);
+  EXPECT_EQ(written.error().code, Errc::kReadOnly);
+}
+
+// After accept-loss, a fence is below the revision that added the index.
+TEST(Tables, ActiveIndexNeedsNoFence) {
+  OrdersCluster cluster;
+  table::Definition later = cluster.orders->definition;
+  const table::Revision revision = cluster.orders->revision;
+  for (table::Index& index : later.schema.indexes) index.since = revision + 1;
+  cluster.orders = std::make_shared<const table::Table>(later, cluster.orders->layout, revision,
+                                                        cluster.orders->version, table::Encode(revision, later.schema));
+  cluster.Write(cluster.Order(1));
+  cluster.RunFor(1s);
+  EXPECT_EQ(cluster.Scan(cluster.global()).size(), 1U);
+}
+
+TEST(Tables, AreDeletedFromFullDisks) {
+  OrdersCluster cluster;
+  for (int i = 0; i < 2; ++i) cluster.Write(cluster.Order(i));
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
+  cluster.RunFor(10s);
+  EXPECT_EQ(cluster.On(cluster.tables().Write(cluster.orders, {{}, cluster.Order(5)}, cluster.tables().NewDeadline()))
+                .error()
+                .code,
+            Errc::kReadOnly);
+  EXPECT_EQ(cluster.Write(cluster.Order(0), table::WriteItem::Kind::kDelete), table::Written::Outcome::kDone);
+  cluster.DeleteTable();
+  cluster.RunFor(30s);
+  EXPECT_FALSE(cluster.Stores(cluster.KeyOf(cluster.Order(1))));
+  EXPECT_TRUE(Must(cluster.On(cluster.tables().Tasks(cluster.tables().NewDeadline()))).empty());
+}
+
+TEST(Tables, SizeIsCountedOnceTheTableIsAMinuteOld) {
+  OrdersCluster cluster;
+  for (int i = 0; i < 3; ++i) cluster.Write(cluster.Order(i));
+  for (const uint64_t items : {0, 0, 3}) {
+    EXPECT_EQ(cluster.tables().SizeOf(cluster.orders, 0).items, items);
+    cluster.RunFor(61s);
+  }
+}
+
+TEST(Tables, RestoreBuildsTheIndexesAgainAndRefusesANameInUse) {
+  OrdersCluster cluster(kNoBug, 5);
+  for (int i = 0; i < 20; ++i) cluster.Write(cluster.Order(i));
+  const std::vector<table::Item> items = cluster.Scan();
+  ASSERT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).state, BackupProgress::State::kDone);
+  cluster.Write(cluster.Order(99));
+  BackupJob restore = JobOf(BackupJob::Kind::kRestore);
+  EXPECT_THAT(RunJob(cluster, 1, restore).gaps,
+              ::testing::ElementsAre(::testing::HasSubstr("table orders: the name is in use")));
+  restore.type = kTablesType;
+  restore.bucket = "orders";
+  EXPECT_EQ(RunJob(cluster, 1, restore).state, BackupProgress::State::kFailed);
+  restore.as = "copy";
+  EXPECT_THAT(RunJob(cluster, 1, restore).gaps, ::testing::IsEmpty());
+  cluster.RunFor(1s);
+  cluster.orders = Must(cluster.On(cluster.tables().Load("copy", cluster.tables().NewDeadline())));
+  EXPECT_TRUE(cluster.orders->definition.settled());
+  EXPECT_EQ(cluster.Scan(), items);
+  for (const table::Index& index : cluster.orders->schema().indexes) EXPECT_EQ(cluster.Scan(&index), items);
+}
+
+}  // namespace
+}  // namespace dynamo::sim
