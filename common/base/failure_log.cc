@@ -1,5 +1,7 @@
 #include "common/base/failure_log.h"
 
+#include "common/base/text.h"
+
 namespace dynamo {
 
 void FailureLog::Failed(const Logger& log, TimePoint now, std::string_view details) {
@@ -18,6 +20,10 @@ void FailureLog::Failed(const Logger& log, TimePoint now, std::string_view detai
   } else {
     log.Warn("{}", line);
   }
+}
+
+void FailureLog::Record(const Logger& log, TimePoint now, const Status& outcome) {
+  outcome ? Worked(log) : Failed(log, now, "error=" + Quoted(outcome.error().message));
 }
 
 void FailureLog::Worked(const Logger& log) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/base/result.h"
 #include "common/base/time.h"
 
 namespace dynamo {
@@ -25,6 +26,8 @@ class FailureLog {
   // `details` are key=value pairs.
   void Failed(const Logger& log, TimePoint now, std::string_view details);
   void Worked(const Logger& log);
+  // One of the two, by the outcome.
+  void Record(const Logger& log, TimePoint now, const Status& outcome);
 
  private:
   LogLevel level_;

@@ -1,6 +1,5 @@
 #include "common/kube/reflector.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/text.h"

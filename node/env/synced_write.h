@@ -14,4 +14,8 @@ inline Async<Status> WriteAndSync(Storage* storage, WriteOps ops) {
   co_return co_await storage->Sync(*written);
 }
 
+inline Async<Status> StoreMeta(Storage* storage, Bytes key, Bytes value) {
+  return WriteAndSync(storage, {{WriteOp::Kind::kPut, ColumnFamily::kMeta, std::move(key), std::move(value)}});
+}
+
 }  // namespace dynamo

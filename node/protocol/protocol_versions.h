@@ -24,17 +24,12 @@ struct ProtocolVersions {
 // during an upgrade. It has a source file of its own, because a test links a node of another version by defining it.
 extern const ProtocolVersions kProtocolVersions;
 
-// The first version whose releases can read what allow_mult stores. See CheckMembersSupport.
-inline constexpr uint8_t kAllowMultVersion = 2;
-// The first version whose releases can read a topology with data types. See CheckMembersCanRead.
-inline constexpr uint8_t kCrdtVersion = 2;
-// The first version whose releases answer DigestCheck, ReplicaPutMany and AbsenceCheck, and say in one TransferReady
-// for which partitions they are ready.
-inline constexpr uint8_t kManyObjectsVersion = 3;
-
-// The first version whose releases run Redis commands, and find the keys of them.
-inline constexpr uint8_t kRedisVersion = 3;
-
+// The newest versions of earlier releases, for CheckMembersSupport. Release 0.1.1 and later ones read what allow_mult
+// stores, and a topology with data types.
+inline constexpr uint8_t kRelease011Version = 2;
+// Release 0.1.2 and later ones run Redis commands, answer DigestCheck, ReplicaPutMany and AbsenceCheck, and say in one
+// TransferReady for which partitions they are ready.
+inline constexpr uint8_t kRelease012Version = 3;
 // Release 0.2.0 and later ones answer CopiesGet, read tombstones with metadata and the second format of a Redis key's
 // metadata, and have consistent bucket types, tables and sites. No release has the versions 4 to 8 as its newest.
 inline constexpr uint8_t kRelease020Version = 9;

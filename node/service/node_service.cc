@@ -212,10 +212,8 @@ Async<Status> NodeService::State::Start() {
   admin.SetMembership(membership.get(), topology_consensus.get());
   const auto decide = [this](TopologyChange change) { return topology_consensus->Change(std::move(change)); };
   const auto topology = [this] { return shards.front()->context().view()->topology; };
-  ownership_changes =
-      std::make_unique<OwnershipChanges>(envs.front().scope, envs.front().clock, envs.front().log, topology, decide);
-  decommission = std::make_unique<Decommission>(envs.front().scope, envs.front().clock, envs.front().log,
-                                                config.departure_grace, decide);
+  ownership_changes = std::make_unique<OwnershipChanges>(&envs.front(), topology, decide);
+  decommission = std::make_unique<Decommission>(&envs.front(), config.departure_grace, decide);
   if (identity->rolled_back) OnRolledBack();
   done = co_await SetSelfEverywhere(identity->node);
   if (!done) co_return done;
@@ -297,9 +295,7 @@ Async<Status> NodeService::State::WaitLoaded() {
 }
 
 Async<Status> NodeService::State::PersistBuckets() {
-  WriteOps ops;
-  ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kBucketsKey, buckets.Encode()});
-  co_return co_await WriteAndSync(envs.front().storage, std::move(ops));
+  return StoreMeta(envs.front().storage, kBucketsKey, buckets.Encode());
 }
 
 Async<Status> NodeService::State::SetProperties(State* state, std::string type, std::string bucket,
@@ -319,11 +315,7 @@ Async<Status> NodeService::State::SetProperties(State* state, std::string type, 
 Async<> NodeService::State::PersistInBackground(State* state) {
   const Status persisted = co_await state->PersistBuckets();
   const ShardEnv& env = state->envs.front();
-  if (persisted) {
-    state->bucket_failures.Worked(env.log);
-  } else {
-    state->bucket_failures.Failed(env.log, env.clock->Now(), "error=" + persisted.error().message);
-  }
+  state->bucket_failures.Record(env.log, env.clock->Now(), persisted);
 }
 
 NodeService::NodeService(ServiceConfig config, std::vector<ShardEnv> shards, SeedSource* seeds)

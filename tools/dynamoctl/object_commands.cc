@@ -6,7 +6,6 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <istream>
-#include <iterator>
 #include <memory>
 #include <ostream>
 #include <string>

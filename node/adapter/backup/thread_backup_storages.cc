@@ -7,6 +7,7 @@
 
 #include "node/adapter/backup/backup_folder.h"
 #include "node/adapter/backup/backup_url.h"
+#include "node/env/async/awaited.h"
 #include "node/env/backup_file_name.h"
 
 namespace dynamo {
@@ -41,23 +42,13 @@ class ThreadBackupStorage final : public BackupStorage {
 
  private:
   template <class T>
-  struct Waiting {
-    explicit Waiting(Scope& scope) : returned(scope) {}
-    Event returned;
-    T answer;
-  };
-
-  template <class T>
   Async<T> Call(std::function<T()> call) {
-    const auto waiting = std::make_shared<Waiting<T>>(*scope_);
-    calls_->Run<T>(std::move(call), [waiting](T answer) {
-      waiting->answer = std::move(answer);
-      waiting->returned.Set();
-    });
-    if (!co_await WaitUntil(waiting->returned, *clock_, clock_->Now() + ThreadBackupStorages::kCallTimeout)) {
+    const Awaited<T> answer(scope_);
+    calls_->Run<T>(std::move(call), answer);
+    if (!co_await answer.WaitUntil(clock_, clock_->Now() + ThreadBackupStorages::kCallTimeout)) {
       co_return Fail(Errc::kUnavailable, "the storage of backups does not answer");
     }
-    co_return std::move(waiting->answer);
+    co_return answer.Take();
   }
 
   std::shared_ptr<Place> place_;

@@ -5,7 +5,6 @@
 #include <boost/locale/utf.hpp>
 #include <charconv>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <utility>
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <optional>
 #include <vector>
 
 #include "common/base/text.h"

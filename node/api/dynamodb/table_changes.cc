@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <boost/json/serialize.hpp>
-#include <map>
 #include <set>
 
 #include "common/base/text.h"

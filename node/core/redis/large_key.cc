@@ -1,7 +1,6 @@
 #include "node/core/redis/large_key.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "node/core/redis/key_metadata.h"
 #include "node/core/version/content_codec.h"

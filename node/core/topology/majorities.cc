@@ -1,7 +1,6 @@
 #include "node/core/topology/majorities.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace dynamo::consistent {

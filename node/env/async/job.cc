@@ -1,7 +1,5 @@
 #include "node/env/async/job.h"
 
-#include "common/base/text.h"
-
 namespace dynamo {
 namespace {
 
@@ -16,7 +14,7 @@ Async<> RepeatForEver(Scope* scope, Clock* clock, Duration interval, std::functi
 
 void Job::Wake(Duration delay) {
   woken_ = true;
-  if (!std::exchange(running_, true)) scope_->Spawn(Run(delay));
+  if (!std::exchange(running_, true)) env_->scope->Spawn(Run(delay));
 }
 
 void Job::Hurry() {
@@ -30,24 +28,18 @@ void Job::Every(Scope* scope, Clock* clock, Duration interval, std::function<voi
 }
 
 Async<> Job::Run(Duration pause) {
-  co_await scope_->Yield();
+  co_await env_->scope->Yield();
   while (woken_ || pause != kUntilWoken) {
-    if (pause > kNoPause && pause != kUntilWoken) co_await WaitUntil(hurried_, *clock_, clock_->Now() + pause);
+    if (pause > kNoPause && pause != kUntilWoken)
+      co_await WaitUntil(hurried_, *env_->clock, env_->clock->Now() + pause);
     woken_ = false;
-    hurried_ = Event(*scope_);
-    pause = PauseAfter(co_await turn_());
+    hurried_ = Event(*env_->scope);
+    const Result<Duration> turn = co_await turn_();
+    if (retry_.failures != nullptr) retry_.failures->Record(env_->log, env_->clock->Now(), turn.map([](Duration) {}));
+    if (turn) retry_.backoff.Reset();
+    pause = turn ? *turn : retry_.backoff.Next();
   }
   running_ = false;
-}
-
-Duration Job::PauseAfter(const Result<Duration>& turn) {
-  if (turn) {
-    retry_.backoff.Reset();
-    if (retry_.failures != nullptr) retry_.failures->Worked(log_);
-    return *turn;
-  }
-  if (retry_.failures != nullptr) retry_.failures->Failed(log_, clock_->Now(), "error=" + Quoted(turn.error().message));
-  return retry_.backoff.Next();
 }
 
 }  // namespace dynamo

@@ -24,10 +24,9 @@ class Job {
     FailureLog* failures = nullptr;
   };
 
-  Job(Scope* scope, Clock* clock, Turn turn) : scope_(scope), clock_(clock), turn_(std::move(turn)) {}
-  Job(const ShardEnv& env, Turn turn) : Job(env.scope, env.clock, std::move(turn)) {}
-  Job(const ShardEnv& env, Retry retry, Turn turn)
-      : scope_(env.scope), clock_(env.clock), log_(env.log), retry_(retry), turn_(std::move(turn)) {}
+  // The ports outlive the job.
+  Job(const ShardEnv& env, Turn turn) : env_(&env), turn_(std::move(turn)) {}
+  Job(const ShardEnv& env, Retry retry, Turn turn) : env_(&env), retry_(retry), turn_(std::move(turn)) {}
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
 
@@ -44,14 +43,11 @@ class Job {
 
  private:
   Async<> Run(Duration pause);
-  Duration PauseAfter(const Result<Duration>& turn);
 
-  Scope* scope_;
-  Clock* clock_;
-  Logger log_;
+  const ShardEnv* env_;
   Retry retry_;
   Turn turn_;
-  Event hurried_{*scope_};
+  Event hurried_{*env_->scope};
   bool running_ = false, woken_ = false;
 };
 

@@ -3,9 +3,9 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 
+#include "node/env/async/awaited.h"
 #include "node/env/shard_env.h"
 
 namespace dynamo {
@@ -19,21 +19,11 @@ using ShardWork = std::function<Async<T>()>;
 
 namespace internal {
 
-// Accessed on the calling shard only; the other shard just returns the pointer.
+// Only the calling shard uses `answer`; the other shard just returns it.
 template <class T>
-struct ShardAnswer {
-  explicit ShardAnswer(Scope& scope) : done(scope) {}
-  Event done;
-  std::optional<T> value;
-};
-
-template <class T>
-Async<> RunAndPostBack(ShardLink* link, ShardIndex back, std::shared_ptr<ShardAnswer<T>> answer, ShardWork<T> work) {
+Async<> RunAndPostBack(ShardLink* link, ShardIndex back, Awaited<T> answer, ShardWork<T> work) {
   auto value = std::make_shared<T>(co_await work());
-  link->Post(back, [answer = std::move(answer), value = std::move(value)] {
-    answer->value = std::move(*value);
-    answer->done.Set();
-  });
+  link->Post(back, [answer = std::move(answer), value = std::move(value)] { answer(std::move(*value)); });
 }
 
 }  // namespace internal
@@ -43,14 +33,14 @@ Async<> RunAndPostBack(ShardLink* link, ShardIndex back, std::shared_ptr<ShardAn
 template <class T>
 Async<T> CallShard(const ShardEnv& here, const ShardEnv& there, ShardIndex index, TimePoint deadline,
                    ShardWork<T> work) {
-  auto answer = std::make_shared<internal::ShardAnswer<T>>(*here.scope);
+  Awaited<T> answer(here.scope);
   here.link->Post(index, [answer, back = here.link->self(), env = &there, work = std::move(work)]() mutable {
     env->scope->Spawn(internal::RunAndPostBack<T>(env->link, back, std::move(answer), std::move(work)));
   });
-  if (!co_await WaitUntil(answer->done, *here.clock, deadline)) {
+  if (!co_await answer.WaitUntil(here.clock, deadline)) {
     co_return Fail({Errc::kTimeout, "another shard of this node did not answer", Effect::kPossible});
   }
-  co_return std::move(*answer->value);
+  co_return answer.Take();
 }
 
 }  // namespace dynamo

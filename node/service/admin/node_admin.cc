@@ -171,7 +171,7 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   if (Removed()) co_return Fail(shards_->front()->context().WhyNotServing());
   Shard& here = *shards_->front();
   if (here.context().has_topology() && UsesAllowMult(here.router().buckets())) {
-    const Status speak = CheckSupport(*here.context().view(), NewcomersOf(change), kAllowMultVersion, "allow_mult");
+    const Status speak = CheckSupport(*here.context().view(), NewcomersOf(change), kRelease011Version, "allow_mult");
     if (!speak) co_return Fail(speak.error());
   }
   if (auto* sites = std::get_if<ChangeSites>(&change.what)) {

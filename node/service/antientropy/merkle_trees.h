@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "node/core/antientropy/hash_tree.h"
+#include "node/env/async/key_locks.h"
 #include "node/protocol/tree_messages.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/key_locks.h"
 #include "node/service/base/replica_range.h"
 #include "node/service/base/shard_context.h"
 

@@ -1,7 +1,6 @@
 #include "node/service/antientropy/tree_exchange.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "node/core/values/encoded_value.h"

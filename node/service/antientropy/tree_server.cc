@@ -14,12 +14,6 @@ Urgency UrgencyOf(bool awaited) { return awaited ? Urgency::kAwaited : Urgency::
 
 }  // namespace
 
-struct TreeServer::Hashing {
-  explicit Hashing(Scope& scope) : done(scope) {}
-  Event done;
-  Status status;
-};
-
 TreeServer::TreeServer(ShardContext* shard, MerkleTrees* trees, PeerHandlers* handlers) : shard_(shard), trees_(trees) {
   handlers->Add(this, &TreeServer::OnTreeGet);
   handlers->Add(this, &TreeServer::OnLeafGet);
@@ -68,10 +62,7 @@ peer::TreeNodes TreeServer::NodesOf(ReplicaRange tree, uint32_t level, const std
 Async<> TreeServer::Refresh(ReplicaRange tree) {
   const Status status = co_await trees_->Refresh(tree, Urgency::kScheduled);
   const auto waiting = std::move(hashing_.extract(tree).mapped());
-  for (const auto& hashing : waiting) {
-    hashing->status = status;
-    hashing->done.Set();
-  }
+  for (const Awaited<Status>& hashed : waiting) hashed(status);
 }
 
 Async<Result<peer::TreeNodes>> TreeServer::FreshRoot(ReplicaRange tree, HashTree::MarkCount since, Urgency urgency) {
@@ -80,16 +71,16 @@ Async<Result<peer::TreeNodes>> TreeServer::FreshRoot(ReplicaRange tree, HashTree
   const TimePoint deadline = shard_->Now() + shard_->config->anti_entropy_timeout / 2;
   const std::shared_ptr<void> hurry = trees_->Hurry(tree, urgency);
   while (!trees_->IsHashed(tree, since)) {
-    auto hashing = std::make_shared<Hashing>(*shard_->env.scope);
+    const Awaited<Status> hashed(shard_->env.scope);
     auto& waiting = hashing_[tree];
-    waiting.push_back(hashing);
+    waiting.push_back(hashed);
     if (waiting.size() == 1) shard_->env.scope->Spawn(Refresh(tree));
-    if (!co_await WaitUntil(hashing->done, *shard_->env.clock, deadline)) {
+    if (!co_await hashed.WaitUntil(shard_->env.clock, deadline)) {
       peer::TreeNodes ask_again;
       ask_again.set_since(since);
       co_return ask_again;
     }
-    if (!hashing->status) co_return Fail(hashing->status.error());
+    if (Status status = hashed.Take(); !status) co_return Fail(std::move(status.error()));
   }
   co_return NodesOf(tree, 0, {0});
 }

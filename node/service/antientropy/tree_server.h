@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/env/async/awaited.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/base/typed_call.h"
 
@@ -16,8 +17,6 @@ class TreeServer {
   TreeServer(ShardContext* shard, MerkleTrees* trees, PeerHandlers* handlers);
 
  private:
-  struct Hashing;
-
   void OnTreeGet(NodeId from, peer::TreeGet get, PeerReply<peer::TreeNodes> reply);
   void OnLeafGet(NodeId from, peer::LeafGet get, PeerReply<peer::LeafKeys> reply);
 
@@ -34,7 +33,7 @@ class TreeServer {
 
   ShardContext* shard_;
   MerkleTrees* trees_;
-  std::map<ReplicaRange, std::vector<std::shared_ptr<Hashing>>> hashing_;  // The requests that wait.
+  std::map<ReplicaRange, std::vector<Awaited<Status>>> hashing_;  // The requests that wait.
 };
 
 }  // namespace dynamo

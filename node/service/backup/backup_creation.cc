@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -12,7 +11,7 @@
 #include "common/base/text.h"
 #include "node/core/replication/quorum.h"
 #include "node/core/topology/ns_in_use.h"
-#include "node/env/async/await_unless.h"
+#include "node/env/async/awaited.h"
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
 #include "node/service/backup/running_mark.h"

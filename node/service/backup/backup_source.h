@@ -1,9 +1,9 @@
 // A shard's part in backups: writes the trees that this node owns when the node that runs the backup asks for them.
 #pragma once
 
+#include "node/env/async/key_locks.h"
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/key_locks.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/consistent/groups.h"
 

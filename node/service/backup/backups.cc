@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
-#include "node/env/async/await_unless.h"
+#include "node/env/async/awaited.h"
 #include "node/service/backup/backup_creation.h"
 #include "node/service/backup/backup_deletion.h"
 #include "node/service/backup/backup_verification.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/core/version/restored_object.h"
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/replica/replica_calls.h"
 #include "node/service/values/values.h"
 

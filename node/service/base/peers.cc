@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "node/env/async/awaited.h"
 #include "node/protocol/messages.h"
 
 namespace dynamo {
@@ -30,17 +31,10 @@ void Peers::Record(NodeId peer, Duration latency, const Result<peer::Response>& 
 }
 
 Async<Result<peer::Response>> Peers::Ask(NodeId to, SharedBytes body, TimePoint deadline) {
-  struct Waiting {
-    Event done;
-    std::optional<Result<peer::Response>> response;
-  };
-  auto waiting = std::make_shared<Waiting>(Waiting{Event(*shard_->env.scope), std::nullopt});
-  Call(to, std::move(body), deadline, [waiting](Result<peer::Response> response) {
-    waiting->response = std::move(response);
-    waiting->done.Set();
-  });
-  co_await waiting->done.Wait();
-  co_return std::move(*waiting->response);
+  const Awaited<Result<peer::Response>> response(shard_->env.scope);
+  Call(to, std::move(body), deadline, response);
+  co_await response.Wait();
+  co_return response.Take();
 }
 
 }  // namespace dynamo

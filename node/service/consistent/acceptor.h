@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/consistent/group_context.h"
 #include "node/service/consistent/group_messages.h"
 

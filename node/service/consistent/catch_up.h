@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
+#include "node/env/async/key_locks.h"
 #include "node/service/antientropy/anti_entropy.h"
-#include "node/service/base/key_locks.h"
 #include "node/service/consistent/group_context.h"
 
 namespace dynamo::consistent {

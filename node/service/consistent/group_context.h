@@ -11,7 +11,6 @@
 #include <string>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "node/core/consistent/slot.h"
 #include "node/core/consistent/view.h"

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "node/core/antientropy/leaf_range.h"
+#include "node/env/async/awaited.h"
 #include "node/service/consistent/ranges.h"
 #include "node/service/replica/replica_calls.h"
 
@@ -132,21 +133,13 @@ Async<Result<ValueRoom::Share>> Leader::AwaitRoomForOpening() {
 // ---- Snapshots
 
 Async<Status> Leader::Read(std::function<void()> before_run) {
-  struct Waiting {
-    Event done;
-    Status outcome = {};
-  };
-  const auto waiting = std::make_shared<Waiting>(Event(*shard_->env.scope));
+  const Awaited<Answer> answer(shard_->env.scope);
   peer::GroupCall call;
   call.set_mode(peer::GroupCall::READ);
   call.set_sender(shard_->self.value);
-  const auto on_answer = [waiting](const Answer& answer) {
-    if (!answer) waiting->outcome = Fail(answer.error());
-    waiting->done.Set();
-  };
-  Submit({std::move(call), shard_->Now() + shard_->config->request_timeout, on_answer, std::move(before_run)});
-  co_await waiting->done.Wait();
-  co_return waiting->outcome;
+  Submit({std::move(call), shard_->Now() + shard_->config->request_timeout, answer, std::move(before_run)});
+  co_await answer.Wait();
+  co_return answer.Take().map([](const auto&) {});
 }
 
 Async<Result<std::unique_ptr<StorageScanner>>> Leader::OpenSnapshot() {

@@ -9,6 +9,7 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/core/version/object.h"
+#include "node/env/async/awaited.h"
 #include "node/env/async/task_group.h"
 #include "node/service/replica/object_batches.h"
 
@@ -22,22 +23,17 @@ constexpr size_t kReferencesAtOnce = 16;
 // large hash or set. A patch without changes costs nothing if the node has it already.
 Async<bool> SendReplica(LocalShard* shard, KeyPtr key, ReplicaTarget to, Bytes head, ReapGeneration reap_generation) {
   if (to.node == shard->self) co_return true;
-  struct Outcome {
-    Event known;
-    bool durable = false;
-  };
-  const auto outcome = std::make_shared<Outcome>(Outcome{Event(*shard->env.scope)});
+  const Awaited<bool> durable(shard->env.scope);
   PatchQueues::Write write;
   if (!head.empty()) write.patch = std::make_shared<const Bytes>(EmptyPatchOf(head));
   write.reap_generation = reap_generation;
   write.sync = true;
-  write.done = [outcome](const Result<peer::Response>& response) {
-    outcome->durable = response && response->replica_stored().durable();
-    outcome->known.Set();
+  write.done = [durable](const Result<peer::Response>& response) {
+    durable(response && response->replica_stored().durable());
   };
   shard->patch_queues.Add(key, to, std::move(write));
-  co_await outcome->known.Wait();
-  co_return outcome->durable;
+  co_await durable.Wait();
+  co_return durable.Take();
 }
 
 Async<bool> AllSucceed(Scope* scope, std::vector<Async<bool>> deliveries) {

@@ -50,7 +50,7 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
     if (!votes) return votes;
   }
   if (!HasCrdts(next)) return {};
-  return CheckSupport(view, HasCrdts(*view.topology) ? newcomers : next.members, kCrdtVersion,
+  return CheckSupport(view, HasCrdts(*view.topology) ? newcomers : next.members, kRelease011Version,
                       "a bucket type of counters or sets");
 }
 

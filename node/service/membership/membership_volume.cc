@@ -11,19 +11,7 @@ constexpr char kTopologyKey[] = "topology";
 constexpr char kPeersKey[] = "peers";
 constexpr uint8_t kPeersVersion = 1;
 
-WriteOps PutMeta(Bytes key, Bytes value) {
-  WriteOps ops(1);
-  ops[0].family = ColumnFamily::kMeta;
-  ops[0].key = std::move(key);
-  ops[0].value = std::move(value);
-  return ops;
-}
-
 }  // namespace
-
-Async<Status> StoreMeta(ShardEnv env, Bytes key, Bytes value) {
-  return WriteAndSync(env.storage, PutMeta(std::move(key), std::move(value)));
-}
 
 Async<Result<bool>> IsEmptyVolume(ShardEnv env) {
   auto topology = co_await env.storage->Get(ColumnFamily::kMeta, kTopologyKey);
@@ -49,7 +37,7 @@ Async<Result<TopologyPtr>> LoadTopology(ShardEnv env) {
 }
 
 Async<Status> StoreTopology(ShardEnv env, TopologyPtr topology) {
-  co_return co_await StoreMeta(env, kTopologyKey, EncodeTopology(*topology));
+  co_return co_await StoreMeta(env.storage, kTopologyKey, EncodeTopology(*topology));
 }
 
 Async<std::vector<std::string>> LoadPeerAddresses(ShardEnv env) {
@@ -69,7 +57,8 @@ Async<Status> StorePeerAddresses(ShardEnv env, std::vector<std::string> addresse
   out.U8(kPeersVersion);
   out.Varint(addresses.size());
   for (const std::string& address : addresses) out.String(address);
-  auto written = co_await env.storage->Write(PutMeta(kPeersKey, std::move(encoded)));
+  WriteOps ops{{WriteOp::Kind::kPut, ColumnFamily::kMeta, kPeersKey, std::move(encoded)}};
+  auto written = co_await env.storage->Write(std::move(ops));
   if (!written) co_return Fail(std::move(written.error()));
   co_return Status();
 }

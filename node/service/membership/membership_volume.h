@@ -15,9 +15,6 @@ namespace dynamo {
 
 using TopologyPtr = std::shared_ptr<const Topology>;
 
-// Returns as soon as the value is on stable storage.
-Async<Status> StoreMeta(ShardEnv env, Bytes key, Bytes value);
-
 // The volume has no topology, no objects and no hints.
 Async<Result<bool>> IsEmptyVolume(ShardEnv env);
 

@@ -123,6 +123,6 @@ Async<Result<uint64_t>> FirstBootOfNames(ShardEnv env) {
   co_return mark->first_boot;
 }
 
-Async<Status> MarkRolledBack(ShardEnv env) { co_return co_await StoreMeta(env, kRolledBackKey, "1"); }
+Async<Status> MarkRolledBack(ShardEnv env) { co_return co_await StoreMeta(env.storage, kRolledBackKey, "1"); }
 
 }  // namespace dynamo

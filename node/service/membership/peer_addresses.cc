@@ -26,11 +26,7 @@ Async<> PeerAddresses::Store() {
   if (members.empty()) co_return;
   stored_ = std::move(members);
   const Status stored = co_await StorePeerAddresses(context_->env, stored_);
-  if (stored) {
-    failures_.Worked(context_->env.log);
-  } else {
-    failures_.Failed(context_->env.log, context_->env.clock->Now(), "error=" + stored.error().message);
-  }
+  failures_.Record(context_->env.log, context_->env.clock->Now(), stored);
 }
 
 }  // namespace dynamo

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/env/async/awaited.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/messages.h"
 
@@ -12,22 +13,15 @@ Result<peer::Response> ParseReply(const Result<Bytes>& reply) {
   return ParseResponse(*reply);
 }
 
-// The callback refers to the coroutine's frame. That is safe: the coroutine waits for it, and after a shard is killed
-// it is not called.
 Async<Result<peer::Response>> Ask(ShardEnv env, PeerTarget target, SharedBytes body, TimePoint deadline) {
-  Event done(*env.scope);
-  Result<peer::Response> answer;
-  const ReplyCallback reply = [&done, &answer](const Result<Bytes>& bytes) {
-    answer = ParseReply(bytes);
-    done.Set();
-  };
+  const Awaited<Result<Bytes>> reply(env.scope);
   if (const auto* node = std::get_if<NodeId>(&target)) {
     env.transport->Call(*node, std::move(body), deadline, reply);
   } else {
     env.transport->CallAddress(std::get<std::string>(target), std::move(body), deadline, reply);
   }
-  co_await done.Wait();
-  co_return answer;
+  co_await reply.Wait();
+  co_return ParseReply(reply.Take());
 }
 
 Async<std::vector<Result<peer::Response>>> AskAll(ShardEnv env, std::vector<std::string> addresses, SharedBytes body,

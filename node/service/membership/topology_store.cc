@@ -69,26 +69,19 @@ Async<Status> TopologyStore::Adopt(TopologyPtr candidate) {
     if (acceptable.error().code != Errc::kAlreadyExists) context_->CountDropped("topology");
     co_return acceptable;
   }
-  if (storing_) co_return Fail(Errc::kUnavailable, "another topology is being stored: try again");
-  // Until this is cleared, nothing else changes the topology.
-  storing_ = true;
+  if (storing()) co_return Fail(Errc::kUnavailable, "another topology is being stored: try again");
+  // Until this is set, nothing else changes the topology.
+  stored_ = Event(*context_->env.scope);
   // Synced together with the topology, so that the node can reach its peers after a crash.
   co_await addresses_->Store();
   Status stored = co_await StoreTopology(context_->env, candidate);
-  storing_ = false;
-  const auto waiter = std::exchange(stored_, nullptr);
-  if (!stored) {
-    if (waiter) waiter->Set();
-    // Gossip brings the topology again until it is stored.
-    failures_.Failed(context_->env.log, context_->env.clock->Now(), "error=" + stored.error().message);
-    // A node whose storage accepts no writes uses the topology all the same, so that its reads go to the
-    // current owners.
-    if (!context_->env.storage->refuses_writes()) co_return stored;
-  } else {
-    failures_.Worked(context_->env.log);
-  }
+  stored_.Set();
+  // Gossip brings the topology again until it is stored.
+  failures_.Record(context_->env.log, context_->env.clock->Now(), stored);
+  // A node whose storage accepts no writes uses the topology all the same, so that its reads go to the
+  // current owners.
+  if (!stored && !context_->env.storage->refuses_writes()) co_return stored;
   Install(std::move(candidate));
-  if (waiter) waiter->Set();
   co_return Status();
 }
 
@@ -115,12 +108,6 @@ Async<> TopologyStore::HandleOffer(Bytes encoded, Responder respond) {
   peer::Response response;
   response.mutable_done();
   respond(EncodeResponse(response));
-}
-
-Async<> TopologyStore::WaitStored() {
-  if (!storing_) co_return;
-  const auto stored = stored_ = std::make_shared<Event>(*context_->env.scope);
-  co_await stored->Wait();
 }
 
 void TopologyStore::Install(TopologyPtr adopted) {

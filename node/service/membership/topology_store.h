@@ -20,7 +20,9 @@ class TopologyStore {
  public:
   // All arguments outlive this object.
   TopologyStore(MembershipContext* context, PeerAddresses* addresses, MemberUpdates* updates, ClockCheck* clocks)
-      : context_(context), addresses_(addresses), updates_(updates), clocks_(clocks) {}
+      : context_(context), addresses_(addresses), updates_(updates), clocks_(clocks) {
+    stored_.Set();
+  }
 
   // Loads the topology, if one is stored, and the addresses of the peers. kCorrupt, kStorage: it cannot be read.
   // kWrongCluster: this node is not a member of it.
@@ -37,9 +39,9 @@ class TopologyStore {
   // Answers a member that offers its topology.
   Async<> HandleOffer(Bytes encoded, Responder respond);
 
-  bool storing() const { return storing_; }
+  bool storing() const { return !stored_.is_set(); }
   // Returns as soon as no topology is being stored. Supports one waiter at a time.
-  Async<> WaitStored();
+  Async<> WaitStored() { return stored_.Wait(); }
 
  private:
   Status CheckAcceptable(const Topology& candidate) const;
@@ -50,8 +52,7 @@ class TopologyStore {
   MemberUpdates* updates_;
   ClockCheck* clocks_;
   bool volume_was_empty_ = false;
-  bool storing_ = false;
-  std::shared_ptr<Event> stored_;  // For WaitStored.
+  Event stored_{*context_->env.scope};  // Set while no topology is being stored.
   FailureLog failures_{LogLevel::kError, "topology_not_stored"};
 };
 

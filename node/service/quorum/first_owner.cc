@@ -1,7 +1,6 @@
 #include "node/service/quorum/first_owner.h"
 
 #include <algorithm>
-#include <set>
 #include <vector>
 
 namespace dynamo {

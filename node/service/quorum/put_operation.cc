@@ -1,7 +1,6 @@
 #include "node/service/quorum/put_operation.h"
 
 #include <algorithm>
-#include <iterator>
 #include <set>
 #include <utility>
 #include <variant>

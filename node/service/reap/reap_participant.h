@@ -10,7 +10,6 @@
 #include "node/service/base/replica_range.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/consistent/groups.h"
-#include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 

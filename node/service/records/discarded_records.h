@@ -12,7 +12,7 @@
 #include <map>
 
 #include "node/env/async/job.h"
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/base/shard_context.h"
 
 namespace dynamo {

@@ -2,7 +2,7 @@
 // (records.h). Nothing reads these any more, and no deletion of the key finds them.
 #pragma once
 
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/base/shard_context.h"
 
 namespace dynamo {

@@ -1,6 +1,5 @@
 #include "node/service/records/records.h"
 
-#include <iterator>
 #include <limits>
 #include <utility>
 

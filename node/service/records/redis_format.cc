@@ -31,9 +31,7 @@ void RedisFormat::OnView() {
 }
 
 Async<Result<Duration>> RedisFormat::StoreAgreement() {
-  WriteOps ops;
-  ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, Bytes(kRedisAgreementKey), {}});
-  const Status synced = co_await WriteAndSync(shard_->env.storage, std::move(ops));
+  const Status synced = co_await StoreMeta(shard_->env.storage, Bytes(kRedisAgreementKey), {});
   co_return synced.map([] { return Job::kUntilWoken; });
 }
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "node/service/base/sorted_reads.h"
 #include "node/service/records/key_properties.h"

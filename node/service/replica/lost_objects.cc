@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "node/env/synced_write.h"
 #include "node/service/membership/membership_volume.h"
 #include "node/service/membership/node_identity.h"
 
@@ -31,7 +32,7 @@ Async<Status> LostObjects::Load() {
 
 // The fetched objects precede this write in the log, so that its sync covers them.
 Async<> LostObjects::OnRefetched(PartitionId partition) {
-  const Status stored = co_await StoreMeta(shard_->env, RefetchedKey(partition), loss_);
+  const Status stored = co_await StoreMeta(shard_->env.storage, RefetchedKey(partition), loss_);
   if (stored) partitions_.erase(partition);
 }
 

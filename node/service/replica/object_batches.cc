@@ -120,7 +120,7 @@ Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<
   if (owner == shard->self) co_return co_await StoreHere(shard, std::move(objects), Caching::kNone, /*sync=*/true);
   std::vector<Status> results(objects.size());
   Group alone;
-  if (shard->Supports(owner, kManyObjectsVersion)) {
+  if (shard->Supports(owner, kRelease012Version)) {
     const auto size_of = [](const SentObject& sent) { return std::pair(sent.key->partition, sent.object.size()); };
     TaskGroup sending(shard->env.scope);
     for (Group& group : GroupsFor(*shard, owner, objects, size_of)) {
@@ -142,7 +142,7 @@ Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<
 
 Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std::vector<KeyPtr> keys) {
   if (owner == shard->self) co_return co_await AreAbsentHere(shard, std::move(keys));
-  if (!shard->Supports(owner, kManyObjectsVersion)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
+  if (!shard->Supports(owner, kRelease012Version)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
   const auto size_of = [](const KeyPtr& key) { return std::pair(key->partition, key->storage_key.size()); };
   std::vector<bool> absent(keys.size());
   for (const Group& group : GroupsFor(*shard, owner, keys, size_of)) {

@@ -14,7 +14,7 @@
 #include "node/core/reap/generation.h"
 #include "node/core/reap/site_proof.h"
 #include "node/core/ring/by_partition.h"
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/replica/hint_store.h"
 

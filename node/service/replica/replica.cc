@@ -1,7 +1,6 @@
 #include "node/service/replica/replica.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "node/core/replication/local_state.h"

@@ -19,7 +19,7 @@ bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) 
   const bool ordinary =
       object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersionVector;
   return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
-         shard_->Supports(owner, kManyObjectsVersion);
+         shard_->Supports(owner, kRelease012Version);
 }
 
 void WriteBatches::Add(NodeId owner, Write write) {

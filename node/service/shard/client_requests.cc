@@ -146,7 +146,7 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (!now) co_return Fail(now.error());
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);
   const ShardContext& here = shard_->context();
-  const Status speak = CheckMembersSupport(*here.view(), kAllowMultVersion, "properties of a bucket type");
+  const Status speak = CheckMembersSupport(*here.view(), kRelease011Version, "properties of a bucket type");
   // Older releases would acknowledge writes by other rules.
   if (bucket.empty() && !speak) co_return speak;
   // Clients send back what they have read. Only a change needs the format that older releases cannot read.

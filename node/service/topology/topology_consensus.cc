@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/env/async/awaited.h"
 #include "node/protocol/messages.h"
 #include "node/service/membership/cluster_view.h"
 #include "node/service/membership/peer_call.h"
@@ -179,13 +180,9 @@ Async<> TopologyConsensus::AskVoter(AttemptPtr attempt, NodeId voter, Phase phas
 Async<Result<VoterAnswer>> TopologyConsensus::AskOnce(NodeId voter, VoteRequest request, TimePoint deadline) {
   Result<peer::Response> response = Fail(Errc::kTimeout, "no answer");
   if (voter == self_) {
-    const auto answer = std::make_shared<SharedBytes>();
-    const auto answered = std::make_shared<Event>(*env_.scope);
-    voter_.OnVote(self_, std::move(request), [answer, answered](SharedBytes bytes) {
-      *answer = std::move(bytes);
-      answered->Set();
-    });
-    if (co_await WaitUntil(*answered, *env_.clock, deadline)) response = ParseResponse(**answer);
+    const Awaited<SharedBytes> answer(env_.scope);
+    voter_.OnVote(self_, std::move(request), answer);
+    if (co_await answer.WaitUntil(env_.clock, deadline)) response = ParseResponse(*answer.Take());
   } else {
     response = co_await Ask(env_, voter, EncodeRequest(ToProto(request)), deadline);
   }

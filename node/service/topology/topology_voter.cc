@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/env/synced_write.h"
 #include "node/protocol/messages.h"
 #include "node/service/membership/membership_volume.h"
 #include "node/service/membership/peer_call.h"
@@ -85,25 +86,11 @@ void TopologyVoter::OnCheck(NodeId from, const Responder& respond) const {
 }
 
 void TopologyVoter::OnVote(NodeId from, VoteRequest request, Responder respond) {
-  if (waiting_.size() >= config_.votes_waiting_max) {
-    CountRefused("overload");
-    return respond(EncodeFailure({Errc::kOverloaded, "too many votes are queued at node " + ToString(self_)}));
-  }
   if (request.ballot.node != from) {
     CountRefused("malformed");
     return respond(EncodeFailure({Errc::kInvalidArgument, "the ballot belongs to another node than the sender"}));
   }
-  waiting_.push_back({std::move(request), std::move(respond)});
-  voting_.Wake();
-}
-
-Async<Result<Duration>> TopologyVoter::VoteOnAll() {
-  while (!waiting_.empty()) {
-    Waiting next = std::move(waiting_.front());
-    waiting_.pop_front();
-    co_await Vote(std::move(next));
-  }
-  co_return Job::kUntilWoken;
+  env_.scope->Spawn(Vote(std::move(request), std::move(respond)));
 }
 
 Status TopologyVoter::CheckVote(const Topology* topology, const VoteRequest& request) const {
@@ -125,33 +112,30 @@ Status TopologyVoter::CheckVote(const Topology* topology, const VoteRequest& req
   return proposal ? Status{} : refuse(Errc::kInvalidArgument, "malformed", proposal.error().message);
 }
 
-Async<> TopologyVoter::Vote(Waiting vote) {
-  const auto topology = this->topology();
-  if (Status fit = CheckVote(topology.get(), vote.request); !fit) {
-    vote.respond(EncodeFailure(fit.error()));
-    co_return;
+Async<> TopologyVoter::Vote(VoteRequest request, Responder respond) {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
+  if (!turn) {
+    CountRefused("overload");
+    co_return respond(EncodeFailure({Errc::kOverloaded, "too many votes are queued at node " + ToString(self_)}));
   }
-  const VoteRequest& request = vote.request;
+  const auto topology = this->topology();
+  if (Status fit = CheckVote(topology.get(), request); !fit) co_return respond(EncodeFailure(fit.error()));
   VoterStep step = request.topology.empty()
                        ? OnPrepare(state_, topology->version, request.decision, request.ballot)
                        : OnAccept(state_, topology->version, request.decision, request.ballot, request.topology);
   if (step.answer.kind == VoterAnswer::Kind::kDecided) step.answer.value = EncodeTopology(*topology);
   Status stored;
   if (step.next) stored = co_await Store(std::move(*step.next));
-  vote.respond(stored ? EncodeResponse(ToProto(step.answer)) : EncodeFailure(stored.error()));
+  respond(stored ? EncodeResponse(ToProto(step.answer)) : EncodeFailure(stored.error()));
 }
 
 // After an error the disk may hold the new state all the same. That is harmless: it
 // only promises more than the state in memory.
 Async<Status> TopologyVoter::Store(AcceptorState next) {
-  Status stored = co_await StoreMeta(env_, kStateKey, EncodeAcceptorState(next));
-  if (!stored) {
-    failures_.Failed(env_.log, env_.clock->Now(), "error=" + stored.error().message);
-    co_return stored;
-  }
-  failures_.Worked(env_.log);
-  state_ = std::move(next);
-  co_return Status{};
+  Status stored = co_await StoreMeta(env_.storage, kStateKey, EncodeAcceptorState(next));
+  failures_.Record(env_.log, env_.clock->Now(), stored);
+  if (stored) state_ = std::move(next);
+  co_return stored;
 }
 
 }  // namespace dynamo

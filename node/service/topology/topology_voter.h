@@ -2,13 +2,12 @@
 // proposals durably before it answers.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <set>
 
 #include "common/base/failure_log.h"
 #include "node/core/paxos/acceptor.h"
-#include "node/env/async/job.h"
+#include "node/env/async/key_locks.h"
 #include "node/env/shard_env.h"
 #include "node/service/membership/membership.h"
 #include "node/service/topology/consensus_config.h"
@@ -42,13 +41,7 @@ class TopologyVoter {
   void CountRefused(const char* reason) const;
 
  private:
-  struct Waiting {
-    VoteRequest request;
-    Responder respond;
-  };
-
-  Async<Result<Duration>> VoteOnAll();
-  Async<> Vote(Waiting vote);
+  Async<> Vote(VoteRequest request, Responder respond);
   Status CheckVote(const Topology* topology, const VoteRequest& request) const;
   Async<Status> Store(AcceptorState next);
   Async<> ConfirmWith(NodeId voter);
@@ -64,8 +57,7 @@ class TopologyVoter {
   bool volume_confirmed_ = false;
   std::set<NodeId> confirmed_by_;
   // Votes are processed one by one: each stores its state before the next one starts.
-  std::deque<Waiting> waiting_;
-  Job voting_{env_, [this] { return VoteOnAll(); }};
+  Mutex turns_{env_.scope, config_.votes_waiting_max};
   FailureLog failures_{LogLevel::kError, "vote_not_stored"};
 };
 

@@ -21,19 +21,19 @@ void Decommission::OnDrained(NodeId self, uint64_t epoch, ShardIndex shard, Shar
 Async<Result<Duration>> Decommission::Propose() {
   if (!Drained()) co_return Job::kUntilWoken;
   const uint64_t epoch = epoch_;
-  log_.Info("decommission_began epoch={}", epoch);
-  co_await SleepUntil(*scope_, *clock_, clock_->Now() + grace_);
+  env_->log.Info("decommission_began epoch={}", epoch);
+  co_await env_->Sleep(grace_);
   for (int attempt = 0; attempt < kAttempts && epoch == epoch_; ++attempt) {
     TopologyChange change;
     change.what = FinishLeaving{self_};
     const auto decided = co_await decide_(std::move(change));
     if (decided) {
-      log_.Info("decommissioned epoch={}", *decided);
+      env_->log.Info("decommissioned epoch={}", *decided);
       drained_.clear();
       break;
     }
-    log_.Debug("decommission_failed error={}", decided.error().message);
-    co_await SleepUntil(*scope_, *clock_, clock_->Now() + kDecideAgain);
+    env_->log.Debug("decommission_failed error={}", decided.error().message);
+    co_await env_->Sleep(kDecideAgain);
   }
   co_return Job::kUntilWoken;
 }

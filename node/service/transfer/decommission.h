@@ -7,12 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "common/base/log.h"
 #include "node/core/topology/topology_change.h"
 #include "node/env/async/job.h"
-#include "node/env/async/scope.h"
-#include "node/env/clock.h"
-#include "node/env/shard_link.h"
 
 namespace dynamo {
 
@@ -20,10 +16,10 @@ class Decommission {
  public:
   using Decide = std::function<Async<Result<uint64_t>>(TopologyChange)>;
 
-  // `grace`: the time between being drained and the proposal. `decide` proposes a topology change. It, the scope and
-  // the clock outlive this.
-  Decommission(Scope* scope, Clock* clock, Logger log, Duration grace, Decide decide)
-      : scope_(scope), clock_(clock), log_(std::move(log)), grace_(grace), decide_(std::move(decide)) {}
+  // `grace`: the time between being drained and the proposal. `decide` proposes a topology change. It and the ports
+  // outlive this.
+  Decommission(const ShardEnv* env, Duration grace, Decide decide)
+      : env_(env), grace_(grace), decide_(std::move(decide)) {}
 
   // At this epoch `self` is leaving and owns nothing, and this one of its `shards` stores neither objects nor hints.
   void OnDrained(NodeId self, uint64_t epoch, ShardIndex shard, ShardIndex shards);
@@ -33,16 +29,14 @@ class Decommission {
   // Proposes it until it is decided or the epoch has changed.
   Async<Result<Duration>> Propose();
 
-  Scope* scope_;
-  Clock* clock_;
-  Logger log_;
+  const ShardEnv* env_;
   Duration grace_;
   Decide decide_;
   ShardIndex shards_ = 1;
   uint64_t epoch_ = 0;
   std::set<ShardIndex> drained_;  // At that epoch.
   NodeId self_;
-  Job job_{scope_, clock_, [this] { return Propose(); }};
+  Job job_{*env_, [this] { return Propose(); }};
 };
 
 }  // namespace dynamo

@@ -18,7 +18,7 @@ void OwnershipChanges::OnCovered(uint64_t since, const std::vector<PartitionId>&
   if (since < since_) return;
   if (since > since_) covered_.clear();
   since_ = since;
-  if (covered_.empty()) first_ = clock_->Now();
+  if (covered_.empty()) first_ = env_->clock->Now();
   covered_.insert(partitions.begin(), partitions.end());
   job_.Hurry();
 }
@@ -38,16 +38,16 @@ TimePoint OwnershipChanges::Due() {
 Async<Result<Duration>> OwnershipChanges::Propose() {
   const TimePoint due = Due();
   if (covered_.empty()) co_return Job::kUntilWoken;
-  if (clock_->Now() < due) co_return due - clock_->Now();
+  if (env_->clock->Now() < due) co_return due - env_->clock->Now();
   const std::set<PartitionId> asked = std::exchange(covered_, {});
   TopologyChange change;
   change.what = FinishTransfer{since_, {asked.begin(), asked.end()}};
-  last_ = clock_->Now();
+  last_ = env_->clock->Now();
   const auto epoch = co_await decide_(std::move(change));
   if (epoch) {
-    log_.Info("ownership_changed partitions={} epoch={}", asked.size(), *epoch);
+    env_->log.Info("ownership_changed partitions={} epoch={}", asked.size(), *epoch);
   } else {
-    log_.Debug("ownership_change_failed partitions={} error={}", asked.size(), epoch.error().message);
+    env_->log.Debug("ownership_change_failed partitions={} error={}", asked.size(), epoch.error().message);
     covered_.clear();
   }
   co_return Job::kUntilWoken;

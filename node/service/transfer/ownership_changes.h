@@ -8,11 +8,8 @@
 #include <set>
 #include <vector>
 
-#include "common/base/log.h"
 #include "node/core/topology/topology_change.h"
 #include "node/env/async/job.h"
-#include "node/env/async/scope.h"
-#include "node/env/clock.h"
 
 namespace dynamo {
 
@@ -21,13 +18,9 @@ class OwnershipChanges {
   using Decide = std::function<Async<Result<uint64_t>>(TopologyChange)>;
   using TopologyNow = std::function<std::shared_ptr<const Topology>()>;
 
-  // `decide` proposes a topology change. It, the scope, the clock and `topology` outlive this.
-  OwnershipChanges(Scope* scope, Clock* clock, Logger log, TopologyNow topology, Decide decide)
-      : clock_(clock),
-        log_(std::move(log)),
-        topology_(std::move(topology)),
-        decide_(std::move(decide)),
-        job_(scope, clock, [this] { return Propose(); }) {}
+  // `decide` proposes a topology change. It, the ports and `topology` outlive this.
+  OwnershipChanges(const ShardEnv* env, TopologyNow topology, Decide decide)
+      : env_(env), topology_(std::move(topology)), decide_(std::move(decide)) {}
 
   // In the change that began at epoch `since`, all future owners of these partitions have copied them.
   void OnCovered(uint64_t since, const std::vector<PartitionId>& partitions);
@@ -37,11 +30,10 @@ class OwnershipChanges {
   // When to propose what is covered. Forgets what has moved.
   TimePoint Due();
 
-  Clock* clock_;
-  Logger log_;
+  const ShardEnv* env_;
   TopologyNow topology_;
   Decide decide_;
-  Job job_;
+  Job job_{*env_, [this] { return Propose(); }};
   uint64_t since_ = 0;
   std::set<PartitionId> covered_;
   TimePoint first_{};  // When the first of these was reported.

@@ -1,7 +1,6 @@
 #include "node/service/transfer/ownership_cleanup.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <set>
 #include <span>
@@ -307,7 +306,7 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(Repl
   std::map<LeafIndex, LeafHash> leaves;
   for (const Unowned& object : unowned) leaves[object.leaf].Add(object.key->storage_key, object.digest);
   std::set<LeafIndex> differ;
-  if (shard_->Supports(owner, kManyObjectsVersion)) {
+  if (shard_->Supports(owner, kRelease012Version)) {
     peer::UnownedProof proof;
     ToProto(*shard_, range, proof.mutable_range());
     std::vector<LeafIndex> asked;

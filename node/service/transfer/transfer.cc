@@ -138,7 +138,7 @@ std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
 bool Transfer::Leads(PartitionId partition) {
   for (const NodeId proposer : proposers_) {
     if (!shard_->TakesWrites(proposer)) continue;
-    if (shard_->Supports(proposer, kManyObjectsVersion)) return proposer == shard_->self;
+    if (shard_->Supports(proposer, kRelease012Version)) return proposer == shard_->self;
   }
   // Nodes of earlier releases leave it to the first future owner of each partition.
   for (const NodeId owner : ChangeOf({partition, shard_->topology().LargestN()}).pending) {
@@ -156,7 +156,7 @@ void Transfer::ProposeReady(bool ask) {
     for (const NodeId receiver : OtherReceiversOf(partition)) {
       if (receiving.ready_peers.contains(receiver)) continue;
       all = false;
-      const bool tells_of_all = shard_->Supports(receiver, kManyObjectsVersion);
+      const bool tells_of_all = shard_->Supports(receiver, kRelease012Version);
       const uint32_t shards = tells_of_all ? std::max(shard_->view()->nodes.at(receiver).shards, 1u) : kPartitionsMax;
       // Also nodes that are marked down: the call is cheap, and one that answers is up.
       if (ask && asked.emplace(receiver, partition % shards).second) AskWhetherReady(partition, receiver);

@@ -92,9 +92,7 @@ std::optional<Wait> WhyNotGrow(const ClusterSpec& spec, const Observed& observed
 Operation GrowingAt(Operation operation, const NodeView& node) {
   operation.rack = node.rack;
   operation.node = node.name;
-  operation.node_id = node.identity ? node.identity->node_id : "";
-  operation.pod_uid = node.pod_uid;
-  operation.volume_uid = node.volume_uid;
+  NoteIds(node, &operation);
   operation.started_at.clear();
   return operation;
 }

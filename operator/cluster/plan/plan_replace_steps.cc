@@ -71,9 +71,7 @@ Action AwaitPodStep(const ClusterStatus& status, const Observed& observed) {
                 true};
   }
   Operation next = operation;
-  next.node_id = node->identity->node_id;
-  next.pod_uid = node->pod_uid;
-  next.volume_uid = node->volume_uid;
+  NoteIds(*node, &next);
   return To(next, Step::kReplace, "ReplacementStarted",
             fmt::format("node {} replaces {} in pod {}", next.node_id, next.lost.node_id, next.node));
 }
@@ -181,9 +179,7 @@ std::optional<Action> FollowManualReplacement(const Operation& operation, const 
       StillHoldsPlace(ring, operation.lost.node_id) || StillHoldsPlace(ring, operation.node_id))
     return std::nullopt;
   Operation next = operation;
-  next.node_id = node->identity->node_id;
-  next.pod_uid = node->pod_uid;
-  next.volume_uid = node->volume_uid;
+  NoteIds(*node, &next);
   return To(next, Step::kRebuild);
 }
 

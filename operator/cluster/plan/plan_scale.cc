@@ -40,9 +40,7 @@ Operation RemovalOf(const NodeView& node, Operation operation) {
   operation.type = Type::kScaleDown;
   operation.rack = node.rack;
   operation.node = node.name;
-  operation.node_id = node.identity ? node.identity->node_id : "";
-  operation.pod_uid = node.pod_uid;
-  operation.volume_uid = node.volume_uid;
+  NoteIds(node, &operation);
   return operation;
 }
 
@@ -94,9 +92,7 @@ Action BeginCapacity(const ClusterSpec& spec, const ClusterStatus& status, const
     Operation operation = NewOperation(Type::kScaleUp, status, observed);
     operation.rack = node->rack;
     operation.node = node->name;
-    operation.node_id = node->identity->node_id;
-    operation.pod_uid = node->pod_uid;
-    operation.volume_uid = node->volume_uid;
+    NoteIds(*node, &operation);
     operation.message = fmt::format("{} gets the capacity {}", node->name, capacity);
     std::string message = operation.message;
     return To(std::move(operation), Step::kJoin, "CapacityChanging", std::move(message));
@@ -199,9 +195,7 @@ Action AddPodStep(const ClusterSpec& spec, const ClusterStatus& status, const Ob
     if (!other->identity && other->trouble.empty()) return Wait{"PodsStarting", "waiting for " + other->name};
   }
   Operation next = operation;
-  next.node_id = node->identity->node_id;
-  next.pod_uid = node->pod_uid;
-  next.volume_uid = node->volume_uid;
+  NoteIds(*node, &next);
   for (const NodeView* other : ExcessPods(spec, observed)) {
     const Operation leaves = RemovalOf(*other, {});
     const admin::Member* there = ring == nullptr ? nullptr : FindMember(*ring, leaves.node_id);

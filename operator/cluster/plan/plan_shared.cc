@@ -22,6 +22,12 @@ int64_t NewestEpoch(const ClusterStatus& status, const Observed& observed) {
   return ring == nullptr ? status.ring_epoch : static_cast<int64_t>(ring->epoch);
 }
 
+void NoteIds(const NodeView& node, Operation* operation) {
+  operation->node_id = node.identity ? node.identity->node_id : "";
+  operation->pod_uid = node.pod_uid;
+  operation->volume_uid = node.volume_uid;
+}
+
 Operation NewOperation(Operation::Type type, const ClusterStatus& status, const Observed& observed) {
   Operation operation;
   operation.type = type;

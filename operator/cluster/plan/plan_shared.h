@@ -15,6 +15,8 @@ Record To(Operation operation, Operation::Step step, std::string event = "", std
 int64_t NewestEpoch(const ClusterStatus& status, const Observed& observed);
 // A new operation of that type at the newest epoch.
 Operation NewOperation(Operation::Type type, const ClusterStatus& status, const Observed& observed);
+// Notes the node id, the pod and the volume that the operation is about.
+void NoteIds(const NodeView& node, Operation* operation);
 
 // Progress of the ring's ownership change, for messages.
 std::string TransferProgress(const admin::Topology& ring);

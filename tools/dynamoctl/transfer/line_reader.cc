@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <cstring>
 #include <istream>
-#include <iterator>
 #include <utility>
 
 #include "common/base/text.h"

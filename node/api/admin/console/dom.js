@@ -82,4 +82,5 @@ export function bar(part, kind = '') {
 }
 
 /** A link to another view of the console. */
+export const tableHead = (...cells) => h('thead', null, h('tr', null, cells));
 export const link = (to, ...children) => h('a', { href: `#${to}` }, ...children);

@@ -1,5 +1,5 @@
 // The manual: pages in Markdown, as far as they use it.
-import { h } from './dom.js';
+import { h, tableHead } from './dom.js';
 import { getText } from './api.js';
 
 export const kPages = {
@@ -65,16 +65,7 @@ function table(rows, page) {
     h(
       'table',
       null,
-      head.some(Boolean) &&
-        h(
-          'thead',
-          null,
-          h(
-            'tr',
-            null,
-            head.map((cell) => h('th', null, inline(cell, page))),
-          ),
-        ),
+      head.some(Boolean) && tableHead(head.map((cell) => h('th', null, inline(cell, page)))),
       h(
         'tbody',
         null,

@@ -1,5 +1,5 @@
 // Is the cluster well? Who are its members, and what did they do in the last hour?
-import { h, bar, link, morph } from './dom.js';
+import { h, bar, link, morph, tableHead } from './dom.js';
 import { known } from './data.js';
 import { chart, pointed, spark } from './chart.js';
 import { attention, hintsFor, isDown, isMember, isStarting, verdict, newcomers } from './attention.js';
@@ -190,15 +190,7 @@ function membersTable(members) {
       h(
         'table',
         { class: 'members' },
-        h(
-          'thead',
-          null,
-          h(
-            'tr',
-            null,
-            kHeads.map(([head, kind, title]) => h('th', { scope: 'col', class: kind, title }, head)),
-          ),
-        ),
+        tableHead(kHeads.map(([head, kind, title]) => h('th', { scope: 'col', class: kind, title }, head))),
         h(
           'tbody',
           null,

@@ -1,6 +1,6 @@
 // Databases and keys of Redis, by the names that its clients know. In the address, as in dynamoctl, a bucket that begins
 // with '%' is a stored name: see node/core/redis/key_name.h.
-import { h, lazily } from './dom.js';
+import { h, lazily, tableHead } from './dom.js';
 import { byName, get, jsonOf, requestKey } from './api.js';
 import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, visibleText, whole } from './text.js';
 
@@ -72,7 +72,7 @@ const fieldsView = (fields) =>
   h(
     'table',
     { class: 'fields' },
-    h('thead', null, h('tr', null, h('th', null, 'Field'), h('th', null, 'Value'))),
+    tableHead(h('th', null, 'Field'), h('th', null, 'Value')),
     h(
       'tbody',
       null,

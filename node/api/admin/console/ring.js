@@ -1,5 +1,5 @@
 // Who owns which partition, what moves, and what a change would move before anybody commits it.
-import { h, s, bar, lazily, link } from './dom.js';
+import { h, s, bar, lazily, link, tableHead } from './dom.js';
 import { known, refresh } from './data.js';
 import { get, put, start } from './api.js';
 import { confirmed } from './dialog.js';
@@ -89,19 +89,13 @@ function ownersTable() {
     h(
       'table',
       { onpointermove, onpointerleave },
-      h(
-        'thead',
-        null,
-        h(
-          'tr',
-          null,
-          head('Member'),
-          head('Zone', 'zone'),
-          head(about(topology), 'ring'),
-          head('Owns', 'number'),
-          moves && head('then', 'number'),
-          head('Share', 'number share'),
-        ),
+      tableHead(
+        head('Member'),
+        head('Zone', 'zone'),
+        head(about(topology), 'ring'),
+        head('Owns', 'number'),
+        moves && head('then', 'number'),
+        head('Share', 'number share'),
       ),
       lazily(`${topology.clusterID}.${topology.generation}.${topology.epoch} ${[...down]}`, h('tbody'), () =>
         rows.map((m) =>
@@ -264,15 +258,9 @@ function planTable({ members }) {
     h(
       'table',
       { class: 'plan' },
-      h(
-        'thead',
-        null,
-        h(
-          'tr',
-          null,
-          ['Member', 'Change', 'Partitions now', 'then', 'Copies now', 'then'].map((head, i) =>
-            h('th', { scope: 'col', class: i > 1 ? 'number' : null }, head),
-          ),
+      tableHead(
+        ['Member', 'Change', 'Partitions now', 'then', 'Copies now', 'then'].map((head, i) =>
+          h('th', { scope: 'col', class: i > 1 ? 'number' : null }, head),
         ),
       ),
       h(

@@ -1,5 +1,5 @@
 // The tables of the DynamoDB API: their definitions, and their items page by page.
-import { h, bar, link } from './dom.js';
+import { h, bar, link, tableHead } from './dom.js';
 import { get, jsonOf, request } from './api.js';
 import { problemView, signIn, userView } from './user.js';
 
@@ -68,7 +68,7 @@ function itemsView(table, items) {
   return h(
     'div',
     { class: 'scroll' },
-    h('table', { class: 'items' }, h('thead', null, h('tr', null, heads)), h('tbody', null, rows)),
+    h('table', { class: 'items' }, tableHead(heads), h('tbody', null, rows)),
     all.length > columns.length && h('p', { class: 'soft' }, `${all.length - columns.length} more attributes.`),
   );
 }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <boost/locale/utf.hpp>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "node/api/net/limits.h"
 #include "node/api/riak/request_stats.h"
 
 namespace dynamo {

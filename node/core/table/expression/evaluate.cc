@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstring>
 #include <forward_list>
-#include <iterator>
 #include <span>
 #include <utility>
 

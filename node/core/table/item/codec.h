@@ -5,7 +5,6 @@
 // members at the end are left out, so an older release reads a struct that does not use the appended ones.
 #pragma once
 
-#include <optional>
 #include <string_view>
 #include <tuple>
 #include <type_traits>

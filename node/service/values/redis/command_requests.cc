@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "common/base/text.h"
@@ -31,7 +30,7 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
                     key.type, PercentEncode(key.bucket), properties.datatype ? "; it must not have a datatype" : ""));
   }
   // Older releases keep these objects as they are.
-  return CheckMembersSupport(*shard.view(), kRedisVersion, "Redis commands", UnknownRelease::kIgnored);
+  return CheckMembersSupport(*shard.view(), kRelease012Version, "Redis commands", UnknownRelease::kIgnored);
 }
 
 // Before anything is read or copied for them.

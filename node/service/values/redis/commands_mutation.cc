@@ -1,7 +1,6 @@
 #include "node/service/values/redis/commands_mutation.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "node/core/redis/key_state.h"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "node/core/redis/some_fields.h"
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 #include "node/service/base/shard_context.h"
 #include "node/service/base/value_room.h"
 

@@ -11,9 +11,9 @@
 
 #include "common/base/hash.h"
 #include "node/core/redis/commands.h"
+#include "node/env/async/key_locks.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/service/base/key_locks.h"
 
 namespace dynamo {
 

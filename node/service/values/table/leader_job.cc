@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "common/base/text.h"
-
 namespace dynamo::table {
 
 LeaderJob::LeaderJob(const TableCalls* calls, FailureLog* failures, PartitionId partition, Job::Turn turn)
@@ -41,11 +39,8 @@ Async<> KeepDeletingOld(LocalShard* shard, Duration age, Duration pause, const c
         trusted_from = shard->Now() + age;
     }
     if (shard->Now() < trusted_from || !shard->IsClockConfirmed()) continue;
-    if (const Status done = co_await work()) {
-      failures.Worked(shard->env.log);
-    } else {
-      failures.Failed(shard->env.log, shard->Now(), "error=" + Quoted(done.error().message));
-    }
+    const Status done = co_await work();
+    failures.Record(shard->env.log, shard->Now(), done);
   }
 }
 

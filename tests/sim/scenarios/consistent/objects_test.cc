@@ -15,7 +15,7 @@ using ::testing::IsEmpty;
 
 TEST(ConsistentObjects, AreRefusedWhileAMemberRunsAnEarlierRelease) {
   SimClusterConfig config = Nodes(3);
-  config.protocol_version = kRedisVersion;
+  config.protocol_version = kRelease012Version;
   TestCluster cluster(config);
   const auto created = cluster.Change(0, CreateBucketType{"seats", {ConflictPolicy::kConsistent, 3}});
   ASSERT_FALSE(created);

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "node/env/synced_write.h"
 #include "node/env/tables_dropped.h"
 #include "node/service/membership/membership_volume.h"
 #include "tests/sim/random.h"
@@ -148,7 +149,7 @@ TEST_F(IdentityTest, VolumeWithTopologyObjectOrHintIsNotEmpty) {
     sim::SimDisk other(&world, world.MakeRng("other"), sim::SimDiskConfig{});
     Process process(&world, &other, ++starts);
     EXPECT_TRUE(*world.Await(process.scope, IsEmptyVolume(process.env)));
-    ASSERT_TRUE(world.Await(process.scope, StoreMeta(process.env, "something", "else")));
+    ASSERT_TRUE(world.Await(process.scope, StoreMeta(process.env.storage, "something", "else")));
     EXPECT_TRUE(*world.Await(process.scope, IsEmptyVolume(process.env)));
     WriteOps ops(1);
     ops[0] = {WriteOp::Kind::kPut, family, key, "v"};

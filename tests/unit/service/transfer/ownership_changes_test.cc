@@ -52,13 +52,14 @@ class OwnershipChangesTest : public testing::Test {
   sim::SimWorld world_{1};
   Scope scope_{world_.executor()};
   sim::SimClock clock_{&world_, sim::kNobody, TimePoint{}, 0};
+  const ShardEnv env_{.scope = &scope_, .clock = &clock_, .log = {}};
   std::vector<TopologyChange> asked_;
   bool refuse_ = false;
   std::shared_ptr<const Topology> topology_ = Moving(16);
-  OwnershipChanges ownership_changes_{&scope_, &clock_, Logger{}, [this] { return topology_; },
+  OwnershipChanges ownership_changes_{&env_, [this] { return topology_; },
                                       [this](TopologyChange change) { return Decide(std::move(change)); }};
   // The node leaves two seconds after it was drained.
-  Decommission decommission_{&scope_, &clock_, Logger{}, std::chrono::seconds(2),
+  Decommission decommission_{&env_, std::chrono::seconds(2),
                              [this](TopologyChange change) { return Decide(std::move(change)); }};
 };
 

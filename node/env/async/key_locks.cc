@@ -1,4 +1,4 @@
-#include "node/service/base/key_locks.h"
+#include "node/env/async/key_locks.h"
 
 #include <fmt/format.h>
 
