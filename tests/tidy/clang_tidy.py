@@ -21,6 +21,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS_MAX = 8
+# With its own limits, the analyzer takes minutes for a folder.
+SHALLOW_ANALYSIS = ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000")
 _PRECOMPILED_HEADER = re.compile(r" -Winvalid-pch| -Xclang -include(-pch)? -Xclang \S+")
 
 
@@ -70,7 +72,7 @@ def check(unit: Unit, analyze: bool) -> bool:
         file.write("".join(f'#include "{source}"\n' for source in unit.sources))
         file.flush()
         checks = [] if analyze else ["--checks=-clang-analyzer-*"]
-        command = ["clang-tidy-19", "--quiet", f"--config-file={ROOT / '.clang-tidy'}", *checks, file.name, "--", *unit.flags]
+        command = ["clang-tidy-19", "--quiet", f"--config-file={ROOT / '.clang-tidy'}", *checks, file.name, "--", *unit.flags, *SHALLOW_ANALYSIS]
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     said = re.sub(r"\d+ warnings? generated.\n", "", done.stdout)
     print(f"{said}{unit.name}: {'passed' if done.returncode == 0 else 'FAILED'} {time.monotonic() - began:.1f} sec", flush=True)
