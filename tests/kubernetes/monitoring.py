@@ -43,12 +43,14 @@ def metrics_of(part: str) -> set[str]:
     asked = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
     asked += re.findall(r"label_values\((\w+)", json.dumps(dashboard))
     asked += re.findall(r"expr: (?:\|\n)?((?:.|\n)*?)\n +(?:for|labels):", (DIRECTORY / f"alerts-{part}.yaml").read_text())
-    return {re.sub(r"_bucket$", "", figure) for figure in METRIC.findall("\n".join(asked))}
+    return set(METRIC.findall("\n".join(asked)))
 
 
 def check_metrics(part: str, exported: str) -> int:
     """Checks that /metrics, given in `exported`, has all used metrics. Returns their number."""
     known = set(re.findall(r"^# TYPE (\w+)", exported, re.M))
+    histograms = re.findall(r"^# TYPE (\w+) histogram", exported, re.M)
+    known |= {f"{name}_{series}" for name in histograms for series in ("bucket", "count", "sum")}
     asked = metrics_of(part) - {"dynamo_site_lag_seconds"}  # Only sites have it; sites.py looks for it.
     if not asked or asked - known:
         raise Failed(f"alerts or dashboards use missing metrics: {sorted(asked - known)}")
