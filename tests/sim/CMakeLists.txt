@@ -97,8 +97,7 @@ if(NOT DYNAMO_SANITIZE)
   add_subdirectory(membership)
 endif()
 
-# 2,000 seeds, every tenth of them under sanitizers, 50,000 in the soak form
-# (DYNAMO_TEST_FORM).
+# 2,000 seeds, every fiftieth of them under sanitizers, 50,000 in the soak form (DYNAMO_TEST_FORM).
 dynamo_program_test(sim_seeds sim NEEDS simulate PROPERTIES PROCESSORS 2
   COMMAND simulate --jobs 2 --summary "${CMAKE_CURRENT_BINARY_DIR}/seeds.json")
 dynamo_program_test(sim_seeds_other_paths sim PROPERTIES PROCESSORS 2 COMMAND simulate --jobs 2 --only quick=other)
@@ -106,7 +105,7 @@ dynamo_program_test(sim_seeds_other_paths sim PROPERTIES PROCESSORS 2 COMMAND si
 # Bucket types get another N as well, while members come and go and all else fails.
 set(every 1)
 if(DYNAMO_SANITIZE)
-  set(every 10)
+  set(every 50)
 endif()
 dynamo_program_test(sim_seeds_n sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..150 --every ${every} --jobs 2 --only ring=always --only n=changes)

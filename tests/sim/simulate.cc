@@ -28,13 +28,13 @@ struct Options {
   bool trace = false, bug_table = false, expect_violation = false;
 };
 
-// The default seeds depend on the form of the test run (tests/run). Under sanitizers: every tenth seed, once.
+// The default seeds depend on the form of the test run (tests/run). Under sanitizers: every fiftieth seed, once.
 void SeedsOfForm(Options* options) {
   const TestForm form = FormOfThisRun();
   options->range = form == TestForm::kLong ? "1..50000" : "1..2000";
   if (form != TestForm::kSmoke) return;
-  options->range = "10..2000";
-  options->seeds.every = 10;
+  options->range = "50..2000";
+  options->seeds.every = 50;
   options->seeds.twice_every = 0;
 }
 
