@@ -93,7 +93,8 @@ size_t LastSet::Actors() const {
   for (size_t node = 0; node < cluster_->size(); ++node) {
     const Bytes* const stored = StoredAt(node);
     if (stored == nullptr) continue;
-    for (const DotRange& range : DecodeHead(*stored).value().applied.ranges()) actors.insert(range.actor);
+    const auto head = DecodeHead(*stored);
+    for (const DotRange& range : head.value().applied.ranges()) actors.insert(range.actor);
   }
   return actors.size();
 }
