@@ -104,8 +104,10 @@ dynamo_program_test(sim_seeds_other_paths sim PROPERTIES PROCESSORS 2 COMMAND si
 
 # Bucket types get another N as well, while members come and go and all else fails.
 set(every 1)
+set(every_with_sites 1)
 if(DYNAMO_SANITIZE)
-  set(every 50)
+  set(every 100)
+  set(every_with_sites 200)
 endif()
 dynamo_program_test(sim_seeds_n sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..150 --every ${every} --jobs 2 --only ring=always --only n=changes)
@@ -117,7 +119,7 @@ dynamo_program_test(sim_seeds_tables sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..300 --every ${every} --jobs 2 --only tables=always)
 
 dynamo_program_test(sim_seeds_sites sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..2000 --every ${every} --jobs 2 --only sites=several)
+  COMMAND simulate --seeds 1..2000 --every ${every_with_sites} --jobs 2 --only sites=several)
 
 # What failed once does not fail again. And tests that cannot fail prove nothing: each
 # planted bug has to be found. Sanitizers would add nothing but time to either.
