@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "common/base/result.h"
 
 namespace dynamo::ctl {
@@ -58,8 +59,8 @@ class Retries {
   auto Repeat(const Call& call, bool of_key) -> decltype(call()) {
     if (const auto error = gave_up()) return Fail(error->code, "not tried after another error: " + error->message);
     const auto last = std::chrono::steady_clock::now() + longest_;
-    std::chrono::milliseconds wait{50};
-    for (;; wait = std::min<std::chrono::milliseconds>(2 * wait, std::chrono::seconds(5))) {
+    for (Backoff backoff(std::chrono::milliseconds(50), std::chrono::seconds(5));;) {
+      const Duration wait = backoff.Next();
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
       const bool late = std::chrono::steady_clock::now() + wait > last;

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "common/base/md5.h"
 #include "common/base/rng.h"
 #include "common/base/text.h"
@@ -125,7 +126,7 @@ Result<http::Answer> S3Bucket::SendOnce(const AwsRequest& request, const Result<
 Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& request) {
   Rng rng(std::random_device{}());
   const auto begun = std::chrono::steady_clock::now();
-  Duration wait = options_.wait_min;
+  Backoff backoff(options_.wait_min, options_.wait_max);
   for (int attempt = 1;; ++attempt) {
     const Result<AwsKeys> keys = credentials_->Get();
     Result<http::Answer> answer = SendOnce(request, keys);
@@ -139,8 +140,7 @@ Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& 
                   fmt::format("cannot {} {}: {}{}", tried, where(), answer.error().message, tries));
     }
     // Nodes that were refused together do not come back together.
-    std::this_thread::sleep_for(Duration(rng.Between(wait.count() / 2, wait.count())));
-    wait = std::min(2 * wait, options_.wait_max);
+    std::this_thread::sleep_for(backoff.NextJittered(rng));
   }
 }
 

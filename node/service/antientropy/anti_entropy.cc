@@ -57,7 +57,6 @@ void AntiEntropy::Start() {
 }
 
 Async<Result<Duration>> AntiEntropy::Turn() {
-  if (!shard_->serving) co_return Job::kUntilWoken;
   static_cast<void>(co_await RepairCorrupt());
   while (!requests_.empty()) {
     RepairRequest request = std::move(requests_.front());

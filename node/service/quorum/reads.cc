@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
 #include "node/protocol/protocol_versions.h"
@@ -187,7 +188,7 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(LocalShard* shard, cons
 }
 
 // A change that another owner has may be on its way here, or to this node's disk. To wait for it costs less than to
-// read all fields. Each wait is twice as long as the one before.
+// read all fields.
 constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
@@ -195,7 +196,8 @@ Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
   if (!IsAtOwner(*plan)) co_return false;
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
-  for (Duration wait = kFirstWaitForPatch;; wait *= 2) {
+  for (Backoff backoff(kFirstWaitForPatch, 2 * kLastWaitForPatch);;) {
+    const Duration wait = backoff.Next();
     const std::optional<ObjectSummary> own = co_await shard->replica.ReadHeader(plan->key);
     if (!own || shard->rolled_back) co_return false;
     const auto covered = [&](const Bytes& theirs) { return CoversSeen(own->header.vclock, theirs); };

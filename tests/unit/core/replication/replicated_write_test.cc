@@ -3,7 +3,8 @@
 //   write ABC then DE down B at A w 2     A begins a write to the owners A, B and C, with the fallbacks D and E
 //   epoch 2 owners ABD pending E down E   the topology changes; `all suffice` if N has fallen
 //   deadline
-//   B durable | stored | failed | timed out | epoch 2 | generation 7 | leaving | unbatched | ready | not ready
+//   B durable | stored | failed | timed out | epoch 2 | generation 7 | whole 7 | leaving | unbatched
+//   B ready | not ready
 #include "node/core/replication/replicated_write.h"
 
 #include <gtest/gtest.h>
@@ -130,6 +131,7 @@ class Script {
   static ReplicaReply ReplyOf(const std::string& word, const std::string& event) {
     const auto number = [&event] { return std::stoul(event.substr(event.find_first_of("0123456789"))); };
     if (word == "epoch") return {ReplyKind::kOtherEpoch, number()};
+    if (word == "whole") return {ReplyKind::kNeedsWhole, number()};
     if (word == "generation") return {ReplyKind::kNewerGeneration, number()};
     const std::map<std::string, ReplyKind> kinds{
         {"stored", ReplyKind::kStored},        {"durable", ReplyKind::kDurable}, {"leaving", ReplyKind::kLeaving},
@@ -305,6 +307,15 @@ TEST(ReplicatedWrite, SendsWhatIsStoredAfterAReap) {
     C failed                   | send D for C
     D generation 7             | send D for C fresh at generation 7
     D not ready                | hint for C
+)");
+}
+
+TEST(ReplicatedWrite, SendsAgainWhatABatchOrAChangeCouldNotStore) {
+  ExpectActions(R"(
+    write ABC then D w 2       | send B, send C
+    B unbatched                | send B
+    C whole 3                  | send C fresh at generation 3
+    C ready                    | send C
 )");
 }
 
