@@ -46,7 +46,18 @@ void BlockCache::SetTable(const std::string& path, uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   index_bytes_ = index_bytes_ + bytes - std::exchange(tables_[name], bytes);
   if (bytes == 0) tables_.erase(name);
-  cache_->SetCapacity(memory_.block_cache_bytes + std::min(index_bytes(), memory_.index_bytes_max));
+  Resize();
+}
+
+void BlockCache::set_shrunk(bool shrunk) {
+  const std::lock_guard lock(mutex_);
+  shrunk_ = shrunk;
+  Resize();
+}
+
+void BlockCache::Resize() {
+  const uint64_t bytes = memory_.block_cache_bytes + std::min(index_bytes(), memory_.index_bytes_max);
+  cache_->SetCapacity(shrunk_ ? bytes / 4 : bytes);
 }
 
 }  // namespace dynamo

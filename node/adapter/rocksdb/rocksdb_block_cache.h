@@ -32,6 +32,9 @@ class BlockCache final : public rocksdb::EventListener {
   // The memory that the indexes and filters of all tables need.
   uint64_t index_bytes() const { return index_bytes_; }
 
+  // While it is set, the cache has a quarter of its capacity.
+  void set_shrunk(bool shrunk);
+
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override;
   void OnExternalFileIngested(rocksdb::DB* db, const rocksdb::ExternalFileIngestionInfo& info) override;
   void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) override;
@@ -39,11 +42,13 @@ class BlockCache final : public rocksdb::EventListener {
  private:
   // `bytes`: 0 removes the table.
   void SetTable(const std::string& path, uint64_t bytes);
+  void Resize();  // Under the mutex.
 
   const StoreMemory memory_;
   const std::shared_ptr<rocksdb::Cache> cache_;
   std::mutex mutex_;
   std::map<std::string, uint64_t> tables_;  // By file name.
+  bool shrunk_ = false;
   std::atomic<uint64_t> index_bytes_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "node/adapter/rocksdb/rocksdb_blobs.h"
 
 namespace dynamo {
 namespace {
@@ -15,13 +16,15 @@ constexpr uint64_t kCompactedBytesMin = 64u << 10;
 constexpr int kPausesMax = 30;
 // Less is not worth a flush.
 constexpr std::chrono::milliseconds kSlowScansMin{50};
+constexpr std::chrono::seconds kLookAtBlobsEvery{10};
 
 }  // namespace
 
-RocksdbCompactor::RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log,
-                                   Metrics* metrics)
+RocksdbCompactor::RocksdbCompactor(Duration pause, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
+                                   const StoreHealth* health, Logger log, Metrics* metrics)
     : pause_(pause),
       db_(db),
+      families_(std::move(families)),
       health_(health),
       log_(std::move(log)),
       pending_(&metrics->gauge("dynamo_storage_ranges_to_release",
@@ -70,8 +73,10 @@ void RocksdbCompactor::WaitUntilIdle() {
 
 void RocksdbCompactor::Run() {
   std::unique_lock lock(mutex_);
-  while (!stop_) {
-    const Clock::time_point due = std::min(last_request_ + pause_, first_request_ + kPausesMax * pause_);
+  for (Clock::time_point look_at_blobs = Clock::now() + kLookAtBlobsEvery; !stop_;) {
+    const Clock::time_point due = requested_.empty()
+                                      ? Clock::time_point::max()
+                                      : std::min(last_request_ + pause_, first_request_ + kPausesMax * pause_);
     if (scanned_) {
       const Range range = *scanned_;
       const Clock::time_point began = Clock::now();
@@ -82,15 +87,15 @@ void RocksdbCompactor::Run() {
       last_scanned_ended_ = Clock::now();
       last_scanned_took_ = last_scanned_ended_ - began;
       changed_.notify_all();
-    } else if (requested_.empty()) {
-      changed_.wait(lock);
-    } else if (Clock::now() < due) {
-      changed_.wait_until(lock, due);
+    } else if (Clock::now() < std::min(due, look_at_blobs)) {
+      changed_.wait_until(lock, std::min(due, look_at_blobs));
     } else {
-      const Ranges ranges = std::exchange(requested_, {});
+      const Ranges ranges = Clock::now() < due ? Ranges() : std::exchange(requested_, {});
       compacting_ = ranges.size();
       lock.unlock();
       CompactAll(ranges);
+      CollectBlobs();
+      look_at_blobs = Clock::now() + kLookAtBlobsEvery;
       lock.lock();
       compacting_ = 0;
       pending_->Set(static_cast<int64_t>(Pending()));
@@ -103,10 +108,9 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
   const Clock::time_point began = Clock::now();
   size_t compacted = 0;
   for (const auto& [name, range] : ranges) {
-    // A store that is read-only because space is low goes on: it needs this most.
-    if (health_->out_of_space() || health_->stopped() || health_->refuses_writes()) return;
+    if (!MayWrite()) return;
     // An earlier range may have been in the same tables.
-    if (TableBytes(range) < std::max(kCompactedBytesMin, 2 * range.live_bytes)) continue;
+    if (!IsMostlyDeleted(range)) continue;
     if (!Compact(range, {})) return;
     ++compacted;
   }
@@ -116,26 +120,50 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
 }
 
 void RocksdbCompactor::CompactScanned(const Range& range) {
-  if (health_->low_on_space() || health_->stopped() || health_->refuses_writes()) return;
+  if (health_->low_on_space() || !MayWrite()) return;
   rocksdb::CompactRangeOptions options;
   // Otherwise a table that overlaps no other one moves to the last level as it is, with its deletions.
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   Compact(range, options);
 }
 
+void RocksdbCompactor::CollectBlobs() {
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    if (!MayWrite() || !FamilyFiles::Of(db_, family).NeedCollection()) continue;
+    rocksdb::ColumnFamilyMetaData files;
+    db_->GetColumnFamilyMetaData(family, &files);
+    uint64_t free_bytes = 0;
+    db_->GetEnv()->GetFreeSpace(db_->GetName(), &free_bytes).PermitUncheckedError();
+    if (const auto options = CollectionOf(files, free_bytes)) Compact({family, {}, {}}, *options);
+  }
+}
+
+// A store that is read-only because space is low goes on: it needs this most.
+bool RocksdbCompactor::MayWrite() const {
+  return !health_->out_of_space() && !health_->stopped() && !health_->refuses_writes();
+}
+
 bool RocksdbCompactor::Compact(const Range& range, const rocksdb::CompactRangeOptions& options) {
   const rocksdb::Slice begin(range.begin), end(range.end);
-  const rocksdb::Status status = db_->CompactRange(options, range.family, &begin, &end);
+  const rocksdb::Status status = end.empty() ? db_->CompactRange(options, range.family, nullptr, nullptr)
+                                             : db_->CompactRange(options, range.family, &begin, &end);
   if (!status.ok() && !status.IsShutdownInProgress() && !status.IsManualCompactionPaused())
     log_.Warn("space_not_released error={}", Quoted(status.ToString()));
   return status.ok();
 }
 
-// 0: unknown.
-uint64_t RocksdbCompactor::TableBytes(const Range& range) {
+// RocksDB knows the size of a range in tables only, so blobs are taken to be spread as the tables are.
+bool RocksdbCompactor::IsMostlyDeleted(const Range& range) {
+  constexpr uint64_t kBlobBytesPerTableByteMax = 8;
+  const FamilyFiles files = FamilyFiles::Of(db_, range.family);
+  const uint64_t blob_bytes = files.blob_bytes - files.garbage_bytes;
+  // Such tables say little about the blobs, and cost little to rewrite.
+  if (blob_bytes > kBlobBytesPerTableByteMax * files.table_bytes) return true;
   const rocksdb::Range keys(range.begin, range.end);
   uint64_t bytes = 0;
-  return db_->GetApproximateSizes(range.family, &keys, 1, &bytes).ok() ? bytes : 0;
+  if (!db_->GetApproximateSizes(range.family, &keys, 1, &bytes).ok()) return false;
+  bytes += bytes * (blob_bytes / std::max<uint64_t>(files.table_bytes, 1));
+  return bytes >= std::max(kCompactedBytesMin, 2 * range.live_bytes);
 }
 
 }  // namespace dynamo

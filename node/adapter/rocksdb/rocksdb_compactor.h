@@ -1,6 +1,6 @@
 // The thread that compacts key ranges whose content was deleted. RocksDB compacts when levels grow, and deletions are
 // small: by itself it would keep the deleted data until as much is written again, and scans would pass over the
-// deletions for as long.
+// deletions for as long. The thread also collects the garbage of blob files.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -13,6 +13,7 @@
 #include <optional>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/log.h"
@@ -28,13 +29,14 @@ class RocksdbCompactor {
   struct Range {
     rocksdb::ColumnFamilyHandle* family = nullptr;
     Bytes begin;
-    Bytes end;
+    Bytes end;                // Empty: the whole family.
     uint64_t live_bytes = 0;  // Of what is not deleted.
   };
 
   // Begins once no request has come for `pause`, since one flush and one pass over a table then serve many ranges. The
   // database and the health object must outlive this.
-  RocksdbCompactor(Duration pause, rocksdb::DB* db, const StoreHealth* health, Logger log, Metrics* metrics);
+  RocksdbCompactor(Duration pause, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
+                   const StoreHealth* health, Logger log, Metrics* metrics);
   // Ends all background work of the database.
   ~RocksdbCompactor();
   RocksdbCompactor(const RocksdbCompactor&) = delete;
@@ -56,12 +58,15 @@ class RocksdbCompactor {
   size_t Pending() const { return requested_.size() + compacting_; }
   void CompactAll(const Ranges& ranges);
   void CompactScanned(const Range& range);
+  void CollectBlobs();
+  bool MayWrite() const;
   // False: it has failed, or the store is stopping.
   bool Compact(const Range& range, const rocksdb::CompactRangeOptions& options);
-  uint64_t TableBytes(const Range& range);
+  bool IsMostlyDeleted(const Range& range);
 
   const Duration pause_;
   rocksdb::DB* const db_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   const StoreHealth* const health_;
   const Logger log_;
   Gauge* const pending_;

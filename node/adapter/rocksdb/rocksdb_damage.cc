@@ -3,26 +3,16 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "node/adapter/rocksdb/rocksdb_drop_table.h"
+#include "node/adapter/rocksdb/rocksdb_status.h"
 
 namespace dynamo {
 namespace {
 
 std::string ListPath(const std::string& directory) { return directory + "/DAMAGED"; }
-
-// RocksDB's errors contain the path: "... in /data/store/000033.sst offset 199442 size 4065".
-std::string TableNamedIn(const std::string& error) {
-  constexpr std::string_view kSuffix = ".sst";
-  const size_t suffix = error.rfind(kSuffix);
-  if (suffix == std::string::npos) return {};
-  size_t begin = suffix;
-  while (begin > 0 && error[begin - 1] >= '0' && error[begin - 1] <= '9') --begin;
-  return begin == suffix ? std::string() : error.substr(begin, suffix + kSuffix.size() - begin);
-}
 
 }  // namespace
 
@@ -35,7 +25,7 @@ DamagedTables::DamagedTables(const std::string& directory, Logger log) : directo
 }
 
 bool DamagedTables::Note(const rocksdb::Status& error) {
-  const std::string table = TableNamedIn(error.ToString());
+  const std::string table = DamagedFileOf(error);
   if (table.empty()) return false;
   const std::lock_guard lock(mutex_);
   const auto [noted, fresh] = tables_.try_emplace(table);

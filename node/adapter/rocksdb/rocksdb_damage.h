@@ -1,8 +1,8 @@
-// Tables of the store with unreadable blocks. They are recorded while the node runs and dropped at its next
-// start, because RocksDB accepts no more writes once a compaction has met such a block. At a start nothing else
+// Tables and blob files of the store with unreadable parts. They are recorded while the node runs and dropped at its
+// next start, because RocksDB accepts no more writes once a compaction has met such a block. At a start nothing else
 // writes, and the node draws new actors, so that no lost dot is used again. The other owners restore the data.
 //
-//   DAMAGED   in the data directory: one table name per line, followed by the reason if it could not be dropped
+//   DAMAGED   in the data directory: one file name per line, followed by the reason if it could not be dropped
 //   damaged/  unchanged copies of the dropped tables; the node never reads them
 #pragma once
 
@@ -22,8 +22,8 @@ class DamagedTables {
   // `directory` is the node's data directory.
   DamagedTables(const std::string& directory, Logger log);
 
-  // Records the table named in the error of a read. Returns true if the next start will drop it, false if the
-  // error names no table or an earlier start failed to drop it. Thread-safe.
+  // Records the file in which a read of the calling thread has failed. Returns true if the next start will drop it,
+  // false if the file is unknown or an earlier start failed to drop it. Thread-safe.
   bool Note(const rocksdb::Status& error);
 
   // Drops the recorded tables from the closed database at `path`. Their readable records are rewritten, and

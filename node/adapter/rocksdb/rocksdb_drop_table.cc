@@ -30,6 +30,25 @@ rocksdb::ReadOptions ReadOnce() {
   return options;
 }
 
+tl::unexpected<Error> MetadataIsLost() {
+  return Fail(Errc::kUnsupported, "it contains the node's metadata: replace the member");
+}
+
+Status CheckFewEnough(const std::vector<rocksdb::LiveFileMetaData>& tables) {
+  uint64_t bytes = 0;
+  for (const rocksdb::LiveFileMetaData& table : tables) bytes += table.size;
+  if (bytes <= kOlderBytesMax) return {};
+  return Fail(Errc::kUnsupported, fmt::format("it covers {} bytes of other tables: replace the member", bytes));
+}
+
+// How a table's reference to a value in that blob file begins: the type 1 and the number as a varint (RocksDB's
+// db/blob/blob_index.h). The reader of a single table shows a reference as the value.
+std::string StartOfReferencesTo(uint64_t blob_file) {
+  std::string start(1, '\1');
+  for (; blob_file >= 0x80; blob_file >>= 7) start += static_cast<char>(blob_file | 0x80);
+  return start + static_cast<char>(blob_file);
+}
+
 // The open database, while the keys of a damaged table are rewritten.
 class Rewriting {
  public:
@@ -56,9 +75,7 @@ class Rewriting {
     const auto found = std::ranges::find_if(tables_, [&name](const auto& table) { return table.name == "/" + name; });
     if (found == tables_.end()) return false;
     damaged_ = *found;
-    family_ = static_cast<size_t>(
-        std::ranges::find(families_, damaged_.column_family_name, &rocksdb::ColumnFamilyDescriptor::name) -
-        families_.begin());
+    family_ = IndexOf(damaged_.column_family_name);
     rocksdb::SstFileReader reader(OptionsOfFamily());
     if (reader.Open(PathOf(damaged_)).ok() && reader.VerifyChecksum(ReadOnce()).ok()) return false;
     return true;
@@ -67,15 +84,9 @@ class Rewriting {
   // Rewrites or deletes all keys that the table may contain. Durable on return.
   Result<DroppedTable> Run() {
     dropped_.family = damaged_.column_family_name;
-    if (dropped_.family == "meta") {
-      return Fail(Errc::kUnsupported, "it contains the node's metadata: replace the member");
-    }
-    std::vector<rocksdb::LiveFileMetaData> older = Older();
-    uint64_t bytes = 0;
-    for (const rocksdb::LiveFileMetaData& table : older) bytes += table.size;
-    if (bytes > kOlderBytesMax) {
-      return Fail(Errc::kUnsupported, fmt::format("it covers {} bytes of older data: replace the member", bytes));
-    }
+    if (dropped_.family == "meta") return MetadataIsLost();
+    const std::vector<rocksdb::LiveFileMetaData> older = Older();
+    if (const Status few = CheckFewEnough(older); !few) return Fail(few.error());
     const auto rewrite = [this](const rocksdb::Slice& key) { return Rewrite(key, /*if_found=*/true); };
     if (Status readable = ForEachKey(damaged_, rewrite, &lost_); !readable) return Fail(std::move(readable.error()));
     for (const rocksdb::LiveFileMetaData& table : older) {
@@ -84,15 +95,26 @@ class Rewriting {
       Gap ignored;
       if (Status looked = ForEachKey(table, look, &ignored); !looked) return Fail(std::move(looked.error()));
     }
-    if (damaged_.column_family_name == rocksdb::kDefaultColumnFamilyName) {
-      if (Status marked = DeleteFirstRecords(); !marked) return Fail(std::move(marked.error()));
+    return Finish();
+  }
+
+  // Deletes the keys whose values in a blob file cannot be read. Durable on return.
+  Result<DroppedTable> DeleteUnreadableValues(const std::string& blob_file) {
+    db_->GetLiveFilesMetaData(&tables_);
+    const uint64_t number = std::stoull(blob_file);
+    const std::string family = FamilyOfBlobFile(number);
+    std::erase_if(tables_, [&](const rocksdb::LiveFileMetaData& table) {
+      return table.column_family_name != family || table.oldest_blob_file_number == 0 ||
+             table.oldest_blob_file_number > number;
+    });
+    if (const Status few = CheckFewEnough(tables_); !few) return Fail(few.error());
+    family_ = IndexOf(family);
+    for (const rocksdb::LiveFileMetaData& table : tables_) {
+      if (Status looked = DeleteUnreadableValuesOf(table, number); !looked) return Fail(std::move(looked.error()));
     }
-    const auto meta = std::ranges::find(families_, "meta", &rocksdb::ColumnFamilyDescriptor::name) - families_.begin();
-    batch_.Put(handles_[static_cast<size_t>(meta)], kTablesDroppedKey, "").PermitUncheckedError();
-    if (Status written = HandDown(); !written) return Fail(std::move(written.error()));
-    const rocksdb::Status flushed = db_->Flush(rocksdb::FlushOptions(), handles_);
-    if (!flushed.ok()) return Fail(ToError(flushed, "rewrite its records"));
-    return dropped_;
+    if (dropped_.erased == 0) return dropped_;
+    dropped_.family = family;
+    return Finish();
   }
 
  private:
@@ -111,6 +133,45 @@ class Rewriting {
 
   rocksdb::Options OptionsOfFamily() const { return {options_, families_[family_].options}; }
   static std::string PathOf(const rocksdb::LiveFileMetaData& table) { return table.db_path + table.name; }
+
+  size_t IndexOf(const std::string& family) const {
+    return static_cast<size_t>(std::ranges::find(families_, family, &rocksdb::ColumnFamilyDescriptor::name) -
+                               families_.begin());
+  }
+
+  // Empty: the file is not in use.
+  std::string FamilyOfBlobFile(uint64_t number) const {
+    std::vector<rocksdb::ColumnFamilyMetaData> families;
+    db_->GetAllColumnFamilyMetaData(&families);
+    for (const rocksdb::ColumnFamilyMetaData& family : families) {
+      if (std::ranges::count(family.blob_files, number, &rocksdb::BlobMetaData::blob_file_number) != 0)
+        return family.name;
+    }
+    return {};
+  }
+
+  Status DeleteUnreadableValuesOf(const rocksdb::LiveFileMetaData& table, uint64_t blob_file) {
+    rocksdb::SstFileReader reader(OptionsOfFamily());
+    const rocksdb::Status opened = reader.Open(PathOf(table));
+    if (!opened.ok()) return Fail(ToError(opened, "open the table " + table.name));
+    const std::string reference = StartOfReferencesTo(blob_file);
+    const std::unique_ptr<rocksdb::Iterator> at(reader.NewIterator(ReadOnce()));
+    for (at->SeekToFirst(); at->Valid(); at->Next()) {
+      if (!at->value().starts_with(reference)) continue;
+      if (Status looked = Rewrite(at->key(), /*if_found=*/false); !looked) return looked;
+    }
+    return at->status().ok() ? Status() : Fail(ToError(at->status(), "read the table " + table.name));
+  }
+
+  Result<DroppedTable> Finish() {
+    if (dropped_.family == rocksdb::kDefaultColumnFamilyName) {
+      if (Status marked = DeleteFirstRecords(); !marked) return Fail(std::move(marked.error()));
+    }
+    if (Status written = HandDown(); !written) return Fail(std::move(written.error()));
+    const rocksdb::Status flushed = db_->Flush(rocksdb::FlushOptions(), handles_);
+    if (!flushed.ok()) return Fail(ToError(flushed, "rewrite its records"));
+    return dropped_;
+  }
 
   // Other tables of the family that may contain the same keys.
   std::vector<rocksdb::LiveFileMetaData> Overlapping() const {
@@ -184,17 +245,24 @@ class Rewriting {
       ++dropped_.written_anew;
     } else {
       const bool unreadable = !read.IsNotFound();
-      if (unreadable && read.ToString().find(damaged_.name) == std::string::npos) return Fail(ToError(read, "read"));
-      batch_.Delete(handles_[family_], key).PermitUncheckedError();
       if (unreadable) {
+        const std::string file = DamagedFileOf(read);
+        if ("/" + file != damaged_.name && !file.ends_with(".blob")) return Fail(ToError(read, "read"));
+        if (family_ == IndexOf("meta")) return MetadataIsLost();
         ++dropped_.erased;
-        incomplete_.insert(FirstRecordAt(key.ToStringView()));
+        const std::string& first = *incomplete_.insert(FirstRecordAt(key.ToStringView())).first;
+        // Also in this batch, since a repetition after a crash would find the key deleted.
+        if (family_ == IndexOf(rocksdb::kDefaultColumnFamilyName))
+          batch_.Delete(handles_[family_], first).PermitUncheckedError();
       }
+      batch_.Delete(handles_[family_], key).PermitUncheckedError();
     }
     return batch_.GetDataSize() < kBatchBytes ? Status() : HandDown();
   }
 
+  // The mark is in each batch, since a repetition after a crash would find no unreadable value.
   Status HandDown() {
+    batch_.Put(handles_[IndexOf("meta")], kTablesDroppedKey, "").PermitUncheckedError();
     const rocksdb::Status written = db_->Write(rocksdb::WriteOptions(), &batch_);
     batch_.Clear();
     return written.ok() ? Status() : Fail(ToError(written, "rewrite its records"));
@@ -236,6 +304,7 @@ Result<DroppedTable> DropTable(const rocksdb::DBOptions& options,
   {
     Result<std::unique_ptr<Rewriting>> database = Rewriting::Open(options, families, path);
     if (!database) return Fail(std::move(database.error()));
+    if (table.ends_with(".blob")) return (*database)->DeleteUnreadableValues(table);
     if (!(*database)->Find(table)) return dropped;
     Result<DroppedTable> rewritten = (*database)->Run();
     if (!rewritten) return rewritten;

@@ -1,4 +1,4 @@
-// Removes a partly unreadable table from a closed database.
+// Removes a partly unreadable table from a closed database, or the keys whose values a blob file has lost.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -20,6 +20,7 @@ struct DroppedTable {
 // `table` is the name of its file in `path`; the file is kept in the directory `keep_in`. First rewrites each key
 // whose latest state the table may contain, or deletes the key if that state is unreadable, so that older states
 // in deeper levels do not reappear. Leaves what env/tables_dropped.h describes. Can be repeated after a crash.
+// A blob file stays until its garbage is collected.
 // Errors leave the table in place:
 //  kUnsupported  it contains the node's metadata, or covers too much older data
 //  kCorrupt, kStorage, kReadOnly  other tables cannot be read, or nothing can be written

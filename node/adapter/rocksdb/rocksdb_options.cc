@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/adapter/rocksdb/rocksdb_blobs.h"
 
 namespace dynamo {
 namespace {
@@ -83,7 +84,8 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
   rocksdb::FlushBlockBySizePolicyFactory by_size_;
 };
 
-rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::shared_ptr<rocksdb::Cache> cache) {
+rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, uint64_t write_buffer_bytes,
+                                           std::shared_ptr<rocksdb::Cache> cache) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
   // One absent key in a thousand passes the filter of a table. Each costs a change of threads, and a read of the disk.
@@ -117,6 +119,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(uint64_t write_buffer_bytes, std::sha
   options.soft_pending_compaction_bytes_limit = options.hard_pending_compaction_bytes_limit;
   options.level_compaction_dynamic_level_bytes = true;
   options.compression = rocksdb::kLZ4Compression;
+  UseBlobFiles(memory.blob_bytes_min, &options);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
@@ -130,6 +133,8 @@ StoreMemory StoreMemory::FitInto(uint64_t budget_bytes) {
   // page cache, which also counts towards the container's limit.
   memory.block_cache_bytes = std::clamp<uint64_t>(budget_bytes / 16, 4 * kMiB, 16384 * kMiB);
   memory.index_bytes_max = budget_bytes / 16 * 3;
+  memory.blob_bytes_min = std::clamp<uint64_t>(budget_bytes / 2048, 64 << 10, memory.blob_bytes_min);
+  memory.readahead_bytes = budget_bytes < 1024 * kMiB ? 0 : std::min(budget_bytes / 2048, 2 * kMiB);
   return memory;
 }
 
@@ -137,17 +142,17 @@ std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& m
                                                             const std::shared_ptr<rocksdb::Cache>& cache) {
   const uint64_t large = memory.write_buffer_bytes;
   // Each step of a consistent type passes through "meta", and the first family that is full flushes all of them.
-  rocksdb::ColumnFamilyOptions meta = FamilyOptions(std::max<uint64_t>(large / 2, kMiB), cache);
+  rocksdb::ColumnFamilyOptions meta = FamilyOptions(memory, std::max<uint64_t>(large / 2, kMiB), cache);
   // The steps overwrite few keys, so an insert begins its search at the key's last version.
   meta.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewNoopTransform());
   // After many objects were deleted, a listing would read what is left of their names.
   constexpr size_t kWindow = 16384, kDeletionsMax = kWindow / 2;
-  rocksdb::ColumnFamilyOptions names = FamilyOptions(std::max<uint64_t>(large / 4, kMiB), cache);
+  rocksdb::ColumnFamilyOptions names = FamilyOptions(memory, std::max<uint64_t>(large / 4, kMiB), cache);
   names.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(kWindow, kDeletionsMax));
   return {{rocksdb::kDefaultColumnFamilyName, names},
-          {"objects", FamilyOptions(large, cache)},
-          {"hints", FamilyOptions(large, cache)},
+          {"objects", FamilyOptions(memory, large, cache)},
+          {"hints", FamilyOptions(memory, large, cache)},
           {"meta", meta}};
 }
 
@@ -167,9 +172,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb
   options.max_total_wal_size = 2 * memory.write_buffer_bytes * kWriteBuffersMax;
   // With a limit, RocksdbStorage::TryGet would open tables, and so make the shard wait for the disk.
   options.max_open_files = -1;
-  // A compaction has such a buffer for each table of level 0, which grows by the largest block. With little memory only
-  // the kernel reads ahead.
-  options.compaction_readahead_size = memory.write_buffer_bytes < StoreMemory().write_buffer_bytes ? 0 : 2 * kMiB;
+  options.compaction_readahead_size = memory.readahead_bytes;
   options.wal_bytes_per_sync = 512 << 10;
   options.bytes_per_sync = 512 << 10;
   // A power loss may damage the unsynced end of the log anywhere: recover the intact part before it.

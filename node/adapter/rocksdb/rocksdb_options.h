@@ -16,6 +16,9 @@ struct StoreMemory {
   uint64_t write_buffer_bytes = 32 << 20;  // Of one buffer; up to kWriteBuffersMax are in use at a time.
   uint64_t block_cache_bytes = 32 << 20;
   uint64_t index_bytes_max = 0;  // The block cache grows by up to this for indexes and filters.
+  // A compaction has a block and a buffer for each table of level 0. Values of this size or more are in no block.
+  uint64_t blob_bytes_min = 512 << 10;
+  uint64_t readahead_bytes = 512 << 10;  // Of the buffer; 0: only the kernel reads ahead.
 
   // Derives the sizes from `budget_bytes`, the memory limit of the whole process.
   static StoreMemory FitInto(uint64_t budget_bytes);

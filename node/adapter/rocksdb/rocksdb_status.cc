@@ -6,6 +6,8 @@
 #include <string>
 #include <system_error>
 
+#include "node/adapter/rocksdb/rocksdb_table_reads.h"
+
 namespace dynamo {
 namespace {
 
@@ -23,6 +25,17 @@ bool IsOutOfSpace(const rocksdb::Status& status) {
 }
 
 bool IsDamage(const rocksdb::Status& status) { return status.IsCorruption() || IsOf(EIO, status); }
+
+// RocksDB's errors contain the path of a table: "... in /data/store/000033.sst offset 199442 size 4065".
+std::string DamagedFileOf(const rocksdb::Status& status) {
+  constexpr std::string_view kSuffix = ".sst";
+  const std::string error = status.ToString();
+  const size_t suffix = error.rfind(kSuffix);
+  if (suffix == std::string::npos) return IsDamage(status) ? LastBlobFileOfThread() : "";
+  size_t begin = suffix;
+  while (begin > 0 && error[begin - 1] >= '0' && error[begin - 1] <= '9') --begin;
+  return begin == suffix ? std::string() : error.substr(begin, suffix + kSuffix.size() - begin);
+}
 
 Error ToError(const rocksdb::Status& status, std::string_view tried) {
   if (IsOutOfSpace(status)) {

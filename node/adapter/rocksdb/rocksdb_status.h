@@ -3,6 +3,7 @@
 
 #include <rocksdb/status.h>
 
+#include <string>
 #include <string_view>
 
 #include "common/base/result.h"
@@ -18,5 +19,7 @@ bool IsOutOfSpace(const rocksdb::Status& status);
 
 // Of a read: what is stored is damaged. A checksum or a format is wrong, or the disk cannot read a sector.
 bool IsDamage(const rocksdb::Status& status);
+// The name of the table or blob file, if the last read of the calling thread has failed with `status`. Empty: unknown.
+std::string DamagedFileOf(const rocksdb::Status& status);
 
 }  // namespace dynamo

@@ -130,11 +130,13 @@ std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, con
     options.value_size_soft_limit = count > 1 ? kBatchedValuesBytesMax : UINT64_MAX;
     std::vector<rocksdb::PinnableSlice> values(count);
     std::vector<rocksdb::Status> statuses(count);
+    // Tables do not tell the size of the blobs that they refer to.
+    TableReadLimit limit({.reads_blobs = count == 1});
     store.db().MultiGet(options, store.family(family), count, next.data(), values.data(), statuses.data(),
                         /*sorted_input=*/true);
     // After an error RocksDB gives it to other keys of the batch, too, or leaves them unread.
     const auto failed = [](const rocksdb::Status& status) { return !status.ok() && !status.IsNotFound(); };
-    if (count > 1 && std::ranges::any_of(statuses, failed)) {
+    if (count > 1 && (limit.refusal() != TableReadLimit::Refusal::kNone || std::ranges::any_of(statuses, failed))) {
       batch = 1;
       continue;
     }
@@ -412,10 +414,11 @@ void RocksdbStorage::ReleaseSpace(ColumnFamily family, const Bytes& begin, const
   store_->compactor().Request({store_->family(family), begin, end.empty() ? Bytes(kNamesPrefix) : end, live_bytes});
 }
 
-// Limit of the writes queued in memory while RocksDB accepts none.
-size_t RocksdbStorage::HeldBytesMax() const {
+// Limit of the writes queued in memory while RocksDB accepts none. A large write leaves room for small ones.
+size_t RocksdbStorage::HeldBytesMax(size_t write_bytes) const {
   constexpr uint64_t kLeast = 4u << 20;
-  return std::max(kLeast, store_->settings().memory.write_buffer_bytes);
+  const size_t bytes_max = std::max(kLeast, store_->settings().memory.write_buffer_bytes);
+  return write_bytes > kSmallReadBytes ? bytes_max : std::max(bytes_max, queued_with_large_write_) + bytes_max / 8;
 }
 
 bool RocksdbStorage::HasSpaceFor(const WriteOps& ops) const {
@@ -431,12 +434,12 @@ Status RocksdbStorage::Append(const WriteOps& ops) {
   if (!HasSpaceFor(ops)) {
     return Fail(Errc::kReadOnly, "cannot write: the disk is full; free some space, then writes resume automatically");
   }
-  if (waits_ && operations_.GetDataSize() > HeldBytesMax()) {
+  const size_t bytes = BytesInBatch(ops);
+  if (waits_ && operations_.GetDataSize() > HeldBytesMax(bytes)) {
     return Fail(Errc::kOverloaded, "cannot write: the disk is too slow, too many writes are queued");
   }
   // With room for the writes that join it.
-  if (const size_t bytes = BytesInBatch(ops); bytes > kBatchBytesKept && operations_.Count() == 0)
-    operations_ = rocksdb::WriteBatch(bytes + kBatchBytesKept);
+  if (bytes > kBatchBytesKept && operations_.Count() == 0) operations_ = rocksdb::WriteBatch(bytes + kBatchBytesKept);
   operations_.SetSavePoint();
   for (const WriteOp& op : ops) {
     const rocksdb::Status added = AppendOne(operations_, store_->family(op.family), op);
@@ -445,6 +448,7 @@ Status RocksdbStorage::Append(const WriteOps& ops) {
     return Fail(ToError(added, "queue a write"));
   }
   operations_.PopSavePoint();
+  if (bytes > kSmallReadBytes) queued_with_large_write_ = operations_.GetDataSize();
   return {};
 }
 
@@ -499,6 +503,7 @@ bool RocksdbStorage::WritePending() {
     if (!WriteOperations(&status)) return false;
     if (operations_.GetDataSize() > kBatchBytesKept) operations_ = rocksdb::WriteBatch();
     operations_.Clear();
+    queued_with_large_write_ = 0;
     store_->syncer().ScheduleIntervalSync();
   }
   const std::shared_ptr<Batch> batch = std::exchange(batch_, std::make_shared<Batch>());

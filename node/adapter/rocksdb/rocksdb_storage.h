@@ -69,7 +69,7 @@ class RocksdbStorage final : public Storage {
   template <class T, class Read>
   Async<Result<T>> OnReaders(Read read, Lane lane = Lane::kAny);
   Async<> ReadTogether(std::shared_ptr<Misses> misses);
-  size_t HeldBytesMax() const;
+  size_t HeldBytesMax(size_t write_bytes) const;
   bool HasSpaceFor(const WriteOps& ops) const;
   Status Append(const WriteOps& ops);
   bool WritePending();
@@ -92,6 +92,7 @@ class RocksdbStorage final : public Storage {
   std::shared_ptr<Misses> misses_;  // nullptr: none wait for a reader.
 
   rocksdb::WriteBatch operations_;
+  size_t queued_with_large_write_ = 0;  // The size of the batch when the last one was added.
   std::shared_ptr<Batch> batch_ = std::make_shared<Batch>();
   bool waits_ = false;           // The batch is queued until RocksDB accepts writes again.
   WriteSequence last_ = 0;       // Returned by the latest Write.

@@ -8,6 +8,8 @@
 #include <system_error>
 #include <utility>
 
+#include "common/base/text.h"
+#include "node/adapter/rocksdb/rocksdb_blobs.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 #include "node/adapter/rocksdb/rocksdb_table_reads.h"
 
@@ -70,7 +72,9 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   options.create_if_missing = directory_.fresh();
   options.create_missing_column_families = directory_.fresh();
   block_cache_ = std::make_shared<BlockCache>(settings_.memory);
-  const std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
+  for (rocksdb::ColumnFamilyDescriptor& family : families)
+    family.options.disable_auto_compactions = !directory_.fresh();
   damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
   if (!directory_.fresh()) {
     const rocksdb::Status intact = log_watch_.Resume(options, families, directory_.store_path());
@@ -86,6 +90,11 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   block_cache_->AddTablesOf(db, families_);
   if (directory_.fresh()) {
     if (Status ready = directory_.MarkReady(); !ready) return ready;
+  } else {
+    if (const rocksdb::Status moved = MoveLargeValuesOutOfLevel0(db, families_); !moved.ok())
+      log.Warn("storage_table_not_rewritten error={}", Quoted(moved.ToString()));
+    // It fails only to record the change in a file that no start reads.
+    db->EnableAutoCompaction(families_).PermitUncheckedError();
   }
 
   SyncerSettings& syncing = settings_.syncer;
@@ -93,8 +102,8 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), health_.get(), &log_watch_, metrics);
   health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
   syncer_->Wake();  // The store may already be read-only.
-  compactor_ =
-      std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), health_.get(), std::move(log), metrics);
+  compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), families_, health_.get(),
+                                                  std::move(log), metrics);
   readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
   return {};
 }
@@ -114,8 +123,8 @@ StoreSpace RocksdbStore::Space() {
   db_->GetEnv()->GetFreeSpace(db_->GetName(), &space.free_bytes).PermitUncheckedError();
   space.reserve_bytes = settings_.syncer.free_bytes_min;
   for (rocksdb::ColumnFamilyHandle* family : families_) {
-    uint64_t bytes = 0;
-    if (db_->GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) space.data_bytes += bytes;
+    const FamilyFiles files = FamilyFiles::Of(db_.get(), family);
+    space.data_bytes += files.table_bytes + files.blob_bytes;
   }
   space.read_only = health_->low_on_space();
   return space;

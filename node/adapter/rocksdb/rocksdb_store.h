@@ -40,7 +40,7 @@ struct StoreSettings {
 struct StoreSpace {
   uint64_t capacity_bytes = 0, free_bytes = 0;  // Of the file system; 0: unknown.
   uint64_t reserve_bytes = 0;                   // With less free space the store is read-only.
-  uint64_t data_bytes = 0;                      // Size of the store's tables.
+  uint64_t data_bytes = 0;                      // Size of the store's tables and blob files.
   bool read_only = false;
 };
 
@@ -81,7 +81,7 @@ class RocksdbStore {
   // For a table that the database takes over later. What is left of them is deleted by the next start.
   std::string NewTablePath();
   StoreHealth& health() { return *health_; }
-  const BlockCache& block_cache() const { return *block_cache_; }
+  BlockCache& block_cache() { return *block_cache_; }
   DamagedTables& damage() { return *damage_; }
   LogWatch& log_watch() { return log_watch_; }
   // True while RocksDB blocks writes until a flush or a compaction has ended.

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <charconv>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -19,6 +20,14 @@ namespace {
 
 // RocksDB passes nothing of a lookup's caller to the file system.
 thread_local TableReadLimit* limit_of_thread = nullptr;
+thread_local uint64_t blob_file_of_thread = 0;
+
+// 0: it is another kind of file.
+uint64_t NumberOfBlobFile(const std::string& path) {
+  uint64_t number = 0;
+  if (path.ends_with(".blob")) std::from_chars(path.data() + path.rfind('/') + 1, path.data() + path.size(), number);
+  return number;
+}
 
 // IsDamage and DamagedTables read the system's message and the path from the text.
 rocksdb::IOStatus TableError(int error, std::string_view tried, const std::string& path) {
@@ -35,6 +44,10 @@ TableReadLimit::TableReadLimit(Terms terms) : terms_(terms) {
 
 TableReadLimit::~TableReadLimit() { limit_of_thread = nullptr; }
 
+std::string LastBlobFileOfThread() {
+  return blob_file_of_thread == 0 ? "" : fmt::format("{:06}.blob", blob_file_of_thread);
+}
+
 // Replaces RocksDB's file, which hides its descriptor. A wrapper would need a second descriptor for each table.
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
@@ -45,6 +58,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                          char* scratch, rocksdb::IODebugContext* /*debug*/) const override {
     using Refusal = TableReadLimit::Refusal;
     *result = {scratch, 0};
+    blob_file_of_thread = blob_file_;
     TableReadLimit* limit = limit_of_thread;
     if (limit == nullptr) return ReadWaiting(offset, size, result, scratch);
     const auto refuse = [limit](Refusal why) {
@@ -52,7 +66,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
       return rocksdb::IOStatus::Busy();
     };
     if (limit->refusal_ != Refusal::kNone) return refuse(limit->refusal_);
-    if (size > limit->terms_.block_bytes_max) {
+    if (size > limit->terms_.block_bytes_max || (blob_file_ != 0 && !limit->terms_.reads_blobs)) {
       if (limit->terms_.reads_ahead) Advise(offset, size, POSIX_FADV_WILLNEED);
       return refuse(Refusal::kLargeBlock);
     }
@@ -99,6 +113,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
   std::string path_;
   int descriptor_;
+  uint64_t blob_file_ = NumberOfBlobFile(path_);
 };
 
 namespace {
@@ -111,6 +126,7 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& /*options*/,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* /*debug*/) override {
+    blob_file_of_thread = NumberOfBlobFile(path);
     for (;;) {
       const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
       if (descriptor < 0 && errno == EINTR) continue;

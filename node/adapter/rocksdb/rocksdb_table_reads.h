@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 namespace dynamo {
 
@@ -17,6 +18,7 @@ class TableReadLimit {
     bool reads_ahead = false;           // Makes the kernel fetch a block that is refused. That may take time.
     size_t block_bytes_max = SIZE_MAX;  // As stored, that is, compressed.
     size_t bytes_max = SIZE_MAX;        // Of all blocks together.
+    bool reads_blobs = true;            // A blob counts as a block. False: as a large one, whatever its size.
   };
   enum class Refusal : uint8_t { kNone, kNotNow, kLargeBlock };
 
@@ -37,6 +39,10 @@ class TableReadLimit {
   Refusal refusal_ = Refusal::kNone;
   size_t bytes_ = 0;
 };
+
+// The name of the file that this thread has last opened or read, if that is a blob file; else empty. RocksDB's errors
+// do not name a blob file whose checksum is wrong.
+std::string LastBlobFileOfThread();
 
 // RocksDB's default environment, with tables that obey a TableReadLimit. It lives as long as the process.
 rocksdb::Env* EnvWithReadLimits();

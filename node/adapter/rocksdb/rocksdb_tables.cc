@@ -9,6 +9,7 @@
 #include <system_error>
 #include <vector>
 
+#include "node/adapter/rocksdb/rocksdb_blobs.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 
 namespace dynamo {
@@ -46,6 +47,7 @@ rocksdb::Status RocksdbTables::Append(const WriteOp& op) {
   }
   Bytes prefixed;
   const Bytes& key = WithFamilyPrefix(op.family, op.key, &prefixed);
+  has_large_value_ |= op.value.size() >= store_->settings().memory.blob_bytes_min;
   if (op.kind == WriteOp::Kind::kPut) return table.writer->Put(key, op.value);
   table.deleted.push_back(key);
   return table.writer->Delete(key);
@@ -63,7 +65,11 @@ Result<RocksdbTables::Stored> RocksdbTables::Ingest() {
     if (const rocksdb::Status finished = table.writer->Finish(); !finished.ok()) return Fail(TableError(finished));
   }
   const rocksdb::Status taken = TakeOver();
-  if (taken.ok()) return Stored::kAsTables;
+  if (taken.ok()) {
+    // It fails if a compaction has taken the table, which moves the values as well. StoreHealth learns of other errors.
+    if (has_large_value_) MoveLargeValuesOutOfLevel0(&store_->db(), store_->families()).PermitUncheckedError();
+    return Stored::kAsTables;
+  }
   if (!taken.IsInvalidArgument()) return Fail(TableError(taken));
   if (const rocksdb::Status written = WriteToLog(); !written.ok()) return Fail(TableError(written));
   return Stored::kInLog;

@@ -46,6 +46,7 @@ class RocksdbTables {
   RocksdbStore* store_;
   std::map<uint32_t, Table> tables_;              // By RocksDB's number of the family.
   std::array<WriteOps, kColumnFamilies> others_;  // Of other families than the objects, not sorted yet.
+  bool has_large_value_ = false;
 };
 
 }  // namespace dynamo

@@ -69,7 +69,7 @@ class Node:
 
     def table_bytes(self) -> int:
         total = 0
-        for table in self.data_directory.rglob("*.sst"):
+        for table in (*self.data_directory.rglob("*.sst"), *self.data_directory.rglob("*.blob")):
             with contextlib.suppress(FileNotFoundError):  # A compaction has deleted it.
                 total += table.stat().st_size
         return total

@@ -153,6 +153,20 @@ TEST_F(RocksdbFault, BlockedWritesDoNotDelayReads) {
   EXPECT_EQ(Read("k" + std::to_string(begun - 1)), Bytes(200'000, 'v'));
 }
 
+TEST_F(RocksdbFault, BlockedLargeWritesLeaveRoomForSmallOnes) {
+  Occupied flushing;
+  fixture_.store().db().GetEnv()->Schedule(&Occupied::Wait, &flushing, rocksdb::Env::HIGH);
+  int written = 0;
+  for (int i = 0; i < 100; ++i) {
+    shard().scope().Spawn(WriteLarge(&shard().storage(), "k" + std::to_string(i), &written));
+    shard().Settle();
+  }
+  EXPECT_EQ(Put("large", Bytes(200'000, 'v')).error().code, Errc::kOverloaded);
+  // The small write is queued before the flush can end.
+  asio::post(shard().io(), [&] { asio::post(shard().io(), [&] { flushing.release.set_value(); }); });
+  EXPECT_TRUE(Put("small", "v"));
+}
+
 TEST_F(RocksdbFault, AbandonedFlushDoesNotBlockTheStore) {
   fixture_.settings().syncer.recovery_interval = std::chrono::milliseconds(10);
   fixture_.settings().syncer.recovery_max = std::chrono::seconds(3);
