@@ -11,6 +11,7 @@
 #include "operator/cluster/objects/merge_template.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/spec/memory_budget.h"
 #include "operator/cluster/spec/offered.h"
 
 namespace dynamo::op {
@@ -137,6 +138,8 @@ json::array Arguments(const RenderInput& input, const RackSpec& rack) {
     if (!IsDecidedSetting(setting) && !decided.contains(VariableName(setting)))
       out.emplace_back(fmt::format("--{}={}", setting, value));
   }
+  if (const auto budget = BudgetFromRequest(*input.spec))
+    out.emplace_back(fmt::format("--{}={}", kMemoryBudgetSetting, *budget));
   // Clients check the certificate against the host in the slot map, and no certificate has the address of a pod.
   const ClusterSpec& spec = *input.spec;
   if (spec.tls_clients != ClusterSpec::ClientTls::kDisabled && spec.config.contains("redis-cluster") &&

@@ -14,6 +14,7 @@
 #include "common/kube/size_limits.h"
 #include "operator/cluster/objects/merge_template.h"
 #include "operator/cluster/objects/objects.h"
+#include "operator/cluster/spec/memory_budget.h"
 #include "operator/cluster/spec/node_settings.h"
 #include "operator/cluster/spec/offered.h"
 #include "operator/cluster/spec/quantity.h"
@@ -429,6 +430,9 @@ Status ReadTemplates(const Object& object, ClusterSpec* spec) {
   return {};
 }
 
+// Must follow ReadTemplates.
+Status CheckMemory(const Object& /*object*/, ClusterSpec* spec) { return CheckMemoryBudget(*spec); }
+
 Status ReadStorage(const Object& object, ClusterSpec* spec) {
   spec->has_storage_class = Find(object, "spec.storage.storageClassName") != nullptr;
   spec->storage_class = StringAt(object, "spec.storage.storageClassName");
@@ -530,8 +534,8 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.ignored = IgnoredFields(object, spec.read_quorum);
   for (const auto read :
-       {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, ReadMonitoring,
-        ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth, CheckObjectNames}) {
+       {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, CheckMemory,
+        ReadMonitoring, ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth, CheckObjectNames}) {
     const Status status = read(object, &spec);
     if (!status && !spec.refused) spec.refused = Trouble{"SpecInvalid", status.error().message};
   }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <set>
 #include <string>
@@ -314,6 +315,22 @@ TEST(Objects, BindingHasAllThatAnSdkOfAwsNeeds) {
   input.refuses_plaintext = input.has_users = true;
   EXPECT_EQ(field(kAwsEndpointField), "https://" + spec.Endpoint() + ":8000");
   EXPECT_EQ(field(kAwsKeyIdField), "");
+}
+
+TEST(Objects, TheBudgetIsTheRequestWhereThereIsNoLimit) {
+  const auto arguments = [](const char* fields) {
+    const ClusterSpec spec = SpecOf(json::parse(fields).as_object());
+    return json::serialize(ContainerOf(RenderStatefulSet(InputFor(spec), 0)).at("args"));
+  };
+  EXPECT_EQ(arguments("{}"), "[]");
+  EXPECT_EQ(arguments(R"({"pod": {"resources": {"requests": {"memory": "2Gi"}}}})"),
+            R"(["--memory-budget-bytes=2147483648"])");
+  EXPECT_EQ(
+      arguments(R"({"pod": {"resources": {"requests": {"memory": "2Gi"}}}, "config": {"memory-budget-bytes": "3Gi"}})"),
+      R"(["--memory-budget-bytes=3221225472"])");
+  EXPECT_EQ(
+      arguments(R"({"podTemplate": {"spec": {"containers": [{"name": "node", "resources": {"limits": null}}]}}})"),
+      R"(["--memory-budget-bytes=1073741824"])");
 }
 
 TEST(Objects, SlotMapNamesPodsAsTheCertificateDoes) {

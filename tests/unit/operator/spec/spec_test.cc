@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <map>
 #include <string>
@@ -28,6 +29,23 @@ TEST(ClusterSpec, HasDefaults) {
   EXPECT_TRUE(spec.network_policy);
   EXPECT_FALSE(spec.delete_volumes_with_cluster);
   EXPECT_EQ(SpecOf({{"storage", {{"size", 10000000}}}}).storage_size, "10000000");
+}
+
+TEST(ClusterSpec, RefusesABudgetAboveTheLimitOfTheContainer) {
+  const auto refusal = [](const char* budget, const char* fields) {
+    Object all = json::parse(fields).as_object();
+    all["config"].emplace_object()["memory-budget-bytes"] = budget;
+    const ClusterSpec spec = SpecOf(all);
+    return spec.refused ? spec.refused->message : "";
+  };
+  EXPECT_EQ(refusal("1Gi", "{}"), "");
+  EXPECT_THAT(refusal("8Gi", "{}"), HasSubstr("more than the container's limit of 1073741824"));
+  EXPECT_THAT(refusal("1Gi", R"({"pod": {"resources": {"limits": {"memory": 1000000000}}}})"), HasSubstr("limit"));
+  EXPECT_EQ(
+      refusal(
+          "8Gi",
+          R"({"podTemplate": {"spec": {"containers": [{"name": "node", "resources": {"limits": {"memory": "8Gi"}}}]}}})"),
+      "");
 }
 
 TEST(ClusterSpec, RefusesWhatIsTooLargeToCopyIntoEachRackAndPod) {
