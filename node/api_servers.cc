@@ -52,7 +52,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
     : apis_{std::move(env)} {
   for (size_t i = 0; i < ClientProtocols().size(); ++i) {
     const auto serve = std::bind_front(ClientProtocols()[i].serve, &apis_);
-    clients_.push_back(MakeConnections(&limiters->clients[i], shard, executor, serve));
+    clients_.push_back(MakeConnections(&limiters->clients[i], apis_.env.limits, shard, executor, serve));
   }
   if (admin.handler == nullptr) return;
   const auto pod = kube::InClusterConfig();
@@ -62,33 +62,38 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb), std::bind_front(ReadTablesForConsole, &apis_),
       admin.sites});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
-  admin_connections_ =
-      MakeConnections(&limiters->admin, shard, executor, [this, admin](std::shared_ptr<Connection> connection) {
-        ApiLimits limits = apis_.env.limits;
-        limits.object_bytes_max = kAdminBytesMax;
-        return ServeHttp(
-            connection, limits,
-            [this, connection, auth = admin.auth](HttpRequest request) {
-              return admin_->AnswerOn(connection, auth, std::move(request));
-            },
-            admin.tls,
-            [connection, auth = admin.auth](const HttpRequest& head) {
-              return AdminApi::Authorize(connection, auth, head);
-            });
-      });
+  ApiLimits limits = apis_.env.limits;
+  limits.object_bytes_max = kAdminBytesMax;
+  limits.transfer_memory = admin.transfer_memory;
+  admin_connections_ = MakeConnections(&limiters->admin, limits, shard, executor,
+                                       [this, admin, limits](std::shared_ptr<Connection> connection) {
+                                         return ServeHttp(
+                                             connection, limits,
+                                             [this, connection, auth = admin.auth](HttpRequest request) {
+                                               return admin_->AnswerOn(connection, auth, std::move(request));
+                                             },
+                                             admin.tls,
+                                             [connection, auth = admin.auth](const HttpRequest& head) {
+                                               return AdminApi::Authorize(connection, auth, head);
+                                             });
+                                       });
 }
 
-std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* limiter, ShardIndex shard,
-                                                           Executor executor, ConnectionSet::Serve serve) {
+std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* limiter, ApiLimits limits,
+                                                           ShardIndex shard, Executor executor,
+                                                           ConnectionSet::Serve serve) {
   Labels labels = ApiLabels(limiter->api());
   labels.emplace_back("shard", std::to_string(shard));
   Gauge& open = apis_.env.metrics->gauge("dynamo_client_connections", "Number of open client connections.", labels);
   Counter& refused =
       apis_.env.metrics->counter("dynamo_client_connections_refused_total",
                                  "Number of client connections rejected because too many were open.", labels);
-  ApiLimits limits = apis_.env.limits;
+  Counter& stalled = apis_.env.metrics->counter(
+      "dynamo_client_connections_stalled_total",
+      "Number of client connections closed because they stalled while memory was short.", labels);
   limits.connections = limiter;
-  return std::make_unique<ConnectionSet>(executor, limits, &open, &refused, std::move(serve));
+  return std::make_unique<ConnectionSet>(executor, limits, ConnectionSet::Figures{&open, &refused, &stalled},
+                                         std::move(serve));
 }
 
 void ApiServers::Drain(std::function<void()> done) {

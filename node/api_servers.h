@@ -40,6 +40,7 @@ std::span<const ClientProtocol> ClientProtocols();
 // Limits on the connections of a node, over all shards.
 struct ConnectionLimiters {
   ConnectionLimiter admin;
+  ConnectionPool of_clients;
   std::deque<ConnectionLimiter> clients = {};  // In the order of ClientProtocols().
 };
 
@@ -57,6 +58,7 @@ class ApiServers {
     const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;  // That the node may use.
     SiteHandler* sites = nullptr;
+    BodyBudget* transfer_memory = nullptr;
   };
   // `limiters` outlives this.
   ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin);
@@ -73,8 +75,8 @@ class ApiServers {
   void CloseAll();
 
  private:
-  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* limiter, ShardIndex shard, Executor executor,
-                                                 ConnectionSet::Serve serve);
+  std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* limiter, ApiLimits limits, ShardIndex shard,
+                                                 Executor executor, ConnectionSet::Serve serve);
 
   ClientApis apis_;
   std::unique_ptr<AdminApi> admin_;

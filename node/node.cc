@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/base/net.h"
+#include "node/adapter/host/allocator.h"
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
@@ -39,6 +40,16 @@ StoreSettings StoreSettingsOf(const NodeConfig& config) {
   return settings;
 }
 
+// Of one port, for all shards.
+TcpTransportOptions TransportOptionsOf(const NodeConfig& config, size_t shards, TlsReloader* tls) {
+  TcpTransportOptions options;
+  options.channel.connection.tls = tls;
+  options.channel.queue_bytes_max = options.channel.connection.unread_answers_bytes_max = MemoryForAQueue(config);
+  options.handshakes_max = HandshakesMax(config, shards);
+  options.arriving_memory = MemoryShare(MemoryForArrivingFrames(config));
+  return options;
+}
+
 // Keeps updating the metrics that have to be polled.
 void PollMetrics(Scope* scope, Clock* clock, Metrics* metrics, RocksdbStore* store) {
   Gauge& resident = metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.");
@@ -57,6 +68,7 @@ ApiEnv ApiEnvOf(const NodeConfig& config, RequestHandler* handler, Random* rando
   env.random = random;
   env.metrics = metrics;
   env.limits.object_bytes_max = config.service.object_bytes_max;
+  env.limits.header_fields_max = HeaderFieldsMax(config);
   env.node_name = config.name;
   env.secure_referer_check = config.secure_referer_check;
   return env;
@@ -102,6 +114,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
         ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
   }
   if (Status opened = node->OpenStore(); !opened) return Fail(std::move(opened.error()));
+  node->StartMemoryGuard();
   node->MakeService();
   if (Status started = node->StartService(); !started) return Fail(std::move(started.error()));
   node->AcceptPeers();
@@ -117,6 +130,8 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
 Node::Node(NodeConfig config, Logger log)
     : config_(std::move(config)),
       log_(std::move(log)),
+      transfer_memory_(MemoryForTransfers(config_), &metrics_),
+      admin_transfer_memory_(MemoryForAdminTransfers(config_), &metrics_),
       request_memory_(MemoryForBodies(config_), &metrics_),
       response_memory_(MemoryForBodies(config_), &metrics_),
       redis_key_memory_(MemoryForRedisSteps(config_), &metrics_) {
@@ -163,6 +178,19 @@ Status Node::OpenStore() {
   return {};
 }
 
+void Node::StartMemoryGuard() {
+  // With less, even a node without clients comes near its budget.
+  constexpr uint64_t kGuardedBudgetMin = 128u << 20;
+  const auto set_tight = [this, all = std::make_shared<BodyReservation>(&request_memory_)](bool tight) {
+    tight ? all->Overdraw(request_memory_.bytes_max()) : all->Free();
+    store_->block_cache().set_shrunk(tight);
+  };
+  const uint64_t budget = MemoryBudget(config_);
+  memory_guard_ = std::make_unique<MemoryGuard>(
+      budget, MemoryGuard::Hooks{AnonymousMemoryBytes, ReturnFreedMemory, set_tight}, &metrics_, log_);
+  if (budget >= kGuardedBudgetMin) memory_guard_->Start();
+}
+
 NodeInfo Node::Self() const {
   const auto address = [this](uint16_t port) { return ToString(HostPort{config_.advertise_address, port}); };
   const Ports listening = ports();
@@ -191,9 +219,11 @@ void Node::MakeService() {
   const std::vector<ShardLoop*> loops = Loops();
   std::vector<ShardEnv> envs;
   envs.reserve(shards_.size());
+  const TcpTransportOptions of_peers = TransportOptionsOf(config_, shards_.size(), security_->peer());
+  const TcpTransportOptions of_sites = TransportOptionsOf(config_, shards_.size(), security_->site());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
-    shards_[i]->Init(i, loops, store_.get(), security_->peer(), config_.backups, &metrics_, log_);
-    if (site_listener_) shards_[i]->InitSites(security_->site(), log_);
+    shards_[i]->Init(i, loops, store_.get(), of_peers, config_.backups, &metrics_, log_);
+    if (site_listener_) shards_[i]->InitSites(of_sites, log_);
     envs.push_back(shards_[i]->Env(&metrics_, log_));
   }
   ShardThread& first = *shards_.front();
@@ -203,7 +233,8 @@ void Node::MakeService() {
       std::make_unique<Seeds>(&first.scope(), &first.clock(), config_.seeds, std::move(dns), AskKubernetes(config_));
 
   // After the store has opened its files, which count against the limit of descriptors.
-  limiters_ = MakeConnectionLimiters(shards_.size(), log_);
+  limiters_ = MakeConnectionLimiters(shards_.size(), ClientConnectionsMax(config_, security_->client() != nullptr),
+                                     AdminConnectionsMax(config_, security_->admin() != nullptr), log_);
   ServiceConfig service = config_.service;
   service.self = Self();
   if (config_.redis_cluster) service.membership.redis_address = {config_.redis_cluster_host, config_.redis_port};
@@ -221,6 +252,7 @@ void Node::MakeService() {
     env.redis = &service_->redis_requests(i);
     env.tables = &service_->tables(i);
     env.slot_map = service_->slot_map(i);
+    env.limits.transfer_memory = &transfer_memory_;
     env.limits.request_memory = &request_memory_;
     env.limits.response_memory = &response_memory_;
     env.limits.redis_key_memory = &redis_key_memory_;
@@ -236,7 +268,8 @@ void Node::MakeService() {
                                   [store = store_.get()] { return DiskOf(store->Space()); },
                                   &statistics_history_,
                                   UsableCores(),
-                                  &service_->sites()};
+                                  &service_->sites(),
+                                  &admin_transfer_memory_};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }
@@ -376,6 +409,7 @@ void Node::StopThreads() {
 // The order that Scope requires: run ready coroutines, destroy suspended ones, then destroy what
 // they used.
 void Node::TakeApart() {
+  memory_guard_.reset();
   const auto drain = [this] {
     // Twice, since a shard may post to another one that was drained before.
     for (int round = 0; round < 2; ++round) {

@@ -20,6 +20,7 @@
 #include "node/api_servers.h"
 #include "node/config.h"
 #include "node/descriptors.h"
+#include "node/memory_guard.h"
 #include "node/security.h"
 #include "node/service/node_service.h"
 #include "node/shard_thread.h"
@@ -56,6 +57,7 @@ class Node {
 
   Status Listen();
   Status OpenStore();
+  void StartMemoryGuard();
   void MakeService();
   Status StartService();
   void AcceptPeers();
@@ -76,11 +78,12 @@ class Node {
   Metrics metrics_;
   RequestStats request_stats_{&metrics_};
   StatisticsHistory statistics_history_{&metrics_};
-  BodyBudget request_memory_, response_memory_, redis_key_memory_;
+  BodyBudget transfer_memory_, admin_transfer_memory_, request_memory_, response_memory_, redis_key_memory_;
   std::unique_ptr<ConnectionLimiters> limiters_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;
   std::unique_ptr<RocksdbStore> store_;
+  std::unique_ptr<MemoryGuard> memory_guard_;
   std::vector<std::unique_ptr<ShardThread>> shards_;
   std::unique_ptr<Listener> peer_listener_, admin_listener_, site_listener_;
   std::map<size_t, std::unique_ptr<Listener>> client_listeners_;  // By their row in ClientProtocols().

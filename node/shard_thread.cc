@@ -22,10 +22,9 @@ std::optional<std::string> EnvironmentVariable(const std::string& name) {
 // The transport flushes before the storage commits, so that replicas receive a write while this
 // node commits its own. Messages that the commit causes are sent in the next round of the loop,
 // which follows at once.
-void ShardThread::Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
-                       const BackupStorageSettings& backups, Metrics* metrics, const Logger& log) {
-  TcpTransportOptions options;
-  options.channel.connection.tls = tls;
+void ShardThread::Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store,
+                       const TcpTransportOptions& options, const BackupStorageSettings& backups, Metrics* metrics,
+                       const Logger& log) {
   transport_ = std::make_unique<TcpTransport>(loop_.executor(), &clock_, metrics, log, options);
   storage_ = std::make_unique<RocksdbStorage>(&scope_, store);
   link_ = std::make_unique<ThreadShardLink>(self, std::move(loops));
@@ -37,11 +36,9 @@ void ShardThread::Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbSt
   });
 }
 
-void ShardThread::InitSites(TlsReloader* tls, const Logger& log) {
-  TcpTransportOptions options;
+void ShardThread::InitSites(TcpTransportOptions options, const Logger& log) {
   options.between_sites = true;
   options.connections_in_max = SiteConnectionsMax(link_->count());
-  options.channel.connection.tls = tls;
   options.channel.connect_timeout = std::chrono::seconds(3);
   for (auto* transport : {&to_sites_, &to_sites_bulk_}) {
     *transport = std::make_unique<TcpTransport>(loop_.executor(), &clock_, &site_metrics_, log, options);

@@ -32,11 +32,11 @@ class ShardThread {
   Scope& scope() { return scope_; }
 
   // Creates transport, storage, link and the storage of backups. Call once, before the loop starts. All
-  // pointers outlive the shard. `tls` is for connections between nodes; nullptr: plaintext.
-  void Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, TlsReloader* tls,
+  // pointers outlive the shard. `options` are for connections between nodes.
+  void Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbStore* store, const TcpTransportOptions& options,
             const BackupStorageSettings& backups, Metrics* metrics, const Logger& log);
   // Likewise, if the node has a site port.
-  void InitSites(TlsReloader* tls, const Logger& log);
+  void InitSites(TcpTransportOptions options, const Logger& log);
   TcpTransport& from_sites() { return *to_sites_; }
   void StopTransports();
   // Call after these.

@@ -7,6 +7,12 @@
 #include "node/core/version/object_cache.h"
 
 namespace dynamo {
+namespace {
+
+// With a small request, and what the kernel has for a socket. TLS adds four buffers of a record each, and a session.
+uint64_t BytesOfAConnection(bool tls) { return tls ? 112u << 10 : 32u << 10; }
+
+}  // namespace
 
 // Leaves one core for the kernel, compactions and syncs. Memory also limits the number, since a
 // container may see all cores of a large host but have little memory.
@@ -37,6 +43,30 @@ size_t MemoryForRedisSteps(const NodeConfig& config) {
   constexpr uint64_t kOfAnIdleNode = 32u << 20;
   const uint64_t budget = MemoryBudget(config);
   return budget - std::min(kOfAnIdleNode, budget / 2);
+}
+
+size_t MemoryForTransfers(const NodeConfig& config) { return std::max<size_t>(MemoryBudget(config) / 16, 4u << 20); }
+
+// Apart from that of clients, since a probe that fails gets the node restarted.
+size_t MemoryForAdminTransfers(const NodeConfig& config) { return MemoryForTransfers(config) / 4; }
+
+size_t HeaderFieldsMax(const NodeConfig& config) { return std::clamp<size_t>(MemoryBudget(config) >> 18, 256, 16384); }
+
+size_t ClientConnectionsMax(const NodeConfig& config, bool tls) {
+  return std::max<size_t>(MemoryBudget(config) / 8 / BytesOfAConnection(tls), 64);
+}
+
+size_t AdminConnectionsMax(const NodeConfig& config, bool tls) { return ClientConnectionsMax(config, tls) / 8; }
+
+// A handshake takes up to 256 KiB.
+size_t HandshakesMax(const NodeConfig& config, size_t shards) {
+  return std::clamp<size_t>((MemoryBudget(config) / 32 / shards) >> 18, 16, 1024);
+}
+
+size_t MemoryForArrivingFrames(const NodeConfig& config) { return MemoryBudget(config) / 8; }
+
+size_t MemoryForAQueue(const NodeConfig& config) {
+  return std::clamp<size_t>(MemoryBudget(config) / 16, 16u << 20, 64u << 20);
 }
 
 // Writes skip the read of the object if the key's version vector is cached.

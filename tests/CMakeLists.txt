@@ -33,6 +33,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases)
     dynamo_script_test(${test} cluster compat/${test}.py)
   endforeach()
+  dynamo_script_test(memory_crowds cluster compat/memory_storm.py --budget-mib 256 --seconds 20
+    --loads crowd_of_medium_requests crowd_that_stalls crowd_that_reads_nothing)
   foreach(test IN ITEMS dynamodb_races redis_memory consistent_conditions)
     dynamo_script_test(${test} races compat/${test}.py)
   endforeach()

@@ -40,6 +40,8 @@ class PeerHandler {
   virtual void OnPeerRequest(PeerRequest request, Responder respond) = 0;
   // The connection to the peer broke or could not be established. Used by the failure detector.
   virtual void OnPeerUnreachable(NodeId peer) = 0;
+  // An error: all requests of that peer are refused with it, so the transport need not keep them or the connection.
+  virtual Status CheckSender(NodeId /*peer*/) const { return {}; }
 };
 
 class Transport {

@@ -43,19 +43,23 @@ Result<size_t> ParseFrameLength(std::string_view length_bytes) {
   return length;
 }
 
-Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken) {
+FrameHeader PeekFrameHeader(std::string_view frame) {
   ByteReader reader(frame);
   FrameHeader header;
   header.version = reader.U8();
-  const uint8_t kind = reader.U8();
-  header.kind = static_cast<FrameKind>(kind);
+  header.kind = static_cast<FrameKind>(reader.U8());
   header.call_id = reader.U64();
   header.from.value = reader.U64();
   header.to.value = reader.U64();
   header.cluster_tag = reader.U64();
   header.timeout_ms = reader.U32();
-  const uint64_t checksum = reader.U64();
-  if (!reader.ok()) return Fail(Errc::kCorrupt, "peer frame is cut");
+  return header;
+}
+
+Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken) {
+  if (frame.size() < kFrameHeaderBytes) return Fail(Errc::kCorrupt, "peer frame is cut");
+  const FrameHeader header = PeekFrameHeader(frame);
+  const uint64_t checksum = ByteReader(frame.substr(kFrameHeaderBytes - 8)).U64();
   if (header.version < spoken.oldest || header.version > spoken.newest) {
     return Fail(Errc::kUnsupported, fmt::format("peer frame of the protocol's version {}, this node speaks {} to {}",
                                                 header.version, spoken.oldest, spoken.newest));
@@ -64,7 +68,8 @@ Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken) 
   if (checksum != FrameChecksum(frame.substr(0, kFrameHeaderBytes - 8), body)) {
     return Fail(Errc::kCorrupt, "peer frame fails its checksum");
   }
-  if (kind < 1 || kind > 3) return Fail(Errc::kCorrupt, fmt::format("unknown kind of peer frame: {}", kind));
+  if (const auto kind = static_cast<uint8_t>(header.kind); kind < 1 || kind > 3)
+    return Fail(Errc::kCorrupt, fmt::format("unknown kind of peer frame: {}", kind));
   return ParsedFrame{header, body};
 }
 

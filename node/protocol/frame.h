@@ -53,6 +53,8 @@ struct ParsedFrame {
   FrameHeader header;
   std::string_view body;  // Into the data given.
 };
+// The header at the beginning of `frame`, which the checksum has not confirmed.
+FrameHeader PeekFrameHeader(std::string_view frame);
 // `frame`: what follows the length. kCorrupt: cut, altered, unknown kind;
 // kUnsupported: of a version that is not spoken.
 Result<ParsedFrame> ParseFrame(std::string_view frame, ProtocolVersions spoken = kProtocolVersions);

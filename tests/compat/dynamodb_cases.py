@@ -66,6 +66,10 @@ class Tables(unittest.TestCase):
                               (signed_by("app", other_body=b" {}"), "InvalidSignature")):  # fmt: skip
             self.assertEqual(client.send("ListTables", {}).get("error"), f"{error}Exception")
 
+    def test_a_user_without_grants_may_send_only_small_bodies(self) -> None:
+        for name, size, error in (("idle", 60_000, None), ("idle", 70_000, "AccessDeniedException"), ("read", 70_000, None)):
+            self.assertEqual(signed_by(name).send("ListTables", {"Padding": "x" * size}).get("error"), error, (name, size))
+
     def test_each_operation_needs_its_permission_on_each_table(self) -> None:
         self.node.call("CreateTable", **with_stream("granted", 1, p="S", s="N"))
         one, where = {"TableName": "granted", "Key": key()}, "FROM granted WHERE p = 'a' AND s = 0"
@@ -341,7 +345,8 @@ def main() -> int:
     make_botocore_importable()
     # With this budget, the Queries in progress take exactly all memory for answers.
     with Cluster(pathlib.Path(sys.argv.pop(1)).resolve(), ADDRESSES, 8, (*WITH_DYNAMODB, "--memory-budget-bytes", "512Mi")) as Tables.cluster:
-        require_signatures(Tables.cluster, *(user(name, name, table="granted") for name in ("read", "write", "manage")))
+        users = [user(name, name, table="granted") for name in ("read", "write", "manage")]
+        require_signatures(Tables.cluster, *users, user("idle") | {"grants": []})
         return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
 
 

@@ -23,4 +23,9 @@ void UseArenaOfReaders() {
 
 void ReturnFreedMemoryInTheBackground() { SetInAllocator("background_thread", true); }
 
+// 4096 is MALLCTL_ARENAS_ALL.
+void ReturnFreedMemory() {
+  if (mallctl != nullptr) mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
+}
+
 }  // namespace dynamo

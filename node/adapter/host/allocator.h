@@ -10,5 +10,7 @@ void UseArenaOfReaders();
 
 // Returns that memory to the system also while no thread uses its arena.
 void ReturnFreedMemoryInTheBackground();
+// Returns all of it now.
+void ReturnFreedMemory();
 
 }  // namespace dynamo

@@ -84,6 +84,18 @@ std::optional<T> LeastOf(const std::string& root, std::string group, const ReadL
   }
 }
 
+struct ResidentMemory {
+  uint64_t bytes = 0, file_bytes = 0;
+};
+
+ResidentMemory ResidentMemoryNow() {
+  std::ifstream sizes("/proc/self/statm");
+  uint64_t all_pages = 0, resident_pages = 0, file_pages = 0;
+  const long page_bytes = sysconf(_SC_PAGESIZE);
+  if (!(sizes >> all_pages >> resident_pages >> file_pages) || page_bytes <= 0) return {};
+  return {resident_pages * static_cast<uint64_t>(page_bytes), file_pages * static_cast<uint64_t>(page_bytes)};
+}
+
 std::optional<uint64_t> ReadBytes(const std::string& file) {
   const std::string text = TextOf(file);
   std::string_view view = text;
@@ -131,12 +143,11 @@ uint64_t PhysicalMemoryBytes() {
   return pages > 0 && page_bytes > 0 ? static_cast<uint64_t>(pages) * static_cast<uint64_t>(page_bytes) : 0;
 }
 
-uint64_t ResidentMemoryBytes() {
-  std::ifstream sizes("/proc/self/statm");
-  uint64_t all_pages = 0, resident_pages = 0;
-  const long page_bytes = sysconf(_SC_PAGESIZE);
-  return sizes >> all_pages >> resident_pages && page_bytes > 0 ? resident_pages * static_cast<uint64_t>(page_bytes)
-                                                                : 0;
+uint64_t ResidentMemoryBytes() { return ResidentMemoryNow().bytes; }
+
+uint64_t AnonymousMemoryBytes() {
+  const ResidentMemory resident = ResidentMemoryNow();
+  return resident.bytes - resident.file_bytes;
 }
 
 uint64_t ProcessorMicros() {

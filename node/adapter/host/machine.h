@@ -27,6 +27,8 @@ std::optional<uint64_t> MemoryLimitBytes(const ControlGroups& groups = {});
 uint64_t PhysicalMemoryBytes();
 // Memory currently used by this process.
 uint64_t ResidentMemoryBytes();
+// The part of it that is not in files, so that the kernel cannot take it back.
+uint64_t AnonymousMemoryBytes();
 // Processor time that this process has used.
 uint64_t ProcessorMicros();
 

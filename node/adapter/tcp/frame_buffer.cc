@@ -10,7 +10,7 @@ std::span<char> FrameBuffer::Space() {
   if (capacity_ > kMinimum && unread <= kMinimum / 2) {
     Resize(kMinimum);  // Shrink after a large frame.
   } else if (unread == capacity_) {
-    Resize(std::max(2 * capacity_, kMinimum));
+    Resize(std::clamp(2 * capacity_, kMinimum, long_frame_bytes_ > unread ? long_frame_bytes_ : SIZE_MAX));
   } else if (begin_ > 0 && (unread == 0 || capacity_ - end_ < capacity_ / 2)) {
     std::memmove(data_.get(), data_.get() + begin_, unread);
     begin_ = 0;
@@ -24,15 +24,33 @@ Result<std::optional<ParsedFrame>> FrameBuffer::Next() {
     if (const Status hello = TakeHello(); !hello) return Fail(hello.error());
     if (!version_) return std::nullopt;
   }
+  Discard();
   const std::string_view unread = Unread();
   if (unread.size() < kFrameLengthBytes) return std::nullopt;
   const auto length = ParseFrameLength(unread.substr(0, kFrameLengthBytes));
   if (!length) return Fail(length.error());
-  if (unread.size() < kFrameLengthBytes + *length) return std::nullopt;
+  const size_t bytes = kFrameLengthBytes + *length;
+  if (bytes > kMinimum && long_frame_bytes_ == 0 && unread.size() >= kFrameLengthBytes + kFrameHeaderBytes) {
+    if (admit_) memory_ = admit_(PeekFrameHeader(unread.substr(kFrameLengthBytes)), bytes);
+    if (admit_ && !memory_) {
+      to_discard_ = bytes;
+      return Next();
+    }
+    long_frame_bytes_ = bytes;
+  }
+  if (unread.size() < bytes) return std::nullopt;
+  long_frame_bytes_ = 0;
+  memory_.reset();
   const auto frame = ParseFrame(unread.substr(kFrameLengthBytes, *length), spoken_);
   if (!frame) return Fail(frame.error());
-  begin_ += kFrameLengthBytes + *length;
+  begin_ += bytes;
   return *frame;
+}
+
+void FrameBuffer::Discard() {
+  const size_t bytes = std::min(to_discard_, end_ - begin_);
+  begin_ += bytes;
+  to_discard_ -= bytes;
 }
 
 Status FrameBuffer::TakeHello() {

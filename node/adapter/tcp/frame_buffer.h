@@ -2,24 +2,33 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 
+#include "common/base/memory_share.h"
 #include "common/base/result.h"
 #include "node/protocol/frame.h"
 
 namespace dynamo {
 
 // Has no I/O, and accepts the stream in pieces of any size. Memory use follows the bytes received, not the
-// length that a header claims: at most kMinimum or twice the bytes received and not yet taken.
+// length that a header claims: at most kMinimum or twice the bytes received and not yet taken, and no more than the
+// frame has.
 class FrameBuffer {
  public:
   static constexpr size_t kMinimum = 64 << 10;
 
-  // The stream must begin with the peer's hello.
-  explicit FrameBuffer(ProtocolVersions spoken = kProtocolVersions) : spoken_(spoken) {}
+  // Is asked once for each frame that is longer than kMinimum, with its unconfirmed header and its length. The memory
+  // is held until the frame was returned. nullopt: the frame is discarded as it arrives.
+  using Admit = std::function<std::optional<MemoryShare::Hold>(const FrameHeader&, size_t bytes)>;
+
+  // The stream must begin with the peer's hello. Without `admit`, all frames are returned.
+  explicit FrameBuffer(ProtocolVersions spoken = kProtocolVersions, Admit admit = nullptr)
+      : spoken_(spoken), admit_(std::move(admit)) {}
 
   // Returns the space for the next bytes, which is never empty. Invalidates the views returned by Next.
   std::span<char> Space();
@@ -34,18 +43,25 @@ class FrameBuffer {
   std::optional<uint8_t> version() const { return version_; }
 
   size_t capacity() const { return capacity_; }
+  // How much has arrived of a frame that holds memory; nullopt: there is none.
+  std::optional<size_t> admitted_bytes() const { return memory_ ? std::optional(end_ - begin_) : std::nullopt; }
 
  private:
   Status TakeHello();
+  void Discard();
   std::string_view Unread() const { return {data_.get() + begin_, end_ - begin_}; }
   void Resize(size_t capacity);
 
   ProtocolVersions spoken_;
+  Admit admit_;
   std::optional<uint8_t> version_;
   std::unique_ptr<char[]> data_;
   size_t capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
+  size_t long_frame_bytes_ = 0;  // Of the frame that is arriving, if it is longer than kMinimum.
+  size_t to_discard_ = 0;
+  std::optional<MemoryShare::Hold> memory_;
 };
 
 }  // namespace dynamo

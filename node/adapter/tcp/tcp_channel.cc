@@ -35,7 +35,9 @@ void TcpChannel::Call(FrameHeader header, SharedBytes body, TimePoint deadline, 
   last_used_ = clock_->Now();
   header.timeout_ms = MillisecondsUntil(deadline, last_used_);
   header.call_id = calls_.Add({std::move(reply)});
+  const bool is_long = body->size() > FrameBuffer::kMinimum;
   connection_->Send(header, std::move(body));
+  if (is_long) queued_with_long_call_ = connection_->queue().waiting();
   OpenCall& call = *calls_.Find(header.call_id);
   call.end_offset = connection_->queue().appended();
   call.to = header.to;
@@ -46,7 +48,9 @@ std::string TcpChannel::Refusal(size_t bytes) {
   if (!connection_) return fmt::format("no connection to {}: {}", address_, last_error_);
   if (bytes > kFrameBytesMax - kFrameHeaderBytes) return fmt::format("a message of {} bytes is too large", bytes);
   const size_t waiting = connection_->queue().waiting();
-  if (waiting > options_.queue_bytes_max) {
+  const size_t long_max = options_.queue_bytes_max,
+               short_max = std::max(long_max, queued_with_long_call_) + long_max / 8;
+  if (waiting > (bytes > FrameBuffer::kMinimum ? long_max : short_max)) {
     return fmt::format("{} bytes are queued for {}", waiting, address_);
   }
   if (calls_.size() >= options_.calls_in_flight_max) {

@@ -19,7 +19,8 @@ struct TcpChannelOptions {
   Duration connect_timeout{1'000'000};
   Duration reconnect_min{50'000};        // Minimum time between two attempts.
   Duration wrong_node_retry{1'000'000};  // The same after an attempt that reached the wrong node.
-  size_t queue_bytes_max = 64u << 20;    // New calls are rejected while more is queued.
+  // Long calls are rejected while more is queued. Short ones may take an eighth more than long ones have left.
+  size_t queue_bytes_max = 64u << 20;
   uint32_t calls_in_flight_max = 16'384;
   TcpConnectionOptions connection;
 };
@@ -81,6 +82,7 @@ class TcpChannel : public std::enable_shared_from_this<TcpChannel> {
   bool is_name_ = false;  // The address is a host name, which may lead elsewhere next time.
   bool reached_ = false;  // A call on this connection was answered by the right node.
   bool closed_ = false;
+  size_t queued_with_long_call_ = 0;  // When the last one was added.
 };
 
 }  // namespace dynamo

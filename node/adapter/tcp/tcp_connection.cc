@@ -22,7 +22,7 @@ TcpConnection::TcpConnection(PeerSocket socket, TcpConnectionOptions options, Co
       options_(options),
       corked_(corked),
       events_(std::move(events)),
-      input_(options.versions) {
+      input_(options.versions, std::move(events_.admit)) {
   queue_.AppendRaw(EncodeHello(options.versions));
 }
 

@@ -40,6 +40,8 @@ class TcpConnection : public std::enable_shared_from_this<TcpConnection> {
     std::function<void(const ParsedFrame&)> on_frame;
     // Optional. The peer's hello has arrived; frames of this version are used in both directions.
     std::function<void(uint8_t)> on_version;
+    // Optional. It may call Send, but not Close.
+    FrameBuffer::Admit admit;
     // Called if TLS is optional and the peer answers in plaintext. Must call StartAgain or Close.
     std::function<void()> on_plaintext;
     // The connection was broken by the peer, the network, a refusal or a malformed frame (kCorrupt, kUnsupported).
@@ -65,6 +67,9 @@ class TcpConnection : public std::enable_shared_from_this<TcpConnection> {
 
   PeerSocket& socket() { return socket_; }
   const FrameQueue& queue() const { return queue_; }
+  const FrameBuffer& input() const { return input_; }
+  // The node that the certificate of the peer names, if any.
+  NodeId certified_peer() const { return only_from_; }
 
  private:
   void Cork();

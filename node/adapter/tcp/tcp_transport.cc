@@ -13,6 +13,8 @@ namespace dynamo {
 namespace {
 
 constexpr char kStopping[] = "this node is stopping";
+// A record of TLS. The slowest link between sites carries three in a sweep.
+constexpr size_t kArrivingBytesPerSweepMin = 16u << 10;
 
 }  // namespace
 
@@ -20,8 +22,9 @@ constexpr char kStopping[] = "this node is stopping";
 struct TcpTransport::Incoming {
   std::shared_ptr<TcpConnection> connection;
   TimePoint since;
-  bool heard = false;          // The hello has arrived: it is a peer, whose first frame may take long.
-  bool other_cluster = false;  // Has been logged.
+  bool heard = false;                      // The hello has arrived: it is a peer, whose first frame may take long.
+  bool other_cluster = false;              // Has been logged.
+  std::optional<size_t> arrived_at_sweep;  // Of a frame that holds memory.
 };
 
 TcpTransport::TcpTransport(Executor executor, Clock* clock, Metrics* metrics, Logger log, TcpTransportOptions options)
@@ -37,6 +40,7 @@ TcpTransport::TcpTransport(Executor executor, Clock* clock, Metrics* metrics, Lo
                                             "Requests dropped because they came from another cluster.")),
       refused_total_(metrics->counter("dynamo_peer_requests_refused_total",
                                       "Requests rejected: for another node, or before this node had started.")),
+      shed_total_(metrics->counter("dynamo_requests_shed_total", "Number of requests rejected because of overload")),
       malformed_total_(metrics->counter("dynamo_peer_frames_malformed_total",
                                         "Frames from peers that were corrupt, too long or of an unsupported version; "
                                         "each closes its connection.")),
@@ -118,11 +122,15 @@ void TcpTransport::Adopt(int descriptor, bool ipv6) {
   socket.assign(ipv6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), descriptor, error);
   if (error) ::close(descriptor);
   if (error || stopped_ || leaving_ || incoming_.size() >= options_.connections_in_max) return;
+  CloseOldestHandshake();
   const auto incoming = std::make_shared<Incoming>();
   incoming->since = clock_->Now();
   TcpConnection::Events events;
   events.on_frame = [this, weak = std::weak_ptr(incoming)](const ParsedFrame& frame) {
     if (const auto from = weak.lock()) OnFrame(from, frame);
+  };
+  events.admit = [this, from = incoming.get()](const FrameHeader& request, size_t bytes) {
+    return Admit(from, request, bytes);
   };
   events.on_version = [this, weak = std::weak_ptr(incoming)](uint8_t version) {
     AcceptedTotal(version).Add();
@@ -139,6 +147,38 @@ void TcpTransport::Adopt(int descriptor, bool ipv6) {
       std::make_shared<TcpConnection>(std::move(socket), options_.channel.connection, &corked_, std::move(events));
   incoming_.insert(incoming);
   incoming->connection->Open(TlsRole::kListener);
+}
+
+// So strangers cannot keep peers out, which need a few round trips.
+void TcpTransport::CloseOldestHandshake() {
+  if (incoming_.size() < options_.handshakes_max) return;
+  std::shared_ptr<Incoming> oldest;
+  size_t handshakes = 0;
+  for (const auto& incoming : incoming_) {
+    if (incoming->heard) continue;
+    ++handshakes;
+    if (oldest == nullptr || incoming->since < oldest->since) oldest = incoming;
+  }
+  if (handshakes < options_.handshakes_max) return;
+  oldest->connection->Close();
+  incoming_.erase(oldest);
+}
+
+Status TcpTransport::CheckSender(const Incoming& from) const {
+  return handler_ == nullptr ? Status() : handler_->CheckSender(from.connection->certified_peer());
+}
+
+std::optional<MemoryShare::Hold> TcpTransport::Admit(Incoming* from, const FrameHeader& request, size_t bytes) {
+  from->arrived_at_sweep.reset();
+  Status admitted = CheckSender(*from);
+  if (admitted) {
+    if (auto memory = options_.arriving_memory.TryTake(bytes)) return memory;
+    shed_total_.Add();
+    admitted = Fail(Errc::kOverloaded, "overload: too many large messages from other nodes at once; try again later");
+  }
+  if (request.kind == FrameKind::kRequest)
+    from->connection->Send(AnswerHeader(request), EncodeFailure(admitted.error()));
+  return std::nullopt;
 }
 
 Counter& TcpTransport::AcceptedTotal(uint8_t version) {
@@ -162,13 +202,18 @@ void TcpTransport::OnFrame(const std::shared_ptr<Incoming>& from, const ParsedFr
   Serve(from, frame);
 }
 
-void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame) {
+FrameHeader TcpTransport::AnswerHeader(const FrameHeader& request) const {
   FrameHeader answer;
   answer.kind = FrameKind::kResponse;
-  answer.call_id = frame.header.call_id;
+  answer.call_id = request.call_id;
   answer.from = self_;
-  answer.to = frame.header.from;
+  answer.to = request.from;
   answer.cluster_tag = cluster_tag_;
+  return answer;
+}
+
+void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame) {
+  FrameHeader answer = AnswerHeader(frame.header);
   if (std::string why = Refusal(frame.header); !why.empty()) {
     refused_total_.Add();
     answer.kind = FrameKind::kRefused;
@@ -210,8 +255,16 @@ void TcpTransport::Flush() {
   }
 }
 
+// Call it once for each sweep. A refused sender has the time until then to read why.
+bool TcpTransport::IsUseless(Incoming* incoming) const {
+  const std::optional<size_t> arrived = incoming->connection->input().admitted_bytes();
+  const std::optional<size_t> before = std::exchange(incoming->arrived_at_sweep, arrived);
+  if (arrived && before && *arrived - *before < kArrivingBytesPerSweepMin) return true;
+  return clock_->Now() - incoming->since > options_.magic_timeout && (!incoming->heard || !CheckSender(*incoming));
+}
+
 // Closes unused connections: channels without calls, channels to addresses of no known node, and clients that
-// never sent a hello.
+// never sent a hello, stall in a long frame or are refused.
 void TcpTransport::Sweep() {
   const TimePoint now = clock_->Now();
   for (auto entry = channels_.begin(); entry != channels_.end();) {
@@ -225,9 +278,9 @@ void TcpTransport::Sweep() {
     entry = idle && channel.use_count() == 1 ? channels_.erase(entry) : std::next(entry);
   }
   for (auto entry = incoming_.begin(); entry != incoming_.end();) {
-    const bool silent = !(*entry)->heard && now - (*entry)->since > options_.magic_timeout;
-    if (silent) (*entry)->connection->Close();
-    entry = silent ? incoming_.erase(entry) : std::next(entry);
+    const bool useless = IsUseless(entry->get());
+    if (useless) (*entry)->connection->Close();
+    entry = useless ? incoming_.erase(entry) : std::next(entry);
   }
   NotifyIfLeft();
   sweep_timer_ = clock_->At(now + options_.magic_timeout, [this] { Sweep(); });

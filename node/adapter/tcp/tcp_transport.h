@@ -22,9 +22,12 @@ namespace dynamo {
 struct TcpTransportOptions {
   TcpChannelOptions channel;
   Duration idle_close{60'000'000};     // Connections without a call for this long are closed.
-  Duration magic_timeout{5'000'000};   // Time limit for a client's hello.
+  Duration magic_timeout{5'000'000};   // Time limit for a client's hello, and for further bytes of a long frame.
   uint32_t connections_in_max = 4096;  // Further connections are closed at once.
-  Duration hold_refusals{200'000};     // See Drain. Shorter than a probe's timeout.
+  size_t handshakes_max = 4096;        // Connections without a hello. A further one closes the oldest.
+  // For requests above FrameBuffer::kMinimum while they arrive. Those that get no memory are answered with kOverloaded.
+  MemoryShare arriving_memory{SIZE_MAX};
+  Duration hold_refusals{200'000};  // See Drain. Shorter than a probe's timeout.
   // The ids are those of sites, whose addresses lead to any of their nodes; see ShardEnv::to_sites.
   bool between_sites = false;
 };
@@ -77,7 +80,12 @@ class TcpTransport : public Transport {
   void OnUnreachable(const TcpChannel& channel, const Error& error);
   Counter& AcceptedTotal(uint8_t version);
   void OnFrame(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame);
+  std::optional<MemoryShare::Hold> Admit(Incoming* from, const FrameHeader& request, size_t bytes);
   void Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame);
+  FrameHeader AnswerHeader(const FrameHeader& request) const;
+  Status CheckSender(const Incoming& from) const;
+  bool IsUseless(Incoming* incoming) const;
+  void CloseOldestHandshake();
   // Returns why the request is rejected; empty if it is accepted.
   std::string Refusal(const FrameHeader& request) const;
   void SendHeldRefusals();
@@ -112,6 +120,7 @@ class TcpTransport : public Transport {
   Counter& requests_total_;
   Counter& other_cluster_total_;
   Counter& refused_total_;
+  Counter& shed_total_;
   Counter& malformed_total_;
   Counter& broken_total_;
 };

@@ -67,9 +67,9 @@ std::shared_ptr<const User> ClientAuth::UserOfAccessKey(std::string_view id) con
 
 bool ClientAuth::IsValid(const UserIdentity& identity) const { return UserOf(identity) != nullptr; }
 
-bool ClientAuth::HasGrants(const UserIdentity& identity) const {
+bool ClientAuth::MayUseSharedMemory(const UserIdentity& identity) const {
   const auto user = UserOf(identity);
-  return user != nullptr && !user->grants.empty();
+  return user != nullptr && MayUseSharedMemory(*user);
 }
 
 bool ClientAuth::Allows(const UserIdentity& identity, Permission permission, GrantTarget target) const {

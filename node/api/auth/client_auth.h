@@ -53,7 +53,9 @@ class ClientAuth {
   // nullptr: no user has that key.
   std::shared_ptr<const User> UserOfAccessKey(std::string_view id) const;
   bool IsValid(const UserIdentity& user) const;
-  bool HasGrants(const UserIdentity& user) const;
+  // Whether a user may take memory that all clients share, for requests and replies above 64 KiB.
+  static bool MayUseSharedMemory(const User& user) { return !user.grants.empty(); }
+  bool MayUseSharedMemory(const UserIdentity& user) const;
   bool Allows(const UserIdentity& user, Permission permission, GrantTarget target) const;
   // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted.
   std::optional<std::string> Deny(Api api, const UserIdentity& user, Permission permission, GrantTarget target);

@@ -39,12 +39,15 @@ Async<> DynamodbApi::Serve(std::shared_ptr<Connection> connection) {
                    std::move(authorize), std::bind_front(&DynamodbApi::Reword, this));
 }
 
-// A client without the id of an access key gets no memory for a large body. The signature needs that body.
+// A client without the id of an access key that has grants gets no memory for a large body. The signature needs that
+// body.
 Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Connection> connection,
                                                           const HttpRequest& head) {
   if (!MayHaveLargeBody(head)) co_return std::nullopt;
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(head, /*has_body=*/false);
-  if (caller) co_return std::nullopt;
+  if (caller && ClientAuth::MayUseSharedMemory(*caller->user)) co_return std::nullopt;
+  if (caller)
+    co_return Respond(dynamodb::Refuse("AccessDeniedException", "A user without grants may send a body of 64 KiB"));
   env_->auth->OnFailure(ClientAuth::Api::kDynamodb, connection->stream().Client());
   co_return Respond(Fail(caller.error()));
 }

@@ -28,23 +28,37 @@ constexpr uint64_t kRefusedBodyMax = 64 << 10;
 // Bodies up to this size are sent with the header, in one write and one TLS record.
 constexpr size_t kJoinedBodyMax = 16 << 10;
 
-// The response to a request that could not be read; nullopt: the client has disconnected.
-std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error) {
-  if (error == beast_http::error::header_limit || error == beast_http::error::buffer_overflow) {
-    return TextResponse(HttpStatus::request_header_fields_too_large, "request header is too large");
-  }
-  if (error == beast_http::error::body_limit) return TextResponse(HttpStatus::payload_too_large, "object is too large");
-  if (error == beast_http::error::end_of_stream || error == beast_http::error::partial_message) return std::nullopt;
-  if (error.category() == make_error_code(beast_http::error::bad_method).category()) {
-    return TextResponse(HttpStatus::bad_request, "malformed request: " + error.message());
-  }
-  return std::nullopt;
+// Beast allocates each field of a header.
+constexpr size_t kBytesBesideAField = 80;
+constexpr size_t kUncountedHeadBytes = 6 << 10;
+
+constexpr auto kTooManyFields = asio::error::message_size;
+
+// The fields at the beginning of `rest`, which may go on with the end of the header and the body.
+std::string_view HeaderIn(std::string_view rest) {
+  if (rest.starts_with("\r\n")) return {};
+  const size_t end = rest.find("\r\n\r\n");
+  return end == std::string_view::npos ? rest : rest.substr(0, end + 2);
 }
 
 HttpResponse Overload(std::string_view why) {
   HttpResponse response = TextResponse(HttpStatus::service_unavailable, why);
   response.set(beast_http::field::retry_after, "1");
   return response;
+}
+
+// The response to a request that could not be read; nullopt: the client has disconnected.
+std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error) {
+  if (error == beast_http::error::header_limit || error == beast_http::error::buffer_overflow) {
+    return TextResponse(HttpStatus::request_header_fields_too_large, "request header is too large");
+  }
+  if (error == asio::error::no_memory) return Overload(kTooManyBodies);
+  if (error == beast_http::error::body_limit) return TextResponse(HttpStatus::payload_too_large, "object is too large");
+  if (error == beast_http::error::end_of_stream || error == beast_http::error::partial_message) return std::nullopt;
+  if (error.category() == make_error_code(beast_http::error::bad_method).category()) {
+    return TextResponse(HttpStatus::bad_request, "malformed request: " + error.message());
+  }
+  return std::nullopt;
 }
 
 // Converts "GET http://store:8098/ping": the host in the target replaces the Host header (RFC 9112, 3.2.2).
@@ -114,8 +128,7 @@ class HttpSession {
       }
       if (start != TlsStart::kReady) co_return;
     }
-    while (co_await ServeOne()) {
-    }
+    while (co_await ServeOne()) connection_->FreeMemory();
   }
 
  private:
@@ -144,11 +157,14 @@ class HttpSession {
     }
     BodyReservation room(limits_.request_memory);
     if (!error && !malformed && (!refusal || IsShort(parser))) error = co_await ReadBody(&parser, &room);
-    if (error) refusal = ResponseToReadError(error);
+    if (error) refusal = error == kTooManyFields ? TooManyFields() : ResponseToReadError(error);
     if (room.refused()) refusal = Overload(kTooManyBodies);
     if (error || malformed || !parser.is_done()) {
-      std::string().swap(parser.get().body());
+      parser.release();
+      buffer_.clear();
+      buffer_.shrink_to_fit();
       room.Free();
+      connection_->FreeMemory();
       if (refusal) co_await RespondAndClose(std::move(*refusal));
       co_return false;
     }
@@ -188,6 +204,13 @@ class HttpSession {
     co_return refusal;
   }
 
+  HttpResponse TooManyFields() const {
+    return TextResponse(
+        HttpStatus::request_header_fields_too_large,
+        fmt::format("request header has more than {} fields; the limit follows from memory-budget-bytes",
+                    limits_.header_fields_max));
+  }
+
   static bool IsShort(const Parser& parser) {
     return parser.is_done() || parser.content_length().value_or(kRefusedBodyMax + 1) <= kRefusedBodyMax;
   }
@@ -225,21 +248,37 @@ class HttpSession {
     co_return true;
   }
 
+  std::string_view Unparsed() const { return {static_cast<const char*>(buffer_.cdata().data()), buffer_.size()}; }
+
   // Some clients send an extra empty line after a body (RFC 9112, 2.2).
   size_t SkipEmptyLines() {
-    const std::string_view all(static_cast<const char*>(buffer_.cdata().data()), buffer_.size());
+    const std::string_view all = Unparsed();
     size_t size = 0;
     while (all.substr(size, 2) == "\r\n") size += 2;
     buffer_.consume(size);
     return size;
   }
 
+  // The header as it arrives and as it is parsed, and a body.
+  size_t MemoryOfALongHead() const {
+    return 2 * limits_.header_bytes_max + limits_.header_fields_max * kBytesBesideAField +
+           Connection::kMediumRequestMemory;
+  }
+
   // The limit of the parser does not count the fields already parsed, so that many short ones would never reach it.
   Async<boost::system::error_code> ReadHead(Parser* parser) {
     boost::system::error_code error;
-    for (size_t taken = 0;;) {
+    for (size_t taken = 0, lines_taken = 0;;) {
       if (!parser->got_some()) taken += SkipEmptyLines();
+      const std::string_view header = HeaderIn(Unparsed());
+      const size_t lines = lines_taken + static_cast<size_t>(std::ranges::count(header, '\n'));
+      if (lines > limits_.header_fields_max + 1) co_return kTooManyFields;
+      if (taken + header.size() + lines * kBytesBesideAField > kUncountedHeadBytes &&
+          !co_await connection_->AwaitMemory(MemoryOfALongHead())) {
+        co_return asio::error::no_memory;
+      }
       const size_t now = parser->put(buffer_.cdata(), error);
+      lines_taken += static_cast<size_t>(std::ranges::count(header.substr(0, now), '\n'));
       buffer_.consume(now);
       taken += now;
       const bool ended = error != beast_http::error::need_more;
@@ -253,9 +292,15 @@ class HttpSession {
   // Reads until the end of the body, or until the memory budget is exhausted.
   Async<boost::system::error_code> ReadBody(Parser* parser, BodyReservation* room) {
     boost::system::error_code error;
-    if (const auto size = parser->content_length(); size.value_or(0) > BodyReservation::kUncountedBytesMax) {
-      if (!co_await room->Await(connection_->stream().get_executor(), *size)) co_return error;
+    const uint64_t known_size =
+        parser->content_length().value_or(parser->is_done() ? 0 : BodyReservation::kUncountedBytesMax);
+    if (known_size > BodyReservation::kUncountedBytesMax) {
+      connection_->ClearDeadline();
+      if (!co_await room->Await(connection_->stream().get_executor(), known_size)) co_return error;
       connection_->SetDeadline(limits_.transfer_timeout);
+    } else if (known_size > Connection::kUncountedBytesMax &&
+               !co_await connection_->AwaitMemory(Connection::kCopiesOfARequest * known_size)) {
+      co_return asio::error::no_memory;
     }
     const HttpRequest& head = parser->get();
     if (head.version() >= kHttp11 && boost::beast::iequals(head[beast_http::field::expect], "100-continue")) {
@@ -275,6 +320,9 @@ class HttpSession {
       if (error == beast_http::error::need_more) error = co_await ReadMore();
     }
     if (buffer_.capacity() > kIdleBufferMax) buffer_.shrink_to_fit();
+    // The trailer has added its fields.
+    if (parser->chunked() && std::cmp_greater(std::distance(head.begin(), head.end()), limits_.header_fields_max))
+      co_return kTooManyFields;
     co_return error;
   }
 

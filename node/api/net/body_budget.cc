@@ -1,5 +1,6 @@
 #include "node/api/net/body_budget.h"
 
+#include <algorithm>
 #include <boost/asio/basic_waitable_timer.hpp>
 #include <boost/asio/post.hpp>
 #include <utility>
@@ -8,6 +9,10 @@
 
 namespace dynamo {
 namespace {
+
+// Of a socket that is not read: the default of net.ipv4.tcp_rmem. A container's limit includes it.
+constexpr size_t kKernelBytesOfAWaiter = 128u << 10;
+constexpr size_t kWaitersMin = 64;
 
 bool IsModest(size_t body_bytes, size_t bytes_max) { return body_bytes <= bytes_max / 32; }
 
@@ -42,6 +47,18 @@ bool BodyBudget::TakeMore(size_t bytes, size_t body_bytes) {
   return true;
 }
 
+bool BodyBudget::TakeIfNoneWaits(size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  if (!waiting_.empty() || !Fits(bytes, bytes)) return false;
+  taken_ += bytes;
+  return true;
+}
+
+bool BodyBudget::IsShort() {
+  const std::lock_guard lock(mutex_);
+  return !waiting_.empty() || std::chrono::steady_clock::now() < short_until_;
+}
+
 bool BodyBudget::TakeForLarger() {
   const std::lock_guard lock(mutex_);
   return !std::exchange(larger_, true);
@@ -54,10 +71,13 @@ void BodyBudget::Return(size_t bytes, bool larger) {
   AdmitWaiting();
 }
 
-void BodyBudget::Enter(Waiter* waiter) {
+bool BodyBudget::Enter(Waiter* waiter) {
   const std::lock_guard lock(mutex_);
   waiting_.push_back(waiter);
   AdmitWaiting();
+  if (waiter->admitted || waiting_.size() <= std::max(kWaitersMin, bytes_max_ / kKernelBytesOfAWaiter)) return true;
+  waiting_.pop_back();
+  return false;
 }
 
 bool BodyBudget::Leave(Waiter* waiter) {
@@ -90,16 +110,26 @@ void BodyBudget::AdmitWaiting() {
 Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
   if (budget_ == nullptr) co_return true;
   if (bytes > budget_->bytes_max_) co_return Refuse();
-  waiter_ = std::make_shared<BodyBudget::Waiter>(executor, bytes);
-  waiter_->timer.expires_after(budget_->wait_max_);
-  budget_->Enter(waiter_.get());
-  // Returns at once if the request is admitted already.
-  co_await AwaitIo([this](IoHandler done) { waiter_->timer.async_wait(std::move(done)); });
-  const auto waited = std::exchange(waiter_, nullptr);
-  if (budget_->Leave(waited.get())) co_return Refuse();
-  taken_ = bytes;
+  if (!budget_->TakeIfNoneWaits(bytes)) {
+    const auto waiter = std::make_shared<BodyBudget::Waiter>(executor, bytes);
+    waiter->timer.expires_after(budget_->wait_max_);
+    if (!budget_->Enter(waiter.get())) co_return Refuse();
+    waiter_ = waiter;
+    // Returns at once if the request is admitted already.
+    co_await AwaitIo([this](IoHandler done) { waiter_->timer.async_wait(std::move(done)); });
+    waiter_ = nullptr;
+    if (budget_->Leave(waiter.get())) co_return Refuse();
+  }
+  taken_ += bytes;
   whole_ = true;
   co_return true;
+}
+
+bool BodyReservation::TryTake(size_t bytes) {
+  if (budget_ == nullptr) return true;
+  if (!budget_->TakeMore(bytes, bytes)) return Refuse();
+  taken_ += bytes;
+  return true;
 }
 
 bool BodyReservation::Add(size_t bytes) {
@@ -136,6 +166,8 @@ void BodyReservation::Overdraw(size_t bytes) {
 bool BodyReservation::Refuse() {
   budget_->refused_->Add();
   refused_ = true;
+  const std::lock_guard lock(budget_->mutex_);
+  budget_->short_until_ = std::chrono::steady_clock::now() + budget_->wait_max_;
   return false;
 }
 

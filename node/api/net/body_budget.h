@@ -21,6 +21,8 @@ class BodyBudget {
   BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::milliseconds wait_max = std::chrono::seconds(5));
 
   size_t bytes_max() const { return bytes_max_; }
+  // Whether a request waits for memory, or was rejected within `wait_max`.
+  bool IsShort();
 
  private:
   friend class BodyReservation;
@@ -29,9 +31,11 @@ class BodyBudget {
   // `body_bytes`: all of the body, with these.
   bool Fits(size_t bytes, size_t body_bytes) const;
   bool TakeMore(size_t bytes, size_t body_bytes);
+  bool TakeIfNoneWaits(size_t bytes);
   bool TakeForLarger();
   void Return(size_t bytes, bool larger);
-  void Enter(Waiter* waiter);
+  // False: too many wait.
+  bool Enter(Waiter* waiter);
   // False: the waiter was admitted before, and holds the memory that it waited for.
   bool Leave(Waiter* waiter);
   void AdmitWaiting();
@@ -43,6 +47,7 @@ class BodyBudget {
   size_t taken_ = 0;
   bool larger_ = false;         // Whether a response larger than the whole budget is being sent.
   std::list<Waiter*> waiting_;  // In order of arrival.
+  std::chrono::steady_clock::time_point short_until_;
 };
 
 // The memory of one request or response, returned to the budget by the destructor.
@@ -60,6 +65,8 @@ class BodyReservation {
   // Waits for the memory of a whole body of known length before it is read. Without this, many uploads at
   // once could all get stuck halfway. False: timeout; reject the request. `executor`: of the calling thread.
   Async<bool> Await(Executor executor, size_t bytes);
+  // As Await, if the memory is free now.
+  bool TryTake(size_t bytes);
   // Counts received bytes. False: the budget is exhausted; reject the request.
   bool Add(size_t bytes);
   // Counts a complete response, or one of several. One response at a time may be larger than the whole budget, since
@@ -73,6 +80,8 @@ class BodyReservation {
   // All that were counted, also beyond the budget.
   size_t bytes() const { return bytes_; }
   bool refused() const { return refused_; }
+  // Those that it has of the budget.
+  size_t taken() const { return taken_; }
   // Returns the memory to the budget.
   void Free();
 

@@ -1,9 +1,12 @@
 #include "node/api/net/client_stream.h"
 
+#include <linux/sockios.h>
+#include <netinet/tcp.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <boost/asio/buffer.hpp>
@@ -35,6 +38,23 @@ Async<IoResult> ClientStream::WriteAll(asio::const_buffer buffer) {
 size_t ClientStream::SendNow(std::string_view bytes) {
   boost::system::error_code error;
   return tls_ ? 0 : socket_.write_some(asio::buffer(bytes), error);
+}
+
+size_t ClientStream::BytesQueued() {
+  int bytes = 0;
+  ::ioctl(socket_.native_handle(), SIOCOUTQ, &bytes);
+  return static_cast<size_t>(bytes);
+}
+
+uint64_t ClientStream::BytesMoved() {
+  // The tcp_info of <linux/tcp.h>. That header conflicts with the C library's, whose struct lacks these fields.
+  struct {
+    char earlier[120];
+    uint64_t bytes_acked, bytes_received;
+  } info{};
+  socklen_t size = sizeof(info);
+  ::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size);
+  return info.bytes_acked + info.bytes_received;
 }
 
 std::optional<unsigned char> ClientStream::Peek() {

@@ -37,6 +37,11 @@ class ClientStream {
   // error, which the next asynchronous write reports.
   size_t SendNow(std::string_view bytes);
 
+  // What the kernel has for the client: unsent, or not acknowledged.
+  size_t BytesQueued();
+  // What the client has sent and acknowledged so far.
+  uint64_t BytesMoved();
+
   // The next byte of the socket, without reading it; nullopt: the client has disconnected.
   std::optional<unsigned char> Peek();
   // Whether the client has closed the connection, or has announced that it sends no more.

@@ -1,5 +1,7 @@
 #include "node/api/net/connection.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +22,13 @@ constexpr std::chrono::seconds kSweepInterval{1};
 constexpr std::chrono::milliseconds kLingerTime{5000};
 constexpr size_t kLingerBytesMax = 256 << 20;  // Several times the largest object.
 
+// OpenSSL allocates the announced length of a message, which may be 128 KiB, and a third more.
+constexpr size_t kHandshakeMemory = 256u << 10;
+// Otherwise the kernel takes megabytes for a client that does not read.
+constexpr int kUnsentBytesMax = 128 << 10;
+// A response, and the kernel's two buffers, which the client has filled.
+constexpr size_t kUnreadResponsesMemory = BodyReservation::kUncountedBytesMax + (256u << 10);
+
 // Detects a client that has disappeared within two minutes.
 constexpr KeepAlive kKeepAlive{.idle = std::chrono::seconds(60),
                                .interval = std::chrono::seconds(15),
@@ -38,15 +47,50 @@ void Connection::EndSoon() {
   if (idle_) SetIdle(last_request_timeout_);
 }
 
+Async<bool> Connection::AwaitMemory(size_t bytes) {
+  if (memory_.taken() >= bytes) co_return true;
+  FreeMemory();
+  // The client is not to blame for this time.
+  const auto left = deadline_ - std::chrono::steady_clock::now();
+  const bool had_deadline = deadline_ != std::chrono::steady_clock::time_point::max();
+  ClearDeadline();
+  const bool granted = co_await memory_.Await(stream_.get_executor(), bytes);
+  if (had_deadline) SetDeadline(std::chrono::ceil<std::chrono::milliseconds>(left));
+  co_return granted;
+}
+
+bool Connection::Stalls(std::chrono::steady_clock::time_point now, std::chrono::milliseconds timeout) {
+  constexpr uint64_t kProgressBytesMin = 64u << 10;
+  // A deadline that is set again to the same time is rounded.
+  constexpr std::chrono::milliseconds kSameDeadline{500};
+  const bool waits_for_client =
+      idle_ ? memory_.taken() != 0 : deadline_ != std::chrono::steady_clock::time_point::max();
+  if (!waits_for_client) {
+    progress_.reset();
+    return false;
+  }
+  const uint64_t bytes = stream_.BytesMoved();
+  if (!progress_ || bytes >= progress_->bytes + kProgressBytesMin ||
+      std::chrono::abs(deadline_ - progress_->deadline) > kSameDeadline)
+    progress_ = {now, deadline_, bytes};
+  return now - progress_->at >= timeout;
+}
+
+Async<bool> Connection::Secure(TlsReloader* tls, std::chrono::milliseconds timeout) {
+  SetDeadline(timeout);
+  if (!co_await AwaitMemory(kHandshakeMemory)) co_return false;
+  const bool secured = co_await stream_.Secure(tls);
+  FreeMemory();
+  co_return secured;
+}
+
 Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
   SetIdle(limits.idle_timeout);
   const IoResult waited = co_await stream_.WaitForBytes();
   const auto first = waited.error ? std::nullopt : stream_.Peek();
   if (!first) co_return TlsStart::kEnded;
-  if (*first == kTlsFirstByte) {
-    SetDeadline(limits.handshake_timeout);
-    co_return co_await stream_.Secure(tls) ? TlsStart::kReady : TlsStart::kEnded;
-  }
+  if (*first == kTlsFirstByte)
+    co_return co_await Secure(tls, limits.handshake_timeout) ? TlsStart::kReady : TlsStart::kEnded;
   if (!tls->required()) co_return TlsStart::kReady;
   tls->Refused({TlsReason::kPlaintext, "expected TLS"}, stream_.Client());
   co_return TlsStart::kPlaintextRefused;
@@ -55,12 +99,19 @@ Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
 Async<bool> Connection::Write(Bytes bytes, std::chrono::milliseconds timeout) {
   const size_t sent = stream_.SendNow(bytes);
   if (sent == bytes.size()) co_return true;
-  co_return co_await WriteRest(std::string_view(bytes).substr(sent), timeout);
+  co_return co_await WriteRest(bytes, sent, timeout);
 }
 
-Async<bool> Connection::WriteRest(std::string_view bytes, std::chrono::milliseconds timeout) {
+Async<bool> Connection::WriteRest(std::string_view bytes, size_t sent, std::chrono::milliseconds timeout) {
   constexpr size_t kPieceBytes = 4u << 20;
-  for (size_t sent = 0; sent < bytes.size(); sent += kPieceBytes) {
+  // Larger responses are counted by their sender. A small one waits only behind others that the client has not read.
+  constexpr size_t kSmallBytes = BodyReservation::kUncountedBytesMax;
+  BodyReservation unread(transfer_memory_);
+  if (bytes.size() <= kSmallBytes && stream_.BytesQueued() > kSmallBytes && !unread.TryTake(kUnreadResponsesMemory)) {
+    Reset();
+    co_return false;
+  }
+  for (; sent < bytes.size(); sent += kPieceBytes) {
     SetDeadline(timeout);
     if ((co_await stream_.WriteAll(asio::buffer(bytes.substr(sent, kPieceBytes)))).error) co_return false;
   }
@@ -92,12 +143,24 @@ void Connection::Close() {
   stream_.socket().close(ignored);
 }
 
+void Connection::Reset() {
+  boost::system::error_code ignored;
+  stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
+  stream_.socket().close(ignored);
+}
+
 struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State> {
   using Timer =
       asio::basic_waitable_timer<std::chrono::steady_clock, asio::wait_traits<std::chrono::steady_clock>, Executor>;
 
-  State(Executor where, ApiLimits bounds, Gauge* gauge, Counter* counter, Serve how)
-      : executor(where), limits(bounds), open(gauge), refused(counter), serve(std::move(how)), sweep_timer(where) {}
+  State(Executor where, ApiLimits bounds, Figures figures, Serve how)
+      : executor(where),
+        limits(bounds),
+        open(figures.open),
+        refused(figures.refused),
+        stalled(figures.stalled),
+        serve(std::move(how)),
+        sweep_timer(where) {}
 
   // Checks all deadlines once a second, which costs less than a timer for each request.
   void ScheduleSweep() {
@@ -106,14 +169,25 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
       auto self = weak.lock();
       if (error || !self || self->closed) return;
       const auto now = std::chrono::steady_clock::now();
+      const bool memory_is_short = self->MemoryIsShort();
       for (const auto& connection : self->connections) {
-        if (connection->IsLate(now)) connection->Close();
+        if (connection->IsLate(now)) {
+          connection->Close();
+        } else if (memory_is_short && connection->Stalls(now, self->limits.stall_timeout)) {
+          self->stalled->Add();
+          connection->Reset();
+        }
       }
       if (self->limits.connections != nullptr) {
         self->CloseIdle(self->limits.connections->ExcessOf(self->connections.size()));
       }
       self->ScheduleSweep();
     });
+  }
+
+  bool MemoryIsShort() const {
+    return std::ranges::any_of(std::array{limits.transfer_memory, limits.request_memory, limits.response_memory},
+                               [](BodyBudget* budget) { return budget != nullptr && budget->IsShort(); });
   }
 
   // Closes the connections that have been idle for longest, since the store needs their descriptors.
@@ -137,6 +211,7 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
                      ConnectionLimiter::Slot place) {
     co_await self->serve(connection);
     connection->Close();
+    connection->FreeMemory();
     if (self->limits.connections != nullptr) self->limits.connections->Return(place);
     self->connections.erase(connection);
     self->open->Set(static_cast<int64_t>(self->connections.size()));
@@ -151,6 +226,7 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
   ApiLimits limits;
   Gauge* open;
   Counter* refused;
+  Counter* stalled;
   Serve serve;
   Timer sweep_timer;
   bool closed = false;
@@ -159,8 +235,8 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
   std::set<std::shared_ptr<Connection>> connections;
 };
 
-ConnectionSet::ConnectionSet(Executor executor, ApiLimits limits, Gauge* open, Counter* refused, Serve serve)
-    : state_(std::make_shared<State>(executor, limits, open, refused, std::move(serve))) {
+ConnectionSet::ConnectionSet(Executor executor, ApiLimits limits, Figures figures, Serve serve)
+    : state_(std::make_shared<State>(executor, limits, figures, std::move(serve))) {
   state_->ScheduleSweep();
 }
 
@@ -179,6 +255,7 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
   if (place == ConnectionLimiter::Slot::kNone) return;
   socket.set_option(asio::ip::tcp::no_delay(true), error);
   SetKeepAlive(descriptor, kKeepAlive);
+  ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax, sizeof(kUnsentBytesMax));
   auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();

@@ -7,9 +7,11 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "common/base/bytes.h"
 #include "common/base/metrics.h"
+#include "node/api/net/body_budget.h"
 #include "node/api/net/client_stream.h"
 #include "node/api/net/connection_limits.h"
 #include "node/api/net/limits.h"
@@ -29,8 +31,17 @@ class Connection {
  public:
   using Socket = ClientStream::Socket;
 
+  // The limit of connections allows each so many bytes of a request. More need AwaitMemory, or a BodyReservation.
+  static constexpr size_t kUncountedBytesMax = 4u << 10;
+  // A request is in memory so many times on its way to the disk and the other owners.
+  static constexpr size_t kCopiesOfARequest = 4;
+  // Enough for any request that a BodyReservation does not count.
+  static constexpr size_t kMediumRequestMemory = kCopiesOfARequest * BodyReservation::kUncountedBytesMax;
+
   explicit Connection(Socket socket, const ApiLimits& limits = {})
-      : stream_(std::move(socket)), last_request_timeout_(limits.last_request_timeout) {}
+      : stream_(std::move(socket)),
+        last_request_timeout_(limits.last_request_timeout),
+        transfer_memory_(limits.transfer_memory) {}
 
   ClientStream& stream() { return stream_; }
   // Of the last HTTP request that had the right password; nullptr: there was none.
@@ -60,24 +71,44 @@ class Connection {
   bool IsLate(std::chrono::steady_clock::time_point now) const { return now >= deadline_; }
   bool idle() const { return idle_; }
   std::chrono::steady_clock::time_point deadline() const { return deadline_; }
+  // Waits for all the memory of a TLS handshake, a long header or a medium request, and holds it until FreeMemory. A
+  // smaller part is given back first, since connections that each hold a part would wait for each other. False: reject
+  // the request with kTooManyBodies.
+  Async<bool> AwaitMemory(size_t bytes);
+  void FreeMemory() { memory_.Free(); }
+  // Call it once a second while memory is short. Whether the node has waited for the client for `timeout`.
+  bool Stalls(std::chrono::steady_clock::time_point now, std::chrono::milliseconds timeout);
+
+  // Runs the TLS handshake. `tls` outlives this.
+  Async<bool> Secure(TlsReloader* tls, std::chrono::milliseconds timeout);
   // Decides by the first byte whether the client uses TLS, and then runs the handshake. `tls` outlives this.
   Async<TlsStart> SecureIfAsked(TlsReloader* tls, ApiLimits limits);
   // Sends all of it. The client has `timeout` to take each 4 MiB. False: the connection has ended.
   Async<bool> Write(Bytes bytes, std::chrono::milliseconds timeout);
-  // The same for what ClientStream::SendNow has left. `bytes` outlive the call.
-  Async<bool> WriteRest(std::string_view bytes, std::chrono::milliseconds timeout);
+  // The same after ClientStream::SendNow has sent the first of them. `bytes` outlive the call.
+  Async<bool> WriteRest(std::string_view bytes, size_t sent, std::chrono::milliseconds timeout);
   // After an error response, discards what the client is still sending, for at most `timeout`. Closing a
   // socket with unread bytes would reset the connection before the client reads the response.
   Async<> Linger(std::chrono::milliseconds timeout);
   // The first half of Linger: tells the client that nothing follows, and sets the deadline for discarding.
   void EndSending(std::chrono::milliseconds timeout);
   void Close();
+  // Closes it, and frees what the kernel holds for it.
+  void Reset();
 
  private:
+  struct Progress {
+    std::chrono::steady_clock::time_point at, deadline;
+    uint64_t bytes = 0;
+  };
+
   static constexpr std::chrono::milliseconds kRefusalTime{5000};
 
   ClientStream stream_;
   std::chrono::milliseconds last_request_timeout_;
+  BodyBudget* transfer_memory_;
+  BodyReservation memory_{transfer_memory_};
+  std::optional<Progress> progress_;  // When Stalls has last seen some.
   std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;
@@ -91,7 +122,14 @@ class ConnectionSet {
  public:
   using Serve = std::function<Async<>(std::shared_ptr<Connection>)>;
 
-  ConnectionSet(Executor executor, ApiLimits limits, Gauge* open, Counter* refused, Serve serve);
+  // All outlive the connections.
+  struct Figures {
+    Gauge* open;
+    Counter* refused;
+    Counter* stalled;  // Closed while memory was short.
+  };
+
+  ConnectionSet(Executor executor, ApiLimits limits, Figures figures, Serve serve);
   ~ConnectionSet();
   ConnectionSet(const ConnectionSet&) = delete;
   ConnectionSet& operator=(const ConnectionSet&) = delete;

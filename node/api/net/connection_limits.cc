@@ -20,34 +20,47 @@ uint64_t FreeOf(uint64_t limit, uint64_t others) { return limit - std::min(limit
 
 }  // namespace
 
-ConnectionLimiter::ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log)
+ConnectionLimiter::ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log, ConnectionPool* pool)
     : api_(std::move(api)),
       log_(std::move(log)),
+      pool_(pool),
       served_max_(bounds.served_max),
       kept_max_(bounds.kept_max),
       descriptor_end_(bounds.descriptor_end) {}
 
+bool ConnectionLimiter::TakeServed(size_t max) {
+  if (!TakeOne(&served_, max)) return false;
+  if (pool_ == nullptr || TakeOne(&pool_->served, pool_->max)) return true;
+  served_.fetch_sub(1, std::memory_order_relaxed);
+  return false;
+}
+
 ConnectionLimiter::Slot ConnectionLimiter::Take(int descriptor) {
-  const size_t max = served_max_.load(std::memory_order_relaxed);
+  const size_t pool_max = pool_ == nullptr ? SIZE_MAX : pool_->max;
+  const size_t max = std::min(served_max_.load(std::memory_order_relaxed), pool_max);
+  const auto pooled = [this] { return pool_ == nullptr ? 0 : pool_->served.load(std::memory_order_relaxed); };
   const int end = descriptor_end_.load(std::memory_order_relaxed);
-  if (descriptor < end && TakeOne(&served_, max)) {
+  if (descriptor < end && TakeServed(max)) {
     // Logs a recovery only when well below the limit, since near it the state changes with each connection.
-    const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8;
+    const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8 && pooled() <= pool_max - pool_max / 8;
     if (recovered && full_.load(std::memory_order_relaxed) && full_.exchange(false)) {
       log_.Info("connections_served_again api={}", api_);
     }
     return Slot::kServed;
   }
   if (!full_.exchange(true)) {
-    log_.Warn("connections_refused api={} open={} open_max={} descriptors_in_use={} hint=\"{}\"", api_, open(), max,
-              descriptor,
-              "raise the limit of open files (ulimit -n, LimitNOFILE), or use connection pools in the clients");
+    log_.Warn(
+        "connections_refused api={} open={} open_max={} descriptors_in_use={} hint=\"raise {}, or use connection pools "
+        "in the clients\"",
+        api_, open(), max, descriptor,
+        pooled() >= pool_max ? "memory-budget-bytes" : "the limit of open files (ulimit -n, LimitNOFILE)");
   }
   return TakeOne(&refused_, std::clamp(max / 16, kRefusedMin, kRefusedMax)) ? Slot::kRefused : Slot::kNone;
 }
 
 void ConnectionLimiter::Return(Slot slot) {
   if (slot == Slot::kServed) served_.fetch_sub(1, std::memory_order_relaxed);
+  if (slot == Slot::kServed && pool_ != nullptr) pool_->served.fetch_sub(1, std::memory_order_relaxed);
   if (slot == Slot::kRefused) refused_.fetch_sub(1, std::memory_order_relaxed);
 }
 
@@ -72,8 +85,8 @@ ConnectionBounds BoundsOfClients(uint64_t limit, uint64_t others, uint64_t at_ot
           .descriptor_end = static_cast<int>(end)};
 }
 
-ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others) {
-  const uint64_t served = std::clamp(FreeOf(limit, others) / 16, kAdminsMin, kAdminsMax);
+ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others, uint64_t by_memory) {
+  const uint64_t served = std::clamp(std::min(FreeOf(limit, others) / 16, by_memory), kAdminsMin, kAdminsMax);
   // Idle connections must leave room for the probes, or the node is restarted.
   return {.served_max = served, .kept_max = served / 2};
 }

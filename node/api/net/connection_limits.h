@@ -1,5 +1,5 @@
-// Limits the number of client connections, so that enough file descriptors are left for the store and
-// for peers.
+// Limits the number of client connections, so that they fit into the memory budget, and enough file descriptors are
+// left for the store and for peers.
 #pragma once
 
 #include <atomic>
@@ -25,6 +25,12 @@ struct ConnectionBounds {
 // Labels of metrics of one API: "http", "pb" or "admin". "door" is the former name of the label "api".
 inline Labels ApiLabels(const std::string& api) { return {{"api", api}, {"door", api}}; }
 
+// The connections of all APIs that share a part of the memory budget.
+struct ConnectionPool {
+  const size_t max;
+  std::atomic<size_t> served{0};
+};
+
 // The connections of one API on all shards of a node. Thread-safe.
 class ConnectionLimiter {
  public:
@@ -34,7 +40,8 @@ class ConnectionLimiter {
     kNone,     // Close at once: too many connections wait for an error response.
   };
 
-  ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log);
+  // `pool` outlives this; nullptr: only the bounds apply.
+  ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log, ConnectionPool* pool = nullptr);
 
   // Takes a slot for a new connection. Give it back with Return, unless it is kNone.
   Slot Take(int descriptor);
@@ -49,8 +56,11 @@ class ConnectionLimiter {
   size_t ExcessOf(size_t connections) const;
 
  private:
+  bool TakeServed(size_t max);
+
   const std::string api_;
   const Logger log_;
+  ConnectionPool* const pool_;
   std::atomic<size_t> served_max_, kept_max_;
   std::atomic<int> descriptor_end_;
   std::atomic<size_t> served_{0}, refused_{0};
@@ -63,7 +73,7 @@ class ConnectionLimiter {
 // gets an eighth back.
 ConnectionBounds BoundsOfClients(uint64_t limit, uint64_t others, uint64_t at_other_api, size_t shards);
 // The limits of the admin port. They do not depend on the clients, so that administrators can always connect.
-ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others);
+ConnectionBounds BoundsOfAdmins(uint64_t limit, uint64_t others, uint64_t by_memory);
 
 inline constexpr char kTooManyConnections[] = "overload: too many connections at once; try again later";
 

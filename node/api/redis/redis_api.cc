@@ -95,8 +95,7 @@ Async<bool> SendReplies(std::shared_ptr<RedisLink> link, Bytes replies) {
   if (sent == replies.size()) co_return true;
   const BodyBudget* budget = link->env.limits.request_memory;
   ReadAheadLater(link, kBlockedAfter, budget == nullptr ? SIZE_MAX : budget->bytes_max() / 4);
-  const bool written =
-      co_await link->connection->WriteRest(std::string_view(replies).substr(sent), link->env.limits.transfer_timeout);
+  const bool written = co_await link->connection->WriteRest(replies, sent, link->env.limits.transfer_timeout);
   link->env.clock->Cancel(link->blocked_timer);
   link->ahead_bytes_max = 0;
   co_return written;
@@ -108,6 +107,13 @@ Async<> EndAfterReplies(RedisLink* link) {
   const bool sends = link->session.ended() || !link->session.idle() || link->connection->stream().HasBytes();
   link->connection->EndSending(sends ? link->env.limits.transfer_timeout : link->env.limits.last_request_timeout);
   while (!link->closed) co_await AwaitBytes(link);
+}
+
+// For Connection::AwaitMemory; 0: none. There are two sizes, so that a command that is arriving waits at most twice.
+size_t MemoryOfMediumCommands(const RedisSession& session) {
+  if (session.held_bytes() <= Connection::kUncountedBytesMax || session.holds_memory()) return 0;
+  return session.held_bytes() <= kReadBytes ? Connection::kCopiesOfARequest * kReadBytes
+                                            : Connection::kMediumRequestMemory;
 }
 
 Async<> RefuseConnection(std::shared_ptr<Connection> connection, std::string text, ApiLimits limits) {
@@ -135,10 +141,18 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
   RedisSession& session = link->session;
   connection->SetIdle(kIdleWithoutEnd);
   while (!link->closed) {
-    if (!link->reading_ahead && session.NeedsRoomFor(kReadBytes)) co_await session.AwaitRoom(kReadBytes);
+    if (!link->reading_ahead && session.NeedsRoomFor(kReadBytes)) {
+      connection->ClearDeadline();
+      connection->FreeMemory();
+      co_await session.AwaitRoom(kReadBytes);
+      connection->SetDeadline(limits.transfer_timeout);
+    }
     co_await AwaitBytes(link.get());
     const auto deadline = connection->deadline();
     bool began = connection->idle();  // A command that has not arrived as a whole.
+    if (const size_t bytes = MemoryOfMediumCommands(session); bytes != 0 && !co_await connection->AwaitMemory(bytes)) {
+      co_return co_await RefuseConnection(connection, std::string("TRYAGAIN ") + kTooManyBodies, limits);
+    }
     for (;;) {
       connection->ClearDeadline();
       Bytes replies = co_await session.Answer();
@@ -150,6 +164,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
       if (session.ended() || last) co_return co_await EndAfterReplies(link.get());
       if (!session.idle()) co_await link->env.scope->Yield();
     }
+    if (MemoryOfMediumCommands(session) == 0) connection->FreeMemory();
     if (session.idle() && !session.holds_memory()) {
       connection->SetIdle(kIdleWithoutEnd);
     } else {

@@ -30,7 +30,7 @@ bool RedisClient::authenticated() const { return env->auth == nullptr || (user &
 
 std::optional<redis::Reply> RedisClient::RefuseSharedMemory() const {
   if (!authenticated()) return redis::Reply::Error("NOAUTH Authentication required.");
-  if (env->auth == nullptr || (user && env->auth->HasGrants(*user))) return std::nullopt;
+  if (env->auth == nullptr || (user && env->auth->MayUseSharedMemory(*user))) return std::nullopt;
   return redis::Reply::Error("NOPERM a user without grants may have 64 KiB of commands or replies waiting");
 }
 

@@ -11,7 +11,7 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kLineBytesMax = (64u << 10) + 2;  // With its end.
-constexpr size_t kKeptBytes = 32u << 10;
+constexpr size_t kKeptBytes = 32u << 10, kIdleBytes = 4u << 10;
 constexpr std::string_view kLineEnd = "\r\n";
 
 auto ProtocolError(std::string_view what) {
@@ -116,7 +116,7 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
   if (at_ == buffer_.size()) {
     buffer_.clear();
     at_ = 0;
-    if (buffer_.capacity() > kKeptBytes) Bytes().swap(buffer_);
+    if (buffer_.capacity() > kIdleBytes) Bytes().swap(buffer_);
   }
   if (left_ == 0) {
     if (at_ == buffer_.size()) return std::nullopt;

@@ -350,7 +350,7 @@ Async<std::vector<Result<AdminReply>>> NodeAdmin::CallMembers(std::vector<NodeId
   co_return co_await AwaitAll(shards_->front()->context().env.scope, std::move(calls));
 }
 
-// Only members get here: see PeerRequests::CheckSender.
+// Only members get here: see PeerRequests::CheckMember.
 void NodeAdmin::OnAdminCall(NodeId /*from*/, peer::AdminCall call, PeerReply<peer::AdminReply> reply) {
   AdminCall passed{std::move(*call.mutable_method()), std::move(*call.mutable_target()),
                    std::move(*call.mutable_body())};

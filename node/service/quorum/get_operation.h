@@ -126,7 +126,7 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   TimerId patience_ = 0;
   bool out_of_patience_ = false;
   bool dropped_ = false;  // Its object is gone.
-  std::optional<KeptBytes::Share> lingering_, room_for_repair_;
+  std::optional<MemoryShare::Hold> lingering_, room_for_repair_;
 };
 
 }  // namespace dynamo

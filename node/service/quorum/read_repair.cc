@@ -59,7 +59,7 @@ Async<Result<Bytes>> SeenBy(LocalShard* shard, KeyPtr key, NodeId node) {
 
 // Repairs where something is still missing once what is on its way has arrived.
 Async<> RepairLater(LocalShard* shard, KeyPtr key, Bytes joined, ReapGeneration reap_generation,
-                    std::vector<ReplicaTarget> behind, KeptBytes::Share /*counts_joined*/) {
+                    std::vector<ReplicaTarget> behind, MemoryShare::Hold /*counts_joined*/) {
   const Result<KeyLocks::Guard> guard = co_await shard->comparisons.Acquire(key->position);
   if (!guard) co_return;
   co_await shard->env.Sleep(kOnTheWay);
@@ -80,7 +80,7 @@ void RepairReplicas(LocalShard* shard, const KeyPtr& key, const ObjectAtGenerati
   if (!ChangesInSteps(state.object)) return SendRepair(shard, key, state, behind);
   // One repair at a time is enough for a key.
   if (shard->comparisons.IsHeld(key->position)) return;
-  std::optional<KeptBytes::Share> kept = shard->kept_for_repairs.TryTake(state.object.size());
+  std::optional<MemoryShare::Hold> kept = shard->kept_for_repairs.TryTake(state.object.size());
   if (!kept) return;
   shard->env.scope->Spawn(
       RepairLater(shard, key, state.object, state.reap_generation, std::move(behind), *std::move(kept)));

@@ -1,7 +1,7 @@
 // One shard of this node, as the replication protocols use it: its context, its data, and its calls to peers.
 #pragma once
 
-#include "node/service/base/kept_bytes.h"
+#include "common/base/memory_share.h"
 #include "node/service/base/peers.h"
 #include "node/service/base/value_room.h"
 #include "node/service/replica/actor_ids.h"
@@ -54,7 +54,7 @@ class LocalShard : public ShardContext {
   KeyLocks fetches{env.scope, config->key_waiters_max}, comparisons{env.scope, /*waiters_max=*/0};
   ValueRoom fetch_room{env.scope, env.clock, std::max(config->object_cache_bytes, ValueRoom::kBytesMin)};
   // The objects that finished reads keep for late replicas, and those that wait for a repair.
-  KeptBytes kept_for_answers, kept_for_repairs;
+  MemoryShare kept_for_answers{ValueRoom::kBytesMin}, kept_for_repairs{ValueRoom::kBytesMin};
 };
 
 }  // namespace dynamo

@@ -37,7 +37,7 @@ uint64_t EpochOf(const peer::Request& request) {
 
 }  // namespace
 
-Status PeerRequests::CheckSender(NodeId from) const {
+Status PeerRequests::CheckMember(NodeId from) const {
   if (!context_->has_topology()) return Fail(Errc::kUnavailable, "this node has not joined a cluster");
   const auto reject = [from](Counter& counter, Errc code, const char* why) {
     counter.Add();
@@ -66,7 +66,7 @@ void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
     return ServeNode(request.from, request.deadline, std::move(*parsed), std::move(respond));
   }
   if (forwards_->RepeatRejection(request.from, *parsed, respond)) return;
-  const Status wanted = CheckSender(request.from);
+  const Status wanted = CheckMember(request.from);
   if (!wanted) return forwards_->Reject(request.from, request.deadline, *parsed, wanted.error(), std::move(respond));
   KeyPtr placed = key == nullptr ? nullptr : PlaceOnRing(FromProto(*key), context_->topology());
   // A partition that does not exist is rejected by whichever shard gets the request.
@@ -108,7 +108,7 @@ void PeerRequests::Serve(NodeId from, TimePoint deadline, KeyPtr key, peer::Requ
 void PeerRequests::ServeNode(NodeId from, TimePoint deadline, peer::Request request, Responder respond) {
   if (context_->env.link->self() == 0) {
     if (handlers_->Has(request)) {
-      const Status wanted = CheckSender(from);
+      const Status wanted = CheckMember(from);
       if (!wanted) return respond(EncodeFailure(wanted.error()));
       CompareEpoch(from, request);
       return handlers_->Handle(from, std::move(request), std::move(respond));

@@ -36,7 +36,7 @@ class PeerRequests : public PeerHandler {
  private:
   // kWrongCluster: the sender is not a member, so it may neither read nor write here. kUnavailable: this node is not
   // one yet. Counts rejected requests.
-  Status CheckSender(NodeId from) const;
+  Status CheckMember(NodeId from) const;
   // If the sender has another topology than this node, the one that is behind gets the newer one.
   void CompareEpoch(NodeId from, const peer::Request& request);
   // On the shard that has the partition. `key`: nullptr if the request is for a whole partition.

@@ -5,11 +5,14 @@
 #include "node/protocol/compression.h"
 #include "node/protocol/frame.h"
 #include "node/protocol/messages.h"
+#include "node/protocol/parsing_cost.h"
 
 namespace dynamo {
 namespace {
 
 constexpr size_t kSiteRequestsBytesMax = 16u << 20, kBytesOfARequest = 4096;
+// Several times that of the largest message that a node makes: 2,048 objects, or a megabyte of operations.
+constexpr size_t kParsingCostMax = 16u << 20;
 
 template <class Message>
 Async<Result<peer::Response>> AsResponse(Async<Result<Message>> work) {
@@ -50,11 +53,17 @@ Result<std::string> SiteServer::SiteOf(NodeId from) const {
     return Fail(Errc::kUnavailable,
                 fmt::format("{} of site {} says: {}", shard_->config->self.name, own, serving.error().message));
   for (const auto& [site, other] : shard_->sites().others) {
-    if (IdOfSite(site) == from && own == shard_->sites().name) return site;
+    if (IdOfSite(site) != from || own != shard_->sites().name) continue;
+    if (const Status known = CheckKnownSite(shard_->sites(), site, other.cluster); !known) return Fail(known.error());
+    return site;
   }
   return Fail(Errc::kConflict, from == IdOfSite(own)
                                    ? "both ends have the certificate of site " + own
                                    : fmt::format("site {} has not added this site: run dynamoctl site add there", own));
+}
+
+Status SiteServer::CheckSender(NodeId peer) const {
+  return SiteOf(peer).map([](const std::string& /*site*/) {});
 }
 
 // Rule 11.
@@ -77,7 +86,9 @@ void SiteServer::OnPeerRequest(PeerRequest request, Responder respond) {
   const bool is_busy = bytes_ > kSiteRequestsBytesMax;
   if (is_busy && request.body.size() > kBytesOfARequest) return refuse();
   Result<Bytes> plain = Decompressed(std::exchange(request.body, {}), kFrameBytesMax);
-  Result<peer::Request> parsed = plain.and_then(ParseRequest);
+  Result<peer::Request> parsed = plain.and_then([](const Bytes& bytes) {
+    return CheckParsingCost(bytes, kParsingCostMax).and_then([&bytes] { return ParseRequest(bytes); });
+  });
   if (!parsed) return respond(EncodeFailure(parsed.error()));
   if (const Status known = CheckClusters(*site, *parsed); !known) return respond(EncodeFailure(known.error()));
   if (is_busy && !parsed->has_site_hello()) return refuse();

@@ -14,6 +14,7 @@ class SiteServer : public PeerHandler {
 
   void OnPeerRequest(PeerRequest request, Responder respond) override;
   void OnPeerUnreachable(NodeId /*peer*/) override {}
+  Status CheckSender(NodeId peer) const override;
 
  private:
   using Answer = Async<Result<peer::Response>>;

@@ -66,6 +66,12 @@ class RawClient {
     return ::poll(&ready, 1, static_cast<int>(limit.count())) > 0;
   }
 
+  // Reads nothing.
+  bool IsResetWithin(std::chrono::milliseconds limit) {
+    pollfd ended{socket_.native_handle(), 0, 0};
+    return ::poll(&ended, 1, static_cast<int>(limit.count())) > 0;
+  }
+
  private:
   asio::io_context io_;
   asio::ip::tcp::socket socket_;
@@ -86,7 +92,8 @@ class SocketTest : public testing::Test {
   }
 
   uint16_t Serve(ConnectionSet::Serve serve) {
-    connections_ = std::make_unique<ConnectionSet>(io_.get_executor(), limits_, &open_, &refused_, std::move(serve));
+    connections_ = std::make_unique<ConnectionSet>(
+        io_.get_executor(), limits_, ConnectionSet::Figures{&open_, &refused_, &stalled_}, std::move(serve));
     listener_ = std::move(Listener::Open(io_.get_executor(), "127.0.0.1", 0).value());
     listener_->Start([this](int descriptor, bool ipv6) { connections_->Adopt(descriptor, ipv6); });
     thread_ = std::thread([this] { io_.run(); });
@@ -128,7 +135,7 @@ class SocketTest : public testing::Test {
   FakeListingHandler listings_;
   FixedRandom random_;
   Gauge open_;
-  Counter refused_;
+  Counter refused_, stalled_;
   asio::io_context io_{1};
   std::unique_ptr<HttpApi> api_;
   std::unique_ptr<ConnectionSet> connections_;

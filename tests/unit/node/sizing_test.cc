@@ -43,6 +43,14 @@ TEST(Sizing, UsesTheGivenSizeOfTheVclockCache) {
   EXPECT_EQ(VclockCacheEntries(config, 1), 0u);
 }
 
+TEST(Sizing, TheDefaultPodHasTheLimitsOfTheManual) {
+  const NodeConfig pod = WithMemory(1u << 30);
+  EXPECT_EQ(ClientConnectionsMax(pod, /*tls=*/false), 4096u);
+  EXPECT_EQ(ClientConnectionsMax(pod, /*tls=*/true), 1170u);
+  EXPECT_EQ(HeaderFieldsMax(pod), 4096u);
+  EXPECT_GT(MemoryForArrivingFrames(pod), 2 * pod.service.object_bytes_max) << "one from each other owner";
+}
+
 TEST(Sizing, OneObjectOfTheMaximumSizeAlwaysFits) {
   EXPECT_GT(MemoryForBodies(WithMemory(1u << 20)), NodeConfig().service.object_bytes_max);
 }

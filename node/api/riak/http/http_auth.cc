@@ -123,7 +123,7 @@ Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* con
   const HttpRoute route = ParseTarget(head->target());
   const auto permission = PermissionOf(route.kind, head->method());
   if (!permission) {
-    if (!MayHaveLargeBody(*head) || env->auth->HasGrants(login->user)) co_return std::nullopt;
+    if (!MayHaveLargeBody(*head) || env->auth->MayUseSharedMemory(login->user)) co_return std::nullopt;
     co_return TextResponse(HttpStatus::forbidden, "a user without grants may send a body of 64 KiB");
   }
   const auto denial = env->auth->Deny(kApi, login->user, *permission, {route.key.type, route.key.bucket});

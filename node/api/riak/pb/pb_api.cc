@@ -46,7 +46,7 @@ class PbReader {
   bool empty() const { return begin_ == end_; }
   // Releases the memory of a large message.
   void Shrink() {
-    if (empty() && buffer_.size() > kReadStep) Bytes().swap(buffer_);
+    if (empty() && buffer_.size() > kBufferMin) Bytes().swap(buffer_);
   }
 
  private:
@@ -146,8 +146,7 @@ class PbSecurity {
       co_return Next::kEnd;
     }
     if (co_await Respond(EncodePbFrame(PbCode::kStartTls, "")) == Next::kEnd) co_return Next::kEnd;
-    connection_->SetDeadline(env_.limits.handshake_timeout);
-    co_return co_await connection_->stream().Secure(env_.tls) ? Next::kHandled : Next::kEnd;
+    co_return co_await connection_->Secure(env_.tls, env_.limits.handshake_timeout) ? Next::kHandled : Next::kEnd;
   }
 
   Async<Next> Respond(Bytes answer) {
@@ -169,6 +168,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
   PbReader reader(connection.get());
   PbSecurity security(connection, env, &session);
   for (;;) {
+    connection->FreeMemory();
     const bool unauthenticated = env.auth != nullptr && !session.HasUser();
     if (reader.empty()) connection->SetIdle(unauthenticated ? env.limits.idle_timeout : kNever);
     BodyReservation room(env.limits.request_memory);
@@ -182,15 +182,19 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
       const std::string why = unauthenticated ? kAuthenticateFirst : length.error().message;
       co_return co_await RespondAndClose(std::move(connection), why, env.limits);
     }
-    if (*length > kUnauthenticatedBytesMax && env.auth != nullptr && !session.HasGrants()) {
+    if (*length > kUnauthenticatedBytesMax && env.auth != nullptr && !session.MayUseSharedMemory()) {
       co_return co_await RespondAndClose(std::move(connection), "a user without grants may send messages of 64 KiB",
                                          env.limits);
     }
     if (connection->refused())
       co_return co_await RespondAndClose(std::move(connection), kTooManyConnections, env.limits);
-    if (*length > BodyReservation::kUncountedBytesMax &&
-        co_await room.Await(connection->stream().get_executor(), *length)) {
+    if (*length > BodyReservation::kUncountedBytesMax) {
+      connection->ClearDeadline();
+      co_await room.Await(connection->stream().get_executor(), *length);
       connection->SetDeadline(env.limits.transfer_timeout);
+    } else if (*length > Connection::kUncountedBytesMax &&
+               !co_await connection->AwaitMemory(Connection::kCopiesOfARequest * *length)) {
+      co_return co_await RespondAndClose(std::move(connection), kTooManyBodies, env.limits);
     }
     if (room.refused() || (!reader.Has(*length) && !co_await reader.Need(*length, &room))) {
       if (room.refused()) co_await RespondAndClose(std::move(connection), kTooManyBodies, env.limits);

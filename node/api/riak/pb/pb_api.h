@@ -37,7 +37,7 @@ class PbSession {
   // Whether the client is authenticated as a user that still exists.
   bool HasUser() const;
   // Whether that user has any grant.
-  bool HasGrants() const;
+  bool MayUseSharedMemory() const;
 
  private:
   template <class Request>

@@ -51,7 +51,7 @@ std::optional<std::string_view> NameOfUnsupported(uint8_t code) {
 
 bool PbSession::HasUser() const { return user_ && env_.auth->IsValid(*user_); }
 
-bool PbSession::HasGrants() const { return user_ && env_.auth->HasGrants(*user_); }
+bool PbSession::MayUseSharedMemory() const { return user_ && env_.auth->MayUseSharedMemory(*user_); }
 
 std::optional<Bytes> PbSession::Refuse(Permission permission, GrantTarget target) const {
   if (env_.auth == nullptr) return std::nullopt;

@@ -48,7 +48,8 @@ class TlsApiTest : public ::testing::Test {
     tls_ = std::move(*opened);
   }
   void Serve(ConnectionSet::Serve serve) {
-    connections_ = std::make_unique<ConnectionSet>(io_.get_executor(), limits_, &open_, &refused_, std::move(serve));
+    connections_ = std::make_unique<ConnectionSet>(
+        io_.get_executor(), limits_, ConnectionSet::Figures{&open_, &refused_, &stalled_}, std::move(serve));
     listener_ = std::move(Listener::Open(io_.get_executor(), "127.0.0.1", 0).value());
     listener_->Start([this](int descriptor, bool ipv6) { connections_->Adopt(descriptor, ipv6); });
     thread_ = std::thread([this] { io_.run(); });
@@ -87,11 +88,12 @@ class TlsApiTest : public ::testing::Test {
   TestAuthority authority_{"authority"};
   TemporaryDirectory directory_;
   Metrics metrics_;
+  BodyBudget budget_{300u << 10, &metrics_, std::chrono::milliseconds(500)};
   ApiLimits limits_;
   FakeHandler handler_;
   FixedRandom random_;
   Gauge open_;
-  Counter refused_;
+  Counter refused_, stalled_;
   std::unique_ptr<TlsReloader> tls_;
   asio::io_context io_{1};
   std::unique_ptr<HttpApi> api_;
@@ -99,6 +101,19 @@ class TlsApiTest : public ::testing::Test {
   std::unique_ptr<Listener> listener_;
   std::thread thread_;
 };
+
+TEST_F(TlsApiTest, AHandshakeNeedsMemoryUntilItEnds) {
+  limits_.transfer_memory = &budget_;
+  ServeHttpApi(TlsMode::kRequired);
+  const auto first = Connect(), second = Connect();
+  EXPECT_TRUE(first->StartTls(Trusting()));
+  EXPECT_TRUE(second->StartTls(Trusting()));
+  BodyReservation all(&budget_);
+  ASSERT_TRUE(second->Send(kClosingPing));
+  second->ReadToEnd();
+  ASSERT_TRUE(all.TryTake(budget_.bytes_max()));
+  EXPECT_FALSE(Connect()->StartTls(Trusting()));
+}
 
 TEST_F(TlsApiTest, OnePortAcceptsHttpAndHttps) {
   ServeHttpApi(TlsMode::kOptional);

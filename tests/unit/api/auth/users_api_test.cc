@@ -66,7 +66,8 @@ class UsersApiTest : public ::testing::Test {
     tls_ = std::move(*tls);
   }
   void Serve(ConnectionSet::Serve serve) {
-    connections_ = std::make_unique<ConnectionSet>(io_.get_executor(), limits_, &open_, &refused_, std::move(serve));
+    connections_ = std::make_unique<ConnectionSet>(
+        io_.get_executor(), limits_, ConnectionSet::Figures{&open_, &refused_, &stalled_}, std::move(serve));
     listener_ = std::move(Listener::Open(io_.get_executor(), "127.0.0.1", 0).value());
     listener_->Start([this](int descriptor, bool ipv6) { connections_->Adopt(descriptor, ipv6); });
     thread_ = std::thread([this] { io_.run(); });
@@ -144,7 +145,7 @@ class UsersApiTest : public ::testing::Test {
   RedisShard redis_shard_{&metrics_, {}};
   FixedRandom random_;
   Gauge open_;
-  Counter refused_;
+  Counter refused_, stalled_;
   std::unique_ptr<TlsReloader> tls_;
   std::unique_ptr<ClientAuth> auth_;
   asio::io_context io_{1};

@@ -57,6 +57,29 @@ TEST(BodyBudget, AModestBodyPassesALargeOneThatWaits) {
   EXPECT_EQ(of_modest, true);
 }
 
+TEST(BodyBudget, RejectsAtOnceIfTheSocketsOfThoseThatWaitWouldTakeAsMuchAgain) {
+  constexpr size_t kBody = 1u << 20, kWaitersMax = 128;
+  asio::io_context io;
+  Metrics metrics;
+  BodyBudget budget(16 * kBody, &metrics, std::chrono::hours(1));
+  BodyReservation all(&budget);
+  ASSERT_TRUE(all.Add(budget.bytes_max()));
+  EXPECT_FALSE(budget.IsShort());
+  std::deque<BodyReservation> rooms;
+  std::vector<std::optional<bool>> admitted(kWaitersMax + 1);
+  Scope scope(io.get_executor());
+  for (auto& one : admitted) scope.Spawn(AwaitBody(&rooms.emplace_back(&budget), io.get_executor(), kBody, &one));
+  io.poll();
+  EXPECT_EQ(admitted.back(), false);
+  EXPECT_EQ(std::ranges::count(admitted, std::optional<bool>()), kWaitersMax);
+  EXPECT_TRUE(budget.IsShort());
+  all.Free();
+  for (size_t i = 0; i < kWaitersMax; ++i) {
+    while (!admitted[i]) io.run_one();
+    rooms[i].Free();
+  }
+}
+
 TEST_F(SocketTest, LargeRequestsStayWithinTheMemoryBudget) {
   BodyBudget& budget = Budget(200'000);
   limits_.request_memory = &budget;

@@ -51,6 +51,20 @@ TEST_F(SocketTest, ClosesSilentExcessConnections) {
   EXPECT_EQ(refused_.value(), 2u);
 }
 
+TEST(ConnectionPool, LimitsAllApisTogetherAndTheLogNamesTheBudget) {
+  std::string logged;
+  const Logger log(LogLevel::kInfo, [&logged](LogLevel, std::string_view line) { logged += line; });
+  ConnectionPool pool{2};
+  ConnectionLimiter http("http", {}, log, &pool), redis("redis", {}, log, &pool);
+  EXPECT_EQ(http.Take(3), Slot::kServed);
+  EXPECT_EQ(redis.Take(4), Slot::kServed);
+  EXPECT_EQ(redis.Take(5), Slot::kRefused);
+  EXPECT_THAT(logged, HasSubstr("raise memory-budget-bytes"));
+  http.Return(Slot::kServed);
+  EXPECT_EQ(redis.Take(3), Slot::kServed);
+  EXPECT_EQ(redis.open(), 2u);
+}
+
 TEST(ApiLabelsTest, KeepTheFormerNameOfTheLabel) {
   EXPECT_EQ(ApiLabels("http"), (Labels{{"api", "http"}, {"door", "http"}}));
 }
@@ -99,9 +113,10 @@ TEST(ConnectionShareTest, EachApiLeavesDescriptorsForTheStoreAndTheOtherApi) {
   }
   // The store has more files open than the limit allows.
   EXPECT_EQ(BoundsOfClients(100, 200, 0, 1).served_max, 1u);
-  EXPECT_GE(BoundsOfAdmins(100, 200).served_max, 1u);
+  EXPECT_GE(BoundsOfAdmins(100, 200, 1000).served_max, 1u);
   for (const uint64_t limit : {100, 1'000'000}) {
-    EXPECT_LT(BoundsOfAdmins(limit, 0).kept_max, BoundsOfAdmins(limit, 0).served_max) << "room for the probes";
+    EXPECT_LT(BoundsOfAdmins(limit, 0, 1000).kept_max, BoundsOfAdmins(limit, 0, 1000).served_max)
+        << "room for the probes";
   }
 }
 

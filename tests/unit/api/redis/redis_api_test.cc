@@ -168,6 +168,19 @@ TEST_F(RedisApiTest, RunsScriptsWithoutAKey) {
   EXPECT_THAT(Ask(client, "EVAL \"return 1\" 2 k l\r\n"), StartsWith("-ERR a script can have one key at most"));
 }
 
+TEST_F(RedisApiTest, MediumCommandsAndOpenTransactionsTakeTurnsWithTheMemory) {
+  limits_.transfer_memory = &Budget(100'000);
+  const uint16_t port = ServeRedisApi();
+  RawClient first(port), second(port);
+  const std::string set = "SET k " + std::string(10'000, 'v') + "\r\n";
+  EXPECT_EQ(Ask(first, set), "+OK\r\n");
+  second.Send("MULTI\r\n" + set);
+  EXPECT_EQ(second.ReadUntil("+QUEUED\r\n"), "+OK\r\n+QUEUED\r\n");
+  EXPECT_EQ(Ask(first, "SET small 1\r\n"), "+OK\r\n");
+  first.Send(set);
+  EXPECT_THAT(first.ReadToEnd(), StartsWith("-TRYAGAIN overload"));
+}
+
 TEST_F(RedisApiTest, RepliesAboveTheMemoryBudgetBecomeErrors) {
   BodyBudget& budget = Budget(100'000);
   BodyReservation taken(&budget);
