@@ -159,7 +159,7 @@ class ReapModel {
   bool reaped() const { return reaped_; }
 
  private:
-  enum Value : uint8_t { kNothing, kOld, kDeleted };
+  enum Value : uint8_t { kNone, kOld, kDeleted };
   struct Hint {
     size_t owner;
     Value value;
@@ -169,7 +169,7 @@ class ReapModel {
     ReapGeneration generation = 0;
     bool clean = false;
     uint64_t run = 0;
-    Value stored = kNothing;
+    Value stored = kNone;
     std::vector<Hint> hints;
   };
   struct Message {
@@ -193,7 +193,7 @@ class ReapModel {
   void Send() {
     const size_t from = rng_.Below(3), owner = rng_.Below(3);
     const size_t to = rng_.Chance(0.15) ? rng_.Below(4) : owner;
-    if (nodes_[from].stored == kNothing) return;
+    if (nodes_[from].stored == kNone) return;
     messages_.push_back({nodes_[from].generation, to, owner, nodes_[from].stored});
   }
   void SendHint() {
@@ -264,7 +264,7 @@ class ReapModel {
     if (!round_->IsOwner(id)) return answer;
     const bool checks = phase == RoundPhase::kCheck || (again && second_check_);
     if (checks && node.stored != kDeleted) answer.differing = {0};
-    if (phase == RoundPhase::kRemove && node.stored == kDeleted) node.stored = kNothing;
+    if (phase == RoundPhase::kRemove && node.stored == kDeleted) node.stored = kNone;
     return answer;
   }
 
