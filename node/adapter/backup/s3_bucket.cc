@@ -140,7 +140,8 @@ Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& 
                   fmt::format("cannot {} {}: {}{}", tried, where(), answer.error().message, tries));
     }
     // Nodes that were refused together do not come back together.
-    std::this_thread::sleep_for(backoff.NextJittered(rng));
+    const Duration wait = backoff.Next();
+    std::this_thread::sleep_for(Duration(rng.Between(wait.count() / 2, wait.count())));
   }
 }
 
