@@ -63,7 +63,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       admin.sites});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
-  limits.object_bytes_max = kAdminBytesMax;
+  limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;
   limits.transfer_memory = admin.transfer_memory;
   admin_connections_ = MakeConnections(&limiters->admin, limits, shard, executor,
                                        [this, admin, limits](std::shared_ptr<Connection> connection) {

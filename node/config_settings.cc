@@ -119,7 +119,8 @@ std::vector<Setting> ResourceSettings() {
              "memory",
              0, 1024),
       Common("memory-budget-bytes", DYNAMO_FIELD(memory_budget_bytes),
-             "Memory for caches and buffers, in bytes; 0: the memory limit of the container, or else a quarter of the "
+             "All memory that the node may use, in bytes, at least 128Mi; 0: the memory limit of the container, or "
+             "else a quarter of the "
              "host's memory",
              0, uint64_t{1} << 50),
       Advanced(
@@ -141,7 +142,8 @@ std::vector<Setting> RequestSettings() {
       Common("request-timeout-ms", DYNAMO_FIELD(service.request_timeout),
              "Timeout of client requests that do not set their own timeout, in milliseconds", 1, kMostMs),
       Common("object-bytes-max", DYNAMO_FIELD(service.object_bytes_max),
-             "Maximum size of an object, in bytes; larger writes are rejected", 1, 60u << 20),
+             "Maximum size of an object, in bytes; larger writes are rejected. A memory budget below 1 GiB lowers it",
+             1, 60u << 20),
       Common("siblings-max", DYNAMO_FIELD(service.siblings_max),
              "Maximum number of siblings of an object; writes that would create more are rejected", 1, 100'000),
       Advanced("request-timeout-max-ms", DYNAMO_FIELD(service.request_timeout_max),

@@ -6,19 +6,22 @@
 namespace dynamo {
 namespace {
 
-// In percent of the budget. The rest is for what admitted requests still allocate, and for the kernel's sockets.
-constexpr uint64_t kReturnFreedAbove = 70, kTightAbove = 80, kRelaxedBelow = 75;
+// In percent of the budget.
+constexpr uint64_t kWatchedAbove = 60, kReturnFreedAbove = 78;
 // About as fast as a core gets new pages.
 constexpr uint64_t kGrowthBytesPerMillisecond = 2u << 20;
 constexpr uint64_t kPauseMillisecondsMin = 10, kPauseMillisecondsMax = 1000;
+constexpr std::chrono::milliseconds kBetweenFreeings{5};
+constexpr std::chrono::seconds kShrunkFor{10};
 
 }  // namespace
 
 MemoryGuard::MemoryGuard(uint64_t budget_bytes, Hooks hooks, Metrics* metrics, Logger log)
     : budget_bytes_(budget_bytes),
       hooks_(std::move(hooks)),
+      headroom_(budget_bytes, {hooks_.used_bytes, [this](uint64_t wanted_use) { Free(wanted_use); }}),
       acted_(metrics->counter("dynamo_memory_guard_total",
-                              "Times that the node came near its memory budget, and held large requests back.")),
+                              "Times that the node came near its memory budget, and held requests back.")),
       log_(std::move(log)) {}
 
 MemoryGuard::~MemoryGuard() {
@@ -30,28 +33,53 @@ MemoryGuard::~MemoryGuard() {
   if (thread_.joinable()) thread_.join();
 }
 
+void MemoryGuard::SetCaches(std::function<void(bool)> set_shrunk) {
+  const std::lock_guard lock(mutex_);
+  set_shrunk_ = std::move(set_shrunk);
+}
+
 void MemoryGuard::Start() {
   thread_ = std::thread([this] {
-    std::unique_lock lock(mutex_);
-    while (!stop_requested_.wait_for(lock, Look(), [this] { return stop_; })) {
+    for (;;) {
+      const std::chrono::milliseconds pause = Look();
+      std::unique_lock lock(mutex_);
+      if (stop_requested_.wait_for(lock, pause, [this] { return stop_; })) return;
     }
   });
 }
 
+void MemoryGuard::Free(uint64_t wanted_use) {
+  const std::lock_guard lock(mutex_);
+  if (hooks_.now() < freed_at_ + kBetweenFreeings) return;
+  hooks_.return_freed_memory();
+  if (hooks_.used_bytes() > wanted_use) {
+    short_at_ = hooks_.now();
+    SetShrunk(true);
+  }
+  freed_at_ = hooks_.now();
+}
+
+void MemoryGuard::SetShrunk(bool shrunk) {
+  if (!set_shrunk_ || std::exchange(shrunk_, shrunk) == shrunk) return;
+  set_shrunk_(shrunk);
+  hooks_.return_freed_memory();
+}
+
 std::chrono::milliseconds MemoryGuard::Look() {
   const uint64_t percent = budget_bytes_ / 100;
-  uint64_t used = hooks_.used_bytes();
+  uint64_t used = headroom_.Measure();
   if (used > kReturnFreedAbove * percent) {
-    hooks_.return_freed_memory();
-    used = hooks_.used_bytes();
+    if (headroom_.is_exhausted()) hooks_.return_freed_memory();
+    Free(Headroom::kHighestCeiling * percent);
+    used = headroom_.Measure();
   }
-  if (const bool tight = used > (tight_ ? kRelaxedBelow : kTightAbove) * percent; tight != tight_) {
-    tight_ = tight;
-    hooks_.set_tight(tight);
-    if (tight) acted_.Add();
-    if (tight) log_.Warn("memory_tight used_bytes={} budget_bytes={}", used, budget_bytes_);
+  if (headroom_.is_exhausted() && !std::exchange(acts_, true)) {
+    acted_.Add();
+    log_.Warn("memory_tight used_bytes={} budget_bytes={}", used, budget_bytes_);
   }
-  const uint64_t left = kReturnFreedAbove * percent - std::min(used, kReturnFreedAbove * percent);
+  if (used < Headroom::kHighestCeiling * percent) acts_ = false;
+  if (const std::lock_guard lock(mutex_); hooks_.now() >= short_at_ + kShrunkFor) SetShrunk(false);
+  const uint64_t left = kWatchedAbove * percent - std::min(used, kWatchedAbove * percent);
   return std::chrono::milliseconds(
       std::clamp(left / kGrowthBytesPerMillisecond, kPauseMillisecondsMin, kPauseMillisecondsMax));
 }

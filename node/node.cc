@@ -30,10 +30,12 @@ admin::Disk DiskOf(const StoreSpace& space) {
   return {space.capacity_bytes, space.free_bytes, space.reserve_bytes, space.data_bytes, space.read_only};
 }
 
-StoreSettings StoreSettingsOf(const NodeConfig& config) {
+StoreSettings StoreSettingsOf(const NodeConfig& config, const Sizing& sizing, const Headroom& headroom) {
   StoreSettings settings;
   settings.directory = config.data_dir;
-  settings.memory = StoreMemory::FitInto(MemoryBudget(config));
+  settings.memory = sizing.store;
+  settings.headroom = headroom;
+  settings.value_bytes_max = sizing.service.object_bytes_max;
   settings.syncer.interval = config.sync_interval;
   settings.cores = static_cast<int>(UsableCores());
   settings.reader_threads = std::clamp(4 * settings.cores, 4, 64);
@@ -41,34 +43,26 @@ StoreSettings StoreSettingsOf(const NodeConfig& config) {
 }
 
 // Of one port, for all shards.
-TcpTransportOptions TransportOptionsOf(const NodeConfig& config, size_t shards, TlsReloader* tls) {
+TcpTransportOptions TransportOptionsOf(const Sizing& sizing, const Headroom& headroom, size_t arriving_bytes,
+                                       TlsReloader* tls) {
   TcpTransportOptions options;
   options.channel.connection.tls = tls;
-  options.channel.queue_bytes_max = options.channel.connection.unread_answers_bytes_max = MemoryForAQueue(config);
-  options.handshakes_max = HandshakesMax(config, shards);
-  options.arriving_memory = MemoryShare(MemoryForArrivingFrames(config));
+  options.channel.queue_bytes_max = options.channel.connection.unread_answers_bytes_max = sizing.queue_bytes;
+  options.channel.connection.headroom = headroom;
+  options.handshakes_max = sizing.handshakes_max;
+  options.arriving_memory = MemoryShare(arriving_bytes);
   return options;
 }
 
-// Keeps updating the metrics that have to be polled.
-void PollMetrics(Scope* scope, Clock* clock, Metrics* metrics, RocksdbStore* store) {
-  Gauge& resident = metrics->gauge("process_resident_memory_bytes", "Resident memory size in bytes.");
-  metrics->gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.")
-      .Set(static_cast<int64_t>(clock->WallNow() / 1'000'000));
-  Job::Every(scope, clock, std::chrono::seconds(5),
-             [&resident, engine = std::make_shared<StoreMetrics>(metrics, store)] {
-               resident.Set(static_cast<int64_t>(ResidentMemoryBytes()));
-               engine->Refresh();
-             });
-}
-
-ApiEnv ApiEnvOf(const NodeConfig& config, RequestHandler* handler, Random* random, Metrics* metrics) {
+ApiEnv ApiEnvOf(const NodeConfig& config, const Sizing& sizing, RequestHandler* handler, Random* random,
+                Metrics* metrics) {
   ApiEnv env;
   env.handler = handler;
   env.random = random;
   env.metrics = metrics;
-  env.limits.object_bytes_max = config.service.object_bytes_max;
-  env.limits.header_fields_max = HeaderFieldsMax(config);
+  env.limits.object_bytes_max = sizing.service.object_bytes_max;
+  env.limits.object_bytes_of_setting = sizing.service.object_bytes_of_setting;
+  env.limits.header_fields_max = sizing.header_fields_max;
   env.node_name = config.name;
   env.secure_referer_check = config.secure_referer_check;
   return env;
@@ -104,9 +98,7 @@ Listener::Deliver InTurn(std::vector<ShardLoop*> loops, std::function<void(size_
 
 Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
   std::unique_ptr<Node> node(new Node(std::move(config), std::move(log)));
-  auto security = Security::Open(node->config_, &node->metrics_, node->log_);
-  if (!security) return Fail(std::move(security.error()));
-  node->security_ = std::move(*security);
+  if (Status opened = node->OpenSecurity(); !opened) return Fail(std::move(opened.error()));
   if (Status listening = node->Listen(); !listening) return Fail(std::move(listening.error()));
   if (node->security_->auth()->IsOpen()) {
     node->log_.Warn(
@@ -114,7 +106,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
         ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
   }
   if (Status opened = node->OpenStore(); !opened) return Fail(std::move(opened.error()));
-  node->StartMemoryGuard();
+
   node->MakeService();
   if (Status started = node->StartService(); !started) return Fail(std::move(started.error()));
   node->AcceptPeers();
@@ -127,16 +119,47 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
   return node;
 }
 
-Node::Node(NodeConfig config, Logger log)
-    : config_(std::move(config)),
-      log_(std::move(log)),
-      transfer_memory_(MemoryForTransfers(config_), &metrics_),
-      admin_transfer_memory_(MemoryForAdminTransfers(config_), &metrics_),
-      request_memory_(MemoryForBodies(config_), &metrics_),
-      response_memory_(MemoryForBodies(config_), &metrics_),
-      redis_key_memory_(MemoryForRedisSteps(config_), &metrics_) {
+Node::Node(NodeConfig config, Logger log) : config_(std::move(config)), log_(std::move(log)) {
   const uint32_t count = ShardCount(config_);
   for (uint32_t i = 0; i < count; ++i) shards_.push_back(std::make_unique<ShardThread>());
+}
+
+Node::Memory::Memory(const NodeConfig& config, Sizing::Tls tls, Metrics* all_metrics, const Logger& log)
+    : sizing(config, tls),
+      guard(sizing.budget_bytes, {AnonymousMemoryBytes, ReturnFreedMemory, std::chrono::steady_clock::now}, all_metrics,
+            log),
+      metrics(sizing.shares, sizing.budget_bytes, all_metrics),
+      transfers(sizing.client_transfer_bytes, all_metrics),
+      admin_transfers(sizing.admin_transfer_bytes, all_metrics),
+      requests(sizing.body_bytes, all_metrics),
+      responses(sizing.body_bytes, all_metrics),
+      redis_keys(sizing.service.step_memory_bytes_max, all_metrics) {
+  // As it arrives, as it is parsed, as a request to the service, and in a message to another node.
+  requests.CountCopies(guard.headroom(), 4);
+  // As the service returns it, and as it is sent.
+  responses.CountCopies(guard.headroom(), 2);
+  // The amounts of these two include their copies.
+  transfers.CountCopies(guard.headroom(), 1);
+  redis_keys.CountCopies(guard.headroom(), 1);
+  if (const uint64_t given =
+          config.memory_budget_bytes != 0 ? config.memory_budget_bytes : MemoryLimitBytes().value_or(kMemoryBudgetMin);
+      given < kMemoryBudgetMin)
+    log.Warn("memory_budget_raised given_bytes={} budget_bytes={} do=\"give the node at least that much memory\"",
+             given, sizing.budget_bytes);
+  if (sizing.shares.values == 0)
+    log.Warn(
+        "memory_budget_short budget_bytes={} do=\"raise memory-budget-bytes, or lower shards or clock-cache-entries\"",
+        sizing.budget_bytes);
+}
+
+// The sizes depend on which ports have TLS.
+Status Node::OpenSecurity() {
+  auto security = Security::Open(config_, &metrics_, log_);
+  if (!security) return Fail(std::move(security.error()));
+  security_ = std::move(*security);
+  memory_ = std::make_unique<Memory>(
+      config_, Sizing::Tls{security_->client() != nullptr, security_->admin() != nullptr}, &metrics_, log_);
+  return {};
 }
 
 Node::~Node() {
@@ -172,23 +195,13 @@ Node::Ports Node::ports() const {
 }
 
 Status Node::OpenStore() {
-  auto store = RocksdbStore::Open(StoreSettingsOf(config_), log_, &metrics_);
+  auto store =
+      RocksdbStore::Open(StoreSettingsOf(config_, memory_->sizing, memory_->guard.headroom()), log_, &metrics_);
   if (!store) return Fail(std::move(store.error()));
   store_ = std::move(*store);
+  memory_->guard.SetCaches([store = store_.get()](bool shrunk) { store->block_cache().set_shrunk(shrunk); });
+  memory_->guard.Start();
   return {};
-}
-
-void Node::StartMemoryGuard() {
-  // With less, even a node without clients comes near its budget.
-  constexpr uint64_t kGuardedBudgetMin = 128u << 20;
-  const auto set_tight = [this, all = std::make_shared<BodyReservation>(&request_memory_)](bool tight) {
-    tight ? all->Overdraw(request_memory_.bytes_max()) : all->Free();
-    store_->block_cache().set_shrunk(tight);
-  };
-  const uint64_t budget = MemoryBudget(config_);
-  memory_guard_ = std::make_unique<MemoryGuard>(
-      budget, MemoryGuard::Hooks{AnonymousMemoryBytes, ReturnFreedMemory, set_tight}, &metrics_, log_);
-  if (budget >= kGuardedBudgetMin) memory_guard_->Start();
 }
 
 NodeInfo Node::Self() const {
@@ -219,8 +232,12 @@ void Node::MakeService() {
   const std::vector<ShardLoop*> loops = Loops();
   std::vector<ShardEnv> envs;
   envs.reserve(shards_.size());
-  const TcpTransportOptions of_peers = TransportOptionsOf(config_, shards_.size(), security_->peer());
-  const TcpTransportOptions of_sites = TransportOptionsOf(config_, shards_.size(), security_->site());
+  const Sizing& sizing = memory_->sizing;
+  const Headroom& headroom = memory_->guard.headroom();
+  const TcpTransportOptions of_peers =
+      TransportOptionsOf(sizing, headroom, sizing.arriving_frame_bytes, security_->peer());
+  const TcpTransportOptions of_sites =
+      TransportOptionsOf(sizing, headroom, sizing.arriving_frame_bytes / 4, security_->site());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
     shards_[i]->Init(i, loops, store_.get(), of_peers, config_.backups, &metrics_, log_);
     if (site_listener_) shards_[i]->InitSites(of_sites, log_);
@@ -233,29 +250,27 @@ void Node::MakeService() {
       std::make_unique<Seeds>(&first.scope(), &first.clock(), config_.seeds, std::move(dns), AskKubernetes(config_));
 
   // After the store has opened its files, which count against the limit of descriptors.
-  limiters_ = MakeConnectionLimiters(shards_.size(), ClientConnectionsMax(config_, security_->client() != nullptr),
-                                     AdminConnectionsMax(config_, security_->admin() != nullptr), log_);
-  ServiceConfig service = config_.service;
+  limiters_ = MakeConnectionLimiters(shards_.size(), sizing.clients_max, sizing.admins_max, log_);
+  ServiceConfig service = sizing.service;
+  service.headroom = headroom;
   service.self = Self();
   if (config_.redis_cluster) service.membership.redis_address = {config_.redis_cluster_host, config_.redis_port};
-  service.vclock_cache_entries = VclockCacheEntries(config_, shards_.size());
-  service.object_cache_bytes = ObjectCacheBytes(config_, shards_.size());
-  service.step_memory_bytes_max = MemoryForRedisSteps(config_);
+
   if (site_listener_) service.site_name = security_->site()->context()->site();
-  service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, MemoryBudget(config_) / 32);
+
   service_ = std::make_unique<NodeService>(std::move(service), std::move(envs), seeds_.get());
   api_servers_.reserve(shards_.size());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
-    ApiEnv env = ApiEnvOf(config_, &service_->requests(i), &shards_[i]->random(), &metrics_);
+    ApiEnv env = ApiEnvOf(config_, sizing, &service_->requests(i), &shards_[i]->random(), &metrics_);
     env.data = &service_->data_requests(i);
     env.listings = &service_->listings(i);
     env.redis = &service_->redis_requests(i);
     env.tables = &service_->tables(i);
     env.slot_map = service_->slot_map(i);
-    env.limits.transfer_memory = &transfer_memory_;
-    env.limits.request_memory = &request_memory_;
-    env.limits.response_memory = &response_memory_;
-    env.limits.redis_key_memory = &redis_key_memory_;
+    env.limits.transfer_memory = &memory_->transfers;
+    env.limits.request_memory = &memory_->requests;
+    env.limits.response_memory = &memory_->responses;
+    env.limits.redis_key_memory = &memory_->redis_keys;
     env.tls = security_->client();
     env.auth = security_->users();
     env.scope = &shards_[i]->scope();
@@ -269,7 +284,7 @@ void Node::MakeService() {
                                   &statistics_history_,
                                   UsableCores(),
                                   &service_->sites(),
-                                  &admin_transfer_memory_};
+                                  &memory_->admin_transfers};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }
@@ -284,13 +299,46 @@ Status Node::StartService() {
     Clock* const clock = &first.clock();
     scope->Spawn(StartInto(service_.get(), outcome));
     WatchDescriptors(scope, clock, limiters_.get(), shards_.size(), &metrics_);
-    PollMetrics(scope, clock, &metrics_, store_.get());
+    PollMetrics();
     Job::Every(scope, clock, config_.tls_reload_interval, [this] { security_->Reload(); });
     Job::Every(scope, clock, RequestStats::kSampleInterval, [this] { request_stats_.Sample(); });
     Job::Every(scope, clock, StatisticsHistory::kInterval,
                [this, clock] { statistics_history_.Record(clock->WallNow(), ProcessorMicros()); });
   });
   return outcome->get_future().get();
+}
+
+// On shard 0. Keeps updating the metrics that have to be polled.
+void Node::PollMetrics() {
+  ShardThread& first = *shards_.front();
+  Gauge& resident = metrics_.gauge("process_resident_memory_bytes", "Resident memory size in bytes.");
+  metrics_.gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.")
+      .Set(static_cast<int64_t>(first.clock().WallNow() / 1'000'000));
+  const auto poll_shard = [this](ShardIndex index) {
+    const NodeService::ShardBytes bytes = service_->BytesOf(index);
+    ShardThread& shard = *shards_[index];
+    const size_t handshakes = shard.transport().handshakes() + (site_listener_ ? shard.from_sites().handshakes() : 0);
+    memory_->metrics.SetOfShard(index, {.handshakes = handshakes * kBytesOfAHandshake,
+                                        .object_caches = bytes.object_cache,
+                                        .site_queues = bytes.site_queues});
+  };
+  const auto poll = [this, &resident, poll_shard, engine = std::make_shared<StoreMetrics>(&metrics_, store_.get())] {
+    resident.Set(static_cast<int64_t>(ResidentMemoryBytes()));
+    engine->Refresh();
+    poll_shard(0);
+    for (ShardIndex index = 1; index < shards_.size(); ++index) shards_[index]->loop().Post([=] { poll_shard(index); });
+    MemoryShares used{.margin = memory_->bytes_of_program,
+                      .connections = limiters_->admin.open() * memory_->sizing.bytes_of_an_admin,
+                      .small_requests = memory_->transfers.taken() + memory_->admin_transfers.taken(),
+                      .block_cache = store_->block_cache().cache()->GetUsage(),
+                      .write_buffers = engine->WriteBufferBytes(),
+                      .compactions = engine->CompactionBytes()};
+    for (const ConnectionLimiter& api : limiters_->clients)
+      used.connections += api.open() * memory_->sizing.bytes_of_a_client;
+    const Headroom& headroom = memory_->guard.headroom();
+    memory_->metrics.SetOfNode(used, headroom.Measure(), headroom.promised_bytes());
+  };
+  Job::Every(&first.scope(), &first.clock(), std::chrono::seconds(5), poll);
 }
 
 void Node::AcceptPeers() {
@@ -409,7 +457,7 @@ void Node::StopThreads() {
 // The order that Scope requires: run ready coroutines, destroy suspended ones, then destroy what
 // they used.
 void Node::TakeApart() {
-  memory_guard_.reset();
+  if (memory_ != nullptr) memory_->guard.SetCaches(nullptr);
   const auto drain = [this] {
     // Twice, since a shard may post to another one that was drained before.
     for (int round = 0; round < 2; ++round) {

@@ -21,9 +21,11 @@
 #include "node/config.h"
 #include "node/descriptors.h"
 #include "node/memory_guard.h"
+#include "node/memory_metrics.h"
 #include "node/security.h"
 #include "node/service/node_service.h"
 #include "node/shard_thread.h"
+#include "node/sizing.h"
 
 namespace dynamo {
 
@@ -55,11 +57,14 @@ class Node {
  private:
   Node(NodeConfig config, Logger log);
 
+  Status OpenSecurity();
+
   Status Listen();
   Status OpenStore();
-  void StartMemoryGuard();
+
   void MakeService();
   Status StartService();
+  void PollMetrics();
   void AcceptPeers();
   void AwaitMembers();
   void AcceptClients();
@@ -78,12 +83,21 @@ class Node {
   Metrics metrics_;
   RequestStats request_stats_{&metrics_};
   StatisticsHistory statistics_history_{&metrics_};
-  BodyBudget transfer_memory_, admin_transfer_memory_, request_memory_, response_memory_, redis_key_memory_;
+  struct Memory {
+    Memory(const NodeConfig& config, Sizing::Tls tls, Metrics* all_metrics, const Logger& log);
+
+    const Sizing sizing;
+    MemoryGuard guard;
+    const uint64_t bytes_of_program = guard.headroom().Measure();
+    MemoryMetrics metrics;
+    BodyBudget transfers, admin_transfers, requests, responses, redis_keys;
+  };
+  std::unique_ptr<Memory> memory_;
   std::unique_ptr<ConnectionLimiters> limiters_;
   // In order of dependence: members use those declared above them.
   std::unique_ptr<Security> security_;
   std::unique_ptr<RocksdbStore> store_;
-  std::unique_ptr<MemoryGuard> memory_guard_;
+
   std::vector<std::unique_ptr<ShardThread>> shards_;
   std::unique_ptr<Listener> peer_listener_, admin_listener_, site_listener_;
   std::map<size_t, std::unique_ptr<Listener>> client_listeners_;  // By their row in ClientProtocols().

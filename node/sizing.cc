@@ -3,14 +3,40 @@
 #include <algorithm>
 #include <bit>
 
+#include "common/base/largest_value.h"
 #include "node/adapter/host/machine.h"
 #include "node/core/version/object_cache.h"
 
 namespace dynamo {
 namespace {
 
+constexpr uint64_t kKiB = 1u << 10, kMiB = 1u << 20;
+constexpr uint64_t kProgramBytes = 12 * kMiB;
+
 // With a small request, and what the kernel has for a socket. TLS adds four buffers of a record each, and a session.
-uint64_t BytesOfAConnection(bool tls) { return tls ? 112u << 10 : 32u << 10; }
+uint64_t BytesOfAConnection(bool tls) { return (tls ? 112 : 32) * kKiB; }
+
+// Writes skip the read of the object if the key's version vector is cached.
+size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
+  constexpr size_t kMost = 1u << 20;
+  const size_t standard = ServiceConfig().vclock_cache_entries;
+  if (of_setting != standard) return of_setting;
+  return std::clamp(std::bit_floor(bytes / ObjectCache::kEntryBytes), standard, kMost);
+}
+
+ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint32_t shards) {
+  service.vclock_cache_entries = VclockCacheEntries(service.vclock_cache_entries, budget / 32 / shards);
+  service.object_cache_bytes = budget / 16 / shards;
+  service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, budget / 32);
+  service.object_bytes_of_setting = service.object_bytes_max;
+  service.object_bytes_max = std::min<uint64_t>(service.object_bytes_max, LargestValueIn(budget));
+  // Headroom admits such a step to a node that is otherwise idle.
+  service.step_memory_bytes_max = budget / 5 * 2;
+  // Each takes up to 500 bytes while a repair or a transfer holds the whole key.
+  service.elements_max = budget / kKiB;
+  service.element_name_bytes_max = budget / 2048;
+  return service;
+}
 
 }  // namespace
 
@@ -18,66 +44,48 @@ uint64_t BytesOfAConnection(bool tls) { return tls ? 112u << 10 : 32u << 10; }
 // container may see all cores of a large host but have little memory.
 uint32_t ShardCount(const NodeConfig& config) {
   if (config.shards > 0) return config.shards;
-  constexpr uint64_t kMemoryOfOne = 128u << 20;
   const uint64_t memory =
       config.memory_budget_bytes != 0 ? config.memory_budget_bytes : MemoryLimitBytes().value_or(UINT64_MAX);
-  return static_cast<uint32_t>(std::clamp<uint64_t>(memory / kMemoryOfOne, 1, std::max(1u, UsableCores() - 1)));
+  return static_cast<uint32_t>(std::clamp<uint64_t>(memory / kMemoryBudgetMin, 1, std::max(1u, UsableCores() - 1)));
 }
 
 uint64_t MemoryBudget(const NodeConfig& config) {
-  if (config.memory_budget_bytes != 0) return config.memory_budget_bytes;
   // A container limit is for this node alone; a host may run several nodes and other programs.
-  const uint64_t host = PhysicalMemoryBytes();
-  return std::min(MemoryLimitBytes().value_or(host / 4), host);
+  const uint64_t host = PhysicalMemoryBytes(), of_host = std::min(MemoryLimitBytes().value_or(host / 4), host);
+  return std::max(config.memory_budget_bytes != 0 ? config.memory_budget_bytes : of_host, kMemoryBudgetMin);
 }
 
-// Each body is held about four times on its way to the disk and the other owners. One object of
-// the maximum size always fits.
-size_t MemoryForBodies(const NodeConfig& config) {
-  constexpr size_t kOverhead = 1u << 20;
-  return std::max<size_t>(MemoryBudget(config) / 8, config.service.object_bytes_max + kOverhead);
+Sizing::Sizing(const NodeConfig& config, Tls tls)
+    : budget_bytes(MemoryBudget(config)),
+      shards(ShardCount(config)),
+      store(StoreMemory::FitInto(budget_bytes)),
+      service(FitService(config.service, budget_bytes, shards)),
+      bytes_of_a_client(BytesOfAConnection(tls.clients)),
+      clients_max(budget_bytes / 8 / bytes_of_a_client),
+      bytes_of_an_admin(BytesOfAConnection(tls.admins)),
+      // Apart from those of clients, since a probe that fails gets the node restarted.
+      admins_max(budget_bytes / 64 / bytes_of_an_admin),
+      handshakes_max(std::clamp<size_t>(budget_bytes / 64 / shards / kBytesOfAHandshake, 8, 1024)),
+      client_transfer_bytes(budget_bytes / 16),
+      admin_transfer_bytes(budget_bytes / 64),
+      header_fields_max(std::min<size_t>(budget_bytes / (256 * kKiB), 16384)),
+      // At least DynamoDB's largest request.
+      body_bytes(std::max(budget_bytes / 8, 17 * kMiB)),
+      arriving_frame_bytes(budget_bytes / 8),
+      queue_bytes(std::min(budget_bytes / 16, 64 * kMiB)) {
+  shares.margin = kProgramBytes + budget_bytes / 100 * (100 - Headroom::kHighestCeiling);
+  shares.connections = budget_bytes / 8 + budget_bytes / 64;
+  shares.handshakes = 2 * kBytesOfAHandshake * shards * handshakes_max;
+  shares.small_requests = client_transfer_bytes + admin_transfer_bytes;
+  shares.object_caches =
+      shards * (service.object_cache_bytes + service.vclock_cache_entries * ObjectCache::kEntryBytes);
+  shares.block_cache = store.block_cache_bytes;
+  shares.write_buffers = kWriteBuffersMax * store.write_buffer_bytes;
+  shares.compactions = kLevel0TablesMax * store.bytes_of_a_merged_table();
+  shares.site_queues = 2 * service.site_queue_bytes_max;
+  uint64_t others = 0;
+  for (const MemoryShareName& share : kMemoryShareNames) others += shares.*share.bytes;
+  shares.values = budget_bytes - std::min(others, budget_bytes);
 }
-
-// All that an idle node leaves: such steps are rare, and a lower limit would refuse what the node can do.
-size_t MemoryForRedisSteps(const NodeConfig& config) {
-  constexpr uint64_t kOfAnIdleNode = 32u << 20;
-  const uint64_t budget = MemoryBudget(config);
-  return budget - std::min(kOfAnIdleNode, budget / 2);
-}
-
-size_t MemoryForTransfers(const NodeConfig& config) { return std::max<size_t>(MemoryBudget(config) / 16, 4u << 20); }
-
-// Apart from that of clients, since a probe that fails gets the node restarted.
-size_t MemoryForAdminTransfers(const NodeConfig& config) { return MemoryForTransfers(config) / 4; }
-
-size_t HeaderFieldsMax(const NodeConfig& config) { return std::clamp<size_t>(MemoryBudget(config) >> 18, 256, 16384); }
-
-size_t ClientConnectionsMax(const NodeConfig& config, bool tls) {
-  return std::max<size_t>(MemoryBudget(config) / 8 / BytesOfAConnection(tls), 64);
-}
-
-size_t AdminConnectionsMax(const NodeConfig& config, bool tls) { return ClientConnectionsMax(config, tls) / 8; }
-
-// A handshake takes up to 256 KiB.
-size_t HandshakesMax(const NodeConfig& config, size_t shards) {
-  return std::clamp<size_t>((MemoryBudget(config) / 32 / shards) >> 18, 16, 1024);
-}
-
-size_t MemoryForArrivingFrames(const NodeConfig& config) { return MemoryBudget(config) / 8; }
-
-size_t MemoryForAQueue(const NodeConfig& config) {
-  return std::clamp<size_t>(MemoryBudget(config) / 16, 16u << 20, 64u << 20);
-}
-
-// Writes skip the read of the object if the key's version vector is cached.
-size_t VclockCacheEntries(const NodeConfig& config, size_t shards) {
-  constexpr size_t kMost = 1u << 20;
-  const size_t standard = ServiceConfig().vclock_cache_entries;
-  if (config.service.vclock_cache_entries != standard) return config.service.vclock_cache_entries;
-  return std::clamp(std::bit_floor(MemoryBudget(config) / 32 / shards / ObjectCache::kEntryBytes), standard, kMost);
-}
-
-// As much as RocksDB's cache of blocks, which also holds what is read rarely.
-size_t ObjectCacheBytes(const NodeConfig& config, size_t shards) { return MemoryBudget(config) / 16 / shards; }
 
 }  // namespace dynamo

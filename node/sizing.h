@@ -1,36 +1,74 @@
-// Defaults that depend on the host: number of shards, memory for caches and buffers.
+// Divides the memory budget among all that need memory, and derives the limits that follow from it.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
+#include "node/adapter/rocksdb/rocksdb_options.h"
 #include "node/config.h"
 
 namespace dynamo {
 
-uint32_t ShardCount(const NodeConfig& config);
+// A lower setting counts as this.
+inline constexpr uint64_t kMemoryBudgetMin = 128u << 20;
+inline constexpr uint64_t kBytesOfAHandshake = 256u << 10;
 
-// Memory that all caches and buffers are sized for.
+uint32_t ShardCount(const NodeConfig& config);
 uint64_t MemoryBudget(const NodeConfig& config);
-// Limit for all large request bodies together, and the same again for responses.
-size_t MemoryForBodies(const NodeConfig& config);
-// Limit for the Redis commands of one key that run together, and for the keys of all commands that have many.
-size_t MemoryForRedisSteps(const NodeConfig& config);
-// For TLS handshakes, long headers and requests of up to 64 KiB: Connection::AwaitMemory.
-size_t MemoryForTransfers(const NodeConfig& config);
-size_t MemoryForAdminTransfers(const NodeConfig& config);
-size_t HeaderFieldsMax(const NodeConfig& config);
-// The connections of all client APIs together, and those of the admin port.
-size_t ClientConnectionsMax(const NodeConfig& config, bool tls);
-size_t AdminConnectionsMax(const NodeConfig& config, bool tls);
-// The unfinished handshakes of each shard at the peer port, and as many at the site port.
-size_t HandshakesMax(const NodeConfig& config, size_t shards);
-// For the long messages that are arriving at the peer port, and the same again at the site port.
-size_t MemoryForArrivingFrames(const NodeConfig& config);
-// For the calls that one shard has queued for one node, and the same again for its answers.
-size_t MemoryForAQueue(const NodeConfig& config);
-// Entries of the object cache of each shard, and the memory for whole objects in it.
-size_t VclockCacheEntries(const NodeConfig& config, size_t shards);
-size_t ObjectCacheBytes(const NodeConfig& config, size_t shards);
+
+// In bytes, for the whole node. The shares add up to the budget.
+struct MemoryShares {
+  uint64_t margin = 0, connections = 0, handshakes = 0, small_requests = 0, object_caches = 0, block_cache = 0,
+           write_buffers = 0, compactions = 0, site_queues = 0;
+  // The rest. Headroom adds what the other shares leave unused.
+  uint64_t values = 0;
+};
+struct MemoryShareName {
+  uint64_t MemoryShares::* bytes;
+  std::string_view label;  // Of the metrics.
+  std::string_view text;   // Of the manual.
+};
+inline constexpr std::array<MemoryShareName, 10> kMemoryShareNames{{
+    {&MemoryShares::margin, "margin", "The program, the allocator and the kernel's sockets"},
+    {&MemoryShares::connections, "connections", "The connections of clients and of the admin port, with their TLS"},
+    {&MemoryShares::handshakes, "handshakes", "Unfinished handshakes at the peer port and the site port"},
+    {&MemoryShares::small_requests, "small_requests",
+     "Clients' TLS handshakes, long headers, and requests of 4 KiB to 64 KiB"},
+    {&MemoryShares::object_caches, "object_caches", "The shards' caches of objects and version vectors"},
+    {&MemoryShares::block_cache, "block_cache", "RocksDB's block cache"},
+    {&MemoryShares::write_buffers, "write_buffers", "RocksDB's write buffers"},
+    {&MemoryShares::compactions, "compactions", "The blocks and buffers of a compaction"},
+    {&MemoryShares::site_queues, "site_queues",
+     "The writes that wait for another site, and the hashes for comparisons"},
+    {&MemoryShares::values, "values", "Larger requests, answers, messages of peers and sites, and background work"},
+}};
+
+// What one node, with or without TLS, makes of its budget.
+struct Sizing {
+  struct Tls {
+    bool clients = false, admins = false;
+  };
+  Sizing(const NodeConfig& config, Tls tls);
+
+  uint64_t budget_bytes;
+  uint32_t shards;
+  StoreMemory store;
+  MemoryShares shares;
+  // The settings of the service, as the budget lowers or raises them.
+  ServiceConfig service;
+
+  // The parts of `connections`, `handshakes` and `small_requests`.
+  size_t bytes_of_a_client = 0, clients_max = 0, bytes_of_an_admin = 0, admins_max = 0;
+  size_t handshakes_max = 0;  // For each shard and port.
+  size_t client_transfer_bytes = 0, admin_transfer_bytes = 0;
+  size_t header_fields_max = 0;
+
+  // The most that one kind of work has of `values`, without copies, so that it leaves some to the others.
+  size_t body_bytes = 0;            // Of requests, and as many of responses.
+  size_t arriving_frame_bytes = 0;  // At the peer port, and a quarter as many at the site port.
+  size_t queue_bytes = 0;           // Of one shard's calls to one node, and as many of its answers.
+};
 
 }  // namespace dynamo

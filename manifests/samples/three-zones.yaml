@@ -13,4 +13,4 @@ spec:
   pod:
     resources:
       requests: {cpu: 100m, memory: 256Mi}
-      limits: {memory: 256Mi}
+      limits: {memory: 1Gi}  # The memory budget. Values of 50 MiB need 1Gi.

@@ -18,8 +18,8 @@ using SharedBytes = std::shared_ptr<const Bytes>;
 // Called once, or never if the shard is killed first. Errors:
 //  kUnavailable  the request was certainly not processed: unknown address, connection refused, not sent, or
 //                another node has that address;
-//  kTimeout      no answer by the deadline, or the connection broke after the request was sent: it may have
-//                been processed.
+//  kTimeout      no answer by the deadline, no memory for it, or the connection broke after the request was sent:
+//                it may have been processed.
 using ReplyCallback = std::function<void(Result<Bytes>)>;
 
 // Answers an incoming request, at most once, at any later time, on the shard that received it. Without an answer

@@ -17,9 +17,11 @@ Bytes Compressed(std::string_view plain) {
   return packed;
 }
 
+uint64_t DecompressedSize(std::string_view packed) { return ZSTD_getFrameContentSize(packed.data(), packed.size()); }
+
 Result<Bytes> Decompressed(std::string_view packed, size_t bytes_max) {
   // zstd stores at most 128 KiB in 4 bytes. Its errors are greater than any size.
-  const uint64_t size = ZSTD_getFrameContentSize(packed.data(), packed.size());
+  const uint64_t size = DecompressedSize(packed);
   if (size > std::min(bytes_max, packed.size() << 15)) {
     return Fail(Errc::kCorrupt, "damaged: its uncompressed size is impossible");
   }

@@ -348,6 +348,13 @@ void NodeService::CloseSiteQueues(ShardIndex shard, std::function<void()> done) 
   state_->envs[shard].scope->Spawn(CallAfter(state_->shards[shard]->sites().Stop(), std::move(done)));
 }
 
+NodeService::ShardBytes NodeService::BytesOf(ShardIndex shard) {
+  Shard& of = *state_->shards[shard];
+  ShardBytes bytes{of.context().store.cache().bytes()};
+  for (const auto& [site, sender] : of.sites().senders) bytes.site_queues += sender.queued_bytes();
+  return bytes;
+}
+
 SiteHandler& NodeService::sites() { return state_->contacts; }
 
 AdminHandler& NodeService::admin() { return state_->admin; }

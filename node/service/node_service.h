@@ -48,6 +48,11 @@ class NodeService {
   void HandOver(ShardIndex shard, std::function<void()> done);
   // Likewise, after the last request. Calls `done` once other sites have its writes, or after a short time.
   void CloseSiteQueues(ShardIndex shard, std::function<void()> done);
+  // Call on the shard's thread.
+  struct ShardBytes {
+    size_t object_cache = 0, site_queues = 0;
+  };
+  ShardBytes BytesOf(ShardIndex shard);
   // Call on shard 0, like the functions below.
   AdminHandler& admin();
   BackupHandler& backups();

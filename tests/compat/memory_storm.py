@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Checks that no client gets a node killed for memory.
 
-Each of three nodes runs in a cgroup whose limit is its budget. For ten seconds at a time, the seed draws some of the worst clients that
-the ports allow, and an event beside them. Afterwards each node must start again on its data, and a client with small requests must
-have had 99 % of them answered. Needs root.
+Three nodes, a fourth one that joins, and the node of another site each run in a cgroup whose limit is their budget. For ten seconds at a
+time, the seed draws some of the worst clients that the ports allow, and an event beside them. Each kind of client must be served at
+times, the backups and the join must end, the last guard must never act, and a client with small requests must have 99 % of them
+answered. Afterwards each node must start again on its data. Needs root.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import collections
 import concurrent.futures
 import contextlib
 import http.client
+import itertools
 import os
 import pathlib
 import random
@@ -23,15 +25,20 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from harness.cgroups import Cgroup, confined, default_parent
 from harness.dynamodb_client import WITH_DYNAMODB, TableClient
-from harness.nodes import ADMIN_PORT, HTTP_PORT, WITH_REDIS, Cluster, wait_until
-from memory_loads import LOADS, TABLE, Round
+from harness.nodes import ADMIN_PORT, HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
+from memory_loads import LOADS, TABLE, Load, Round
 
 ADDRESSES = [f"127.0.79.{number}" for number in range(1, 4)]
+JOINING, OTHER_SITE, SITE_PORT = "127.0.79.4", "127.0.79.11", 8100
 PHASE_SECONDS, SAMPLE_SECONDS = 10, 0.05
+
+
+def without_numbers(error: str) -> str:
+    return re.sub(r"(?<=\D)\d+", "N", error.strip())[:160]
 
 
 class SmallClient:
@@ -52,51 +59,111 @@ class SmallClient:
                 answer = self._connection.getresponse()
                 text = answer.read().decode()
                 if answer.status >= 500:
-                    self.failures[re.sub(r"\d+", "N", text.strip())] += 1
+                    self.failures[without_numbers(text)] += 1
             except (OSError, http.client.HTTPException) as error:
                 self.failures[repr(error)] += 1
                 self._connection.close()
 
 
-def keep_running(load: Callable[[Round], None], seed: int, largest: bytes, ended: threading.Event) -> None:
-    rng = random.Random(seed)
-    while not ended.is_set():
-        with contextlib.suppress(OSError, http.client.HTTPException):
-            load(Round(rng.choice(ADDRESSES), rng, largest, ended))
+class Storm(contextlib.ExitStack):
+    def __init__(self, binaries: pathlib.Path, budget: int, rng: random.Random) -> None:
+        super().__init__()
+        self.served: collections.Counter[str] = collections.Counter()
+        self.refusals: collections.Counter[str] = collections.Counter()
+        self._budget, self._rng = budget, rng
+        self._largest = rng.randbytes(min(50 << 20, (budget - (64 << 20)) // 19))
+        self._folder = self.enter_context(tempfile.TemporaryDirectory(prefix="dynamo-storm-"))
+        self._cgroups: list[Cgroup] = []
+        self._background = concurrent.futures.ThreadPoolExecutor(2)
+        self._backups: list[concurrent.futures.Future[str]] = []
+        self._join: concurrent.futures.Future[str] | None = None
+        options = (*WITH_REDIS, *WITH_DYNAMODB, "--memory-budget-bytes", str(budget), "--tls-site-folder")
+        self.cluster = Cluster(binaries, ADDRESSES, 16, (*options, f"{self._folder}/east"))
+        self._site = Cluster(binaries, [OTHER_SITE], 16, (*options, f"{self._folder}/west"))
 
+    def start(self) -> None:
+        for name, cluster in (("east", self.cluster), ("west", self._site)):
+            cluster.ctl("site", "certificates", name, "--folder", self._folder).check_returncode()
+            for node in cluster.nodes:
+                self._confine(node)
+        self.enter_context(self.cluster).administer("site", "add", "west", f"{OTHER_SITE}:{SITE_PORT}")
+        self._site.ring_options = ["--like", f"{ADDRESSES[0]}:{SITE_PORT}"]
+        self.enter_context(self._site).administer("site", "add", "east", f"{ADDRESSES[0]}:{SITE_PORT}")
+        for cluster in (self.cluster, self._site):
+            cluster.administer("type", "create", "lww", "--policy", "lww")
+            cluster.administer("type", "share", "lww", "--sites", "east,west")
+        self.cluster.administer("type", "create", "consistent", "--policy", "consistent")
+        TableClient(ADDRESSES[0]).create_table(TABLE, k="S")
 
-def calm(_: Cluster, __: threading.Event) -> None:
-    pass
+    def _confine(self, node: Node) -> None:
+        self._cgroups.append(self.enter_context(confined(node, default_parent(), self._budget)))
 
+    @property
+    def nodes(self) -> list[Node]:
+        return [*self.cluster.nodes, *self._site.nodes]
 
-def silent_owner(cluster: Cluster, ended: threading.Event) -> None:
-    os.kill(cluster.nodes[2].pid, signal.SIGSTOP)
-    ended.wait(PHASE_SECONDS / 2)
-    os.kill(cluster.nodes[2].pid, signal.SIGCONT)
+    def calm(self) -> None:
+        pass
 
+    def silent_owner(self) -> None:
+        os.kill(self.cluster.nodes[2].pid, signal.SIGSTOP)
+        time.sleep(PHASE_SECONDS / 2)
+        os.kill(self.cluster.nodes[2].pid, signal.SIGCONT)
 
-def backup(cluster: Cluster, _: threading.Event) -> None:
-    with tempfile.TemporaryDirectory(prefix="dynamo-storm-") as folder:
-        cluster.ctl("backup", "create", f"file://{folder}", "--admin", f"{ADDRESSES[0]}:{ADMIN_PORT}")
+    def backup(self) -> None:
+        if all(backup.done() for backup in self._backups):
+            self._backups.append(self._background.submit(self.cluster.administer, "backup", "create", f"file://{self._folder}"))
 
+    def join(self) -> None:
+        if self._join is None:
+            self.cluster.add_node(JOINING, before_start=self._confine)
+            self._join = self._background.submit(self.cluster.administer, "cluster", "join", f"node-{JOINING}", "--wait")
 
-def run_phase(cluster: Cluster, cgroups: list[Cgroup], rng: random.Random, loads: list[Callable[[Round], None]], largest: bytes) -> None:
-    event, ended = rng.choice((calm, silent_owner, backup)), threading.Event()
-    with concurrent.futures.ThreadPoolExecutor(64) as pool:
-        running = [pool.submit(keep_running, load, rng.getrandbits(32), largest, ended) for load in loads for _ in range(LOADS[load])]
-        running.append(pool.submit(event, cluster, ended))
-        until = time.monotonic() + PHASE_SECONDS
-        for cgroup in cgroups:
+    def events(self) -> Iterator[Callable[[], None]]:
+        while True:
+            yield from self._rng.sample((self.calm, self.silent_owner, self.backup, self.join), 4)
+
+    def _keep_running(self, load: Load, seed: int, ended: threading.Event) -> None:
+        rng = random.Random(seed)
+        while not ended.is_set():
+            try:
+                refusal = load(Round(rng.choice([*ADDRESSES, *ADDRESSES, OTHER_SITE]), rng, self._largest, ended))
+            except (OSError, http.client.HTTPException) as error:
+                refusal = repr(error)
+            self.served[load.__name__] += not refusal
+            if refusal:
+                self.refusals[f"{load.__name__}: {without_numbers(refusal)}"] += 1
+
+    def run_phase(self, loads: list[Load], event: Callable[[], None]) -> None:
+        ended, until = threading.Event(), time.monotonic() + PHASE_SECONDS
+        for cgroup in self._cgroups:
             cgroup.peak_anonymous = 0
-        while concurrent.futures.wait(running, SAMPLE_SECONDS).not_done:
-            for cgroup in cgroups:
-                cgroup.sample()
-            if time.monotonic() > until:
-                ended.set()
-        for one in running:
-            one.result()
-    peaks = ", ".join("KILLED" if cgroup.has_killed() else str(cgroup.peak_anonymous >> 20) for cgroup in cgroups)
-    print(f"{', '.join(load.__name__ for load in loads)}; {event.__name__}: peaks in MiB {peaks}", flush=True)
+        self.served.update({load.__name__: 0 for load in loads})
+        with concurrent.futures.ThreadPoolExecutor(64) as pool:
+            running = [pool.submit(self._keep_running, load, self._rng.getrandbits(32), ended) for load in loads for _ in range(LOADS[load])]
+            running.append(pool.submit(event))
+            while concurrent.futures.wait(running, SAMPLE_SECONDS).not_done:
+                for cgroup in self._cgroups:
+                    cgroup.sample()
+                if time.monotonic() > until:
+                    ended.set()
+            for one in running:
+                one.result()
+        peaks = ", ".join("KILLED" if cgroup.has_killed() else str(cgroup.peak_anonymous >> 20) for cgroup in self._cgroups)
+        print(f"{', '.join(load.__name__ for load in loads)}; {event.__name__}: peaks in MiB {peaks}", flush=True)
+        for node in self.nodes:
+            node.check_alive()
+
+    def await_background_work(self) -> str:
+        for work in (*self._backups, *filter(None, [self._join])):
+            work.result(timeout=900)
+        return f"{len(self._backups)} backups and {int(self._join is not None)} join ended"
+
+    def restart(self) -> None:
+        for node in self.nodes:
+            node.kill()
+            node.start()
+        wait_until(lambda: all(node.is_ready() for node in self.nodes))
 
 
 def main() -> int:
@@ -112,34 +179,26 @@ def main() -> int:
     if os.geteuid() != 0:
         os.execvp("sudo", ["sudo", sys.executable, "-B", *sys.argv])
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    rng, budget = random.Random(arguments.seed), arguments.budget_mib << 20
-    largest = rng.randbytes(min(50 << 20, budget // 20))
-    cluster = Cluster(arguments.binaries.resolve(), ADDRESSES, 16, (*WITH_REDIS, *WITH_DYNAMODB, "--memory-budget-bytes", str(budget)))
-    with contextlib.ExitStack() as stack:
-        cgroups = [stack.enter_context(confined(node, default_parent(), budget)) for node in cluster.nodes]
-        stack.enter_context(cluster)
-        for policy in ("lww", "consistent"):
-            cluster.administer("type", "create", policy, "--policy", policy)
-        TableClient(ADDRESSES[0]).create_table(TABLE, k="S")
+    rng = random.Random(arguments.seed)
+    with Storm(arguments.binaries.resolve(), arguments.budget_mib << 20, rng) as storm:
+        storm.start()
         small, ended = SmallClient(ADDRESSES[0]), threading.Event()
         (sending := threading.Thread(target=small.run, args=(ended,), daemon=True)).start()
-        for _ in range(arguments.seconds // PHASE_SECONDS):
-            drawn = rng.sample(arguments.loads, min(arguments.at_once, len(arguments.loads)))
-            run_phase(cluster, cgroups, rng, [names[name] for name in drawn], largest)
-            for node in cluster.nodes:
-                node.check_alive()
+        for event in itertools.islice(storm.events(), arguments.seconds // PHASE_SECONDS):
+            storm.run_phase([names[name] for name in rng.sample(arguments.loads, min(arguments.at_once, len(arguments.loads)))], event)
         ended.set()
         sending.join()
-        guarded = sum(node.metric("dynamo_memory_guard_total") for node in cluster.nodes)
-        for node in cluster.nodes:
-            node.kill()
-            node.start()
-        wait_until(lambda: all(node.is_ready() for node in cluster.nodes))
-    for failure, count in small.failures.most_common(5):
-        print(f"{count:5} small requests: {failure}")
+        for refusal, count in storm.refusals.most_common(15):
+            print(f"{count:5} {refusal}")
+        for failure, count in small.failures.most_common(5):
+            print(f"{count:5} small requests: {failure}")
+        print("rounds served:", ", ".join(f"{count} {name}" for name, count in storm.served.items()), flush=True)
+        print(storm.await_background_work())
+        guarded = sum(node.metric("dynamo_memory_guard_total") for node in storm.nodes)
+        storm.restart()
     answered = small.sent - sum(small.failures.values())
     print(f"no node was killed, and each starts again; the guard acted {guarded:.0f} times; {answered} of {small.sent} small requests answered")
-    return 0 if answered >= 0.99 * small.sent else 1
+    return 0 if answered >= 0.99 * small.sent and guarded == 0 and all(storm.served.values()) else 1
 
 
 if __name__ == "__main__":

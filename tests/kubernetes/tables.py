@@ -23,12 +23,13 @@ print(table.query(KeyConditionExpression=Key("id").eq("ann"))["Items"][0]["artic
 CONFIG = {"dynamodb-port": 8000}
 
 
-def run_pod(kube: Kubernetes, secret: str) -> str:
+def run_program(kube: Kubernetes, name: str, program: str, secrets: tuple[str, ...] = ()) -> str:
+    """Runs Python in a pod, and returns what it printed."""
     container = {
         "name": "app",
         "image": "localhost/app:1",
-        "command": ["python3", "-c", PROGRAM],
-        "envFrom": [{"secretRef": {"name": secret}}],
+        "command": ["python3", "-c", program],
+        "envFrom": [{"secretRef": {"name": secret}} for secret in secrets],
         "env": [{"name": "AWS_EC2_METADATA_DISABLED", "value": "true"}],
         "securityContext": {
             "runAsNonRoot": True,
@@ -39,10 +40,14 @@ def run_pod(kube: Kubernetes, secret: str) -> str:
         },
     }
     kube.apply(
-        json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": secret}, "spec": {"restartPolicy": "Never", "containers": [container]}})
+        json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {"restartPolicy": "Never", "containers": [container]}})
     )
-    wait_for("the pod to end", 180, lambda: kube.get("pods", secret)["status"]["phase"] in ("Succeeded", "Failed"))
-    printed = kube.kubectl("logs", secret).strip()
+    wait_for("the pod to end", 180, lambda: kube.get("pods", name)["status"]["phase"] in ("Succeeded", "Failed"))
+    return kube.kubectl("logs", name).strip()
+
+
+def run_pod(kube: Kubernetes, secret: str) -> str:
+    printed = run_program(kube, secret, PROGRAM, (secret,))
     if not printed.startswith("milk from"):
         raise Failed(f"the pod printed {printed}")
     return printed

@@ -48,6 +48,17 @@ StoreMetrics::StoreMetrics(Metrics* metrics, RocksdbStore* store)
       index_bytes_(
           &metrics->gauge("dynamo_storage_index_bytes", "Memory that the indexes and filters of all tables need")) {}
 
+uint64_t StoreMetrics::WriteBufferBytes() const {
+  return static_cast<uint64_t>(SumOf(*store_, rocksdb::DB::Properties::kSizeAllMemTables));
+}
+
+uint64_t StoreMetrics::CompactionBytes() const {
+  uint64_t running = 0;
+  store_->db().GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &running);
+  const auto tables = static_cast<uint64_t>(level0_files_->value());
+  return running == 0 ? 0 : (running + tables) * store_->settings().memory.bytes_of_a_merged_table();
+}
+
 void StoreMetrics::Refresh() {
   using Properties = rocksdb::DB::Properties;
   writes_stopped_->Set(store_->HoldsWriters() ? 1 : 0);

@@ -12,6 +12,10 @@ class StoreMetrics {
   StoreMetrics(Metrics* metrics, RocksdbStore* store);
   void Refresh();
 
+  // The memory of the write buffers, and an estimate of that of running compactions.
+  uint64_t WriteBufferBytes() const;
+  uint64_t CompactionBytes() const;
+
  private:
   RocksdbStore* store_;
   Gauge* writes_stopped_;

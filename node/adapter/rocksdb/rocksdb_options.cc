@@ -114,7 +114,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, uint64_t w
   options.level0_file_num_compaction_trigger = 8;
   // Compactions run at idle priority, so writers are stopped late. They are never slowed down, because that would
   // make shard threads sleep; when writers are stopped, the storage is notified and queues the writes.
-  options.level0_stop_writes_trigger = 48;
+  options.level0_stop_writes_trigger = kLevel0TablesMax;
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger;
   options.soft_pending_compaction_bytes_limit = options.hard_pending_compaction_bytes_limit;
   options.level_compaction_dynamic_level_bytes = true;
@@ -128,9 +128,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, uint64_t w
 
 StoreMemory StoreMemory::FitInto(uint64_t budget_bytes) {
   StoreMemory memory;
-  memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 16, 2 * kMiB, memory.write_buffer_bytes);
-  // A quarter in all. The rest is left for the shards' caches of objects, connections and the kernel's
-  // page cache, which also counts towards the container's limit.
+  memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 32, 2 * kMiB, memory.write_buffer_bytes);
+
   memory.block_cache_bytes = std::clamp<uint64_t>(budget_bytes / 16, 4 * kMiB, 16384 * kMiB);
   memory.index_bytes_max = budget_bytes / 16 * 3;
   memory.blob_bytes_min = std::clamp<uint64_t>(budget_bytes / 2048, 64 << 10, memory.blob_bytes_min);

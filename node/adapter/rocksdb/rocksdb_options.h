@@ -20,11 +20,13 @@ struct StoreMemory {
   uint64_t blob_bytes_min = 512 << 10;
   uint64_t readahead_bytes = 512 << 10;  // Of the buffer; 0: only the kernel reads ahead.
 
+  uint64_t bytes_of_a_merged_table() const { return blob_bytes_min + readahead_bytes; }
+
   // Derives the sizes from `budget_bytes`, the memory limit of the whole process.
   static StoreMemory FitInto(uint64_t budget_bytes);
 };
 
-constexpr int kWriteBuffersMax = 3;
+constexpr int kWriteBuffersMax = 3, kLevel0TablesMax = 48;
 
 // RocksDB's "default", which has names and the elements of large sets, so that earlier releases can open the store;
 // then the others in the order of ColumnFamily (env/storage.h).

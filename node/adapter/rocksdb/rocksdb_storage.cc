@@ -5,12 +5,14 @@
 #include <rocksdb/snapshot.h>
 
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
 #include <span>
 #include <utility>
 
 #include "common/base/check.h"
 #include "node/adapter/host/allocator.h"
 #include "node/adapter/loop/asio_clock.h"
+#include "node/adapter/rocksdb/rocksdb_read_memory.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 #include "node/adapter/rocksdb/rocksdb_tables.h"
 #include "node/env/space_need.h"
@@ -30,6 +32,7 @@ bool IsLargeValue(const FoundValue& found) { return BytesOfAnswer(found) > kRead
 
 size_t BytesOfAnswer(const Result<std::vector<FoundValue>>& all) {
   size_t bytes = 0;
+  if (!all) return 0;
   for (const FoundValue& found : *all) bytes += BytesOfAnswer(found);
   return bytes;
 }
@@ -52,7 +55,7 @@ Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* 
 
 FoundValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb::Status& status,
                         const rocksdb::Slice& value) {
-  if (status.ok()) return value.ToString();
+  if (status.ok()) return ReadMemory::MayKeep(value.size()) ? value.ToString() : Bytes();
   if (status.IsNotFound()) return std::nullopt;
   return Fail(ReadError(store, status, "read ", family));
 }
@@ -185,6 +188,8 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   for (range.backward ? at->SeekToLast() : at->Seek(begin); at->Valid(); range.backward ? at->Prev() : at->Next()) {
     rocksdb::Slice key = at->key();
     key.remove_prefix(prefix_bytes);
+    const size_t records = range.family == ColumnFamily::kElements ? found.size() : 0;
+    if (!ReadMemory::MayKeep(bytes + key.size() + at->value().size(), records)) break;
     found.push_back({key.ToString(), at->value().ToString()});
     bytes += found.back().key.size() + found.back().value.size();
     if (found.size() >= range.max_items || bytes >= range.max_bytes) break;
@@ -216,6 +221,11 @@ Result<std::vector<KeyValue>> ScanAndReport(RocksdbStore& store, const ScanRange
   const Bytes prefix(range.family == ColumnFamily::kNames ? kNamesPrefix : "");
   store.compactor().OnSlowScan({store.family(range.family), prefix + begin, prefix + end}, took);
   return found;
+}
+
+// Requests scan the records and the hints of a key.
+Headroom::Rank RankOfScans(ColumnFamily family) {
+  return family == ColumnFamily::kObjects ? Headroom::Rank::kScans : Headroom::Rank::kReads;
 }
 
 // A batch keeps its memory when it is cleared, and doubles it when it grows.
@@ -254,7 +264,15 @@ std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Byte
   TableReadLimit limit({.may_wait = false,
                         .block_bytes_max = kSmallReadBytes,
                         .bytes_max = bytes_max - std::min(read_bytes_, bytes_max)});
+  Headroom::Promise promise;
+  const ReadMemory memory(&store_->settings().headroom, Headroom::Rank::kReads, store_->settings().value_bytes_max,
+                          &promise);
   std::optional<FoundValue> found = Lookup(*store_, family, key, limit);
+  if (memory.refusal()) {
+    refused_.emplace(HashOfKey(family, key), TableReadLimit::Refusal::kLargeBlock);
+    return std::nullopt;
+  }
+  if (found && IsLargeValue(*found)) promises_.push_back(std::move(promise));
   // A small block may hold a large value that compresses well.
   if (limit.bytes() != 0) read_bytes_ += std::max(limit.bytes(), found ? BytesOfAnswer(*found) : 0);
   if (limit.bytes() != 0 && found && IsLargeValue(*found)) lane_of_misses_ = Lane::kLargeValues;
@@ -281,6 +299,38 @@ Async<Result<T>> RocksdbStorage::OnReaders(Read read, Lane lane) {
   co_return std::move(*answer);
 }
 
+template <class T, class Read>
+Async<Result<T>> RocksdbStorage::ReadInMemory(Read read, Headroom::Rank rank, Lane lane) {
+  // No client waits for a scan, and a backup fails with it.
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(rank == Headroom::Rank::kScans ? 120 : 5);
+  // A refused read may have done much work.
+  constexpr std::chrono::milliseconds kPauseMax{200};
+  const auto shared = std::make_shared<std::pair<Read, Headroom::Promise>>(std::move(read), Headroom::Promise());
+  for (auto pause = Headroom::kAskAgainAfter;; pause = std::min(2 * pause, kPauseMax)) {
+    Result<T> answer = co_await OnReaders<T>(
+        [shared, rank](RocksdbStore& store) {
+          const ReadMemory memory(&store.settings().headroom, rank, store.settings().value_bytes_max, &shared->second);
+          Result<T> found = shared->first(store);
+          return memory.refusal() ? Result<T>(Fail(*memory.refusal())) : std::move(found);
+        },
+        lane);
+    promises_.push_back(std::move(shared->second));
+    if (answer || answer.error().code != Errc::kOverloaded || std::chrono::steady_clock::now() >= until)
+      co_return answer;
+    co_await Pause(pause);
+  }
+}
+
+Async<> RocksdbStorage::Pause(std::chrono::milliseconds time) {
+  co_await scope_->Suspend([&](Scope::Ticket ticket) {
+    mailbox_->KeepLoopAliveUntilPost();
+    const auto timer = std::make_shared<asio::steady_timer>(store_->readers(), time);
+    timer->async_wait([this, ticket, timer, mailbox = mailbox_](const boost::system::error_code& /*error*/) {
+      mailbox->Post([this, ticket] { scope_->Resume(ticket); });
+    });
+  });
+}
+
 Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
   FoundValue small = co_await GetSmall(family, key);
   if (small || small.error().code != Errc::kTooLarge) co_return small;
@@ -296,7 +346,7 @@ Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
     TableReadLimit none({});
     return *Lookup(store, family, key, none);
   };
-  FoundValue large = co_await OnReaders<std::optional<Bytes>>(read, Lane::kLargeValues);
+  FoundValue large = co_await ReadInMemory<std::optional<Bytes>>(read, Headroom::Rank::kReads, Lane::kLargeValues);
   --large_reads_;
   co_return large;
 }
@@ -333,19 +383,22 @@ Async<> RocksdbStorage::ReadTogether(std::shared_ptr<Misses> misses) {
 }
 
 Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
-  Result<std::vector<FoundValue>> found =
-      co_await OnReaders<std::vector<FoundValue>>([family, keys = std::move(keys), max_bytes](RocksdbStore& store) {
+  Result<std::vector<FoundValue>> found = co_await ReadInMemory<std::vector<FoundValue>>(
+      [family, keys = std::move(keys), max_bytes](RocksdbStore& store) {
         return LookUpMany(store, family, keys, max_bytes);
-      });
-  co_return *std::move(found);
+      },
+      Headroom::Rank::kReads);
+  co_return found ? *std::move(found) : std::vector<FoundValue>{Fail(std::move(found.error()))};
 }
 
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                                           size_t max_bytes) {
   ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes};
-  co_return co_await OnReaders<std::vector<KeyValue>>([range = std::move(range)](RocksdbStore& store) {
-    return range.family == ColumnFamily::kElements ? ScanAndReport(store, range) : ScanNow(store, range);
-  });
+  co_return co_await ReadInMemory<std::vector<KeyValue>>(
+      [range = std::move(range)](RocksdbStore& store) {
+        return range.family == ColumnFamily::kElements ? ScanAndReport(store, range) : ScanNow(store, range);
+      },
+      RankOfScans(family));
 }
 
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::ScanNames(NamesScan scan) {
@@ -364,8 +417,8 @@ class RocksdbStorage::Snapshot final : public StorageScanner {
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override {
     ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes, snapshot_};
-    return storage_->OnReaders<std::vector<KeyValue>>(
-        [range = std::move(range)](RocksdbStore& store) { return ScanNow(store, range); });
+    return storage_->ReadInMemory<std::vector<KeyValue>>(
+        [range = std::move(range)](RocksdbStore& store) { return ScanNow(store, range); }, RankOfScans(family));
   }
 
  private:
@@ -473,6 +526,7 @@ bool RocksdbStorage::Commit() {
   read_bytes_ = 0;
   refused_.clear();
   const bool wrote = WritePending();
+  promises_.clear();
   StartSync();
   return wrote;
 }

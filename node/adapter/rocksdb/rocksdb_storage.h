@@ -68,6 +68,10 @@ class RocksdbStorage final : public Storage {
 
   template <class T, class Read>
   Async<Result<T>> OnReaders(Read read, Lane lane = Lane::kAny);
+  // The same, and repeats the read while the node lacks the memory for what it finds.
+  template <class T, class Read>
+  Async<Result<T>> ReadInMemory(Read read, Headroom::Rank rank, Lane lane = Lane::kAny);
+  Async<> Pause(std::chrono::milliseconds time);
   Async<> ReadTogether(std::shared_ptr<Misses> misses);
   size_t HeldBytesMax(size_t write_bytes) const;
   bool HasSpaceFor(const WriteOps& ops) const;
@@ -89,7 +93,8 @@ class RocksdbStorage final : public Storage {
   // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
   size_t read_bytes_ = 0;
   std::map<Hash128, TableReadLimit::Refusal> refused_;
-  std::shared_ptr<Misses> misses_;  // nullptr: none wait for a reader.
+  std::vector<Headroom::Promise> promises_;  // For the copies of what was read.
+  std::shared_ptr<Misses> misses_;           // nullptr: none wait for a reader.
 
   rocksdb::WriteBatch operations_;
   size_t queued_with_large_write_ = 0;  // The size of the batch when the last one was added.

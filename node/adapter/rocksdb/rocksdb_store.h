@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/headroom.h"
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/result.h"
@@ -35,6 +36,8 @@ struct StoreSettings {
   int reader_threads = 4;                               // Number of concurrent disk reads.
   // What a shard reads from the page cache in one wake-up. The reader threads do the rest.
   size_t shard_read_bytes_max = 2u << 20;
+  Headroom headroom;                   // For large values that are read.
+  size_t value_bytes_max = 50u << 20;  // To which a blob is expected to decompress at most.
 };
 
 struct StoreSpace {

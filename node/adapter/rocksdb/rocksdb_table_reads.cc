@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "node/adapter/rocksdb/rocksdb_read_memory.h"
 
 namespace dynamo {
 namespace {
@@ -60,7 +61,11 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     *result = {scratch, 0};
     blob_file_of_thread = blob_file_;
     TableReadLimit* limit = limit_of_thread;
-    if (limit == nullptr) return ReadWaiting(offset, size, result, scratch);
+    const auto read_in_memory = [&] {
+      return ReadMemory::MayRead(size, blob_file_ != 0) ? ReadWaiting(offset, size, result, scratch)
+                                                        : rocksdb::IOStatus::Busy();
+    };
+    if (limit == nullptr) return read_in_memory();
     const auto refuse = [limit](Refusal why) {
       limit->refusal_ = why;
       return rocksdb::IOStatus::Busy();
@@ -72,7 +77,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     }
     if (size > limit->terms_.bytes_max - limit->bytes_) return refuse(Refusal::kNotNow);
     limit->bytes_ += size;
-    if (limit->terms_.may_wait) return ReadWaiting(offset, size, result, scratch);
+    if (limit->terms_.may_wait) return read_in_memory();
     // A read that waits finds out whether an error or a short read is real.
     const iovec buffer{scratch, size};
     if (std::cmp_not_equal(preadv2(descriptor_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT), size)) {

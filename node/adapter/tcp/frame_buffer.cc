@@ -5,11 +5,14 @@
 
 namespace dynamo {
 
+void FrameBuffer::Shrink() {
+  if (capacity_ > kMinimum && end_ - begin_ <= kMinimum / 2) Resize(kMinimum);
+}
+
 std::span<char> FrameBuffer::Space() {
+  Shrink();
   const size_t unread = end_ - begin_;
-  if (capacity_ > kMinimum && unread <= kMinimum / 2) {
-    Resize(kMinimum);  // Shrink after a large frame.
-  } else if (unread == capacity_) {
+  if (unread == capacity_) {
     Resize(std::clamp(2 * capacity_, kMinimum, long_frame_bytes_ > unread ? long_frame_bytes_ : SIZE_MAX));
   } else if (begin_ > 0 && (unread == 0 || capacity_ - end_ < capacity_ / 2)) {
     std::memmove(data_.get(), data_.get() + begin_, unread);
@@ -24,6 +27,7 @@ Result<std::optional<ParsedFrame>> FrameBuffer::Next() {
     if (const Status hello = TakeHello(); !hello) return Fail(hello.error());
     if (!version_) return std::nullopt;
   }
+  if (long_frame_bytes_ == 0) memory_.reset();
   Discard();
   const std::string_view unread = Unread();
   if (unread.size() < kFrameLengthBytes) return std::nullopt;
@@ -40,7 +44,7 @@ Result<std::optional<ParsedFrame>> FrameBuffer::Next() {
   }
   if (unread.size() < bytes) return std::nullopt;
   long_frame_bytes_ = 0;
-  memory_.reset();
+
   const auto frame = ParseFrame(unread.substr(kFrameLengthBytes, *length), spoken_);
   if (!frame) return Fail(frame.error());
   begin_ += bytes;

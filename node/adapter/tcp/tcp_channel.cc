@@ -30,7 +30,8 @@ TcpChannel::TcpChannel(Executor executor, Clock* clock, BlockingCalls* lookups, 
 void TcpChannel::Call(FrameHeader header, SharedBytes body, TimePoint deadline, ReplyCallback reply) {
   if (closed_) return;
   if (!connection_) Connect();
-  if (std::string why = Refusal(body->size()); !why.empty()) return FailLater(std::move(reply), std::move(why));
+  if (std::string why = Refusal(body->size()); !why.empty())
+    return FailLater(std::move(reply), {Errc::kUnavailable, std::move(why)});
 
   last_used_ = clock_->Now();
   header.timeout_ms = MillisecondsUntil(deadline, last_used_);
@@ -70,7 +71,8 @@ void TcpChannel::Connect() {
   }
 
   TcpConnection::Events events;
-  events.on_frame = [this](const ParsedFrame& frame) { OnFrame(frame); };
+  events.on_frame = [this](const FrameHeader& header, Bytes body) { OnFrame(header, std::move(body)); };
+  events.admit = [this](const FrameHeader& answer, size_t bytes) { return Admit(answer, bytes); };
   events.on_plaintext = [this] { ConnectInPlaintext(); };
   events.on_broken = [this](const Error& error) { Break(error); };
   connection_ = std::make_shared<TcpConnection>(PeerSocket(executor_), options_.connection, corked_, std::move(events));
@@ -121,22 +123,35 @@ void TcpChannel::OnConnected(const boost::system::error_code& error) {
   connection_->Open(TlsRole::kCaller);
 }
 
-void TcpChannel::OnFrame(const ParsedFrame& frame) {
-  if (frame.header.kind == FrameKind::kRequest) return;  // Requests arrive on the connection that the peer made.
-  if (frame.header.kind == FrameKind::kRefused && frame.header.call_id == kAllCalls)
-    return Break({Errc::kUnavailable, fmt::format("refused: {}", frame.body)}, false);
-  auto call = calls_.Take(frame.header.call_id);
+std::optional<FrameBuffer::Memory> TcpChannel::Admit(const FrameHeader& answer, size_t bytes) {
+  if (calls_.Find(answer.call_id) == nullptr) return std::nullopt;
+  const Headroom& headroom = options_.connection.headroom;
+  const Status fits = headroom.CheckEverFits(FrameBuffer::kCopies * bytes);
+  if (auto copies = fits ? headroom.TryPromise(Headroom::Rank::kMessages, FrameBuffer::kCopies * bytes) : std::nullopt)
+    return FrameBuffer::Memory{std::nullopt, *std::move(copies)};
+  OpenCall call = *calls_.Take(answer.call_id);
+  clock_->Cancel(call.timer);
+  const std::string why = fits ? "overload: too many large messages at once" : fits.error().message;
+  FailLater(std::move(call.reply), {Errc::kTimeout, fmt::format("no memory for the answer of {}: {}", address_, why)});
+  return std::nullopt;
+}
+
+void TcpChannel::OnFrame(const FrameHeader& header, Bytes body) {
+  if (header.kind == FrameKind::kRequest) return;  // Requests arrive on the connection that the peer made.
+  if (header.kind == FrameKind::kRefused && header.call_id == kAllCalls)
+    return Break({Errc::kUnavailable, fmt::format("refused: {}", body)}, false);
+  auto call = calls_.Take(header.call_id);
   if (!call) return;  // Its deadline has passed.
   clock_->Cancel(call->timer);
-  if (frame.header.kind == FrameKind::kRefused) {
-    const std::string why = fmt::format("refused by {}: {}", address_, frame.body);
-    const NodeId listener = frame.header.from;
+  if (header.kind == FrameKind::kRefused) {
+    const std::string why = fmt::format("refused by {}: {}", address_, body);
+    const NodeId listener = header.from;
     const auto self = shared_from_this();
     if (listener && call->to && listener != call->to) OnWrongNode(listener, why);
     if (!closed_) call->reply(Fail(Errc::kUnavailable, why));
   } else {
     reached_ = reached_ || call->to;
-    call->reply(Bytes(frame.body));
+    call->reply(std::move(body));
   }
 }
 
@@ -185,10 +200,10 @@ void TcpChannel::CloseIdle() {
   if (const auto connection = std::exchange(connection_, nullptr)) connection->Close();
 }
 
-void TcpChannel::FailLater(ReplyCallback reply, std::string why) {
-  asio::post(executor_, [weak = weak_from_this(), reply = std::move(reply), why = std::move(why)] {
+void TcpChannel::FailLater(ReplyCallback reply, Error error) {
+  asio::post(executor_, [weak = weak_from_this(), reply = std::move(reply), error = std::move(error)] {
     const auto self = weak.lock();
-    if (self && !self->closed_) reply(Fail(Errc::kUnavailable, why));
+    if (self && !self->closed_) reply(Fail(error));
   });
 }
 

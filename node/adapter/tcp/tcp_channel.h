@@ -56,14 +56,15 @@ class TcpChannel : public std::enable_shared_from_this<TcpChannel> {
   void ConnectTo(std::vector<asio::ip::tcp::endpoint> endpoints);
   void ConnectInPlaintext();
   void OnConnected(const boost::system::error_code& error);
-  void OnFrame(const ParsedFrame& frame);
+  void OnFrame(const FrameHeader& header, Bytes body);
+  std::optional<FrameBuffer::Memory> Admit(const FrameHeader& answer, size_t bytes);
   void OnDeadline(uint64_t call_id);
   // Called when another node answers at this address.
   void OnWrongNode(NodeId listener, const std::string& why);
   // `processed`: the peer may have processed the calls that were sent to it, except those for another node than
   // `listener`.
   void Break(const Error& error, bool processed = true, NodeId listener = {});
-  void FailLater(ReplyCallback reply, std::string why);
+  void FailLater(ReplyCallback reply, Error error);
 
   Executor executor_;
   Clock* clock_;

@@ -248,7 +248,9 @@ bool TcpConnection::TakeFrames() {
               fmt::format("certificate of node {}: used by node {}", ToString(only_from_), ToString(from))});
       return false;
     }
-    events_.on_frame(**frame);
+    Bytes body((*frame)->body);
+    input_.Shrink();
+    events_.on_frame((*frame)->header, std::move(body));
     if (closed_) return false;
   }
 }

@@ -28,6 +28,7 @@ struct TcpConnectionOptions {
   // answers cannot use up memory.
   size_t unread_answers_bytes_max = 64u << 20;
   Duration unacknowledged_max{10'000'000};  // After this time without acknowledgement the peer counts as gone.
+  Headroom headroom;                        // For long frames.
   TlsReloader* tls = nullptr;               // Must outlive the connection; nullptr: plaintext only.
   NodeId only_to = {};  // Nothing is sent unless the certificate of the other end has this id. None: any.
 };
@@ -36,8 +37,7 @@ struct TcpConnectionOptions {
 class TcpConnection : public std::enable_shared_from_this<TcpConnection> {
  public:
   struct Events {
-    // The view is valid during the call.
-    std::function<void(const ParsedFrame&)> on_frame;
+    std::function<void(const FrameHeader&, Bytes body)> on_frame;
     // Optional. The peer's hello has arrived; frames of this version are used in both directions.
     std::function<void(uint8_t)> on_version;
     // Optional. It may call Send, but not Close.

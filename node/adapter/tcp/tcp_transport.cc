@@ -126,8 +126,8 @@ void TcpTransport::Adopt(int descriptor, bool ipv6) {
   const auto incoming = std::make_shared<Incoming>();
   incoming->since = clock_->Now();
   TcpConnection::Events events;
-  events.on_frame = [this, weak = std::weak_ptr(incoming)](const ParsedFrame& frame) {
-    if (const auto from = weak.lock()) OnFrame(from, frame);
+  events.on_frame = [this, weak = std::weak_ptr(incoming)](const FrameHeader& request, Bytes body) {
+    if (const auto from = weak.lock()) OnFrame(from, request, std::move(body));
   };
   events.admit = [this, from = incoming.get()](const FrameHeader& request, size_t bytes) {
     return Admit(from, request, bytes);
@@ -149,17 +149,21 @@ void TcpTransport::Adopt(int descriptor, bool ipv6) {
   incoming->connection->Open(TlsRole::kListener);
 }
 
+size_t TcpTransport::handshakes() const {
+  return static_cast<size_t>(std::ranges::count_if(incoming_, [](const auto& incoming) { return !incoming->heard; }));
+}
+
 // So strangers cannot keep peers out, which need a few round trips.
 void TcpTransport::CloseOldestHandshake() {
-  if (incoming_.size() < options_.handshakes_max) return;
+  if (incoming_.size() < options_.handshakes_max || handshakes() < options_.handshakes_max) return;
   std::shared_ptr<Incoming> oldest;
-  size_t handshakes = 0;
+
   for (const auto& incoming : incoming_) {
     if (incoming->heard) continue;
-    ++handshakes;
+
     if (oldest == nullptr || incoming->since < oldest->since) oldest = incoming;
   }
-  if (handshakes < options_.handshakes_max) return;
+
   oldest->connection->Close();
   incoming_.erase(oldest);
 }
@@ -168,11 +172,14 @@ Status TcpTransport::CheckSender(const Incoming& from) const {
   return handler_ == nullptr ? Status() : handler_->CheckSender(from.connection->certified_peer());
 }
 
-std::optional<MemoryShare::Hold> TcpTransport::Admit(Incoming* from, const FrameHeader& request, size_t bytes) {
+std::optional<FrameBuffer::Memory> TcpTransport::Admit(Incoming* from, const FrameHeader& request, size_t bytes) {
   from->arrived_at_sweep.reset();
-  Status admitted = CheckSender(*from);
+  const Headroom& headroom = options_.channel.connection.headroom;
+  const size_t copies = FrameBuffer::kCopies * bytes;
+  Status admitted = CheckSender(*from).and_then([&] { return headroom.CheckEverFits(copies); });
   if (admitted) {
-    if (auto memory = options_.arriving_memory.TryTake(bytes)) return memory;
+    FrameBuffer::Memory memory{options_.arriving_memory.TryTake(bytes), {}};
+    if (memory.share && headroom.Grow(&memory.copies, Headroom::Rank::kMessages, copies)) return memory;
     shed_total_.Add();
     admitted = Fail(Errc::kOverloaded, "overload: too many large messages from other nodes at once; try again later");
   }
@@ -187,8 +194,7 @@ Counter& TcpTransport::AcceptedTotal(uint8_t version) {
                            {{"version", std::to_string(version)}});
 }
 
-void TcpTransport::OnFrame(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame) {
-  const FrameHeader& request = frame.header;
+void TcpTransport::OnFrame(const std::shared_ptr<Incoming>& from, const FrameHeader& request, Bytes body) {
   if (request.kind != FrameKind::kRequest) return;  // Answers arrive on the connections that this node made.
   const bool other_cluster = request.cluster_tag != 0 && cluster_tag_ != 0 && request.cluster_tag != cluster_tag_;
   if (other_cluster && !std::exchange(from->other_cluster, true)) {
@@ -199,7 +205,7 @@ void TcpTransport::OnFrame(const std::shared_ptr<Incoming>& from, const ParsedFr
     other_cluster_total_.Add();
     return;
   }
-  Serve(from, frame);
+  Serve(from, request, std::move(body));
 }
 
 FrameHeader TcpTransport::AnswerHeader(const FrameHeader& request) const {
@@ -212,9 +218,9 @@ FrameHeader TcpTransport::AnswerHeader(const FrameHeader& request) const {
   return answer;
 }
 
-void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame) {
-  FrameHeader answer = AnswerHeader(frame.header);
-  if (std::string why = Refusal(frame.header); !why.empty()) {
+void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const FrameHeader& request, Bytes message) {
+  FrameHeader answer = AnswerHeader(request);
+  if (std::string why = Refusal(request); !why.empty()) {
     refused_total_.Add();
     answer.kind = FrameKind::kRefused;
     auto refuse = [weak = std::weak_ptr(from->connection), answer,
@@ -224,8 +230,8 @@ void TcpTransport::Serve(const std::shared_ptr<Incoming>& from, const ParsedFram
     return hold_timer_ == 0 ? refuse() : held_refusals_.push_back(std::move(refuse));
   }
   requests_total_.Add();
-  const TimePoint deadline = clock_->Now() + std::chrono::milliseconds(frame.header.timeout_ms);
-  handler_->OnPeerRequest({frame.header.from, deadline, Bytes(frame.body)},
+  const TimePoint deadline = clock_->Now() + std::chrono::milliseconds(request.timeout_ms);
+  handler_->OnPeerRequest({request.from, deadline, std::move(message)},
                           [weak = std::weak_ptr(from->connection), answer, underway = underway_](SharedBytes body) {
                             const auto connection = weak.lock();
                             if (connection) connection->Send(answer, FittingAnswer(std::move(body)));

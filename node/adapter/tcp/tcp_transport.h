@@ -49,6 +49,9 @@ class TcpTransport : public Transport {
   // and this node's id are set.
   void Adopt(int descriptor, bool ipv6);
 
+  // The connections that have sent no hello yet.
+  size_t handshakes() const;
+
   // Call it at the end of every wake-up.
   void Flush();
 
@@ -79,9 +82,9 @@ class TcpTransport : public Transport {
   FrameHeader RequestHeader(NodeId to) const;
   void OnUnreachable(const TcpChannel& channel, const Error& error);
   Counter& AcceptedTotal(uint8_t version);
-  void OnFrame(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame);
-  std::optional<MemoryShare::Hold> Admit(Incoming* from, const FrameHeader& request, size_t bytes);
-  void Serve(const std::shared_ptr<Incoming>& from, const ParsedFrame& frame);
+  void OnFrame(const std::shared_ptr<Incoming>& from, const FrameHeader& request, Bytes body);
+  std::optional<FrameBuffer::Memory> Admit(Incoming* from, const FrameHeader& request, size_t bytes);
+  void Serve(const std::shared_ptr<Incoming>& from, const FrameHeader& request, Bytes message);
   FrameHeader AnswerHeader(const FrameHeader& request) const;
   Status CheckSender(const Incoming& from) const;
   bool IsUseless(Incoming* incoming) const;

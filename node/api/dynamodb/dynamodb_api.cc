@@ -32,7 +32,7 @@ DynamodbApi::~DynamodbApi() = default;
 
 Async<> DynamodbApi::Serve(std::shared_ptr<Connection> connection) {
   ApiLimits limits = env_->limits;
-  limits.object_bytes_max = kDynamodbRequestBytesMax;
+  limits.object_bytes_max = limits.object_bytes_of_setting = kDynamodbRequestBytesMax;
   HttpAuthorizer authorize;
   if (env_->auth != nullptr) authorize = std::bind_front(&DynamodbApi::Authorize, this, connection);
   return ServeHttp(connection, limits, std::bind_front(&DynamodbApi::Answer, this, connection), env_->tls,

@@ -7,12 +7,14 @@
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/rfc7230.hpp>
+#include <charconv>
 #include <chrono>
 #include <optional>
 #include <stdexcept>
 #include <utility>
 
 #include "common/base/http_date.h"
+#include "common/base/largest_value.h"
 #include "common/base/text.h"
 #include "node/api/net/body_budget.h"
 
@@ -53,7 +55,7 @@ std::optional<HttpResponse> ResponseToReadError(boost::system::error_code error)
     return TextResponse(HttpStatus::request_header_fields_too_large, "request header is too large");
   }
   if (error == asio::error::no_memory) return Overload(kTooManyBodies);
-  if (error == beast_http::error::body_limit) return TextResponse(HttpStatus::payload_too_large, "object is too large");
+
   if (error == beast_http::error::end_of_stream || error == beast_http::error::partial_message) return std::nullopt;
   if (error.category() == make_error_code(beast_http::error::bad_method).category()) {
     return TextResponse(HttpStatus::bad_request, "malformed request: " + error.message());
@@ -158,6 +160,7 @@ class HttpSession {
     BodyReservation room(limits_.request_memory);
     if (!error && !malformed && (!refusal || IsShort(parser))) error = co_await ReadBody(&parser, &room);
     if (error) refusal = error == kTooManyFields ? TooManyFields() : ResponseToReadError(error);
+    if (error == beast_http::error::body_limit) refusal = TooLarge(parser.get());
     if (room.refused()) refusal = Overload(kTooManyBodies);
     if (error || malformed || !parser.is_done()) {
       parser.release();
@@ -209,6 +212,14 @@ class HttpSession {
         HttpStatus::request_header_fields_too_large,
         fmt::format("request header has more than {} fields; the limit follows from memory-budget-bytes",
                     limits_.header_fields_max));
+  }
+
+  HttpResponse TooLarge(const HttpRequest& head) const {
+    uint64_t bytes = limits_.object_bytes_max + 1;  // At least, if the body is chunked.
+    const std::string_view length = head[beast_http::field::content_length];
+    std::from_chars(length.data(), length.data() + length.size(), bytes);
+    return TextResponse(HttpStatus::payload_too_large,
+                        "object is too large" + BudgetAdvice(bytes, limits_.object_bytes_of_setting));
   }
 
   static bool IsShort(const Parser& parser) {

@@ -54,6 +54,11 @@ bool BodyBudget::TakeIfNoneWaits(size_t bytes) {
   return true;
 }
 
+size_t BodyBudget::taken() {
+  const std::lock_guard lock(mutex_);
+  return taken_;
+}
+
 bool BodyBudget::IsShort() {
   const std::lock_guard lock(mutex_);
   return !waiting_.empty() || std::chrono::steady_clock::now() < short_until_;
@@ -110,9 +115,10 @@ void BodyBudget::AdmitWaiting() {
 Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
   if (budget_ == nullptr) co_return true;
   if (bytes > budget_->bytes_max_) co_return Refuse();
+  const auto until = std::chrono::steady_clock::now() + budget_->wait_max_;
   if (!budget_->TakeIfNoneWaits(bytes)) {
     const auto waiter = std::make_shared<BodyBudget::Waiter>(executor, bytes);
-    waiter->timer.expires_after(budget_->wait_max_);
+    waiter->timer.expires_at(until);
     if (!budget_->Enter(waiter.get())) co_return Refuse();
     waiter_ = waiter;
     // Returns at once if the request is admitted already.
@@ -121,18 +127,35 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes) {
     if (budget_->Leave(waiter.get())) co_return Refuse();
   }
   taken_ += bytes;
+  // No event tells that the service or a flush has freed memory.
+  while (!Promise(taken_)) {
+    if (std::chrono::steady_clock::now() >= until) {
+      budget_->Return(bytes, /*larger=*/false);
+      taken_ -= bytes;
+      co_return Refuse();
+    }
+    BodyBudget::Waiter::Timer pause(executor, Headroom::kAskAgainAfter);
+    co_await AwaitIo([&pause](IoHandler done) { pause.async_wait(std::move(done)); });
+  }
   whole_ = true;
   co_return true;
 }
 
 bool BodyReservation::TryTake(size_t bytes) {
   if (budget_ == nullptr) return true;
-  if (!budget_->TakeMore(bytes, bytes)) return Refuse();
+  if (!Promise(taken_ + bytes) || !budget_->TakeMore(bytes, bytes)) return Refuse();
   taken_ += bytes;
   return true;
 }
 
 bool BodyReservation::Add(size_t bytes) {
+  if (budget_ == nullptr || whole_ || bytes_ + bytes <= kUncountedBytesMax || Promise(bytes_ + bytes))
+    return Count(bytes);
+  bytes_ += bytes;
+  return Refuse();
+}
+
+bool BodyReservation::Count(size_t bytes) {
   bytes_ += bytes;
   if (budget_ == nullptr || whole_ || bytes_ <= kUncountedBytesMax) return true;
   if (!budget_->TakeMore(bytes_ - taken_, bytes_)) return Refuse();
@@ -145,12 +168,13 @@ bool BodyReservation::Resize(size_t bytes) {
   whole_ = false;
   const size_t needed = bytes <= kUncountedBytesMax ? 0 : bytes;
   if (needed > taken_) return Add(0);
+  if (needed == 0) copies_ = {};
   if (needed < taken_) budget_->Return(std::exchange(taken_, needed) - needed, /*larger=*/false);
   return true;
 }
 
 bool BodyReservation::TakeForResponse(size_t bytes) {
-  if (budget_ == nullptr || bytes <= budget_->bytes_max_) return Add(bytes);
+  if (budget_ == nullptr || bytes <= budget_->bytes_max_) return Count(bytes);
   if (larger_ || !budget_->TakeForLarger()) return Refuse();
   larger_ = true;
   return true;
@@ -178,6 +202,7 @@ void BodyReservation::Free() {
   if (taken_ > 0 || larger_) budget_->Return(taken_, larger_);
   bytes_ = taken_ = 0;
   larger_ = false;
+  copies_ = {};
 }
 
 }  // namespace dynamo

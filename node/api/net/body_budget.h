@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 
+#include "common/base/headroom.h"
 #include "common/base/metrics.h"
 #include "node/env/async/async.h"
 
@@ -20,7 +21,14 @@ class BodyBudget {
   // `metrics` outlives this. `wait_max`: how long a request waits for memory before it is rejected.
   BodyBudget(size_t bytes_max, Metrics* metrics, std::chrono::milliseconds wait_max = std::chrono::seconds(5));
 
+  // From now on a body also waits until the node has the memory for so many copies of it. Call it before any use.
+  void CountCopies(Headroom headroom, size_t copies) {
+    headroom_ = std::move(headroom);
+    copies_ = copies;
+  }
+
   size_t bytes_max() const { return bytes_max_; }
+  size_t taken();
   // Whether a request waits for memory, or was rejected within `wait_max`.
   bool IsShort();
 
@@ -43,6 +51,8 @@ class BodyBudget {
   const size_t bytes_max_;
   const std::chrono::milliseconds wait_max_;
   Counter* refused_;
+  Headroom headroom_;
+  size_t copies_ = 0;
   std::mutex mutex_;  // Guards the members below.
   size_t taken_ = 0;
   bool larger_ = false;         // Whether a response larger than the whole budget is being sent.
@@ -87,9 +97,15 @@ class BodyReservation {
 
  private:
   bool Refuse();
+  // As Add, for bytes that are in memory and get no further copy.
+  bool Count(size_t bytes);
+  bool Promise(size_t bytes) {
+    return budget_->headroom_.Grow(&copies_, Headroom::Rank::kRequests, budget_->copies_ * bytes);
+  }
 
   BodyBudget* budget_;
   std::shared_ptr<BodyBudget::Waiter> waiter_;
+  Headroom::Promise copies_;
   size_t bytes_ = 0;
   size_t taken_ = 0;
   bool whole_ = false;   // The whole body is reserved.

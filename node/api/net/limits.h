@@ -11,6 +11,7 @@ class ConnectionLimiter;
 
 struct ApiLimits {
   size_t object_bytes_max = 50u << 20;
+  size_t object_bytes_of_setting = 0;   // Before the memory budget has lowered it.
   size_t key_bytes_max = 4096;          // Maximum length of a bucket type, bucket or key.
   size_t header_bytes_max = 64u << 10;  // Maximum size of an HTTP request header.
   size_t header_fields_max = 4096;

@@ -207,7 +207,8 @@ std::optional<RedisRequest> RedisSession::Next(bool* interrupted) {
   const auto last = [](redis::Reply error) { return RedisRequest{.words = {}, .reply = std::move(error)}; };
   *interrupted = false;
   for (size_t skipped = 0; skipped < kEmptyCommandsAtATime; ++skipped) {
-    const RespReader::Limits usual{.word_bytes_max = client_.env->limits.object_bytes_max};
+    const RespReader::Limits usual{.word_bytes_max = client_.env->limits.object_bytes_max,
+                                   .word_bytes_of_setting = client_.env->limits.object_bytes_of_setting};
     auto next = reader_.Next(client_.authenticated() ? usual : kUnauthenticated);
     if (!next) return last(redis::Reply::Error("ERR " + next.error().message));
     if (!*next) return overflow_ ? std::optional(last(*overflow_)) : std::nullopt;

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include "common/base/largest_value.h"
 #include "node/core/redis/numbers.h"
 
 namespace dynamo {
@@ -81,7 +82,7 @@ std::optional<std::string_view> RespReader::Line() {
   return line;
 }
 
-Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const char* error) {
+Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, size_t of_setting, const char* error) {
   if (at_ == buffer_.size()) return std::nullopt;
   if (buffer_[at_] != kind) return ProtocolError(fmt::format("expected '{}', got '{}'", kind, buffer_[at_]));
   const auto line = Line();
@@ -90,8 +91,9 @@ Result<std::optional<size_t>> RespReader::Length(char kind, size_t most, const c
   const auto length = redis::ParseInteger(line->substr(1));
   if (!length || (kind == '$' && *length < 0)) return ProtocolError(error);
   if (*length > static_cast<int64_t>(most)) {
-    return ProtocolError(fmt::format("{}: {} {}; the limit is {}", error, *length,
-                                     kind == '$' ? "bytes in one word" : "words in one command", most));
+    return ProtocolError(fmt::format("{}: {} {}; the limit is {}{}", error, *length,
+                                     kind == '$' ? "bytes in one word" : "words in one command", most,
+                                     BudgetAdvice(static_cast<uint64_t>(*length), of_setting)));
   }
   return static_cast<size_t>(std::max<int64_t>(*length, 0));
 }
@@ -122,7 +124,7 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
     if (at_ == buffer_.size()) return std::nullopt;
     was_typed_ = buffer_[at_] != '*';
     if (was_typed_) return Typed();
-    const auto words = Length('*', limits.words_max, "invalid multibulk length");
+    const auto words = Length('*', limits.words_max, /*of_setting=*/0, "invalid multibulk length");
     if (!words) return Fail(words.error());
     if (!*words) return std::nullopt;
     command_.clear();
@@ -131,7 +133,7 @@ Result<std::optional<redis::Command>> RespReader::Next(const Limits& limits) {
   }
   while (left_ > 0) {
     if (!bytes_) {
-      const auto length = Length('$', limits.word_bytes_max, "invalid bulk length");
+      const auto length = Length('$', limits.word_bytes_max, limits.word_bytes_of_setting, "invalid bulk length");
       if (!length) return Fail(length.error());
       if (!*length) return std::nullopt;
       bytes_ = *length;

@@ -17,6 +17,7 @@ class RespReader {
   struct Limits {
     size_t words_max = 1u << 20;
     size_t word_bytes_max = 0;
+    size_t word_bytes_of_setting = 0;  // Before the memory budget has lowered it.
   };
 
   void Append(std::string_view received) { buffer_.append(received); }
@@ -35,7 +36,7 @@ class RespReader {
   // The line at the current position, without its end, which is skipped; nullopt: it has not arrived, or is too long.
   std::optional<std::string_view> Line();
   // The number in a line such as "*3" or "$5".
-  Result<std::optional<size_t>> Length(char kind, size_t most, const char* error);
+  Result<std::optional<size_t>> Length(char kind, size_t most, size_t of_setting, const char* error);
   Result<std::optional<redis::Command>> Typed();
 
   // Memory grows with what has arrived, never with a length that was announced.

@@ -206,7 +206,7 @@ Result<CrdtOperation> CreateOperation(const CrdtHead& head, const CrdtElements& 
     return operation;
   }
   uint64_t next = operation.dots.last - additions;
-  uint64_t growth = 0;
+  uint64_t growth = 0, created = 0;
   for (const auto& [element, added] : changed) {
     ElementChange one{Bytes(element), added ? ++next : 0, {}};
     if (const auto stored = elements.find(one.element); stored != elements.end()) {
@@ -216,12 +216,21 @@ Result<CrdtOperation> CreateOperation(const CrdtHead& head, const CrdtElements& 
       }
     } else if (added) {
       growth += ElementBytes(element, {Dot{actor, next}});
+      ++created;
     }
     operation.elements.push_back(std::move(one));
   }
   if (growth > 0 && head.bytes + growth > limits.bytes_max) {
+    return Fail(
+        Errc::kTooLarge,
+        fmt::format(
+            "the set would be {} bytes; the limit is {} (object-bytes-max, which a small memory-budget-bytes lowers)",
+            head.bytes + growth, limits.bytes_max));
+  }
+  if (created > 0 && head.elements + created > limits.elements_max) {
     return Fail(Errc::kTooLarge,
-                fmt::format("the set would be {} bytes; the limit is {}", head.bytes + growth, limits.bytes_max));
+                fmt::format("the set would have {} elements; the limit is {}, which follows from memory-budget-bytes",
+                            head.elements + created, limits.elements_max));
   }
   return operation;
 }

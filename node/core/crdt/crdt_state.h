@@ -88,7 +88,8 @@ struct CrdtOperation {
 struct CrdtLimits {
   size_t changes_max = 10'000;  // In one request.
   size_t element_bytes_max = 64 * 1024;
-  uint64_t bytes_max = 50'000'000;  // Of all elements. Concurrent additions may exceed it.
+  uint64_t bytes_max = 50'000'000;     // Of all elements. Concurrent additions may exceed it.
+  uint64_t elements_max = UINT64_MAX;  // Likewise.
   int64_t counter_max = int64_t{1} << 62;
 };
 
@@ -96,7 +97,7 @@ struct CrdtLimits {
 // must not have written the key anywhere else, and what it adds gets dots above `floor`. With `seen`, the context of a
 // read, only those elements are removed that the client has seen; a counter is always removed as it is here.
 //  kInvalidArgument  a change that the type does not have, or that exceeds a limit of CrdtLimits; a delete with others
-//  kTooLarge         the set would exceed `bytes_max`
+//  kTooLarge         the set would exceed `bytes_max` or `elements_max`
 //  kConflict         this replica lacks operations that the client has seen: it must get them first
 Result<CrdtOperation> CreateOperation(const CrdtHead& head, const CrdtElements& elements, const CrdtChange& change,
                                       const std::optional<DotSet>& seen, ActorId actor, uint64_t floor,

@@ -61,6 +61,7 @@ void FailureDetector::OnAck(uint64_t sequence, NodeId from, TimePoint now) {
   if (from != target) peer->last_intermediary = from;
   if (from != target) return;  // The target is alive, but only a direct ack proves that this node can reach it.
   peer->misses = 0;
+  peer->refused = false;
   SetFailing(peer, false);
 }
 
@@ -81,7 +82,9 @@ DetectorActions FailureDetector::OnNack(uint64_t sequence, NodeId from, TimePoin
 DetectorActions FailureDetector::OnRequestFailed(NodeId node, TimePoint now) {
   DetectorActions actions;
   Peer* peer = Known(node);
-  if (peer == nullptr || peer->failing) return actions;
+  if (peer == nullptr) return actions;
+  peer->refused = true;
+  if (peer->failing) return actions;
   SetFailing(peer, true);
   Suspect(node, now, &actions);
   StartProbe(node, now, &actions);
@@ -138,6 +141,11 @@ bool FailureDetector::IsUp(NodeId node) const {
 bool FailureDetector::IsUp(const NodeInfo& info) const {
   const auto peer = peers_.find(info.id);
   return peer == peers_.end() ? info.liveness != Liveness::kDead : !peer->second.failing;
+}
+
+bool FailureDetector::HasRefused(NodeId node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.refused;
 }
 
 std::set<NodeId> FailureDetector::ReachedByOthers() const {

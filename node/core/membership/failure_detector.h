@@ -85,6 +85,8 @@ class FailureDetector {
   bool IsUp(NodeId node) const;
   // The same for an entry of the table other than self.
   bool IsUp(const NodeInfo& info) const;
+  // Of a node that is down: a connection to it has broken or was refused. Otherwise it may only be busy.
+  bool HasRefused(NodeId node) const;
   // The nodes that are down only for this one: an intermediary has acked their last probe.
   std::set<NodeId> ReachedByOthers() const;
   // Counts changes: IsUp and ReachedByOthers give the same answers while this and the table are unchanged.
@@ -99,8 +101,9 @@ class FailureDetector {
   struct Peer {
     uint64_t incarnation = 0;  // The last one seen in the table.
     bool failing = false;
-    int misses = 0;      // Direct probes missed in a row.
-    uint64_t probe = 0;  // Sequence of the pending probe; 0: none.
+    bool refused = false;  // Since its last ack.
+    int misses = 0;        // Direct probes missed in a row.
+    uint64_t probe = 0;    // Sequence of the pending probe; 0: none.
     std::optional<TimePoint> heard;
     bool acked_indirectly = false;  // Its last probe.
     NodeId last_intermediary = {};  // That has acked a probe.

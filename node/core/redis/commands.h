@@ -167,6 +167,7 @@ struct ExecContext {
   Duration (*thread_time)() = nullptr;                           // See ScriptCall.
   size_t memory_bytes_max = std::numeric_limits<size_t>::max();  // For what the commands add; see CheckMemoryOfStep.
   size_t reply_bytes_max = 0;  // Beyond it the replies are counted, and not kept. 0: no limit.
+  uint64_t fields_max = std::numeric_limits<uint64_t>::max();  // To which a hash or set may grow.
 };
 
 struct Results {

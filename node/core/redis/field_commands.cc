@@ -44,9 +44,14 @@ Reply WriteFields(Call& call, Kind kind, const NewFields& fields) {
   }
   if (bytes > std::max<uint64_t>(call.context.value_bytes_max, call.key.field_bytes())) {
     return call.step.PastLimit(
-        fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max, and at most 8 MiB "
-                    "in a consistent database)",
+        fmt::format("ERR the key would have {} bytes of fields; the limit is {} (object-bytes-max, which a small "
+                    "memory-budget-bytes lowers, and at most 8 MiB in a consistent database)",
                     bytes, call.context.value_bytes_max));
+  }
+  if (created > 0 && call.key.field_count() + created > call.context.fields_max) {
+    return call.step.PastLimit(
+        fmt::format("ERR the key would have {} fields; the limit is {}, which follows from memory-budget-bytes",
+                    call.key.field_count() + created, call.context.fields_max));
   }
   const uint64_t more_bytes = bytes - std::min(bytes, call.key.field_bytes());
   if (!call.step.MayAdd(created, more_bytes)) return NoMemoryForFields();

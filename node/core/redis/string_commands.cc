@@ -60,8 +60,8 @@ bool StringFits(const Call& call, size_t bytes) { return bytes <= call.context.v
 
 Reply StringTooLong(const Call& call) {
   return call.step.PastLimit(
-      fmt::format("ERR string exceeds maximum allowed size of {} bytes (object-bytes-max, and at most 8 MiB in a "
-                  "consistent database)",
+      fmt::format("ERR string exceeds maximum allowed size of {} bytes (object-bytes-max, which a small "
+                  "memory-budget-bytes lowers, and at most 8 MiB in a consistent database)",
                   call.context.value_bytes_max));
 }
 

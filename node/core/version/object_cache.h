@@ -65,6 +65,9 @@ class ObjectCache {
   void Store(const Hash128& position, const ObjectSummary& state, EncodedObject object);
   void Forget(const Hash128& position);
 
+  // Of its entries and objects.
+  size_t bytes() const { return entries_.size() * sizeof(Entry) + bytes_; }
+
  private:
   enum class Kind : uint8_t { kFree, kSiblings, kLww };
   // Under kLww, actors[0] and actors[1] are the dot and actors[2] is the timestamp.

@@ -272,7 +272,7 @@ Async<std::optional<Bytes>> AntiEntropy::JoinOfOthers(KeyPtr key, ReapGeneration
     if (owner == shard_->self || shard_->topology().StatusOf(owner) == MembershipStatus::kRemoved) continue;
     const auto state =
         co_await shard_->peers.Call<peer::ReplicaState>(owner, ReplicaGetBody(*shard_, *key, /*digest_only=*/false),
-                                                        shard_->ReplicaDeadline(shard_->config->object_bytes_max));
+                                                        shard_->ReplicaDeadline(shard_->config->stored_bytes_max()));
     if (!state && state.error().code == Errc::kCorrupt) continue;
     if (!state || !state->authoritative()) co_return std::nullopt;
     *reap_generation = std::min<ReapGeneration>(*reap_generation, state->reap_generation());

@@ -201,7 +201,7 @@ void TreeExchange::OnFailure(const Error& error) {
 // Empty: the peer no longer has the object.
 Async<Result<Bytes>> TreeExchange::FetchAndMerge(KeyPtr key) {
   auto state = co_await shard_->peers.Call<peer::ReplicaState>(
-      peer_, ReplicaGetBody(*shard_, *key, /*digest_only=*/false), ObjectDeadline(shard_->config->object_bytes_max));
+      peer_, ReplicaGetBody(*shard_, *key, /*digest_only=*/false), ObjectDeadline(shard_->config->stored_bytes_max()));
   if (!state) {
     OnFailure(state.error());
     co_return Fail(state.error());

@@ -1,9 +1,11 @@
 // Settings and limits of the service.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
+#include "common/base/headroom.h"
 #include "common/base/time.h"
 #include "node/core/membership/member_table.h"
 #include "node/service/membership/membership_config.h"
@@ -27,8 +29,13 @@ struct ServiceConfig {
   Duration hedge_after_min{5'000};
   // From so many on, the writes of a wake-up travel to a node in one message; 0: never.
   size_t write_batch_min = 2;
-  size_t read_batch_max = 64;  // Keys in one message of ReadBatches; 0: every read asks all N replicas.
-  size_t object_bytes_max = 50u << 20;
+  size_t read_batch_max = 64;           // Keys in one message of ReadBatches; 0: every read asks all N replicas.
+  size_t object_bytes_max = 50u << 20;  // That clients may write.
+  size_t object_bytes_of_setting = 0;   // Before the memory budget has lowered it. Stored objects may be that large.
+  size_t stored_bytes_max() const { return std::max(object_bytes_max, object_bytes_of_setting); }
+  uint64_t elements_max = UINT64_MAX;  // To which a hash or set may grow, since repairs and transfers hold all of them.
+  size_t element_name_bytes_max = SIZE_MAX;  // Names are keys of the storage, which no blob file takes.
+  Headroom headroom;
   uint32_t siblings_max = 100;
   size_t vclock_cache_entries = 1u << 16;       // Per shard.
   size_t object_cache_bytes = 8u << 20;         // Per shard; 0: every read of an object goes to the storage.

@@ -59,6 +59,7 @@ Status ShardContext::CheckClock() const {
 bool ShardContext::Adopt(ClusterViewPtr view) {
   const auto before = view_ == nullptr ? nullptr : view_->topology;
   view_ = std::move(view);
+  for (const auto& waiting : std::exchange(wait_for_view_, {})) waiting->Set();
   const std::shared_ptr<const Topology>& now = view_->topology;
   if (now == nullptr || now == before || (before != nullptr && *before == *now)) return false;
   // Each check of the epoch of a message relies on this.
@@ -141,6 +142,17 @@ Async<bool> ShardContext::WaitForEpoch(uint64_t wanted, TimePoint deadline) {
     std::erase(wait_for_topology_, adopted);
   }
   co_return epoch() >= wanted;
+}
+
+Async<bool> ShardContext::WaitForLateMembers(TimePoint deadline) {
+  TimePoint until = Now();
+  for (const auto& [node, time] : view_->late) until = std::max(until, time);
+  until = std::min(until, deadline - config->replica_timeout);
+  if (until <= Now()) co_return false;
+  const auto adopted = wait_for_view_.emplace_back(std::make_shared<Event>(*env.scope));
+  co_await WaitUntil(*adopted, *env.clock, until);
+  std::erase(wait_for_view_, adopted);
+  co_return true;
 }
 
 const std::vector<NodeId>& ShardContext::PendingOwnersOf(const PlacedKey& key) {

@@ -125,6 +125,10 @@ class ShardContext {
   // Waits for a topology of at least this epoch. False if it did not arrive before `deadline`.
   Async<bool> WaitForEpoch(uint64_t epoch, TimePoint deadline);
 
+  // For a request that has too few replicas: large values can keep a node from answering probes for a second. While a
+  // member may be just busy, this waits for the next view and returns true. It leaves the request some time.
+  Async<bool> WaitForLateMembers(TimePoint deadline);
+
   const ContextSigner& signer() const { return *signer_; }
   // The contexts of a shared type are valid at all sites.
   const ContextSigner& SignerOf(const ObjectKey& key) const;
@@ -147,7 +151,7 @@ class ShardContext {
   std::optional<PreferenceLists> lists_;
   std::optional<ContextSigner> signer_;
   std::optional<ContextSigner> site_verifier_, site_signer_;
-  std::vector<std::shared_ptr<Event>> wait_for_topology_;
+  std::vector<std::shared_ptr<Event>> wait_for_topology_, wait_for_view_;
 };
 
 }  // namespace dynamo

@@ -2,6 +2,14 @@
 
 namespace dynamo {
 
+namespace {
+
+Error NoRoomInTime() {
+  return {Errc::kOverloaded, "overload: too many commands of large values at once; try again later"};
+}
+
+}  // namespace
+
 // A place among those that wait.
 class ValueRoom::Turn {
  public:
@@ -33,6 +41,7 @@ ValueRoom::Share& ValueRoom::Share::operator=(Share&& other) noexcept {
   const Share before(std::move(*this));
   state_ = std::move(other.state_);
   bytes_ = other.bytes_;
+  copies_ = std::move(other.copies_);
   kept_ = std::move(other.kept_);
   return *this;
 }
@@ -50,41 +59,64 @@ bool ValueRoom::Share::Grow(size_t bytes) {
   const size_t own = &queue == &state_->QueueOf(bytes_) ? bytes_ : 0;
   const bool overtakes = own == 0 && !queue.waiting.empty();
   if (overtakes || !state_->Fits(bytes, own)) return false;
+  if (!state_->headroom.Grow(&copies_, state_->rank, kCopies * bytes)) return false;
   queue.taken += bytes;
   Release();
   bytes_ = bytes;
   return true;
 }
 
-ValueRoom::ValueRoom(Scope* scope, Clock* clock, size_t bytes_max)
+ValueRoom::ValueRoom(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom, Headroom::Rank rank)
     : scope_(scope), clock_(clock), state_(std::make_shared<State>()) {
   state_->bytes_max = bytes_max;
+  state_->headroom = std::move(headroom);
+  state_->rank = rank;
 }
 
 Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadline) {
-  Share share;
-  share.state_ = state_;
+  Share share = TakeNothing();
   const bool large = bytes > kSmallBytes;
   if (!large && share.Grow(bytes)) co_return share;
   Turn turn(state_, bytes, scope_);
   while (!turn.is_first() || !state_->Fits(bytes, /*own=*/0)) {
     turn.event() = Event(*scope_);
-    if (!co_await WaitUntil(turn.event(), *clock_, deadline)) {
-      co_return Fail(Errc::kOverloaded, "overload: too many commands of large values at once; try again later");
-    }
+    if (!co_await WaitUntil(turn.event(), *clock_, deadline)) co_return Fail(NoRoomInTime());
   }
   state_->QueueOf(bytes).taken += bytes;
   share.bytes_ = bytes;
+  Result<Headroom::Promise> copies =
+      co_await AwaitHeadroom(scope_, clock_, state_->headroom, state_->rank, kCopies * bytes, deadline);
+  if (!copies) co_return Fail(std::move(copies.error()));
+  share.copies_ = *std::move(copies);
   // A value that is in memory is handled without a suspension. The next one waits behind this turn.
   if (large) co_await scope_->Yield();
   co_return share;
 }
 
-ValueRoom::Share ValueRoom::TakeGuess() {
+ValueRoom::Share ValueRoom::TakeNothing() {
   Share share;
   share.state_ = state_;
-  share.Grow(kSmallBytes);
   return share;
+}
+
+// Most values are far smaller than the guess, so it has no promise.
+ValueRoom::Share ValueRoom::TakeGuess() {
+  Share share = TakeNothing();
+  if (state_->small.waiting.empty() && state_->Fits(kSmallBytes, /*own=*/0) && !state_->headroom.is_short()) {
+    state_->small.taken += kSmallBytes;
+    share.bytes_ = kSmallBytes;
+  }
+  return share;
+}
+
+// No event tells that a flush or another thread has freed memory.
+Async<Result<Headroom::Promise>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
+                                               size_t bytes, TimePoint deadline) {
+  for (Headroom::Promise promise;;) {
+    if (headroom.Grow(&promise, rank, bytes)) co_return promise;
+    if (clock->Now() >= deadline) co_return Fail(NoRoomInTime());
+    co_await SleepUntil(*scope, *clock, std::min(deadline, clock->Now() + Headroom::kAskAgainAfter));
+  }
 }
 
 }  // namespace dynamo

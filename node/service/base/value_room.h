@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/headroom.h"
 #include "common/base/result.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
@@ -16,7 +17,8 @@ namespace dynamo {
 
 // Small and large values have a queue and `bytes_max` each, so that a small one never waits for large ones. In a queue
 // the first to come is served first. A value that is larger than `bytes_max` gets the room alone. Large values
-// are admitted one by one, and all other work that is ready runs in between.
+// are admitted one by one, and all other work that is ready runs in between. A room with a rank also waits until the
+// node has the memory for the copies of the value.
 class ValueRoom {
   struct State;
 
@@ -29,8 +31,8 @@ class ValueRoom {
   // Values that come from the disk together are handled in a row, and the shard serves no other client meanwhile.
   static constexpr size_t kBytesMax = 64u << 20;
 
-  // The size of a room in a shard with that object cache.
-  static size_t BytesBeside(size_t cache_bytes) { return std::clamp(cache_bytes, kBytesMin, kBytesMax); }
+  // Of a value that is being written: as decoded, as stored, in the message to the replicas, and in the disk's batch.
+  static constexpr size_t kCopies = 4;
 
   // Holds its bytes until it is destroyed. It may outlive the room.
   class Share {
@@ -53,16 +55,20 @@ class ValueRoom {
 
     std::shared_ptr<State> state_;
     size_t bytes_ = 0;
+    Headroom::Promise copies_;
     std::unique_ptr<Share> kept_;
   };
 
   // `scope` and `clock` outlive it.
-  ValueRoom(Scope* scope, Clock* clock, size_t bytes_max);
+  ValueRoom(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom = {},
+            Headroom::Rank rank = Headroom::Rank::kValues);
 
   size_t bytes_max() const { return state_->bytes_max; }
 
   // kOverloaded: there was no room until the deadline.
   Async<Result<Share>> Await(size_t bytes, TimePoint deadline);
+  // Holds nothing until it grows.
+  Share TakeNothing();
   // For a value of unknown size: kSmallBytes if they are free now, else kUncountedBytes.
   Share TakeGuess();
 
@@ -75,6 +81,8 @@ class ValueRoom {
   };
   struct State {
     size_t bytes_max = 0;
+    Headroom headroom;
+    Headroom::Rank rank = Headroom::Rank::kValues;
     Queue small, large;
 
     Queue& QueueOf(size_t bytes) { return bytes <= kSmallBytes ? small : large; }
@@ -90,5 +98,37 @@ class ValueRoom {
   Clock* clock_;
   std::shared_ptr<State> state_;
 };
+
+// The detail of an error that had no effect: the work succeeds if it has a share of so many bytes.
+struct NeedsRoom {
+  size_t bytes = 0;
+};
+inline Error NeedsRoomError(size_t bytes) {
+  return {Errc::kOverloaded, "overload: no room for the value", Effect::kUnstated, NeedsRoom{bytes}};
+}
+
+// Repeats `attempt` while it fails with NeedsRoom, after `wait(bytes)` has given `share` that room. It gives the share
+// back before it waits, since two that held a part would wait for each other. `share` outlives the call.
+template <class Wait, class Attempt>
+auto WithRoom(Wait wait, ValueRoom::Share* share, Attempt attempt) -> decltype(attempt()) {
+  for (;;) {
+    auto result = co_await attempt();
+    const NeedsRoom* const needs = result ? nullptr : result.error().template As<NeedsRoom>();
+    if (needs == nullptr) co_return result;
+    *share = {};
+    Result<ValueRoom::Share> larger = co_await wait(needs->bytes);
+    if (!larger) co_return Fail(std::move(larger.error()));
+    *share = *std::move(larger);
+  }
+}
+
+template <class Attempt>
+auto WithRoom(ValueRoom* room, ValueRoom::Share* share, TimePoint deadline, Attempt attempt) {
+  return WithRoom([room, deadline](size_t bytes) { return room->Await(bytes, deadline); }, share, std::move(attempt));
+}
+
+// For memory that is in no room. kOverloaded: the node did not have it by the deadline.
+Async<Result<Headroom::Promise>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
+                                               size_t bytes, TimePoint deadline);
 
 }  // namespace dynamo

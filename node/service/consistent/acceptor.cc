@@ -26,7 +26,7 @@ Bytes MetaKeyOf(std::string_view prefix, const GroupId& group) {
 // A round asks again after a refusal.
 Result<ValueRoom::Share> RoomForVote(GroupEnv* env, const Step& step) {
   if (BytesOf(step) <= ValueRoom::kUncountedBytes) return {};
-  ValueRoom::Share room = env->room_for_votes.TakeGuess();
+  ValueRoom::Share room = env->shard->memory.disk.TakeGuess();
   if (room.Grow(BytesOf(step))) return room;
   return Fail(Errc::kOverloaded, "overload: too many steps wait for the disk");
 }

@@ -98,7 +98,7 @@ Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
   LoadedObjects loaded;
   Result<Page> page;
   for (size_t bytes = 0;; bytes = RoomToLoad(std::exchange(loaded, {}))) {
-    Result<ValueRoom::Share> room = co_await context.env->room.Await(bytes, deadline);
+    Result<ValueRoom::Share> room = co_await shard_->memory.steps.Await(bytes, deadline);
     if (!room) co_return Fail(std::move(room.error()));
     loaded.room = *std::move(room);
     Status read = co_await LoadObjects(&context, names, &loaded);

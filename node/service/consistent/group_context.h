@@ -44,7 +44,7 @@ class VoteBatches;
 struct GroupEnv {
   LocalShard* shard = nullptr;
   VoteBatches* votes = nullptr;
-  ValueRoom room;  // For the values that leaders and stale reads have in memory.
+
   std::map<ProcedureId, TypedProcedure> procedures = {};
   std::map<ProcedureId, ReplyBySize> replies_by_size = {};
   std::optional<PreferenceLists> future = {};  // The owners after the change in progress.
@@ -54,7 +54,7 @@ struct GroupEnv {
   std::function<void()> on_slow_work = nullptr;  // A leader has got its turn for large values, or has run long calls.
   TimePoint refuses_at_once_until = TimePoint::min();  // See Sender::kWithoutMajorityMax.
   // For the steps of other leaders, which keep coming while this node's disk stands still.
-  ValueRoom room_for_votes{shard->env.scope, shard->env.clock, room.bytes_max()};
+
   // Calls have run long in this wake-up, so those of other groups wait for the next.
   bool turn_is_used = false;
 

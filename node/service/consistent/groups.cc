@@ -24,13 +24,7 @@ constexpr Duration kAnnounceFor = std::chrono::seconds(2), kAnnounceEvery = Grou
 }  // namespace
 
 Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
-    : shard_(shard),
-      votes_(shard),
-      env_{shard,
-           &votes_,
-           {shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)}},
-      notices_(shard),
-      catch_ups_(shard->env.scope, anti_entropy) {
+    : shard_(shard), votes_(shard), env_{shard, &votes_}, notices_(shard), catch_ups_(shard->env.scope, anti_entropy) {
   shard->peer_handlers.Add(this, &Groups::OnRequest);
   shard->peer_handlers.Add(this, &Groups::OnVotes);
   shard->peer_handlers.Add(this, &Groups::OnNotices);

@@ -126,7 +126,7 @@ Async<Result<ValueRoom::Share>> Leader::AwaitRoomForOpening() {
   const Result<size_t> bytes =
       (co_await acceptor_->Read()).map([](const Proposal& held) { return BytesOf(held.step); });
   if (!bytes) co_return Fail(bytes.error());
-  Result<ValueRoom::Share> room = co_await group_->env->room.Await(*bytes, shard_->ReplicaDeadline(*bytes));
+  Result<ValueRoom::Share> room = co_await shard_->memory.steps.Await(*bytes, shard_->ReplicaDeadline(*bytes));
   co_return room ? std::move(room) : Fail(room.error().WithCode(Errc::kUnavailable));
 }
 
@@ -163,7 +163,7 @@ Async<Result<std::unique_ptr<StorageScanner>>> Leader::OpenSnapshot() {
 Async<Status> Leader::ServeSome() {
   if (queue_.empty()) co_return Status{};
   Result<ValueRoom::Share> room =
-      co_await group_->env->room.Await(std::exchange(room_wanted_, 0), queue_.front().deadline);
+      co_await shard_->memory.steps.Await(std::exchange(room_wanted_, 0), queue_.front().deadline);
   if (!room) {
     Take(0).answer(Fail(std::move(room.error())));
     co_return Status{};

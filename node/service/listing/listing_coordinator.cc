@@ -52,8 +52,7 @@ struct ListingCoordinator::Progress {
   bool consistent = false;  // An owner may then be silent because it waits for a majority.
 };
 
-ListingCoordinator::ListingCoordinator(LocalShard* shard, NamesServer* own)
-    : shard_(shard), own_(own), pages_(shard->env.scope, shard->env.clock, ValueRoom::kBytesMin) {}
+ListingCoordinator::ListingCoordinator(LocalShard* shard, NamesServer* own) : shard_(shard), own_(own) {}
 
 CoveragePlan ListingCoordinator::NextNodes(const std::string& type, CoverageRound* round) const {
   const uint32_t n = shard_->NOf({type, {}, {}});
@@ -129,7 +128,7 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   const ObjectKey type{request.type, {}, {}};
   co_await shard_->FetchTopologyIfTypeUnknown(type);
   if (shard_->TypeOf(type) == nullptr) co_return Fail(UnknownTypeError(request.type));
-  const Result<ValueRoom::Share> room = co_await pages_.Await(kMemoryOfAPageBytes, deadline);
+  const Result<ValueRoom::Share> room = co_await shard_->memory.answers.Await(kMemoryOfAPageBytes, deadline);
   if (!room) co_return Fail(Errc::kOverloaded, "overload: too many listings at once; try again later");
   const bool buckets = request.bucket.empty();
   peer::NamesGet get;

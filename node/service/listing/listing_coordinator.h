@@ -34,7 +34,6 @@ class ListingCoordinator {
 
   LocalShard* shard_;
   NamesServer* own_;
-  ValueRoom pages_;  // For those that are being collected.
 };
 
 }  // namespace dynamo

@@ -22,8 +22,6 @@ constexpr size_t kReadsPerPage = 32;
 constexpr size_t kLookedAtBytesMax = 8u << 20;
 // Large objects may follow many small ones.
 constexpr size_t kLookedAtInARowMax = 16;
-// Listings that read objects at the same time. Any object may be as large as the limit of values.
-constexpr size_t kLookingAtOnce = 2;
 // How often a page is read if the topology changes meanwhile.
 constexpr int kPageAttempts = 5;
 // For a topology that the asking node has. It brings this one up to date.
@@ -75,10 +73,7 @@ class NamesServer::InPartitions {
 };
 
 NamesServer::NamesServer(LocalShard* shard, PeerHandlers* handlers, OfShard of_shard, AwaitMerges await_merges)
-    : shard_(shard),
-      of_shard_(std::move(of_shard)),
-      await_merges_(std::move(await_merges)),
-      looking_(shard->env.scope, shard->env.clock, kLookingAtOnce * kLookedAtBytesMax) {
+    : shard_(shard), of_shard_(std::move(of_shard)), await_merges_(std::move(await_merges)) {
   handlers->Add(this, &NamesServer::OnGet);
 }
 
@@ -228,7 +223,8 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
     // A damaged object may have a value.
     if (!stored || (*stored && ShowsValue(*shard_, bucket, **stored))) shown->push_back(bucket.key);
   };
-  const auto turn = co_await looking_.Await(kLookedAtBytesMax, shard_->Now() + shard_->config->request_timeout);
+  const auto turn =
+      co_await shard_->memory.disk.Await(kLookedAtBytesMax, shard_->Now() + shard_->config->request_timeout);
   if (!turn) co_return Fail(turn.error());
   const Status read = co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
                                           shard_->config->background_page_bytes, look);

@@ -54,7 +54,6 @@ class NamesServer {
   LocalShard* shard_;
   OfShard of_shard_;
   AwaitMerges await_merges_;
-  ValueRoom looking_;  // For the objects that listings read.
 };
 
 }  // namespace dynamo

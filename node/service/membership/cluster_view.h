@@ -24,6 +24,8 @@ struct ClusterView {
   std::set<NodeId> up;                       // The nodes that requests are sent to. Includes this node.
   // The nodes that are not up here but answer indirect probes, each with the time when this began.
   std::map<NodeId, TimePoint> reached_by_others;
+  // Nodes that are down only because their acks are late, each with the time until which it may be just busy.
+  std::map<NodeId, TimePoint> late;
   std::set<NodeId> refuse_writes;   // Other nodes whose storage accepts no writes. They still serve reads.
   std::set<NodeId> full_disks;      // Other nodes that have no space for new values.
   std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.

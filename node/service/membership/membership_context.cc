@@ -48,6 +48,13 @@ void MembershipContext::Refresh() {
   fresh->nodes = table.others();
   fresh->nodes.emplace(self_id(), table.self());
   fresh->nodes_hash = table.hash();
+  if (view_) fresh->late = view_->late;
+  std::erase_if(fresh->late,
+                [&](const auto& entry) { return up.contains(entry.first) || entry.second < env.clock->Now(); });
+  for (const NodeId node : view_ ? view_->up : up) {
+    if (!up.contains(node) && !detector.HasRefused(node))
+      fresh->late[node] = env.clock->Now() + config.failure_detector.suspicion_timeout;
+  }
   fresh->up = std::move(up);
 
   fresh->reached_by_others = std::move(reached_by_others);

@@ -157,7 +157,7 @@ bool GetOperation::MakeRoomForRepair(const peer::ReplicaState& withheld) {
   // The owners of a large value that is patched catch up by themselves.
   if (IsAbandoned() || room_for_repair_ || (!by_content && !withheld.seen().empty())) return false;
   if (!decided_.is_set() && !plan_.only_repairs) return false;
-  room_for_repair_ = shard_->kept_for_answers.TryTake(withheld.object_bytes());
+  room_for_repair_ = shard_->memory.kept_for_answers.TryTake(withheld.object_bytes());
   if (!room_for_repair_) return false;
   // The size that a head gives leaves out the dots of its elements.
   plan_.limits.bytes_max = by_content ? 0 : withheld.object_bytes();
@@ -418,7 +418,7 @@ Result<ReadState> GetOperation::Finish() {
 }
 
 void GetOperation::Linger() {
-  lingering_ = shard_->kept_for_answers.TryTake(reconciler_.joined().size());
+  lingering_ = shard_->memory.kept_for_answers.TryTake(reconciler_.joined().size());
   if (lingering_) return;
   Repair();
   // An assignment would keep the memory of the object.

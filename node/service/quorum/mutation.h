@@ -29,7 +29,8 @@ struct WriteTraits {
 // The key is locked from before Read until the new version is stored. A mutation may outlive the client's request.
 class Mutation {
  public:
-  Mutation(LocalShard* shard, KeyPtr key, WriteTraits traits) : shard_(shard), key_(std::move(key)), traits_(traits) {
+  Mutation(LocalShard* shard, KeyPtr key, WriteTraits traits)
+      : room(shard->memory.values.TakeNothing()), shard_(shard), key_(std::move(key)), traits_(traits) {
     traits_.needs_owner |= shard->sites().SharingOf(key_->key.type) != nullptr;  // Only owners send to other sites.
   }
   Mutation(const Mutation&) = delete;
@@ -47,7 +48,12 @@ class Mutation {
   // Follows Apply if the version `needs_whole_value`, and replaces the patch by the whole value.
   virtual Async<Status> ReadWholeValue(NewVersion* /*version*/) { co_return Status{}; }
 
+  ValueRoom::Share room;  // For the key's value, until all replicas have answered.
+
  protected:
+  // Call it in Apply before a value is copied. NeedsRoom.
+  Status GrowRoom(size_t bytes) { return room.Grow(bytes) ? Status() : Fail(NeedsRoomError(bytes)); }
+
   LocalShard* const shard_;
   const KeyPtr key_;
 

@@ -1,5 +1,7 @@
 #include "node/service/quorum/put_operation.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -39,6 +41,22 @@ bool LacksSpace(ShardContext& shard, const WriteTask& task, const WriteOps& ops)
       .has_value();
 }
 
+// A compaction holds a key of each table, and each open table keeps its first and its last one.
+Status CheckNamesOfRecords(const WriteOps& ops, size_t bytes_max) {
+  constexpr size_t kBytesBeforeAName = kHash128Bytes + 1;
+  for (const WriteOp& op : ops) {
+    if (op.family != ColumnFamily::kElements || op.kind != WriteOp::Kind::kPut) continue;
+    if (const size_t bytes = op.key.size() - kBytesBeforeAName; bytes > bytes_max) {
+      return Fail(
+          {Errc::kTooLarge,
+           fmt::format("a member or the name of a field has {} bytes; the limit is {}, a 2048th of memory-budget-bytes",
+                       bytes, bytes_max),
+           Effect::kNone});
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 bool MayLackSpaceHere(LocalShard* shard, const WriteTask& task) {
@@ -48,7 +66,15 @@ bool MayLackSpaceHere(LocalShard* shard, const WriteTask& task) {
 PutOperation::PutOperation(LocalShard* shard, WriteTask task)
     : shard_(shard), task_(std::move(task)), write_(shard->self, task_.quorum), decided_(*shard->env.scope) {}
 
-Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask task) {
+Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask task, WaitForRoom wait) {
+  const auto await_room = [&](size_t bytes) {
+    return wait ? wait(bytes) : shard->memory.values.Await(bytes, task.deadline);
+  };
+  Result<Outcome> done = co_await WithRoom(await_room, &task.mutation->room, [&] { return Attempt(shard, task); });
+  co_return done ? *std::move(done) : Outcome{Fail(std::move(done.error())), {}};
+}
+
+Async<Result<PutOperation::Outcome>> PutOperation::Attempt(LocalShard* shard, WriteTask task) {
   const TimePoint began = shard->Now(), deadline = task.deadline;
   const auto op = std::make_shared<PutOperation>(shard, std::move(task));
   std::optional<ScopedCount> undecided;
@@ -63,6 +89,7 @@ Async<PutOperation::Outcome> PutOperation::Execute(LocalShard* shard, WriteTask 
   if (op->task_.traits().by_client) shard->background_admission.RecordClientLatency(shard->Now() - began);
   op->QueueForSites(!undecided || shared->may_be_reaped);
   if (undecided) unqueued.erase(shared);
+  if (op->refused_ && op->refused_->As<NeedsRoom>() != nullptr) co_return Fail(*op->refused_);
   co_return Outcome{op->Written(), {shard->self, op->stored_by_}, op->replan_};
 }
 
@@ -146,6 +173,10 @@ Status PutOperation::Begin() {
   }
   Result<NewVersion> created = task_.mutation->Apply();
   if (!created) return Fail(std::move(created.error()));
+  const size_t name_bytes_max = task_.traits().by_client ? shard_->config->element_name_bytes_max : SIZE_MAX;
+  Status fits = CheckNamesOfRecords(created->state.ops, name_bytes_max);
+  if (fits && created->state.records) fits = CheckNamesOfRecords(*created->state.records, name_bytes_max);
+  if (!fits) return fits;
   if (task_.traits().at_first_owner && LacksSpace(*shard_, task_, created->state.ops)) {
     return Fail({Errc::kReadOnly, "cannot write: the disk is full at too many of the key's nodes", Effect::kNone});
   }

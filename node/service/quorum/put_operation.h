@@ -6,6 +6,7 @@
 // every write but do not count towards W.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -34,11 +35,14 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
     bool replan = false;
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.
-  static Async<Outcome> Execute(LocalShard* shard, WriteTask task);
+  // Waits for the room that the mutation needs, with `wait` if that is given.
+  using WaitForRoom = std::function<Async<Result<ValueRoom::Share>>(size_t bytes)>;
+  static Async<Outcome> Execute(LocalShard* shard, WriteTask task, WaitForRoom wait = nullptr);
 
  private:
   using Send = ReplicatedWrite::Send;
 
+  static Async<Result<Outcome>> Attempt(LocalShard* shard, WriteTask task);
   static Async<> Run(std::shared_ptr<PutOperation> op);
   Status Written() const;
   void QueueForSites(bool may_be_reaped) const;

@@ -80,7 +80,7 @@ void RepairReplicas(LocalShard* shard, const KeyPtr& key, const ObjectAtGenerati
   if (!ChangesInSteps(state.object)) return SendRepair(shard, key, state, behind);
   // One repair at a time is enough for a key.
   if (shard->comparisons.IsHeld(key->position)) return;
-  std::optional<MemoryShare::Hold> kept = shard->kept_for_repairs.TryTake(state.object.size());
+  std::optional<MemoryShare::Hold> kept = shard->memory.kept_for_repairs.TryTake(state.object.size());
   if (!kept) return;
   shard->env.scope->Spawn(
       RepairLater(shard, key, state.object, state.reap_generation, std::move(behind), *std::move(kept)));

@@ -269,22 +269,19 @@ Async<Result<CaughtUp>> CatchUpIfLarge(LocalShard* shard, KeyPtr key, BucketProp
   if (shard->Now() >= deadline) {
     co_return Fail(TimeoutBeforeWrite("this node could not catch up with the key's replicas"));
   }
+  Result<ValueRoom::Share> room = co_await shard->memory.fetches.Await(kDecodedFieldsFactor * own->bytes, deadline);
+  if (!room) co_return Fail(room.error());
+  ReapGeneration reap_generation = 0;
   // The key may have grown since this node had it.
-  for (size_t bytes = own->bytes;;) {
-    const Result<ValueRoom::Share> room = co_await shard->fetch_room.Await(kDecodedFieldsFactor * bytes, deadline);
-    if (!room) co_return Fail(room.error());
-    const ReapGeneration reap_generation = shard->generations.Of(key->partition);
-    Result<ReadState> found =
-        co_await ReadReplicas(shard, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2});
-    if (!found) co_return Fail(std::move(found.error()));
-    if (found->withheld_bytes != 0) {
-      bytes = found->withheld_bytes;
-      continue;
-    }
-    if (found->joined.empty() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kNo;
-    const auto merged = co_await shard->replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
-    co_return merged ? CaughtUp::kMerged : CaughtUp::kNo;
-  }
+  Result<ReadState> found = co_await WithRoom(&shard->memory.fetches, &*room, deadline, [&] {
+    reap_generation = shard->generations.Of(key->partition);
+    const size_t bytes = room->bytes() / kDecodedFieldsFactor;
+    return ReadWithin(shard, key, properties, {}, deadline, {.bytes_max = bytes + bytes / 2}, kDecodedFieldsFactor);
+  });
+  if (!found) co_return Fail(std::move(found.error()));
+  if (found->joined.empty() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kNo;
+  const auto merged = co_await shard->replica.Merge(key, std::move(found->joined), reap_generation, /*sync=*/false);
+  co_return merged ? CaughtUp::kMerged : CaughtUp::kNo;
 }
 
 Async<Result<CaughtUp>> CatchUp(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline,
@@ -312,6 +309,8 @@ Async<Result<CaughtUp>> CatchUp(LocalShard* shard, KeyPtr key, BucketProperties 
 Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
                                       TimePoint deadline, ReadLimits limits) {
   Result<GetPlan> plan = PlanRead(*shard, key, properties, options, deadline);
+  while (!plan && plan.error().code == Errc::kQuorumUnmet && co_await shard->WaitForLateMembers(deadline))
+    plan = PlanRead(*shard, key, properties, options, deadline);
   if (!plan) co_return Fail(std::move(plan.error()));
   plan->limits = limits;
   plan->limits.unless_large &= !IsAtOwner(*plan) || shard->store.read_only();
@@ -331,25 +330,29 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
   co_return state;
 }
 
+Async<Result<ReadState>> ReadWithin(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
+                                    TimePoint deadline, ReadLimits limits, size_t factor, ValueRoom::Share /*held*/) {
+  Result<ReadState> state =
+      co_await ReadReplicas(shard, std::move(key), std::move(properties), options, deadline, limits);
+  const size_t bytes = state && !state->large_at ? state->withheld_bytes : 0;
+  if (bytes == 0) co_return state;
+  if (options.bytes_max != 0 && bytes > options.bytes_max)
+    co_return Fail(Errc::kTooLarge,
+                   fmt::format("the object has {} bytes; this read takes {}", bytes, options.bytes_max));
+  co_return Fail(NeedsRoomError(factor * bytes));
+}
+
 Async<Result<ReadState>> ReadInRoom(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                    TimePoint deadline, ValueRoom* room, ValueRoom::Share* share) {
-  const size_t bytes_max = options.bytes_max == 0 ? SIZE_MAX : options.bytes_max;
+                                    TimePoint deadline, ValueRoom::Share* share) {
   const size_t factor = MergesByContent(properties) ? kDecodedFieldsFactor : 1;
-  *share = room->TakeGuess();
-  ReadLimits limits{.bytes_max = std::min(share->bytes() / factor, bytes_max), .also_own = true};
-  for (;;) {
-    Result<ReadState> state = co_await ReadReplicas(shard, key, properties, options, deadline, limits);
-    if (!state || state->withheld_bytes == 0) co_return state;
-    const size_t bytes = state->withheld_bytes;
-    if (bytes > bytes_max)
-      co_return Fail(Errc::kTooLarge, fmt::format("the object has {} bytes; this read takes {}", bytes, bytes_max));
-    *share = {};
-    Result<ValueRoom::Share> larger = co_await room->Await(factor * bytes, deadline);
-    if (!larger) co_return Fail(std::move(larger.error()));
-    *share = *std::move(larger);
+  *share = shard->memory.values.TakeGuess();
+  return WithRoom(&shard->memory.values, share, deadline, [=, key = std::move(key), is_guess = true]() mutable {
+    const size_t value_bytes = share->bytes() / factor;
     // A value that grows a little meanwhile needs no further read.
-    limits.bytes_max = std::min(factor * bytes + bytes / 2, bytes_max);
-  }
+    const size_t bytes = std::exchange(is_guess, false) ? value_bytes : share->bytes() + value_bytes / 2;
+    const size_t bytes_max = options.bytes_max == 0 ? bytes : std::min<size_t>(bytes, options.bytes_max);
+    return ReadWithin(shard, key, properties, options, deadline, {.bytes_max = bytes_max, .also_own = true}, factor);
+  });
 }
 
 }  // namespace dynamo

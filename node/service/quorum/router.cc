@@ -17,7 +17,9 @@ Result<BucketProperties> Router::PropertiesOf(const std::string& type, const std
 
 Status Router::CheckAdmission() const {
   if (!shard_->serving) return Fail(shard_->WhyNotServing());
-  if (in_flight_ <= shard_->config->requests_in_flight_max) return {};
+  constexpr uint32_t kInFlightWithoutMemory = 16;
+  const bool has_memory = in_flight_ <= kInFlightWithoutMemory || !shard_->config->headroom.is_exhausted();
+  if (has_memory && in_flight_ <= shard_->config->requests_in_flight_max) return {};
   shard_->metrics->shed.Add();
   return Fail(Errc::kOverloaded, "overload: too many requests in flight; try again later");
 }

@@ -106,6 +106,9 @@ Async<Reply> Router::Write(Kind* kind, KeyPtr key, Request request, Origin origi
         task->full_disks = full_disks;
       }
       if (no_space && IsQuorumImpossible(*task)) co_return Fail(*no_space);
+      if (!shard_->view()->late.empty() && IsQuorumImpossible(*task) &&
+          co_await shard_->WaitForLateMembers(origin.deadline))
+        continue;
       std::optional<Reply> reply = co_await kind->RunHere(std::move(*task), *properties, &request);
       if (!reply) continue;
       // If the first owner's copy is damaged or cannot catch up, another owner runs the write.

@@ -153,7 +153,7 @@ Result<HintChange> HintStore::Add(const PlacedKey& key, NodeId owner, const Byte
   // Each shard has space for the largest object, however many shards there are.
   const ServiceConfig& config = *shard_->config;
   const uint64_t share = std::max<uint64_t>(config.hint_bytes_max / shard_->env.link->count(),
-                                            std::min<uint64_t>(config.hint_bytes_max, config.object_bytes_max));
+                                            std::min<uint64_t>(config.hint_bytes_max, config.stored_bytes_max()));
   // The same batch removes the hints that this one replaces.
   int64_t growth = EntryBytes(added);
   for (const HintChange::Delta& removed : change.deltas) growth += removed.bytes;

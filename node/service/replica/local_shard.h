@@ -1,9 +1,8 @@
 // One shard of this node, as the replication protocols use it: its context, its data, and its calls to peers.
 #pragma once
 
-#include "common/base/memory_share.h"
 #include "node/service/base/peers.h"
-#include "node/service/base/value_room.h"
+#include "node/service/base/shard_memory.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/hint_writer.h"
 #include "node/service/replica/key_index.h"
@@ -32,6 +31,7 @@ class LocalShard : public ShardContext {
     co_return loaded;
   }
 
+  ShardMemory memory{env, *config};
   ShardClock hybrid_clock{this};
   ActorIds actors{env.random};
   HintStore hints{this};
@@ -50,11 +50,8 @@ class LocalShard : public ShardContext {
   WriteBatches write_batches{this, &peers};
   PatchQueues patch_queues{this};
 
-  // Limits of reads. A large value is fetched from other replicas, and compared with them, once at a time.
+  // A large value is fetched from other replicas, and compared with them, once at a time.
   KeyLocks fetches{env.scope, config->key_waiters_max}, comparisons{env.scope, /*waiters_max=*/0};
-  ValueRoom fetch_room{env.scope, env.clock, std::max(config->object_cache_bytes, ValueRoom::kBytesMin)};
-  // The objects that finished reads keep for late replicas, and those that wait for a repair.
-  MemoryShare kept_for_answers{ValueRoom::kBytesMin}, kept_for_repairs{ValueRoom::kBytesMin};
 };
 
 }  // namespace dynamo

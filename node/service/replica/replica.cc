@@ -135,6 +135,15 @@ std::optional<ObjectSummary> Replica::CachedHeader(const PlacedKey& key) const {
 // ---- Writes from other nodes
 
 Async<Status> Replica::Merge(KeyPtr key, Bytes object, ReapGeneration reap_generation, bool sync) {
+  Result<Headroom::Promise> decoded;
+  if (object.size() > ValueRoom::kUncountedBytes &&
+      (MergeMethodOf(object) == MergeMethod::kByContent || BecomesPatchableHead(object))) {
+    constexpr size_t kMemoryOfAByteOfFields = 16;
+    decoded =
+        co_await AwaitHeadroom(shard_->env.scope, shard_->env.clock, shard_->config->headroom, Headroom::Rank::kMerges,
+                               kMemoryOfAByteOfFields * object.size(), shard_->ReplicaDeadline(object.size()));
+    if (!decoded) co_return Fail(std::move(decoded.error()));
+  }
   auto admitted = co_await store_->Admit(key, reap_generation, LocalStore::Writes::kObject);
   if (!admitted) co_return Fail(std::move(admitted.error()));
   Status merged = co_await MergeLocked(std::move(key), std::move(object));

@@ -58,7 +58,7 @@ Status PeerRequests::CheckMember(NodeId from) const {
 }
 
 void PeerRequests::OnPeerRequest(PeerRequest request, Responder respond) {
-  Result<peer::Request> parsed = ParseRequest(request.body);
+  Result<peer::Request> parsed = ParseRequest(std::exchange(request.body, {}));
   if (!parsed) return respond(EncodeFailure(parsed.error()));
   const peer::Key* key = KeyOf(*parsed);
   const peer::RangeId* range = key == nullptr ? PeerHandlers::RangeOf(*parsed) : nullptr;

@@ -9,6 +9,8 @@
 namespace dynamo {
 namespace {
 
+constexpr size_t kSentAloneBytesMin = 4u << 20;
+
 constexpr Duration kBatchWait = std::chrono::milliseconds(5), kSendAgainAfter = std::chrono::milliseconds(250);
 constexpr size_t kSiteBatchBytes = 1u << 20, kWindowBytes = 4u << 20, kBytesOfAnEntry = 512;
 constexpr uint8_t kRefusalsOfAPatchMax = 3, kRefusalsMax = kRefusalsOfAPatchMax + 3;
@@ -183,10 +185,28 @@ Async<Result<peer::SiteLacks>> SiteSender::Put(SiteLinks::Lane lane, peer::SiteP
   for (const peer::SiteObject& object : put.objects()) {
     if (Status flows = CheckFlows(*shard_, object.type(), site_); !flows) co_return Fail(std::move(flows.error()));
   }
-  const auto count = static_cast<uint64_t>(put.objects_size());
+  const auto count = static_cast<uint32_t>(put.objects_size());
+  // A large object ends a batch. It goes alone, since the other site may have too little memory for it.
+  if (count > 1 && put.objects().rbegin()->ByteSizeLong() > kSentAloneBytesMin) {
+    peer::SitePut last;
+    last.mutable_objects()->AddAllocated(put.mutable_objects()->ReleaseLast());
+    Result<peer::SiteLacks> lacks = co_await Put(lane, std::move(put));
+    if (!lacks) co_return lacks;
+    Result<peer::SiteLacks> of_last = co_await Put(lane, std::move(last));
+    if (!of_last) co_return of_last;
+    if (!of_last->places().empty()) of_last->set_places(0, count - 1);
+    lacks->MergeFrom(*of_last);
+    co_return lacks;
+  }
+  const std::string alone =
+      count == 1 ? ToString(ObjectKey{put.objects(0).type(), put.objects(0).bucket(), put.objects(0).key()}) : "";
   auto lacks = co_await Expect<peer::SiteLacks>(links_->Ask(site_, lane, AsRequest(std::move(put))));
   if (lacks) sent_.Add(count);
-  co_return lacks;
+  if (lacks || lacks.error().code != Errc::kTooLarge || count != 1) co_return lacks;
+  peer::SiteLacks refused;
+  refused.add_places(0);
+  refused.set_why(alone + ": " + lacks.error().message);
+  co_return refused;
 }
 
 Async<> SiteSender::Send(Batch batch) {

@@ -30,6 +30,7 @@ class SiteSender {
   Async<Result<peer::SiteLacks>> Put(SiteLinks::Lane lane, peer::SitePut put);
 
   const std::string& site() const { return site_; }
+  size_t queued_bytes() const { return queue_.bytes(); }
   Gaps& gaps() { return gaps_; }
   TimePoint Oldest() const { return std::min(queue_.Oldest(), gaps_.Oldest()); }
   // Entries are left, and the site takes them.

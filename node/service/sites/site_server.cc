@@ -85,6 +85,13 @@ void SiteServer::OnPeerRequest(PeerRequest request, Responder respond) {
   };
   const bool is_busy = bytes_ > kSiteRequestsBytesMax;
   if (is_busy && request.body.size() > kBytesOfARequest) return refuse();
+  // As parsed, and for each of three owners as an object and as a message.
+  constexpr uint64_t kCopies = 6;
+  const uint64_t size = DecompressedSize(request.body), memory = size > kFrameBytesMax ? 0 : kCopies * size;
+  const Headroom& headroom = shard_->config->headroom;
+  if (const Status fits = headroom.CheckEverFits(memory); !fits) return respond(EncodeFailure(fits.error()));
+  Headroom::Promise copies;
+  if (size > kBytesOfARequest && !headroom.Grow(&copies, Headroom::Rank::kValues, memory)) return refuse();
   Result<Bytes> plain = Decompressed(std::exchange(request.body, {}), kFrameBytesMax);
   Result<peer::Request> parsed = plain.and_then([](const Bytes& bytes) {
     return CheckParsingCost(bytes, kParsingCostMax).and_then([&bytes] { return ParseRequest(bytes); });
@@ -94,10 +101,11 @@ void SiteServer::OnPeerRequest(PeerRequest request, Responder respond) {
   if (is_busy && !parsed->has_site_hello()) return refuse();
   const size_t bytes = kBytesOfARequest + std::exchange(*plain, {}).size();
   bytes_ += bytes;
-  shard_->env.scope->Spawn(Respond(*site, *std::move(parsed), bytes, std::move(respond)));
+  shard_->env.scope->Spawn(Respond(*site, *std::move(parsed), bytes, std::move(copies), std::move(respond)));
 }
 
-Async<> SiteServer::Respond(std::string site, peer::Request request, size_t bytes, Responder respond) {
+Async<> SiteServer::Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise /*copies*/,
+                            Responder respond) {
   const Result<peer::Response> response = co_await Serve(std::move(site), std::move(request));
   bytes_ -= bytes;
   respond(response ? EncodeResponse(*response) : EncodeFailure(response.error()));

@@ -27,7 +27,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     const auto key_range = RangeAskedFor(get, partitions);
     if (!key_range) co_return Fail(key_range.error());
     const TimePoint deadline =
-        shard_->DeadlineAfter(shard_->config->transfer_timeout, shard_->config->object_bytes_max);
+        shard_->DeadlineAfter(shard_->config->transfer_timeout, shard_->config->stored_bytes_max());
     auto response = co_await shard_->peers.Call<peer::TransferChunk>(donor_, get, deadline);
     // An owner of an earlier release cannot continue after corrupt data; the comparison can.
     if (!response && response.error().code == Errc::kCorrupt) co_return Copied::kPartly;

@@ -110,9 +110,11 @@ class Cluster:
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="dynamo-compat-"))
         self.nodes = [Node(binaries, self._directory, address, self._options) for address in addresses]
 
-    def add_node(self, address: str, binaries: pathlib.Path | None = None) -> Node:
+    def add_node(self, address: str, binaries: pathlib.Path | None = None, before_start: Callable[[Node], None] | None = None) -> Node:
         """Starts a node that is no member yet, and waits until the first node knows it."""
         node = Node(binaries or self._binaries, self._directory, address, self._options)
+        if before_start is not None:
+            before_start(node)
         node.start()
         self.nodes.append(node)
         wait_until(lambda: address in self.administer("members"))

@@ -1,9 +1,13 @@
 #include "node/sizing.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
+#include <string>
 
+#include "common/base/small_file.h"
 #include "node/adapter/host/machine.h"
 
 namespace dynamo {
@@ -22,38 +26,78 @@ TEST(Sizing, ThreeNodesFitOnOneHostByDefault) {
   EXPECT_EQ(MemoryBudget(WithMemory(1u << 30)), 1u << 30);
 }
 
-TEST(Sizing, RedisStepsGetWhatAnIdleNodeLeaves) {
-  EXPECT_EQ(MemoryForRedisSteps(WithMemory(512u << 20)), 480u << 20);
-  EXPECT_EQ(MemoryForRedisSteps(WithMemory(32u << 20)), 16u << 20);
+Sizing SizingOf(uint64_t mib, uint32_t shards = 1, Sizing::Tls tls = {}) {
+  NodeConfig config = WithMemory(mib << 20);
+  config.shards = shards;
+  return {config, tls};
+}
+
+TEST(Sizing, TheSharesAddUpToEachBudget) {
+  for (uint64_t mib = 128; mib < 1'000'000; mib += mib / 7) {
+    for (const uint64_t shards : {uint64_t{1}, std::min<uint64_t>(mib / 128, 64)}) {
+      const Sizing sizing = SizingOf(mib, static_cast<uint32_t>(shards));
+      uint64_t sum = 0;
+      for (const MemoryShareName& share : kMemoryShareNames) sum += sizing.shares.*share.bytes;
+      EXPECT_EQ(sum, mib << 20);
+      EXPECT_GE(sizing.shares.values, 3 * sizing.service.object_bytes_max) << mib << " MiB, shards: " << shards;
+    }
+  }
+}
+
+TEST(Sizing, TheManualHasTheTable) {
+  const std::array sizings{SizingOf(128), SizingOf(256), SizingOf(1024), SizingOf(8192)};
+  std::string table =
+      "| Share | Holds | 128 MiB | 256 MiB | 1 GiB | 8 GiB |\n| --- | --- | ---: | ---: | ---: | ---: |\n";
+  const auto add_row = [&](const std::string& start, const auto& text_of) {
+    table += start;
+    for (const Sizing& sizing : sizings) table += fmt::format(" {} |", text_of(sizing));
+    table += '\n';
+  };
+  const auto mib = [](uint64_t bytes) { return fmt::format("{:.1f}", static_cast<double>(bytes) / (1u << 20)); };
+  for (const MemoryShareName& share : kMemoryShareNames)
+    add_row(fmt::format("| `{}` | {} |", share.label, share.text),
+            [&](const Sizing& of) { return mib(of.shares.*share.bytes); });
+  table += "\n| Limit | 128 MiB | 256 MiB | 1 GiB | 8 GiB |\n| --- | ---: | ---: | ---: | ---: |\n";
+  add_row("| The largest value that a client may write, in MiB |",
+          [&](const Sizing& of) { return mib(of.service.object_bytes_max); });
+  add_row("| The elements to which a hash or set may grow |", [](const Sizing& of) { return of.service.elements_max; });
+  add_row("| One Redis step, in MiB |", [&](const Sizing& of) { return mib(of.service.step_memory_bytes_max); });
+  add_row("| All request bodies above 64 KiB, and likewise all responses, in MiB |",
+          [&](const Sizing& of) { return mib(of.body_bytes); });
+  add_row("| Client connections |", [](const Sizing& of) { return of.clients_max; });
+  add_row("| Client connections if the client ports have TLS |",
+          [](const Sizing& of) { return SizingOf(of.budget_bytes >> 20, 1, {.clients = true}).clients_max; });
+  add_row("| The fields of an HTTP header |", [](const Sizing& of) { return of.header_fields_max; });
+  add_row("| Unfinished handshakes at the peer port, and at the site port |",
+          [](const Sizing& of) { return of.handshakes_max; });
+  const Result<std::string> page = ReadSmallFile(DYNAMO_TREE "/docs/memory.md");
+  ASSERT_TRUE(page);
+  EXPECT_NE(page->find(table), std::string::npos) << "docs/memory.md must have:\n" << table;
 }
 
 TEST(Sizing, TheVclockCacheGrowsWithTheMemoryWithinBounds) {
   const size_t standard = ServiceConfig().vclock_cache_entries;
-  EXPECT_EQ(VclockCacheEntries(WithMemory(128u << 20), 1), standard);
-  EXPECT_EQ(VclockCacheEntries(WithMemory(uint64_t{4} << 30), 1), 1u << 20);
-  EXPECT_EQ(VclockCacheEntries(WithMemory(uint64_t{4} << 30), 4), 1u << 18);
-  EXPECT_EQ(VclockCacheEntries(WithMemory(uint64_t{1} << 40), 4), 1u << 20);
+  EXPECT_EQ(SizingOf(128).service.vclock_cache_entries, standard);
+  EXPECT_EQ(SizingOf(4096).service.vclock_cache_entries, 1u << 20);
+  EXPECT_EQ(SizingOf(4096, 4).service.vclock_cache_entries, 1u << 18);
+  EXPECT_EQ(SizingOf(1u << 20, 4).service.vclock_cache_entries, 1u << 20);
 }
 
 TEST(Sizing, UsesTheGivenSizeOfTheVclockCache) {
   NodeConfig config = WithMemory(uint64_t{4} << 30);
   config.service.vclock_cache_entries = 1000;
-  EXPECT_EQ(VclockCacheEntries(config, 1), 1000u);
+  EXPECT_EQ(Sizing(config, {}).service.vclock_cache_entries, 1000u);
   config.service.vclock_cache_entries = 0;
-  EXPECT_EQ(VclockCacheEntries(config, 1), 0u);
+  EXPECT_EQ(Sizing(config, {}).service.vclock_cache_entries, 0u);
 }
 
-TEST(Sizing, TheDefaultPodHasTheLimitsOfTheManual) {
-  const NodeConfig pod = WithMemory(1u << 30);
-  EXPECT_EQ(ClientConnectionsMax(pod, /*tls=*/false), 4096u);
-  EXPECT_EQ(ClientConnectionsMax(pod, /*tls=*/true), 1170u);
-  EXPECT_EQ(HeaderFieldsMax(pod), 4096u);
-  EXPECT_GT(MemoryForArrivingFrames(pod), 2 * pod.service.object_bytes_max) << "one from each other owner";
+TEST(Sizing, TheDefaultPodTakesObjectsOfTheDefaultSize) {
+  const Sizing pod = SizingOf(1024);
+  EXPECT_EQ(pod.service.object_bytes_max, ServiceConfig().object_bytes_max);
+  EXPECT_GT(pod.arriving_frame_bytes, 2 * pod.service.object_bytes_max) << "one from each other owner";
 }
 
-TEST(Sizing, OneObjectOfTheMaximumSizeAlwaysFits) {
-  EXPECT_GT(MemoryForBodies(WithMemory(1u << 20)), NodeConfig().service.object_bytes_max);
-}
+TEST(Sizing, ABudgetBelowTheLeastIsRaised) { EXPECT_EQ(SizingOf(1).budget_bytes, kMemoryBudgetMin); }
 
 }  // namespace
 }  // namespace dynamo

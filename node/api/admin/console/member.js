@@ -7,9 +7,21 @@ import { attentionList, lastHour, mark, stateOf } from './overview.js';
 import { bytes, micros, momentOf, percent, plural, seconds, whole } from './text.js';
 
 const kStart = 'process_start_time_seconds';
-const kApis = { http: 'HTTP', pb: 'Protocol Buffers', redis: 'Redis', admin: 'admin' };
+const kApis = { http: 'HTTP', pb: 'Protocol Buffers', redis: 'Redis', dynamodb: 'DynamoDB', admin: 'admin' };
 // A node takes this long after its start to find out who is down.
 const kNoticeSeconds = 60;
+const kShares = {
+  values: 'Values',
+  object_caches: 'Object caches',
+  block_cache: 'Block cache',
+  write_buffers: 'Write buffers',
+  compactions: 'Compactions',
+  connections: 'Connections',
+  small_requests: 'Small requests',
+  handshakes: 'Handshakes',
+  site_queues: 'Site queues',
+  margin: 'Margin',
+};
 
 /** `at`: in seconds, by the clock of the member `id`. */
 function since(at, id) {
@@ -42,6 +54,17 @@ function pauses(metrics) {
   const count = metrics.get('dynamo_consistent_pause_seconds_count') ?? 0;
   if (count === 0) return '0';
   return `${whole(count)}, for ${micros((metrics.get('dynamo_consistent_pause_seconds_sum') / count) * 1e6)} on average`;
+}
+
+/** Earlier releases have none of these metrics. */
+function memoryShares(metrics) {
+  if (!metrics?.has('dynamo_memory_budget_bytes')) return [];
+  const of = (name, share) => bytes(metrics.get(`dynamo_memory_${name}_bytes{share="${share}"}`) ?? 0);
+  return [
+    ['Budget', bytes(metrics.get('dynamo_memory_budget_bytes'))],
+    ...Object.entries(kShares).map(([share, title]) => [title, `${of('used', share)} of ${of('share', share)}`]),
+    ['Times near the limit', whole(metrics.get('dynamo_memory_guard_total') ?? 0)],
+  ];
 }
 
 /** `facts`: [name, value]; those without a value are left out. */
@@ -100,6 +123,7 @@ function factsOf(member) {
       ['Cores', figures?.cores],
       ['Connections', metrics && connections(metrics)],
     ]),
+    factsView('Memory', memoryShares(metrics)),
     factsView('Since startup', [
       ['Client requests', total('dynamo_coordinator_requests_total')],
       ['Redis commands', total('dynamo_redis_commands_total')],

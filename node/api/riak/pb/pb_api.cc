@@ -4,6 +4,7 @@
 #include <boost/asio/buffer.hpp>
 #include <utility>
 
+#include "common/base/largest_value.h"
 #include "node/api/net/body_budget.h"
 #include "node/api/riak/riak_values.h"
 #include "node/core/version/context.h"
@@ -177,9 +178,12 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
     if (!reader.Has(kPbLengthBytes) && !co_await reader.Need(kPbLengthBytes, &room)) co_return;
     const size_t bytes_max =
         unauthenticated ? kUnauthenticatedBytesMax : env.limits.object_bytes_max + kMessageOverhead;
-    const Result<size_t> length = ParsePbLength(reader.Take(kPbLengthBytes), bytes_max);
+    const std::string_view length_bytes = reader.Take(kPbLengthBytes);
+    const Result<size_t> length = ParsePbLength(length_bytes, bytes_max);
     if (!length) {
-      const std::string why = unauthenticated ? kAuthenticateFirst : length.error().message;
+      std::string why = unauthenticated ? kAuthenticateFirst : length.error().message;
+      if (!unauthenticated && length.error().code == Errc::kTooLarge)
+        why += BudgetAdvice(ByteReader(length_bytes).U32(), env.limits.object_bytes_of_setting + kMessageOverhead);
       co_return co_await RespondAndClose(std::move(connection), why, env.limits);
     }
     if (*length > kUnauthenticatedBytesMax && env.auth != nullptr && !session.MayUseSharedMemory()) {

@@ -92,6 +92,7 @@ class CrdtMutation final : public Mutation {
     const uint64_t floor = std::max(shard_->hybrid_clock.Latest(), shard_->actors.OperationFloorOf(key_->partition));
     CrdtLimits limits;
     limits.bytes_max = shard_->config->object_bytes_max;
+    limits.elements_max = shard_->config->elements_max;
     return CreateOperation(before.head, before.elements, change, seen, shard_->actors.ActorOf(key_->partition), floor,
                            limits);
   }
@@ -112,7 +113,7 @@ Async<Result<FetchReply>> CrdtRequests::ReadValue(KeyPtr key, ReadOptions option
   if (!properties) co_return Fail(properties.error());
   if (Status fits = CheckHoldsDatatype(key->key, *properties); !fits) co_return Fail(std::move(fits.error()));
   ValueRoom::Share share;
-  Result<ReadState> found = co_await ReadInRoom(shard_, key, *properties, options, deadline, &room_, &share);
+  Result<ReadState> found = co_await ReadInRoom(shard_, key, *properties, options, deadline, &share);
   if (!found) co_return Fail(std::move(found.error()));
   FetchReply reply{*properties->datatype, std::nullopt, {}, std::move(found->participants)};
   if (found->joined.empty()) co_return reply;

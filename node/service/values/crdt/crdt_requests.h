@@ -9,10 +9,7 @@ namespace dynamo {
 class CrdtRequests {
  public:
   // Both outlive it.
-  CrdtRequests(LocalShard* shard, Router* router)
-      : shard_(shard),
-        router_(router),
-        room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)) {}
+  CrdtRequests(LocalShard* shard, Router* router) : shard_(shard), router_(router) {}
 
   // As CrdtHandler.
   Async<Result<FetchReply>> Fetch(KeyPtr key, FetchRequest request, Origin origin);
@@ -29,7 +26,6 @@ class CrdtRequests {
 
   LocalShard* shard_;
   Router* router_;
-  ValueRoom room_;  // For the sets that are being read.
 };
 
 // `there`: what the owners have, joined. See core/crdt/restored_crdt.h.

@@ -13,6 +13,7 @@
 #include "node/core/version/content_codec.h"
 #include "node/protocol/error_text.h"
 #include "node/service/values/object/condition.h"
+#include "node/service/values/object/object_mutations.h"
 
 namespace dynamo {
 namespace {
@@ -115,8 +116,7 @@ consistent::Reply RunRestoreCall(const std::string& type, std::string_view argum
 
 }  // namespace
 
-ConsistentObjects::ConsistentObjects(LocalShard* shard, consistent::Groups* groups, ValueRoom* room)
-    : shard_(shard), groups_(groups), room_(room) {
+ConsistentObjects::ConsistentObjects(LocalShard* shard, consistent::Groups* groups) : shard_(shard), groups_(groups) {
   groups->AddProcedure(consistent::ProcedureId::kObject, std::bind_front(RunObjectCall, shard), WithholdBySize);
   groups->AddProcedure(consistent::ProcedureId::kRestore, RunRestoreCall);
 }
@@ -139,27 +139,31 @@ Result<GetReply> ConsistentObjects::ReplyOf(const PlacedKey& key, const consiste
 }
 
 Async<Result<GetReply>> ConsistentObjects::Get(KeyPtr key, ReadOptions options, TimePoint deadline) {
+  ValueRoom::Share room;
+  // A value that grows a little meanwhile needs no further read.
+  co_return co_await WithRoom(&shard_->memory.answers, &room, deadline,
+                              [&] { return GetWithin(key, options, room.bytes() + room.bytes() / 2, deadline); });
+}
+
+Async<Result<GetReply>> ConsistentObjects::GetWithin(KeyPtr key, ReadOptions options, size_t bytes_max,
+                                                     TimePoint deadline) {
   const bool asks_for_one = options.r == QuorumValue::One() || options.r == QuorumValue::Number(1);
   const bool stale = asks_for_one && Resolve(options.pr, QuorumValue::One(), shard_->NOf(key->key)) <= 1;
   const auto mode = stale ? peer::GroupCall::STALE_READ : peer::GroupCall::READ;
-  for (size_t bytes = 0;;) {
-    const Result<ValueRoom::Share> room = co_await room_->Await(bytes, deadline);
-    if (!room) co_return Fail(room.error());
-    Bytes arguments = ArgumentsOf(ObjectVerb::kGet, {});
-    // A value that grows a little meanwhile needs no further read.
-    ByteWriter(&arguments).Varint(room->bytes() + room->bytes() / 2);
-    const consistent::Reply read = co_await groups_->Run(
-        Until(deadline, CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode)));
-    if (!read || !read->starts_with(kWithheldObject)) co_return ReplyOf(*key, read);
-    bytes = ByteReader(std::string_view(*read).substr(1)).Varint();
-    if (options.bytes_max != 0 && bytes > options.bytes_max)
-      co_return Fail(Errc::kTooLarge, fmt::format("the object has {} bytes", bytes));
-  }
+  Bytes arguments = ArgumentsOf(ObjectVerb::kGet, {});
+  ByteWriter(&arguments).Varint(bytes_max);
+  const consistent::Reply read = co_await groups_->Run(
+      Until(deadline, CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode)));
+  if (!read || !read->starts_with(kWithheldObject)) co_return ReplyOf(*key, read);
+  const size_t bytes = ByteReader(std::string_view(*read).substr(1)).Varint();
+  if (options.bytes_max != 0 && bytes > options.bytes_max)
+    co_return Fail(Errc::kTooLarge, fmt::format("the object has {} bytes", bytes));
+  co_return Fail(NeedsRoomError(bytes));
 }
 
 Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request, TimePoint deadline) {
-  if (request.content.value.size() > shard_->config->object_bytes_max)
-    co_return Fail(Errc::kTooLarge, "the value is larger than object_bytes_max allows");
+  if (Status fits = CheckValueSize(*shard_->config, request.content.value.size()); !fits)
+    co_return Fail(std::move(fits.error()));
   if (request.content.value.size() > consistent::kValueBytesMax && !redis::IsRedisKey(key->key)) {
     co_return Fail(Errc::kTooLarge, fmt::format("the value has {} bytes; the limit of a consistent bucket type is {}",
                                                 request.content.value.size(), consistent::kValueBytesMax));

@@ -13,7 +13,7 @@ namespace dynamo {
 class ConsistentObjects {
  public:
   // All outlive it. `room`: for the objects that leaders send.
-  ConsistentObjects(LocalShard* shard, consistent::Groups* groups, ValueRoom* room);
+  ConsistentObjects(LocalShard* shard, consistent::Groups* groups);
 
   // Errors as RequestHandler and Groups::Run.
   Async<Result<GetReply>> Get(KeyPtr key, ReadOptions options, TimePoint deadline);
@@ -24,12 +24,13 @@ class ConsistentObjects {
                                         TimePoint deadline) const;
 
  private:
+  // NeedsRoom: the object has more than `bytes_max`.
+  Async<Result<GetReply>> GetWithin(KeyPtr key, ReadOptions options, size_t bytes_max, TimePoint deadline);
   // `encoded`: the key's object after a call, with its content only for a read.
   Result<GetReply> ReplyOf(const PlacedKey& key, const consistent::Reply& encoded) const;
 
   LocalShard* shard_;
   consistent::Groups* groups_;
-  ValueRoom* room_;
 };
 
 }  // namespace dynamo

@@ -5,12 +5,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/largest_value.h"
 #include "node/core/redis/restored_key.h"
 #include "node/core/replication/local_state.h"
 #include "node/service/quorum/quorum_errors.h"
 
 namespace dynamo {
 namespace {
+
+size_t BytesOfValues(const Object& object) {
+  size_t bytes = 0;
+  for (const Sibling& sibling : object.siblings) bytes += sibling.content.value.size();
+  return bytes;
+}
 
 // An object may exceed a limit already, because the limit was lowered or concurrent writes were joined. Only growth is
 // rejected, so that clients can resolve the siblings.
@@ -24,8 +31,9 @@ Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const Obje
                             before.siblings.size(), ToString(key)));
   }
   if (bytes > config.object_bytes_max) {
-    return Fail(Errc::kTooLarge, fmt::format("{} would be {} bytes with its siblings; the limit is {}", ToString(key),
-                                             bytes, config.object_bytes_max));
+    return Fail(Errc::kTooLarge,
+                fmt::format("{} would be {} bytes with its siblings; the limit is {}{}", ToString(key), bytes,
+                            config.object_bytes_max, BudgetAdvice(bytes, config.object_bytes_of_setting)));
   }
   return {};
 }
@@ -45,6 +53,8 @@ class RestoredObjectMutation final : public Mutation {
   // What was written since the restore has looked stays beside the restored values, or wins.
   Result<NewVersion> Apply() override {
     ObjectBefore before = std::exchange(before_, {});
+    if (Status grown = GrowRoom(BytesOfValues(restored_) + BytesOfValues(before.object)); !grown)
+      return Fail(std::move(grown.error()));
     const Object after =
         shard_->pruner.WithoutPrunedVclockEntries(*key_, Join(std::move(restored_), std::move(before.object)));
     return VersionOf(*shard_, *key_, actor_, before, after);
@@ -57,6 +67,12 @@ class RestoredObjectMutation final : public Mutation {
 };
 
 }  // namespace
+
+Status CheckValueSize(const ServiceConfig& config, size_t bytes) {
+  if (bytes <= config.object_bytes_max) return {};
+  return Fail(Errc::kTooLarge,
+              "the value is larger than object_bytes_max allows" + BudgetAdvice(bytes, config.object_bytes_of_setting));
+}
 
 ObjectBefore BeforeOfHeader(const ObjectSummary& header) {
   return {{header.header.vclock, header.header.timestamp, {}}, header.header.has_value, header.has_records};
@@ -125,6 +141,8 @@ Result<NewVersion> ObjectMutation::Apply() {
   const ObjectBefore state = std::exchange(before_, {});
   const Object& before = state.object;
   const PlacedKey& key = *key_;
+  const size_t kept_bytes = conflicts_.by_clock() ? 0 : BytesOfValues(before);
+  if (Status grown = GrowRoom(content.value.size() + kept_bytes); !grown) return Fail(std::move(grown.error()));
   const ActorId actor = shard_->actors.ActorOf(key.partition);
   // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the
   // tombstone as a sibling for good, and the tombstone would hide nothing: the values that it removed stay removed.

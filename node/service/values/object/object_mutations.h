@@ -7,6 +7,9 @@
 
 namespace dynamo {
 
+// kTooLarge: clients may not write such a value.
+Status CheckValueSize(const ServiceConfig& config, size_t bytes);
+
 // This node's state of an object before a write.
 struct ObjectBefore {
   Object object;           // At least its version vector and timestamp, if the write supersedes all siblings.

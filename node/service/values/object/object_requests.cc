@@ -43,7 +43,7 @@ Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties 
                                                    TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
   ValueRoom::Share share;
-  Result<ReadState> state = co_await ReadInRoom(shard_, key, properties, options, deadline, &room_, &share);
+  Result<ReadState> state = co_await ReadInRoom(shard_, key, properties, options, deadline, &share);
   if (!state) co_return Fail(std::move(state.error()));
   GetReply reply;
   reply.participants = std::move(state->participants);
@@ -97,9 +97,8 @@ Result<WriteTask> ObjectRequests::PrepareObject(const KeyPtr& key, const BucketP
 
 Result<WriteTask> ObjectRequests::Prepare(const KeyPtr& key, const BucketProperties& properties, PutRequest* request,
                                           TimePoint deadline) const {
-  if (request->content.value.size() > shard_->config->object_bytes_max) {
-    return Fail(Errc::kTooLarge, "the value is larger than object_bytes_max allows");
-  }
+  if (Status fits = CheckValueSize(*shard_->config, request->content.value.size()); !fits)
+    return Fail(std::move(fits.error()));
   return PrepareObject(key, properties, request->options, request->context, deadline);
 }
 

@@ -14,8 +14,8 @@ class ObjectRequests {
       : shard_(shard),
         router_(router),
         redis_format_(redis_format),
-        room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)),
-        consistent_(shard, groups, &room_) {}
+
+        consistent_(shard, groups) {}
 
   // As RequestHandler.
   Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
@@ -46,7 +46,7 @@ class ObjectRequests {
   LocalShard* shard_;
   Router* router_;
   const RedisFormat* redis_format_;
-  ValueRoom room_;  // For the objects that are being read.
+
   ConsistentObjects consistent_;
 };
 

@@ -83,10 +83,6 @@ CommandRequests::CommandRequests(LocalShard* shard, Router* router, consistent::
       router_(router),
       keys_(shard, format),
       consistent_(&keys_, groups),
-      room_(shard->env.scope, shard->env.clock, ValueRoom::BytesBeside(shard->config->object_cache_bytes)),
-      part_of_long_steps_(shard->env.scope, shard->env.clock, room_.bytes_max() / 4),
-      answer_room_(shard->env.scope, shard->env.clock, room_.bytes_max()),
-      fields_room_(shard->env.scope, shard->env.clock, room_.bytes_max()),
       merges_(shard->env.scope, shard->config->key_waiters_max) {}
 
 Async<Result<CommandsReply>> CommandRequests::ExecuteInNewType(KeyPtr key, CommandsRequest request, Origin origin) {
@@ -215,7 +211,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
     if (memory > shard_->config->step_memory_bytes_max && MayPassOn()) {
       co_return Fail(Errc::kTimeout, "no owner of this large key has answered");
     }
-    room = co_await room_.Await(memory, deadline);
+    room = co_await shard_->memory.values.Await(memory, deadline);
     if (!room) co_return Fail(room.error());
     found = co_await ReadInRoom(key, *properties, /*unless_large=*/false, &*room, deadline);
   }
@@ -256,7 +252,7 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::ReadLargeCopy(KeyPt
       if (Status found = co_await keys_.fields.PreparePage(key, &*needed->page, deadline); !found)
         co_return Fail(found.error());
     }
-    Result<ValueRoom::Share> held = co_await fields_room_.Await(bytes, deadline);
+    Result<ValueRoom::Share> held = co_await shard_->memory.fields.Await(bytes, deadline);
     if (!held) co_return Fail(held.error());
     auto read = co_await ReadMergedFields(key, properties, *needed, deadline,
                                           others_can ? IfLagging::kRefuse : IfLagging::kFetch);
@@ -264,7 +260,7 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::ReadLargeCopy(KeyPt
       *held = {};
       auto reply = co_await PassRead(AnotherOwnerOf(*shard_, *key), *request, /*key_bytes=*/0, deadline);
       if (reply) co_return reply;
-      held = co_await fields_room_.Await(bytes, deadline);
+      held = co_await shard_->memory.fields.Await(bytes, deadline);
       if (!held) co_return Fail(held.error());
       read = co_await ReadMergedFields(key, properties, *std::move(needed), deadline, IfLagging::kFetch);
     }
@@ -338,18 +334,13 @@ Async<Status> CommandRequests::MergeLargeSiblings(KeyPtr key, TimePoint deadline
 Async<Result<ReadState>> CommandRequests::ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
                                                      ValueRoom::Share* room, TimePoint deadline) {
   const bool knows_size = shard_->IsOwner(shard_->self, *key);
-  ValueRoom::Share guess = knows_size ? ValueRoom::Share() : answer_room_.TakeGuess();
-  for (;;) {
-    // A value that grows a little meanwhile needs no second read.
-    const ReadLimits limits{unless_large, std::max(guess.bytes(), room->bytes() + room->bytes() / 2)};
-    Result<ReadState> found = co_await ReadReplicas(shard_, key, properties, {}, deadline, limits);
-    if (!found || found->large_at || found->withheld_bytes == 0) co_return found;
-    guess = {};
-    *room = {};
-    Result<ValueRoom::Share> larger = co_await room_.Await(found->withheld_bytes, deadline);
-    if (!larger) co_return Fail(std::move(larger.error()));
-    *room = std::move(*larger);
-  }
+  ValueRoom::Share first = knows_size ? ValueRoom::Share() : shard_->memory.answers.TakeGuess();
+  return WithRoom(
+      &shard_->memory.values, room, deadline, [=, this, key = std::move(key), guess = std::move(first)]() mutable {
+        // A value that grows a little meanwhile needs no second read.
+        const ReadLimits limits{unless_large, std::max(guess.bytes(), room->bytes() + room->bytes() / 2)};
+        return ReadWithin(shard_, key, properties, {}, deadline, limits, /*factor=*/1, std::exchange(guess, {}));
+      });
 }
 
 Async<std::optional<Result<CommandsReply>>> CommandRequests::PassRead(NodeId owner, CommandsRequest request,
@@ -364,8 +355,8 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::PassRead(NodeId own
   const size_t room_of_client = request.reply_bytes_max;
   // The owner sends only a reply that this node has room for, so that replies do not pile up at either node.
   for (size_t expected = whole ? kDecodedFieldsFactor * key_bytes : 0;;) {
-    Result<ValueRoom::Share> room = expected == 0 ? answer_room_.TakeGuess() : ValueRoom::Share();
-    if (expected != 0) room = co_await answer_room_.Await(expected, until);
+    Result<ValueRoom::Share> room = expected == 0 ? shard_->memory.answers.TakeGuess() : ValueRoom::Share();
+    if (expected != 0) room = co_await shard_->memory.answers.Await(expected, until);
     if (!room) co_return Fail(std::move(room.error()));
     request.reply_bytes_max = room->bytes() + room->bytes() / 2;
     const TimePoint late = others_follow ? std::min(until, shard_->ReplicaDeadline(expected)) : until;
@@ -414,13 +405,13 @@ Async<Result<ValueRoom::Share>> CommandRequests::MeasureAndAwaitRoom(KeyPtr key,
 Async<Result<ValueRoom::Share>> CommandRequests::AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
                                                               TimePoint deadline) {
   const bool may_rest = bytes > ValueRoom::kUncountedBytes && keys_.long_steps.MayBeLong(*commands);
-  return may_rest ? AwaitRoomOfLongStep(bytes, deadline) : room_.Await(bytes, deadline);
+  return may_rest ? AwaitRoomOfLongStep(bytes, deadline) : shard_->memory.values.Await(bytes, deadline);
 }
 
 Async<Result<ValueRoom::Share>> CommandRequests::AwaitRoomOfLongStep(size_t bytes, TimePoint deadline) {
-  Result<ValueRoom::Share> part = co_await part_of_long_steps_.Await(bytes, deadline);
+  Result<ValueRoom::Share> part = co_await shard_->memory.long_steps.Await(bytes, deadline);
   if (!part) co_return part;
-  Result<ValueRoom::Share> room = co_await room_.Await(bytes, deadline);
+  Result<ValueRoom::Share> room = co_await shard_->memory.values.Await(bytes, deadline);
   if (room) room->Keep(*std::move(part));
   co_return room;
 }
@@ -485,14 +476,10 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::RunHere(WriteTask t
     if (*merged == CaughtUp::kWasCurrent && own && !own->is_large_key() && r >= task.quorum.w)
       run->on_w_nodes = own->digest;
   }
-  PutOperation::Outcome done = co_await PutOperation::Execute(shard_, task);
-  while (run->room_needed != 0) {
-    run->room = {};
-    room = co_await AwaitRoomFor(&run->request.commands, std::exchange(run->room_needed, 0), task.deadline);
-    if (!room) co_return Fail(std::move(room.error()));
-    run->room = std::move(*room);
-    done = co_await PutOperation::Execute(shard_, task);
-  }
+  const PutOperation::Outcome done =
+      co_await PutOperation::Execute(shard_, task, [this, run = run.get(), deadline = task.deadline](size_t bytes) {
+        return AwaitRoomFor(&run->request.commands, bytes, deadline);
+      });
   if (done.replan) co_return std::nullopt;
   if (run->withheld_bytes != 0) co_return CommandsReply{.replies = {}, .withheld_bytes = run->withheld_bytes};
   if (!done.written && !run->unchanged) co_return Fail(done.written.error());

@@ -90,13 +90,7 @@ class CommandRequests {
   RedisKeys keys_;
   ConsistentCommands consistent_;
   LaggingKeys lagging_;
-  ValueRoom room_;
-  // How much of it those steps may have that can wait for the end of a rest (LongSteps).
-  ValueRoom part_of_long_steps_;
-  // For what other nodes answer. No request of another node waits for it, so that two nodes never wait for each other.
-  ValueRoom answer_room_;
-  // For reads of some fields, until their commands have run. It is not held while another node runs the read.
-  ValueRoom fields_room_;
+
   KeyLocks merges_;  // Held by the read that waits for siblings to be merged.
 };
 

@@ -40,6 +40,7 @@ redis::ExecContext RedisKeys::ContextFor(const PlacedKey& key, const CommandsReq
       format->Current() == redis::MetadataFormat::kFirst ? 0 : shard->generations.Of(key.partition);
   context.thread_time = shard->env.clock->thread_time();
   context.reply_bytes_max = request.reply_bytes_max;
+  context.fields_max = shard->config->elements_max;
   return context;
 }
 
@@ -93,7 +94,7 @@ Status CommandsMutation::CheckStillCurrent() const {
 Result<NewVersion> CommandsMutation::Apply() {
   Result<NewVersion> version = RunCommands(std::exchange(before_, {}));
   // A step that needs more room runs again.
-  if (room_needed == 0) keys_->holds.OnStep(key_->position, request.commands);
+  if (version || version.error().As<NeedsRoom>() == nullptr) keys_->holds.OnStep(key_->position, request.commands);
   return version;
 }
 
@@ -186,12 +187,6 @@ Async<Status> CommandsMutation::ReadWholeValue(NewVersion* version) {
   state.message = std::make_shared<const Bytes>(*std::move(whole));
   SetHeadAndRecords(*shard_, *key_, SplitForStorage(*key_, state.message), state.summary.header, &state);
   co_return Status{};
-}
-
-Status CommandsMutation::GrowRoom(size_t bytes) {
-  if (room.Grow(bytes)) return {};
-  room_needed = bytes;
-  return Fail(Errc::kOverloaded, "overload: no room for the value");
 }
 
 }  // namespace dynamo

@@ -48,11 +48,10 @@ class CommandsMutation final : public Mutation {
   const CommandsRequest request;
   Hash128 on_w_nodes;                    // The digest of a state that W nodes are known to have.
   std::optional<TimePoint> compared_at;  // When this node began to compare its state with that of others.
-  ValueRoom::Share room;                 // For the key's value, until all replicas have answered.
 
   // Set by Apply.
   redis::Results results;
-  size_t room_needed = 0;     // Not 0: the new value needs more room; nothing was written.
+
   size_t withheld_bytes = 0;  // As in CommandsReply.
   bool unchanged = false;     // The commands have run, and there is nothing to write.
 
@@ -67,7 +66,6 @@ class CommandsMutation final : public Mutation {
   Result<NewVersion> VersionOfUnchanged(const Before& state);
   NewVersion PatchedVersionOf(ActorId actor, const Before& state, std::vector<redis::RecordChange> changes,
                               const Object& head) const;
-  Status GrowRoom(size_t bytes);
 
   RedisKeys* keys_;
   Before before_;

@@ -20,8 +20,7 @@ size_t RoomToRead(const redis::FieldsNeeded& needed, const redis::FieldsSummary&
 
 }  // namespace
 
-FieldReader::FieldReader(LocalShard* shard)
-    : shard_(shard), places_(shard), field_reads_(shard->env.scope, shard->env.clock, shard->fetch_room.bytes_max()) {
+FieldReader::FieldReader(LocalShard* shard) : shard_(shard), places_(shard) {
   shard->store.OnWriting([this](const PlacedKey& key, const WriteOps& ops) { places_.OnWrite(key, ops); });
 }
 
@@ -53,7 +52,7 @@ Async<Result<std::optional<redis::SomeFields>>> FieldReader::ReadNeeded(KeyPtr k
   if (!object) co_return Fail(object.error());
   const redis::FieldsSummary all = redis::SummaryOf(*object).value_or(redis::FieldsSummary());
   const Result<ValueRoom::Share> room =
-      co_await field_reads_.Await(RoomToRead(*needed, all, field_reads_.bytes_max()), deadline);
+      co_await shard_->memory.disk.Await(RoomToRead(*needed, all, shard_->memory.disk.bytes_max()), deadline);
   if (!room) co_return Fail(room.error());
   auto named = co_await ReadFields(&shard_->env, key, head, needed->names);
   if (!named) co_return Fail(std::move(named.error()));

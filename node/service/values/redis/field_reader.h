@@ -21,7 +21,7 @@ class FieldReader {
   Async<Result<std::optional<SomeFields>>> Read(KeyPtr key, redis::FieldsNeeded needed, TimePoint deadline);
   // The part of Read that may take long, for a caller that would hold memory meanwhile. As in FieldPlaces.
   Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, TimePoint deadline) {
-    return places_.PreparePage(std::move(key), page, &field_reads_, deadline);
+    return places_.PreparePage(std::move(key), page, &shard_->memory.disk, deadline);
   }
   // As ReadFields. The caller holds the key's lock, unless it needs only named fields. `needed` outlives the call.
   Async<Result<std::optional<redis::SomeFields>>> ReadNeeded(KeyPtr key, Bytes head, const redis::FieldsNeeded* needed,
@@ -30,7 +30,6 @@ class FieldReader {
  private:
   LocalShard* shard_;
   FieldPlaces places_;
-  ValueRoom field_reads_;  // For fields while they come from the disk.
 };
 
 // Whether an error means that nothing is damaged, and that a read of all fields would cost still more.

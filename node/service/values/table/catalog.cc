@@ -151,10 +151,11 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     const bool lacks_index = index_id != 0 && (index == nullptr || index->state == State::kDeleting);
     if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
       co_return Fail(NoSuchTable());
+    // Each call holds several copies of its table's schema, which a few bytes of a request can multiply.
     constexpr size_t kCopies = 8;
     Result<ValueRoom::Share> room;
     if (const size_t bytes = kCopies * table->revision_and_schema.size(); bytes > ValueRoom::kUncountedBytes)
-      room = co_await room_for_schemas_.Await(std::min(bytes, ValueRoom::kSmallBytes), deadline);
+      room = co_await shard_->memory.answers.Await(std::min(bytes, ValueRoom::kSmallBytes), deadline);
     if (!room) co_return Fail(std::move(room.error()));
     consistent::Call attempt{call->group, {}, call->procedure, {}, mode, call->returns_values, call->range};
     attempt.deadline = mode == peer::GroupCall::LEADER_READ ? calls_->ShortlyBefore(deadline) : deadline;

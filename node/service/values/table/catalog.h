@@ -55,8 +55,6 @@ class Catalog {
   LocalShard* shard_;
   KeyLocks loading_;
   std::map<std::string, TablePtr> cache_;
-  // Each call holds several copies of its table's schema, which a few bytes of a request can multiply.
-  ValueRoom room_for_schemas_{shard_->env.scope, shard_->env.clock, 4 * ValueRoom::kBytesMin};
   consistent::Version refreshed_ = 0;  // Of the catalog's head.
   FailureLog failures_{LogLevel::kWarn, "table_catalog_waits"};
   Job refreshing_{shard_->env, {{kRefreshEvery, kRefreshEvery}, &failures_}, [this] { return Refresh(); }};

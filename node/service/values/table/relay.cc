@@ -37,8 +37,8 @@ Range Relay::FeedAfter(const Bytes& key) const {
 
 Async<Result<Duration>> Relay::Turn() {
   const Range feed = FeedAfter(delivered_);
-  Result<ValueRoom::Share> room = co_await room_->Await(std::max(feed.bytes_max, std::exchange(room_wanted_, 0)),
-                                                        calls_->shard()->Now() + kDelayMax);
+  Result<ValueRoom::Share> room = co_await calls_->shard()->memory.background.Await(
+      std::max(feed.bytes_max, std::exchange(room_wanted_, 0)), calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
   const Result<Records> page = co_await calls_->ReadRecords(feed, kNoDeadline);
   if (!page) co_return Fail(page.error());

@@ -12,12 +12,9 @@ class Relay {
   // With a longer delay, the partition refuses writes that would append to the feed.
   static constexpr Duration kDelayMax = std::chrono::minutes(1);
 
-  // The pointers outlive it. The relays of a shard share `room`.
-  Relay(TableCalls* calls, ValueRoom* room, FailureLog* failures, PartitionId partition)
-      : calls_(calls),
-        room_(room),
-        partition_(partition),
-        job_(calls, failures, partition, [this] { return Turn(); }) {}
+  // The pointers outlive it.
+  Relay(TableCalls* calls, FailureLog* failures, PartitionId partition)
+      : calls_(calls), partition_(partition), job_(calls, failures, partition, [this] { return Turn(); }) {}
 
   void OnAppended() { job_.Wake(); }
   // A task waits until the delivered entries are deleted.
@@ -35,7 +32,6 @@ class Relay {
   Range FeedAfter(const Bytes& key) const;
 
   TableCalls* calls_;
-  ValueRoom* room_;
   PartitionId partition_;
   LeaderJob job_;
   Bytes delivered_, deleted_;  // The last such keys. Only in memory: a new leader begins with the oldest entry.

@@ -18,8 +18,6 @@ namespace {
 
 // The waiters of AWS's SDKs look a second time only after 20 s.
 constexpr Duration kTasksAwaitedFor = std::chrono::seconds(2), kLookAtTasksEvery = std::chrono::milliseconds(20);
-// A relay has its entries in memory several times.
-constexpr size_t kBytesOfRelays = 4u << 20;
 
 }  // namespace
 
@@ -28,7 +26,7 @@ struct Tables::Parts {
       : calls(shard, groups),
         catalog(&calls),
         sizes(shard, &catalog),
-        relay_room(shard->env.scope, shard->env.clock, kBytesOfRelays),
+
         expired(shard->env.metrics->counter("dynamo_table_items_expired_total",
                                             "Number of items that their TTL has deleted.")),
         delay(
@@ -41,7 +39,7 @@ struct Tables::Parts {
   TableCalls calls;
   Catalog catalog;
   TableSizes sizes;
-  ValueRoom relay_room;
+
   Counter& expired;
   Gauge &delay, &lock_age;  // Also without tables, because alerts use them.
   FailureLog relay_failures{LogLevel::kWarn, "table_index_waits"};
@@ -49,7 +47,7 @@ struct Tables::Parts {
 
   struct PartitionJobs {
     PartitionJobs(Parts* parts, PartitionId partition)
-        : relay(&parts->calls, &parts->relay_room, &parts->relay_failures, partition),
+        : relay(&parts->calls, &parts->relay_failures, partition),
           locks(&parts->calls, &parts->lock_failures, partition) {}
 
     Relay relay;

@@ -20,6 +20,7 @@ class SharedSites : public SiteGroup {
     Duration compare_interval = 1h;
     bool shares = true;
     uint32_t n_val = 3;
+    Headroom headroom_of_b = {};
   };
   static constexpr Duration kForGood = 100h;
 
@@ -34,7 +35,10 @@ class SharedSites : public SiteGroup {
     config.service.object_cache_bytes = 0;
     config.service.site_timeout = 3s;
     config.service.site_compare_interval = setup.compare_interval;
-    for (int i = 0; i < setup.sites; ++i) EXPECT_TRUE(Add(config));
+    for (int i = 0; i < setup.sites; ++i) {
+      config.service.headroom = i == 1 ? setup.headroom_of_b : Headroom();
+      EXPECT_TRUE(Add(config));
+    }
     for (const char* type : kTypes) Share(type, setup.shares ? names() : SiteNames());
     EXPECT_TRUE(AwaitDecisions());
     CatchUp();

@@ -7,6 +7,7 @@
 
 #include "common/base/rng.h"
 #include "node/env/tables_dropped.h"
+#include "tests/lib/fake_memory.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
 namespace dynamo {
@@ -18,6 +19,7 @@ class Blobs : public ::testing::Test {
  protected:
   void SetUp() override {
     fixture_.settings().memory.write_buffer_bytes = 32u << 20;
+    fixture_.settings().headroom = memory_.headroom;
     ASSERT_TRUE(fixture_.Open());
   }
 
@@ -58,6 +60,7 @@ class Blobs : public ::testing::Test {
   rocksdb::DB& db() { return fixture_.store().db(); }
   RocksdbStorage& storage() { return fixture_.shard().storage(); }
 
+  FakeMemory memory_{1u << 20};
   StoreFixture fixture_;
 };
 
@@ -119,6 +122,32 @@ TEST_F(Blobs, AReadOfManyStopsAtItsLimit) {
   ASSERT_EQ(found.size(), 2u);
   EXPECT_TRUE(Text(found[1]) == ValueOf(1));
   EXPECT_EQ(ReadFile(fixture_.directory().path() + "/DAMAGED"), "");
+}
+
+TEST_F(Blobs, AreReadOnlyOnceTheNodeHasTheMemory) {
+  Put(2);
+  ASSERT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, KeyOf(2), ValueOf(2)));
+  const auto short_of_memory = [this](auto read) {
+    memory_.refusals_until_free = 2;
+    memory_.used_percent = 90;
+    auto found = fixture_.shard().Run(std::move(read));
+    EXPECT_EQ(memory_.used_percent, 0u) << "the read did not wait";
+    return found;
+  };
+  for (int i = 1; i <= 2; ++i)
+    EXPECT_TRUE(Text(short_of_memory(storage().Get(ColumnFamily::kObjects, KeyOf(i)))) == ValueOf(i));
+  EXPECT_EQ(short_of_memory(storage().Scan(ColumnFamily::kObjects, "", "", 10, SIZE_MAX))->size(), 3u);
+  EXPECT_EQ(short_of_memory(storage().GetMany(ColumnFamily::kObjects, {KeyOf(0), KeyOf(1)}, SIZE_MAX)).size(), 2u);
+  EXPECT_EQ(ReadFile(fixture_.directory().path() + "/DAMAGED"), "");
+}
+
+TEST_F(Blobs, AValueThatNeverFitsIsRefusedWithTheBudgetThatItNeeds) {
+  ASSERT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, KeyOf(0), Bytes(30u << 20, 'v')));
+  ASSERT_TRUE(db().Flush({}, fixture_.store().families()).ok());
+  const auto found = fixture_.shard().Run(storage().Get(ColumnFamily::kObjects, KeyOf(0)));
+  ASSERT_FALSE(found);
+  EXPECT_TRUE(found.error().message.starts_with("a value needs a memory budget of at least 120 MiB"))
+      << found.error().message;
 }
 
 TEST_F(Blobs, TheSpaceOfDeletedValuesIsGivenBack) {

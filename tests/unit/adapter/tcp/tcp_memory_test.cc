@@ -5,6 +5,7 @@
 #include <string>
 
 #include "node/protocol/messages.h"
+#include "tests/lib/fake_memory.h"
 #include "tests/unit/adapter/tcp/tcp_testing.h"
 
 namespace dynamo {
@@ -102,6 +103,22 @@ TEST_F(ListenerMemory, LongCallsThatFillTheQueueLeaveRoomForShortOnes) {
   Until([&] { return first.value && second.value && short_one.value; }, {&caller});
   EXPECT_TRUE(first.ok() && short_one.ok());
   EXPECT_EQ(second.code(), Errc::kUnavailable);
+}
+
+TEST_F(ListenerMemory, ALongAnswerWithoutMemoryFailsOnlyItsCall) {
+  FakeMemory memory(1u << 20);
+  memory.used_percent = 81;
+  TcpTransportOptions options;
+  options.channel.connection.headroom = memory.headroom;
+  Node caller(3, /*listen=*/false, options);
+  caller.transport.SetAddress(NodeId{2}, b.address());
+  Answer long_one, short_one;
+  caller.transport.Call(NodeId{2}, Shared(std::string(kLongFrameBytes, 'x')), In(std::chrono::hours(1)),
+                        long_one.Keep());
+  caller.transport.Call(NodeId{2}, Shared("short"), In(std::chrono::hours(1)), short_one.Keep());
+  Until([&] { return long_one.value && short_one.value; }, {&caller});
+  EXPECT_EQ(long_one.code(), Errc::kTimeout) << "the request was processed";
+  EXPECT_TRUE(short_one.ok() && caller.handler.unreachable.empty());
 }
 
 struct RefusingHandler : EchoHandler {

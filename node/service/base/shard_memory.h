@@ -1,0 +1,44 @@
+// The rooms in which the work of one shard waits for the memory of its values.
+#pragma once
+
+#include <algorithm>
+
+#include "common/base/memory_share.h"
+#include "node/env/shard_env.h"
+#include "node/service/base/service_config.h"
+#include "node/service/base/value_room.h"
+
+namespace dynamo {
+
+// The rooms are in the order of their ranks. The holder of a share waits only for later rooms, here or at another node,
+// so that no two holders wait for each other.
+struct ShardMemory {
+  using Rank = Headroom::Rank;
+
+  ShardMemory(const ShardEnv& env, const ServiceConfig& config)
+      : room_bytes(std::clamp(config.object_cache_bytes, ValueRoom::kBytesMin, ValueRoom::kBytesMax)),
+        background(env.scope, env.clock, ValueRoom::kBytesMin / 2, config.headroom, Rank::kRequests),
+        answers(env.scope, env.clock, room_bytes, config.headroom, Rank::kRequests),
+        fields(env.scope, env.clock, room_bytes, config.headroom, Rank::kRequests),
+        long_steps(env.scope, env.clock, room_bytes / 4),
+        values(env.scope, env.clock, room_bytes, config.headroom, Rank::kValues),
+        steps(env.scope, env.clock, room_bytes, config.headroom, Rank::kValues),
+        fetches(env.scope, env.clock, room_bytes),
+        disk(env.scope, env.clock, room_bytes) {}
+
+  const size_t room_bytes;
+  ValueRoom background;  // Writes on their way to global indexes and streams.
+  ValueRoom answers;     // Calls to a leader or another owner, what these answer, and the pages of listings.
+  ValueRoom fields;      // Some fields of a large hash or set, until their commands have run.
+  ValueRoom long_steps;  // The part of `values` for steps that can wait for the end of a rest (LongSteps).
+  ValueRoom values;      // Objects, sets and Redis keys that this shard reads or writes.
+  ValueRoom steps;       // The same of consistent types, so that a partition without a majority delays no other type.
+  // These two have no promises: the transport, the storage and Replica::Merge ask for them.
+  ValueRoom fetches;  // Large keys with which this shard catches up.
+  ValueRoom disk;     // Fields, votes and listed objects, only while the disk works.
+
+  // The objects that finished reads keep for late replicas, and those that wait for a repair.
+  MemoryShare kept_for_answers{ValueRoom::kBytesMin}, kept_for_repairs{ValueRoom::kBytesMin};
+};
+
+}  // namespace dynamo
