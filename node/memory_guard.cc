@@ -12,7 +12,7 @@ constexpr uint64_t kWatchedAbove = 60, kReturnFreedAbove = 78;
 constexpr uint64_t kGrowthBytesPerMillisecond = 2u << 20;
 constexpr uint64_t kPauseMillisecondsMin = 10, kPauseMillisecondsMax = 1000;
 constexpr std::chrono::milliseconds kBetweenFreeings{5};
-constexpr std::chrono::seconds kShrunkFor{10};
+constexpr std::chrono::seconds kBetweenShrinkings{1}, kShrunkFor{10};
 
 }  // namespace
 
@@ -52,17 +52,13 @@ void MemoryGuard::Free(uint64_t wanted_use) {
   const std::lock_guard lock(mutex_);
   if (hooks_.now() < freed_at_ + kBetweenFreeings) return;
   hooks_.return_freed_memory();
-  if (hooks_.used_bytes() > wanted_use) {
-    short_at_ = hooks_.now();
-    SetShrunk(true);
+  if (set_shrunk_ && hooks_.now() >= shrunk_at_ + kBetweenShrinkings && hooks_.used_bytes() > wanted_use) {
+    shrunk_at_ = hooks_.now();
+    shrunk_ = true;
+    set_shrunk_(true);
+    hooks_.return_freed_memory();
   }
   freed_at_ = hooks_.now();
-}
-
-void MemoryGuard::SetShrunk(bool shrunk) {
-  if (!set_shrunk_ || std::exchange(shrunk_, shrunk) == shrunk) return;
-  set_shrunk_(shrunk);
-  hooks_.return_freed_memory();
 }
 
 std::chrono::milliseconds MemoryGuard::Look() {
@@ -78,7 +74,9 @@ std::chrono::milliseconds MemoryGuard::Look() {
     log_.Warn("memory_tight used_bytes={} budget_bytes={}", used, budget_bytes_);
   }
   if (used < Headroom::kHighestCeiling * percent) acts_ = false;
-  if (const std::lock_guard lock(mutex_); hooks_.now() >= short_at_ + kShrunkFor) SetShrunk(false);
+  if (const std::lock_guard lock(mutex_);
+      set_shrunk_ && hooks_.now() >= shrunk_at_ + kShrunkFor && std::exchange(shrunk_, false))
+    set_shrunk_(false);
   const uint64_t left = kWatchedAbove * percent - std::min(used, kWatchedAbove * percent);
   return std::chrono::milliseconds(
       std::clamp(left / kGrowthBytesPerMillisecond, kPauseMillisecondsMin, kPauseMillisecondsMax));

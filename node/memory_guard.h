@@ -32,7 +32,7 @@ class MemoryGuard {
 
   // Its copies must not be asked for promises after the guard has ended.
   const Headroom& headroom() const { return headroom_; }
-  // `set_shrunk` shrinks the caches, or gives them their size again.
+  // `set_shrunk` shrinks the caches, each second while memory is short, or gives them their size again.
   void SetCaches(std::function<void(bool)> set_shrunk);
   // Keeps calling Look on a thread of its own, since the shard that takes the memory may be busy for long.
   void Start();
@@ -41,7 +41,6 @@ class MemoryGuard {
 
  private:
   void Free(uint64_t wanted_use);
-  void SetShrunk(bool shrunk);  // Under the mutex.
 
   const uint64_t budget_bytes_;
   const Hooks hooks_;
@@ -52,7 +51,7 @@ class MemoryGuard {
   std::mutex mutex_;  // Guards the members below.
   std::function<void(bool)> set_shrunk_;
   bool shrunk_ = false, stop_ = false;
-  Time freed_at_, short_at_;
+  Time freed_at_, shrunk_at_;
   std::condition_variable stop_requested_;
   std::thread thread_;
 };

@@ -141,9 +141,7 @@ Node::Memory::Memory(const NodeConfig& config, Sizing::Tls tls, Metrics* all_met
   // The amounts of these two include their copies.
   transfers.CountCopies(guard.headroom(), 1);
   redis_keys.CountCopies(guard.headroom(), 1);
-  if (const uint64_t given =
-          config.memory_budget_bytes != 0 ? config.memory_budget_bytes : MemoryLimitBytes().value_or(kMemoryBudgetMin);
-      given < kMemoryBudgetMin)
+  if (const uint64_t given = MemoryBudget(config); given < kMemoryBudgetMin)
     log.Warn("memory_budget_raised given_bytes={} budget_bytes={} do=\"give the node at least that much memory\"",
              given, sizing.budget_bytes);
   if (sizing.shares.values == 0)
@@ -199,7 +197,6 @@ Status Node::OpenStore() {
       RocksdbStore::Open(StoreSettingsOf(config_, memory_->sizing, memory_->guard.headroom()), log_, &metrics_);
   if (!store) return Fail(std::move(store.error()));
   store_ = std::move(*store);
-  memory_->guard.SetCaches([store = store_.get()](bool shrunk) { store->block_cache().set_shrunk(shrunk); });
   memory_->guard.Start();
   return {};
 }
@@ -291,6 +288,7 @@ void Node::MakeService() {
 
 Status Node::StartService() {
   running_ = true;
+  memory_->guard.SetCaches([this](bool shrunk) { SetCachesShrunk(shrunk); });
   for (size_t i = 0; i < shards_.size(); ++i) shards_[i]->loop().Start(fmt::format("shard-{}", i));
   auto outcome = std::make_shared<std::promise<Status>>();
   ShardThread& first = *shards_.front();
@@ -306,6 +304,14 @@ Status Node::StartService() {
                [this, clock] { statistics_history_.Record(clock->WallNow(), ProcessorMicros()); });
   });
   return outcome->get_future().get();
+}
+
+// On any thread.
+void Node::SetCachesShrunk(bool shrunk) {
+  store_->block_cache().set_shrunk(shrunk);
+  if (shrunk) store_->FlushIfLarge(/*wait=*/false);
+  for (ShardIndex i = 0; i < shards_.size(); ++i)
+    shards_[i]->loop().Post([this, i, shrunk] { service_->SetCacheShrunk(i, shrunk); });
 }
 
 // On shard 0. Keeps updating the metrics that have to be polled.
@@ -437,6 +443,7 @@ bool Node::AwaitAll(std::chrono::steady_clock::time_point deadline, const Begin&
 // Afterwards, only the calling thread uses the shards.
 void Node::StopThreads() {
   if (!running_) return;
+  memory_->guard.SetCaches(nullptr);
   shards_.front()->loop().Call([this] {
     for (const auto& [protocol, listener] : client_listeners_) listener->Stop();
     peer_listener_->Stop();
@@ -457,7 +464,6 @@ void Node::StopThreads() {
 // The order that Scope requires: run ready coroutines, destroy suspended ones, then destroy what
 // they used.
 void Node::TakeApart() {
-  if (memory_ != nullptr) memory_->guard.SetCaches(nullptr);
   const auto drain = [this] {
     // Twice, since a shard may post to another one that was drained before.
     for (int round = 0; round < 2; ++round) {
@@ -472,6 +478,8 @@ void Node::TakeApart() {
   api_servers_.clear();
   service_.reset();
   seeds_.reset();
+  // To replay a value from the log takes four times its size, and the next start may have a lower budget.
+  store_->FlushIfLarge(/*wait=*/true);
   log_.Info("node_stopped name={}", config_.name);
 }
 

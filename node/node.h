@@ -65,6 +65,7 @@ class Node {
   void MakeService();
   Status StartService();
   void PollMetrics();
+  void SetCachesShrunk(bool shrunk);
   void AcceptPeers();
   void AwaitMembers();
   void AcceptClients();

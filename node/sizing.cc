@@ -24,9 +24,12 @@ size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
   return std::clamp(std::bit_floor(bytes / ObjectCache::kEntryBytes), standard, kMost);
 }
 
-ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint32_t shards) {
+ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given, uint32_t shards) {
   service.vclock_cache_entries = VclockCacheEntries(service.vclock_cache_entries, budget / 32 / shards);
-  service.object_cache_bytes = budget / 16 / shards;
+  service.object_cache_bytes = given / 16 / shards;
+  constexpr uint64_t kBytesOfAHintedKey = 64, kBytesOfATree = 40 * kKiB;
+  service.merkle_trees_max = budget / 4 / shards / kBytesOfATree;
+  service.hinted_keys_max = budget / 16 / shards / kBytesOfAHintedKey;
   service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, budget / 32);
   service.object_bytes_of_setting = service.object_bytes_max;
   service.object_bytes_max = std::min<uint64_t>(service.object_bytes_max, LargestValueIn(budget));
@@ -50,16 +53,17 @@ uint32_t ShardCount(const NodeConfig& config) {
 }
 
 uint64_t MemoryBudget(const NodeConfig& config) {
+  if (config.memory_budget_bytes != 0) return config.memory_budget_bytes;
   // A container limit is for this node alone; a host may run several nodes and other programs.
-  const uint64_t host = PhysicalMemoryBytes(), of_host = std::min(MemoryLimitBytes().value_or(host / 4), host);
-  return std::max(config.memory_budget_bytes != 0 ? config.memory_budget_bytes : of_host, kMemoryBudgetMin);
+  const uint64_t host = PhysicalMemoryBytes();
+  return std::min(MemoryLimitBytes().value_or(host / 4), host);
 }
 
 Sizing::Sizing(const NodeConfig& config, Tls tls)
-    : budget_bytes(MemoryBudget(config)),
+    : budget_bytes(std::max(MemoryBudget(config), kMemoryBudgetMin)),
       shards(ShardCount(config)),
-      store(StoreMemory::FitInto(budget_bytes)),
-      service(FitService(config.service, budget_bytes, shards)),
+      store(StoreMemory::FitInto(MemoryBudget(config))),
+      service(FitService(config.service, budget_bytes, MemoryBudget(config), shards)),
       bytes_of_a_client(BytesOfAConnection(tls.clients)),
       clients_max(budget_bytes / 8 / bytes_of_a_client),
       bytes_of_an_admin(BytesOfAConnection(tls.admins)),

@@ -11,7 +11,7 @@
 
 namespace dynamo {
 
-// A lower setting counts as this.
+// A lower budget only makes the caches and write buffers smaller.
 inline constexpr uint64_t kMemoryBudgetMin = 128u << 20;
 inline constexpr uint64_t kBytesOfAHandshake = 256u << 10;
 

@@ -17,7 +17,8 @@ struct Ceilings {
 };
 // The gap between the two kinds has room for a message with the largest value.
 constexpr Ceilings kOfNewWork{65, 76}, kOfBegunWork{82, Headroom::kHighestCeiling};
-constexpr uint64_t kUseOfAnIdleNode = 30, kEverFitsMax = 75, kExhaustedAbove = 92;
+// An idle node has shrunk its caches. A promise that its ceiling leaves no room for may go up to kCeilingOfALoner.
+constexpr uint64_t kUseOfAnIdleNode = 35, kEverFitsMax = 60, kCeilingOfALoner = 90, kExhaustedAbove = 92;
 constexpr uint64_t kSmallPromisesInBudget = 256;
 // A measurement takes some microseconds.
 constexpr uint64_t kPromisedBytesPerMeasurement = 1u << 20;
@@ -64,8 +65,10 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
   if (state_ == nullptr) return true;
   State& state = *state_;
   const Ceilings ceilings = rank >= Rank::kMerges ? kOfBegunWork : kOfNewWork;
-  const uint64_t ceiling = state.Percent(state.IsLarge(bytes) ? ceilings.large : ceilings.small);
-  bytes = std::min(bytes, ceiling - state.Percent(kUseOfAnIdleNode));
+  bytes = std::min(bytes, state.Percent(kEverFitsMax));
+  const uint64_t ceiling = std::clamp(bytes + state.Percent(kUseOfAnIdleNode),
+                                      state.Percent(state.IsLarge(bytes) ? ceilings.large : ceilings.small),
+                                      state.Percent(kCeilingOfALoner));
   const uint64_t own = promise->state_ == nullptr ? 0 : promise->bytes_;
   if (bytes <= own) return true;
   const auto index = static_cast<size_t>(rank);
@@ -78,7 +81,10 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
       state.asked_since_measurement = 0;
       Measure();
     }
-    if (state.used_bytes <= *use_max) {
+    // What the holder has allocated so far is part of the use and of its promise.
+    const uint64_t used = state.used_bytes, allocated = std::min(own, used - std::min(used, promise->use_before_));
+    if (used - allocated <= *use_max) {
+      if (own == 0) promise->use_before_ = used;
       state.Count(static_cast<size_t>(promise->rank_), own, -1);
       state.Count(index, bytes, 1);
       promise->state_ = state_;

@@ -31,7 +31,7 @@ class Headroom {
     kReads,     // A stored value that a request or a peer needs.
     kMessages,  // Messages from other nodes, while they arrive.
   };
-  // In percent of the budget. No promise takes the use above it.
+  // In percent of the budget. Only a promise of more than half of the budget takes the use above it.
   static constexpr uint64_t kHighestCeiling = 85;
   static constexpr std::chrono::milliseconds kAskAgainAfter{10};
 
@@ -50,6 +50,7 @@ class Headroom {
       const Promise before(std::move(*this));
       state_ = std::move(other.state_);
       bytes_ = other.bytes_;
+      use_before_ = other.use_before_;
       rank_ = other.rank_;
       return *this;
     }
@@ -63,6 +64,7 @@ class Headroom {
 
     std::shared_ptr<State> state_;
     uint64_t bytes_ = 0;
+    uint64_t use_before_ = 0;  // When it was first made.
     Rank rank_ = Rank::kScans;
   };
 

@@ -52,12 +52,9 @@ std::string BackupOf(const std::string& file) {
   return file.substr(begin, file.find('/', begin) - begin);
 }
 
-}  // namespace
-
-Bytes EncodeBackupBlock(const google::protobuf::MessageLite& message) {
-  std::string plain;
-  DYNAMO_CHECK(message.SerializeToString(&plain));
-  const Bytes packed = Compressed(plain);
+// It frees `plain` early, because that may be a large value.
+Bytes BlockOf(Bytes plain) {
+  const Bytes packed = Compressed(std::exchange(plain, {}));
 
   Bytes stored;
   stored.reserve(kFrameBytes + packed.size());
@@ -69,6 +66,16 @@ Bytes EncodeBackupBlock(const google::protobuf::MessageLite& message) {
   out.U64(Checksum64(stored));
   return stored;
 }
+
+Bytes Serialized(const google::protobuf::MessageLite& message) {
+  Bytes plain;
+  DYNAMO_CHECK(message.SerializeToString(&plain));
+  return plain;
+}
+
+}  // namespace
+
+Bytes EncodeBackupBlock(const google::protobuf::MessageLite& message) { return BlockOf(Serialized(message)); }
 
 Status DecodeBackupBlock(std::string_view stored, google::protobuf::MessageLite* message) {
   ByteReader in(stored);
@@ -153,11 +160,15 @@ void BackupTreeWriter::Add(const Hash128& position, const Hash128& digest, peer:
   AddEntry(position, digest, block_, static_cast<uint32_t>(records_.records_size()), static_cast<uint32_t>(bytes));
   *records_.add_records() = std::move(record);
   records_bytes_ += bytes;
+  // A large object is written before the next one is read.
+  if (records_bytes_ >= sizes_.block_bytes) EndBlock();
+  if (pack_.size() >= sizes_.pack_bytes) EndPack();
 }
 
 void BackupTreeWriter::EndBlock() {
   if (records_.records_size() == 0) return;
-  const Bytes stored = EncodeBackupBlock(records_);
+  Bytes plain = Serialized(std::exchange(records_, {}));
+  const Bytes stored = BlockOf(std::move(plain));
   if (pack_.size() + stored.size() > sizes_.pack_bytes) EndPack();
   if (pack_.empty()) {
     own_pack_ = index_.packs_size();
@@ -169,7 +180,6 @@ void BackupTreeWriter::EndBlock() {
   block->set_bytes(static_cast<uint32_t>(stored.size()));
   block->set_records_bytes(records_bytes_);
   pack_ += stored;
-  records_ = {};
   records_bytes_ = 0;
 }
 

@@ -355,6 +355,11 @@ NodeService::ShardBytes NodeService::BytesOf(ShardIndex shard) {
   return bytes;
 }
 
+void NodeService::SetCacheShrunk(ShardIndex shard, bool shrunk) {
+  LocalShard& of = state_->shards[shard]->context();
+  of.store.cache().SetBytesMax(of.config->object_cache_bytes / (shrunk ? 8 : 1));
+}
+
 SiteHandler& NodeService::sites() { return state_->contacts; }
 
 AdminHandler& NodeService::admin() { return state_->admin; }

@@ -53,6 +53,8 @@ class NodeService {
     size_t object_cache = 0, site_queues = 0;
   };
   ShardBytes BytesOf(ShardIndex shard);
+  // Likewise. While it is set, the cache of objects has an eighth of its size.
+  void SetCacheShrunk(ShardIndex shard, bool shrunk);
   // Call on shard 0, like the functions below.
   AdminHandler& admin();
   BackupHandler& backups();

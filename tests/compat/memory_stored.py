@@ -16,7 +16,7 @@ from harness.nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
 from harness.redis_server import Client
 
 ADDRESSES, JOINING = [f"127.0.78.{number}" for number in range(1, 3)], "127.0.78.3"
-BUDGET, MEMBERS = 256 << 20, 250_000
+BUDGET, MEMBERS = 256 << 20, 260_000
 VALUE = random.Random(1).randbytes(50 << 20)
 
 
@@ -51,6 +51,8 @@ def main(binaries: pathlib.Path) -> None:
         for node in cluster.nodes:
             confine(node)
         cluster.restart(cluster.nodes)
+        for batch in range(200):  # Fills the caches.
+            Client(first.address).run([[b"SET", b"small-%d-%d" % (batch, number), VALUE[:2000]] for number in range(100)])
         status, refusal = web(first, "PUT", VALUE)
         assert status == 413 and b"needs a memory budget of 1014 MiB" in refusal, refusal
         for node in cluster.nodes:

@@ -40,9 +40,9 @@ def growth_until(node: Node, done: Callable[[], bool]) -> int:
 
 
 def list_at_once(node: Node) -> int:
-    client, size = Client(ADDRESS), 20 << 20
+    client, size = Client(ADDRESS), 10 << 20
     # More values would start a compaction, whose memory is not that of the listing.
-    for number in range(6):
+    for number in range(12):
         if (reply := client.call(b"SETRANGE", b"string-%d" % number, b"%d" % (size - 1), b"x")) != size:
             raise SystemExit(f"SETRANGE: {reply!r}")
     with ThreadPoolExecutor(CLIENTS) as pool:
@@ -126,7 +126,7 @@ def expire_long_names_together(node: Node) -> int:
 
 
 def read_a_large_set_again_and_again(node: Node) -> int:
-    client, count = Client(ADDRESS), 500_000
+    client, count = Client(ADDRESS), 250_000
     for first in range(0, count, 10_000):
         client.call(b"SADD", b"set", *(b"%d" % number for number in range(first, first + 10_000)))
     with ThreadPoolExecutor(1) as pool:
@@ -150,9 +150,9 @@ def restart_with_long_members_that_begin_alike(node: Node) -> int:
 
 
 def delete_hashes_with_a_long_field(node: Node) -> int:
-    client, names = Client(ADDRESS), [b"hash-%d" % number for number in range(16)]
+    client, names = Client(ADDRESS), [b"hash-%d" % number for number in range(48)]
     for name in names:
-        client.call(b"HSET", name, b"field", bytes(30_000_000))
+        client.call(b"HSET", name, b"field", bytes(10_000_000))
     node.kill(signal.SIGTERM)
     node.start()
     wait_until(lambda: node.is_ready() and node.metric("dynamo_storage_compaction_pending_bytes") == 0)

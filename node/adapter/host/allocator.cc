@@ -6,6 +6,11 @@
 // NOLINTNEXTLINE(readability-identifier-naming): see jemalloc(3).
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* value, size_t size);
 
+// By default jemalloc returns blocks of 8 MiB at once, and the page faults of the next ones double the cost of a large
+// value. MemoryGuard has them returned when the memory is needed.
+extern "C" const char* malloc_conf;
+const char* malloc_conf = "oversize_threshold:0";
+
 namespace dynamo {
 namespace {
 

@@ -57,7 +57,7 @@ void BlockCache::set_shrunk(bool shrunk) {
 
 void BlockCache::Resize() {
   const uint64_t bytes = memory_.block_cache_bytes + std::min(index_bytes(), memory_.index_bytes_max);
-  cache_->SetCapacity(shrunk_ ? bytes / 4 : bytes);
+  cache_->SetCapacity(shrunk_ ? bytes / 8 : bytes);
 }
 
 }  // namespace dynamo

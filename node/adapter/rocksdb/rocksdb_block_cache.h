@@ -32,7 +32,7 @@ class BlockCache final : public rocksdb::EventListener {
   // The memory that the indexes and filters of all tables need.
   uint64_t index_bytes() const { return index_bytes_; }
 
-  // While it is set, the cache has a quarter of its capacity.
+  // While it is set, the cache has an eighth of its capacity.
   void set_shrunk(bool shrunk);
 
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override;

@@ -115,6 +115,18 @@ bool RocksdbStore::HoldsWriters() {
   return db_->GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &held) && held != 0;
 }
 
+void RocksdbStore::FlushIfLarge(bool wait) {
+  uint64_t bytes = 0;
+  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeActiveMemTable, &bytes);
+  if (bytes <= settings_.memory.write_buffer_bytes / 2 || health_->low_on_space() || health_->stopped() ||
+      HoldsWriters())
+    return;
+  rocksdb::FlushOptions options;
+  options.wait = wait;
+  options.allow_write_stall = true;  // Otherwise the call waits for compactions.
+  db_->Flush(options, families_).PermitUncheckedError();
+}
+
 StoreSpace RocksdbStore::Space() {
   StoreSpace space;
   std::error_code silent;

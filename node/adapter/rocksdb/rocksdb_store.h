@@ -90,6 +90,8 @@ class RocksdbStore {
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
   StoreSpace Space();
+  // Flushes the write buffers if they hold more than half of one. A failure reaches StoreHealth.
+  void FlushIfLarge(bool wait);
   RocksdbSyncer& syncer() { return *syncer_; }
   RocksdbCompactor& compactor() { return *compactor_; }
   // Threads for reads that may wait for the disk.

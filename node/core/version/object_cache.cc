@@ -101,6 +101,11 @@ void ObjectCache::Forget(const Hash128& position) {
   entries_[*found].kind = Kind::kFree;
 }
 
+void ObjectCache::SetBytesMax(size_t bytes_max) {
+  bytes_max_ = bytes_max;
+  MakeRoom();
+}
+
 void ObjectCache::DropObject(Entry& entry) {
   if (entry.object == nullptr) return;
   bytes_ -= MemoryOf(*entry.object);

@@ -65,6 +65,8 @@ class ObjectCache {
   void Store(const Hash128& position, const ObjectSummary& state, EncodedObject object);
   void Forget(const Hash128& position);
 
+  // Drops objects until the rest fits.
+  void SetBytesMax(size_t bytes_max);
   // Of its entries and objects.
   size_t bytes() const { return entries_.size() * sizeof(Entry) + bytes_; }
 

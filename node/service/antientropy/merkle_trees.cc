@@ -1,5 +1,7 @@
 #include "node/service/antientropy/merkle_trees.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -70,7 +72,18 @@ void MerkleTrees::OnObjectWritten(const PlacedKey& key) {
   if (found != trees_.end()) found->second->Mark(LeafOf(key.position, shard_->topology().partitions));
 }
 
-void MerkleTrees::MarkAll(ReplicaRange tree) { Find(tree)->MarkAll(); }
+void MerkleTrees::MarkAll(ReplicaRange tree) {
+  if (CheckRoomFor(tree)) Find(tree)->MarkAll();
+}
+
+// No tree is dropped for another one, because a new tree would look to a comparison as if nothing were stored.
+Status MerkleTrees::CheckRoomFor(ReplicaRange tree) const {
+  const size_t trees_max = shard_->config->merkle_trees_max;
+  if (trees_.size() < trees_max || trees_.contains(tree)) return {};
+  return Fail(Errc::kTooLarge, fmt::format("a shard of this node has the memory for {} Merkle trees, and its "
+                                           "partitions need {}: raise memory-budget-bytes in that ratio, or add nodes",
+                                           trees_max, std::max(Owned().size(), trees_max + 1)));
+}
 
 MerkleTrees::TreePtr MerkleTrees::Find(ReplicaRange tree) {
   TreePtr& found = trees_[tree];
@@ -79,6 +92,7 @@ MerkleTrees::TreePtr MerkleTrees::Find(ReplicaRange tree) {
 }
 
 bool MerkleTrees::HasUnreadable(ReplicaRange tree) {
+  if (!trees_.contains(tree)) return false;
   const TreePtr found = Find(tree);
   for (LeafIndex leaf = 0; leaf < kTreeLeaves; ++leaf) {
     if (IsUnreadable(found->NodeAt(kTreeLevels - 1, leaf))) return true;
@@ -93,6 +107,7 @@ std::shared_ptr<void> MerkleTrees::Hurry(ReplicaRange tree, Urgency urgency) {
 }
 
 Async<Status> MerkleTrees::Refresh(ReplicaRange name, Urgency urgency, LeafIndex first, LeafIndex last) {
+  if (Status room = CheckRoomFor(name); !room) co_return room;
   const std::shared_ptr<void> hurry = Hurry(name, urgency);
   const HashTree::MarkCount since = Now(name);  // Leaves that others hash meanwhile are not read again.
   // Of two scans of one leaf, the earlier could finish last.

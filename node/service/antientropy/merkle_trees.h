@@ -31,6 +31,9 @@ class MerkleTrees {
   // Owns it, or is about to.
   bool MayHold(ReplicaRange tree) const { return dynamo::MayHold(*shard_, shard_->self, tree); }
 
+  // kTooLarge, with the budget that they need: the tree does not exist, and the others have all memory for trees.
+  Status CheckRoomFor(ReplicaRange tree) const;
+
   // After the write has become visible, or may have.
   void OnObjectWritten(const PlacedKey& key);
   // Bit rot does not mark a leaf: marks all, so that every object is read again, and the elements of large sets.
@@ -39,7 +42,8 @@ class MerkleTrees {
   void OnTopology();
 
   // Hashes the marked leaves from `first` to `last`. kStorage: the storage failed; kOverloaded: too many requests wait
-  // for the same tree. Data that fails the storage's own checksum makes an unreadable leaf, not an error.
+  // for the same tree; and as CheckRoomFor. Data that fails the storage's own checksum makes an unreadable leaf, not an
+  // error.
   Async<Status> Refresh(ReplicaRange tree, Urgency urgency, LeafIndex first = 0, LeafIndex last = kTreeLeaves - 1);
   // While the result exists, whoever hashes the tree does so without the limit of scheduled comparisons, if it is
   // awaited.

@@ -28,7 +28,7 @@ Status TreeServer::MayAsk(NodeId from, const peer::RangeId& range) const {
     return Fail(Errc::kNotOwner, fmt::format("not both nodes own partition {} with N={} in epoch {}.{}", name.partition,
                                              name.n_val, version.generation, version.epoch));
   }
-  return {};
+  return trees_->CheckRoomFor(name);
 }
 
 Error TreeServer::Refused(Error error) const {

@@ -124,7 +124,7 @@ Async<Status> RangeBackup::WriteObjects() {
     result_.set_unreadable(result_.unreadable() + scan.unreadable());
     for (KeyValue& stored : *page) {
       const bool last = &stored == &page->back();
-      co_await Add(std::move(stored));
+      if (Status added = co_await Add(std::move(stored)); !added) co_return added;
       // A page has only the heads of large objects.
       if (bytes_read_ < shard_->config->background_page_bytes && !last) continue;
       Status put = MayWrite();
@@ -138,17 +138,19 @@ Async<Status> RangeBackup::WriteObjects() {
   co_return Status{};
 }
 
-Async<> RangeBackup::Add(KeyValue stored) {
+Async<Status> RangeBackup::Add(KeyValue stored) {
   bytes_read_ += stored.key.size() + stored.value.size();
   const Result<ObjectKey> key = ParseStorageKey(stored.key);
-  if (!key || !types_.contains(key->type) || !IsBackedUp(*key)) co_return;
+  if (!key || !types_.contains(key->type) || !IsBackedUp(*key)) co_return Status{};
   const Result<ObjectHeader> header = DecodeValueHeader(stored.value);
   if (!header) co_return OnUnreadable(stored.key);
   const Hash128 position = PositionOfStorageKey(stored.key);
-  if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return;
+  if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return Status{};
   if (IsHeadOfRecords(stored.value)) {
     const Result<KeyPtr> placed = PlaceStorageKey(stored.key, shard_->topology());
     Result<Bytes> whole = placed ? co_await shard_->replica.Read(*placed) : Fail(placed.error());
+    if (!whole && IsOfLoad(whole.error()))
+      co_return Fail(whole.error().code, ToString(*key) + ": " + whole.error().message);
     // If it was removed meanwhile, this node may have lost the partition: another owner is asked.
     if (!whole || whole->empty()) co_return OnUnreadable(stored.key);
     stored.value = std::move(*whole);
@@ -161,11 +163,13 @@ Async<> RangeBackup::Add(KeyValue stored) {
   record.set_key(key->key);
   record.set_object(std::move(stored.value));
   writer_->Add(position, digest, std::move(record));
+  co_return Status{};
 }
 
-void RangeBackup::OnUnreadable(const Bytes& storage_key) {
+Status RangeBackup::OnUnreadable(const Bytes& storage_key) {
   result_.set_unreadable(result_.unreadable() + 1);
   anti_entropy_->OnCorrupt(storage_key);
+  return {};
 }
 
 Async<Status> RangeBackup::Put(std::vector<BackupTreeWriter::File> files) {

@@ -36,8 +36,9 @@ class RangeBackup {
   // Makes sure that the scans of WriteObjects find all acknowledged writes.
   Async<Status> CatchUp();
   Async<Status> WriteObjects();
-  Async<> Add(KeyValue stored);
-  void OnUnreadable(const Bytes& storage_key);
+  Async<Status> Add(KeyValue stored);
+  // The backup goes on without the object.
+  Status OnUnreadable(const Bytes& storage_key);
   Async<Status> Put(std::vector<BackupTreeWriter::File> files);
 
   LocalShard* shard_;

@@ -159,6 +159,17 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreTree tree
 
 Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects objects) {
   const ShardEnv& here = shard_->env;
+  // As decoded and as encoded again, and for each owner as an object and as a message.
+  constexpr size_t kCopies = 6;
+  const Result<Headroom::Promise> copies = co_await shard_->memory.AwaitHeadroom(
+      Headroom::Rank::kRequests, kCopies * objects.ByteSizeLong(), shard_->Now() + kKeyTimeout);
+  peer::RestoreCounts counts;
+  if (!copies && !IsFinal(copies.error())) co_return Fail(copies.error());
+  if (!copies) {
+    counts.set_failed(static_cast<uint64_t>(objects.records_size()));
+    counts.set_failure(copies.error().message);
+    co_return counts;
+  }
   std::map<ShardIndex, std::shared_ptr<Batch>> batches;
   for (peer::BackupRecord& record : *objects.mutable_records()) {
     KeyPtr key = PlaceOnRing({record.type(), record.bucket(), record.key()}, shard_->topology());
@@ -174,7 +185,6 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
     std::ranges::sort(*batch->items, {},
                       [](const BackedUpObject& item) -> const Bytes& { return item.key->storage_key; });
   }
-  peer::RestoreCounts counts;
   for (const auto& [index, batch] : batches) {
     RestoreServer* there = of_shard_(index);
     ShardWork<Result<peer::RestoreCounts>> work = [there, part = batch] { return RestoreHere(there, part); };

@@ -134,20 +134,22 @@ struct BlockRange {
   int first = 0;
   int end = 0;
   uint64_t bytes = 0;
+  uint64_t records_bytes = 0;  // Not compressed.
 };
 
 BlockRange RangeFrom(const Work& work, int first) {
   BlockRange range{first, first, 0};
-  uint64_t records_bytes = 0;
   for (; range.end < work.index.blocks_size(); ++range.end) {
     const peer::BackupBlock& block = work.index.blocks(range.end);
     const peer::BackupBlock& begin = work.index.blocks(first);
-    records_bytes += block.records_bytes();
+
     const bool follows = block.pack() == begin.pack() && block.offset() == begin.offset() + range.bytes;
-    const bool fits = range.bytes + block.bytes() <= kReadBytes && records_bytes <= kRecordsBytes;
+    const bool fits =
+        range.bytes + block.bytes() <= kReadBytes && range.records_bytes + block.records_bytes() <= kRecordsBytes;
     const bool wanted = !work.entries[static_cast<size_t>(range.end)].empty();
     if (range.end > first && !(follows && fits && wanted)) break;
     range.bytes += block.bytes();
+    range.records_bytes += block.records_bytes();
   }
   return range;
 }
@@ -156,8 +158,14 @@ Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range
   std::vector<peer::BackupRecord> all;
   const peer::BackupBlock& first = work->index.blocks(range.first);
   const std::string& pack = work->index.packs(static_cast<int>(first.pack())).name();
-  const Result<Bytes> stored = co_await work->storage->Get(pack, first.offset(), range.bytes);
-  if (!stored && stored.error().code != Errc::kNotFound) {
+  // As stored, as decompressed, and as parsed.
+  const uint64_t memory = range.bytes + 2 * range.records_bytes;
+  const LocalShard& shard = *work->shard;
+  Result<Headroom::Promise> copies =
+      co_await shard.memory.AwaitHeadroom(Headroom::Rank::kScans, memory, shard.Now() + kTryOwnersFor);
+  const Result<Bytes> stored =
+      copies ? co_await work->storage->Get(pack, first.offset(), range.bytes) : Fail(copies.error());
+  if (!stored && stored.error().code != Errc::kNotFound && stored.error().code != Errc::kTooLarge) {
     work->again = Error{stored.error().code, pack + ": " + stored.error().message};
     co_return all;
   }

@@ -41,6 +41,7 @@ struct ServiceConfig {
   size_t object_cache_bytes = 8u << 20;         // Per shard; 0: every read of an object goes to the storage.
   size_t step_memory_bytes_max = 480u << 20;    // For the Redis commands of one key that run together.
   uint64_t hint_bytes_max = uint64_t{1} << 30;  // Per node; further hints are refused.
+  size_t hinted_keys_max = 1u << 20;            // That a shard lists in memory.
   Duration hint_retry{1'000'000};               // While deliveries fail, doubles up to 16 times this value.
   size_t hint_batch = 512;                      // Hints that are delivered together.
   size_t hint_batch_bytes = 1u << 20;
@@ -71,6 +72,7 @@ struct ServiceConfig {
   uint64_t anti_entropy_bytes_per_second = 16u << 20;
   uint64_t anti_entropy_bytes_max = 64u << 20;  // Objects sent per exchange; the next exchange continues.
   Duration anti_entropy_timeout{60'000'000};    // For one response about a tree.
+  size_t merkle_trees_max = SIZE_MAX;           // Per shard.
   size_t corrupt_keys_max = 10'000;             // Keys of corrupt objects remembered for repair, per shard.
 
   uint32_t transfer_max_concurrent = 8;    // Partitions that a shard receives at a time; 0: none.

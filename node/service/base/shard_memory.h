@@ -12,7 +12,8 @@ namespace dynamo {
 
 // The rooms are in the order of their ranks. The holder of a share waits only for later rooms, here or at another node,
 // so that no two holders wait for each other.
-struct ShardMemory {
+class ShardMemory {
+ public:
   using Rank = Headroom::Rank;
 
   ShardMemory(const ShardEnv& env, const ServiceConfig& config)
@@ -24,7 +25,15 @@ struct ShardMemory {
         values(env.scope, env.clock, room_bytes, config.headroom, Rank::kValues),
         steps(env.scope, env.clock, room_bytes, config.headroom, Rank::kValues),
         fetches(env.scope, env.clock, room_bytes),
-        disk(env.scope, env.clock, room_bytes) {}
+        disk(env.scope, env.clock, room_bytes),
+        env_(&env),
+        headroom_(config.headroom) {}
+
+  // For memory that is in no room. kOverloaded: the node did not have it by the deadline. kTooLarge: it never has.
+  Async<Result<Headroom::Promise>> AwaitHeadroom(Rank rank, size_t bytes, TimePoint deadline) const {
+    if (Status fits = headroom_.CheckEverFits(bytes); !fits) co_return Fail(std::move(fits.error()));
+    co_return co_await dynamo::AwaitHeadroom(env_->scope, env_->clock, headroom_, rank, bytes, deadline);
+  }
 
   const size_t room_bytes;
   ValueRoom background;  // Writes on their way to global indexes and streams.
@@ -39,6 +48,10 @@ struct ShardMemory {
 
   // The objects that finished reads keep for late replicas, and those that wait for a repair.
   MemoryShare kept_for_answers{ValueRoom::kBytesMin}, kept_for_repairs{ValueRoom::kBytesMin};
+
+ private:
+  const ShardEnv* env_;
+  Headroom headroom_;
 };
 
 }  // namespace dynamo

@@ -199,12 +199,17 @@ bool HintStore::AnyMisplaced(const PlacedKey& key, const HintChange& change) con
   });
 }
 
+bool HintStore::IsUnlisted(const Hash128& position) const {
+  return unlisted_.contains(PartitionOf(position, shard_->topology().partitions));
+}
+
 void HintStore::Uncount() {
   for (const auto& [owner, count] : owners_) shard_->metrics->hints_pending.Add(-static_cast<int64_t>(count.hints));
   shard_->metrics->hints_pending_bytes.Add(-static_cast<int64_t>(bytes_));
   owners_.clear();
   partitions_.clear();
   damaged_.clear();
+  unlisted_.clear();
   keys_.clear();
   references_.clear();
   bytes_ = 0;
@@ -216,9 +221,18 @@ void HintStore::Count(const Hash128& position, const HintChange::Delta& delta) {
   count.hints += static_cast<uint64_t>(delta.hints);
   count.bytes += static_cast<uint64_t>(delta.bytes);
   if (count.hints == 0) owners_.erase(delta.owner);
-  if ((partitions_[partition] += static_cast<uint64_t>(delta.hints)) == 0) partitions_.erase(partition);
+  if ((partitions_[partition] += static_cast<uint64_t>(delta.hints)) == 0) {
+    partitions_.erase(partition);
+    unlisted_.erase(partition);
+  }
   if (!delta.reference) {
-    if ((keys_[position] += static_cast<uint64_t>(delta.hints)) == 0) keys_.erase(position);
+    if (const auto listed = keys_.find(position); listed != keys_.end()) {
+      if ((listed->second += static_cast<uint64_t>(delta.hints)) == 0) keys_.erase(listed);
+    } else if (delta.hints > 0 && keys_.size() < shard_->config->hinted_keys_max) {
+      keys_.emplace(position, delta.hints);
+    } else if (delta.hints > 0) {
+      unlisted_.insert(partition);
+    }
   } else if (delta.hints > 0) {
     references_[{position, delta.owner}] = ++renewals_;
   } else {

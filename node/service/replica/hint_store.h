@@ -42,8 +42,11 @@ class HintStore {
   // Counts the hints on disk. Needs a topology. May be called again after a failure.
   Async<Status> Load();
 
-  // Without references, which add nothing to the replica.
-  bool Has(const Hash128& position) const { return keys_.contains(position); }
+  // Without references, which add nothing to the replica. Also true for each key of a partition with more hinted keys
+  // than memory lists.
+  bool Has(const Hash128& position) const {
+    return keys_.contains(position) || (!unlisted_.empty() && IsUnlisted(position));
+  }
   // All hints of a key, for any owner. Likewise.
   Async<Result<std::vector<Hint>>> ReadAll(Bytes storage_key);
   // The hint with this digest, if it exists.
@@ -80,6 +83,7 @@ class HintStore {
   bool empty() const { return owners_.empty(); }
 
  private:
+  bool IsUnlisted(const Hash128& position) const;
   void Uncount();
   void Count(const Hash128& position, const HintChange::Delta& delta);
   Async<Status> LoadPartition(PartitionId partition);
@@ -88,7 +92,7 @@ class HintStore {
   uint64_t bytes_ = 0;
   std::map<NodeId, HintCount> owners_;
   std::map<PartitionId, uint64_t> partitions_;
-  std::set<PartitionId> damaged_;
+  std::set<PartitionId> damaged_, unlisted_;
   std::unordered_map<Hash128, uint64_t> keys_;                 // tidy: lookup only
   std::map<std::pair<Hash128, NodeId>, uint64_t> references_;  // Their last renewals.
   uint64_t renewals_ = 0;

@@ -50,6 +50,15 @@ TEST_F(HeadroomTest, NoRankWaitsForAnEarlierOne) {
   EXPECT_FALSE(Ask(Rank::kValues, 1) || Ask(Rank::kReads, 1) || Ask(Rank::kScans, 1));
 }
 
+TEST_F(HeadroomTest, AGrowingPromiseDoesNotCountItsOwnMemoryTwice) {
+  memory_.used_percent = 30;
+  auto scan = Ask(Rank::kReads, 20);
+  memory_.used_percent = 45;
+  EXPECT_TRUE(memory_.headroom.Grow(&*scan, Rank::kReads, 45 * memory_.percent));
+  memory_.used_percent = 85;
+  EXPECT_FALSE(memory_.headroom.Grow(&*scan, Rank::kReads, 50 * memory_.percent));
+}
+
 TEST_F(HeadroomTest, FreesMemoryBeforeItRefuses) {
   memory_.freed_percent = 60;
   EXPECT_TRUE(Ask(Rank::kValues, 5));
@@ -59,12 +68,14 @@ TEST_F(HeadroomTest, FreesMemoryBeforeItRefuses) {
 }
 
 TEST_F(HeadroomTest, AValueAboveItsRankNeedsAnIdleNode) {
+  memory_.used_percent = 35;
+  EXPECT_TRUE(Ask(Rank::kValues, 50));
   memory_.used_percent = 31;
   EXPECT_FALSE(Ask(Rank::kReads, 70));
   memory_.used_percent = 30;
   EXPECT_TRUE(Ask(Rank::kReads, 70));
-  EXPECT_TRUE(memory_.headroom.CheckEverFits(75 * memory_.percent));
-  EXPECT_THAT(memory_.headroom.CheckEverFits(150 * memory_.percent).error().message,
+  EXPECT_TRUE(memory_.headroom.CheckEverFits(60 * memory_.percent));
+  EXPECT_THAT(memory_.headroom.CheckEverFits(120 * memory_.percent).error().message,
               ::testing::HasSubstr("at least 2001 MiB, and this node has 1000 MiB"));
 }
 
@@ -78,7 +89,7 @@ TEST_F(HeadroomTest, ThePromisesOfOneRankNeverTakeTheUseAboveTheHighestCeiling) 
     for (int step = 0; step < 300; ++step) {
       Headroom::Promise& promise = promises[rng.Next() % promises.size()];
       if (rng.Chance(0.3)) promise = {};
-      memory_.headroom.Grow(&promise, rank, (100 * memory_.percent) >> (rng.Next() % 12));
+      memory_.headroom.Grow(&promise, rank, (50 * memory_.percent) >> (rng.Next() % 12));
       ASSERT_LE(memory_.headroom.Measure() + memory_.headroom.promised_bytes(),
                 Headroom::kHighestCeiling * memory_.percent)
           << seed;

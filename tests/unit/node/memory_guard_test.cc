@@ -35,7 +35,7 @@ class MemoryGuardTest : public ::testing::Test {
 TEST_F(MemoryGuardTest, ActsOnceUntilTheUseHasFallenWell) {
   for (const uint64_t percent : {91, 93, 99, 86, 93}) LookAt(percent);
   EXPECT_TRUE(guard_.headroom().is_exhausted());
-  EXPECT_EQ(changes_, std::vector{true});
+  EXPECT_EQ(changes_, std::vector(5, true));
   EXPECT_EQ(Actions(), 1u);
   for (const uint64_t percent : {84, 93}) LookAt(percent);
   EXPECT_EQ(Actions(), 2u);

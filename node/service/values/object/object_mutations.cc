@@ -89,6 +89,7 @@ Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Resu
 }
 
 Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why) {
+  if (IsOfLoad(why)) return why;
   shard->actors.RetireActorOf(key.partition);
   return OwnStateUnreadable(why);
 }

@@ -55,8 +55,7 @@ Async<Status> CommandsMutation::Read(TimePoint deadline) {
     if (Result<Object> head = stored.and_then(redis::DecodeHead))
       read = Before{{*std::move(head), true, true}, redis::SomeFields()};
   }
-  if (!read)
-    co_return Fail(read.error().code == Errc::kTooLarge ? read.error() : OnUnreadable(shard_, *key_, read.error()));
+  if (!read) co_return Fail(OnUnreadable(shard_, *key_, read.error()));
   before_ = *std::move(read);
   if (keys_->MustRest(request.commands)) co_return co_await keys_->AwaitEndOfRest(&request.commands, deadline);
   co_return Status{};
@@ -72,7 +71,7 @@ Async<Result<CommandsMutation::Before>> CommandsMutation::ReadKey() {
   if (large && needed && !shard_->replica.ReadsHints(*key_)) {
     auto fields =
         co_await keys_->fields.ReadNeeded(key_, *stored, &*needed, shard_->Now() + shard_->config->request_timeout_max);
-    if (!fields && !IsOfLoad(fields.error())) shard_->store.OnReadFailed(*key_, fields.error());
+    if (!fields) shard_->store.OnReadFailed(*key_, fields.error());
     Result<Object> head = fields ? redis::DecodeHead(*stored) : Fail(std::move(fields.error()));
     if (!head) co_return Fail(std::move(head.error()));
     if (*fields) co_return Before{{*std::move(head), HasValue(*stored), true}, *std::move(fields)};

@@ -32,7 +32,4 @@ class FieldReader {
   FieldPlaces places_;
 };
 
-// Whether an error means that nothing is damaged, and that a read of all fields would cost still more.
-inline bool IsOfLoad(const Error& error) { return error.code == Errc::kTooLarge || error.code == Errc::kOverloaded; }
-
 }  // namespace dynamo

@@ -59,6 +59,27 @@ TEST(ShortMemory, LimitsTheGrowthOfHashesAndSets) {
   EXPECT_EQ(cluster.Do(0, kKeyName, {{"sadd", "", "a"}}), ":0\r\n");
 }
 
+TEST(ShortMemory, HintsBeyondTheListInMemoryAreReadAndDelivered) {
+  SimClusterConfig config;
+  config.nodes = 2;
+  config.n_val = 1;
+  config.service.hinted_keys_max = 3;
+  config.service.anti_entropy_interval = Duration(0);
+  TestCluster cluster(config);
+  cluster.node(1).Crash();
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.node(0).service().view()->up.size() == 1; }));
+  const auto key = [](int number) { return ObjectKey{"siblings", "bucket", std::to_string(number)}; };
+  const auto read_all = [&] {
+    for (int i = 0; i < 60; ++i) EXPECT_EQ(cluster.Read(0, key(i)), std::vector<std::string>{"value"}) << i;
+  };
+  for (int i = 0; i < 60; ++i) Must(cluster.Put(0, key(i), "value"));
+  EXPECT_GT(cluster.HintsAt(0), 10u);
+  read_all();
+  cluster.node(1).Start();
+  ASSERT_TRUE(cluster.AwaitDelivered());
+  read_all();
+}
+
 TEST(ShortMemory, AcknowledgedWritesStayAndRefusedOnesHaveNoEffect) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     FakeMemory memory(1u << 20);

@@ -7,7 +7,7 @@ namespace dynamo::sim {
 namespace {
 
 TEST(SmallSite, AValueThatItCanNeverHoldKeepsNoOtherFromCrossing) {
-  const FakeMemory memory(350'000);
+  const FakeMemory memory(400'000);
   SharedSites sites(kNoBug, {.headroom_of_b = memory.headroom});
   sites.network.watch = [](auto&, auto&, const peer::Request& /*request*/) { return Duration(500ms); };
   PutRequest large{SharedSites::Key(100), {}, {}, {}, {}};
