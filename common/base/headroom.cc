@@ -65,7 +65,7 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
   if (state_ == nullptr) return true;
   State& state = *state_;
   const Ceilings ceilings = rank >= Rank::kMerges ? kOfBegunWork : kOfNewWork;
-  bytes = std::min(bytes, state.Percent(kEverFitsMax));
+  bytes = std::min(bytes, state.Percent(kCeilingOfALoner - kUseOfAnIdleNode));
   const uint64_t ceiling = std::clamp(bytes + state.Percent(kUseOfAnIdleNode),
                                       state.Percent(state.IsLarge(bytes) ? ceilings.large : ceilings.small),
                                       state.Percent(kCeilingOfALoner));

@@ -29,7 +29,7 @@ from collections.abc import Callable, Iterator
 
 from harness.cgroups import Cgroup, confined, default_parent
 from harness.dynamodb_client import WITH_DYNAMODB, TableClient
-from harness.nodes import ADMIN_PORT, HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
+from harness.nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
 from memory_loads import LOADS, TABLE, Load, Round
 
 ADDRESSES = [f"127.0.79.{number}" for number in range(1, 4)]

@@ -1,12 +1,12 @@
 #include "node/service/antientropy/merkle_trees.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "common/base/text.h"
 #include "node/core/values/encoded_value.h"
+#include "node/service/antientropy/tree_limit.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/records/records.h"
 
@@ -57,6 +57,8 @@ bool MerkleTrees::Owns(ReplicaRange tree) const {
 }
 
 void MerkleTrees::OnTopology() {
+  if (const Status fit = CheckTreesFit(Owned().size(), shard_->config->merkle_trees_max); !fit)
+    shard_->env.log.Error("merkle_trees_exceed_memory error={}", Quoted(fit.error().message));
   const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
   std::erase_if(trees_,
                 [&](const auto& entry) { return !n_vals.contains(entry.first.n_val) || !MayHold(entry.first); });
@@ -80,9 +82,7 @@ void MerkleTrees::MarkAll(ReplicaRange tree) {
 Status MerkleTrees::CheckRoomFor(ReplicaRange tree) const {
   const size_t trees_max = shard_->config->merkle_trees_max;
   if (trees_.size() < trees_max || trees_.contains(tree)) return {};
-  return Fail(Errc::kTooLarge, fmt::format("a shard of this node has the memory for {} Merkle trees, and its "
-                                           "partitions need {}: raise memory-budget-bytes in that ratio, or add nodes",
-                                           trees_max, std::max(Owned().size(), trees_max + 1)));
+  return CheckTreesFit(std::max(Owned().size(), trees_max + 1), trees_max);
 }
 
 MerkleTrees::TreePtr MerkleTrees::Find(ReplicaRange tree) {

@@ -70,9 +70,9 @@ TEST_F(HeadroomTest, FreesMemoryBeforeItRefuses) {
 TEST_F(HeadroomTest, AValueAboveItsRankNeedsAnIdleNode) {
   memory_.used_percent = 35;
   EXPECT_TRUE(Ask(Rank::kValues, 50));
-  memory_.used_percent = 31;
+  memory_.used_percent = 36;
   EXPECT_FALSE(Ask(Rank::kReads, 70));
-  memory_.used_percent = 30;
+  memory_.used_percent = 35;
   EXPECT_TRUE(Ask(Rank::kReads, 70));
   EXPECT_TRUE(memory_.headroom.CheckEverFits(60 * memory_.percent));
   EXPECT_THAT(memory_.headroom.CheckEverFits(120 * memory_.percent).error().message,

@@ -230,7 +230,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
   if (keys_.MustRest(request.commands)) {
     if (Status turn = co_await keys_.AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
   }
-  const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(found->joined);
+  const Result<Object> object = found->joined.empty() ? Object() : DecodeObject(std::exchange(found->joined, {}));
   if (!object) co_return Fail(object.error());
   co_return ReplyOfRead(*key, request, *object, /*some=*/nullptr, now);
 }

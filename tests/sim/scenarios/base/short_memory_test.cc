@@ -80,6 +80,15 @@ TEST(ShortMemory, HintsBeyondTheListInMemoryAreReadAndDelivered) {
   read_all();
 }
 
+TEST(ShortMemory, ARepairWithoutMemoryForItsTreesNamesTheLimit) {
+  SimClusterConfig config;
+  config.service.merkle_trees_max = 1;
+  TestCluster cluster(config);
+  const Result<RepairProgress> repair = cluster.node(0).service().admin().StartRepair("repair", std::nullopt);
+  ASSERT_FALSE(repair);
+  EXPECT_THAT(repair.error().message, ::testing::HasSubstr("has the memory for 1 Merkle trees"));
+}
+
 TEST(ShortMemory, AcknowledgedWritesStayAndRefusedOnesHaveNoEffect) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     FakeMemory memory(1u << 20);
