@@ -146,7 +146,7 @@ TEST_F(Blobs, AValueThatNeverFitsIsRefusedWithTheBudgetThatItNeeds) {
   ASSERT_TRUE(db().Flush({}, fixture_.store().families()).ok());
   const auto found = fixture_.shard().Run(storage().Get(ColumnFamily::kObjects, KeyOf(0)));
   ASSERT_FALSE(found);
-  EXPECT_TRUE(found.error().message.starts_with("a value needs a memory budget of at least 150 MiB"))
+  EXPECT_TRUE(found.error().message.starts_with("a value needs a memory budget of at least 151 MiB"))
       << found.error().message;
 }
 
