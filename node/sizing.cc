@@ -10,11 +10,11 @@
 namespace dynamo {
 namespace {
 
-constexpr uint64_t kKiB = 1u << 10, kMiB = 1u << 20;
-constexpr uint64_t kProgramBytes = 12 * kMiB;
+constexpr uint64_t kKibibyte = 1u << 10, kMebibyte = 1u << 20;
+constexpr uint64_t kProgramBytes = 12 * kMebibyte;
 
 // With a small request, and what the kernel has for a socket. TLS adds four buffers of a record each, and a session.
-uint64_t BytesOfAConnection(bool tls) { return (tls ? 112 : 32) * kKiB; }
+uint64_t BytesOfAConnection(bool tls) { return (tls ? 112 : 32) * kKibibyte; }
 
 // Writes skip the read of the object if the key's version vector is cached.
 size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
@@ -27,9 +27,9 @@ size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
 ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given, uint32_t shards) {
   service.vclock_cache_entries = VclockCacheEntries(service.vclock_cache_entries, budget / 32 / shards);
   service.object_cache_bytes = given / 16 / shards;
-  constexpr uint64_t kBytesOfAHintedKey = 64, kBytesOfATree = 40 * kKiB;
+  constexpr uint64_t kBytesOfAHintedKey = 64, kBytesOfATree = 40 * kKibibyte;
   // Trees are never given back, and an idle node must keep the memory to read its largest set.
-  service.merkle_trees_max = (budget / 4 - 8 * kMiB) / shards / kBytesOfATree;
+  service.merkle_trees_max = (budget / 4 - 8 * kMebibyte) / shards / kBytesOfATree;
   service.hinted_keys_max = budget / 16 / shards / kBytesOfAHintedKey;
   service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, budget / 32);
   service.object_bytes_of_setting = service.object_bytes_max;
@@ -37,7 +37,7 @@ ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given,
   // Headroom admits such a step to a node that is otherwise idle.
   service.step_memory_bytes_max = budget / 5 * 2;
   // Each takes up to 500 bytes while a repair or a transfer holds the whole key.
-  service.elements_max = budget / kKiB;
+  service.elements_max = budget / kKibibyte;
   service.element_name_bytes_max = budget / 2048;
   return service;
 }
@@ -73,11 +73,11 @@ Sizing::Sizing(const NodeConfig& config, Tls tls)
       handshakes_max(std::clamp<size_t>(budget_bytes / 64 / shards / kBytesOfAHandshake, 8, 1024)),
       client_transfer_bytes(budget_bytes / 16),
       admin_transfer_bytes(budget_bytes / 64),
-      header_fields_max(std::min<size_t>(budget_bytes / (256 * kKiB), 16384)),
+      header_fields_max(std::min<size_t>(budget_bytes / (256 * kKibibyte), 16384)),
       // At least DynamoDB's largest request.
-      body_bytes(std::max(budget_bytes / 8, 17 * kMiB)),
+      body_bytes(std::max(budget_bytes / 8, 17 * kMebibyte)),
       arriving_frame_bytes(budget_bytes / 8),
-      queue_bytes(std::min(budget_bytes / 16, 64 * kMiB)) {
+      queue_bytes(std::min(budget_bytes / 16, 64 * kMebibyte)) {
   shares.margin = kProgramBytes + budget_bytes / 100 * (100 - Headroom::kHighestCeiling);
   shares.connections = budget_bytes / 8 + budget_bytes / 64;
   shares.handshakes = 2 * kBytesOfAHandshake * shards * handshakes_max;
