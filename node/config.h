@@ -50,6 +50,8 @@ struct NodeConfig {
   std::string auth_users_file;        // Empty: authentication of clients is off.
   bool auth_allow_plaintext = false;  // Accept passwords without TLS.
   bool secure_referer_check = true;   // Riak's secure_referer_check.
+  std::vector<std::string> dynamodb_allowed_origins;
+  bool volumes_encrypted = false;
 
   std::vector<std::string> seeds;  // HOST:PORT of peers.
   std::string seeds_dns;           // HOST:PORT; every address of the name is a seed.

@@ -278,6 +278,11 @@ std::vector<Setting> SecuritySettings() {
                "Accept passwords over connections without TLS: true or false"),
       Common("secure-referer-check", DYNAMO_FIELD(secure_referer_check),
              "Reject HTTP requests whose Referer header names a page of another site: true or false"),
+      Advanced("dynamodb-allowed-origins", DYNAMO_FIELD(dynamodb_allowed_origins),
+               "Origins whose web pages may use dynamodb-port, such as https://shop.example; *: all"),
+      Advanced("volumes-encrypted", DYNAMO_FIELD(volumes_encrypted),
+               "Declares that the volumes of all nodes are encrypted, so that tables accept SSESpecification: true or "
+               "false"),
       Advanced("tls-reload-interval-ms", DYNAMO_FIELD(tls_reload_interval),
                "Time between checks of the certificate, token and user files for changes, in milliseconds", 1, kMostMs),
   };

@@ -65,6 +65,8 @@ ApiEnv ApiEnvOf(const NodeConfig& config, const Sizing& sizing, RequestHandler* 
   env.limits.header_fields_max = sizing.header_fields_max;
   env.node_name = config.name;
   env.secure_referer_check = config.secure_referer_check;
+  env.dynamodb_origins = config.dynamodb_allowed_origins;
+  env.volumes_encrypted = config.volumes_encrypted;
   return env;
 }
 

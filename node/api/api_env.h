@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "common/base/metrics.h"
 #include "common/tls/tls_reloader.h"
@@ -37,9 +38,11 @@ struct ApiEnv {
   RedisHandler* redis = nullptr;       // Needed for the Redis API.
   Clock* clock = nullptr;              // Likewise.
   bool secure_referer_check = true;
-  const RequestStats* request_stats = nullptr;  // nullptr: /stats lacks the counts of requests.
-  SlotMapSource slot_map = nullptr;             // nullptr: the Redis API lacks the commands of Redis Cluster.
-  table::TableHandler* tables = nullptr;        // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
+  const RequestStats* request_stats = nullptr;     // nullptr: /stats lacks the counts of requests.
+  SlotMapSource slot_map = nullptr;                // nullptr: the Redis API lacks the commands of Redis Cluster.
+  table::TableHandler* tables = nullptr;           // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
+  std::vector<std::string> dynamodb_origins = {};  // Whose pages may use that API.
+  bool volumes_encrypted = false;
 };
 
 }  // namespace dynamo

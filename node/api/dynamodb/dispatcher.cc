@@ -15,14 +15,10 @@ constexpr size_t kSmallRequestBytes = 16u << 10;
 // The other operations of DynamoDB, which the metric counts by name.
 // clang-format off
 constexpr std::string_view kOperationsNotOffered[] = {
-    "CancelBulkOperation", "CreateBackup", "CreateGlobalTable", "DeleteBackup", "DeleteResourcePolicy",
-    "DescribeBackup", "DescribeBulkOperation", "DescribeContributorInsights", "DescribeExport", "DescribeGlobalTable",
-    "DescribeGlobalTableSettings", "DescribeImport", "DescribeKinesisStreamingDestination",
-    "DescribeTableReplicaAutoScaling", "DisableKinesisStreamingDestination", "EnableKinesisStreamingDestination",
-    "ExportTableToPointInTime", "GetResourcePolicy", "ImportTable", "ListBackups", "ListBulkOperations",
-    "ListContributorInsights", "ListExports", "ListGlobalTables", "ListImports", "PutResourcePolicy",
-    "RestoreTableFromBackup", "RestoreTableToPointInTime", "SearchVectors", "StartBulkPutItems",
-    "UpdateContinuousBackups", "UpdateContributorInsights", "UpdateGlobalTable", "UpdateGlobalTableSettings",
+    "CancelBulkOperation", "CreateBackup", "CreateGlobalTable", "DescribeBulkOperation",
+    "DisableKinesisStreamingDestination", "EnableKinesisStreamingDestination", "ExportTableToPointInTime",
+    "ImportTable", "ListBulkOperations", "PutResourcePolicy", "RestoreTableFromBackup", "RestoreTableToPointInTime",
+    "SearchVectors", "StartBulkPutItems", "UpdateGlobalTable", "UpdateGlobalTableSettings",
     "UpdateKinesisStreamingDestination", "UpdateTableReplicaAutoScaling",
 };
 // clang-format on
@@ -98,7 +94,25 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"TagResource", shapes::kTagResource, ChangeTags},
       {"UntagResource", shapes::kUntagResource, ChangeTags},
       {"ListTagsOfResource", shapes::kListTagsOfResource, ListTagsOfResource, kReads},
-      {"DescribeContinuousBackups", shapes::kOnlyTable, DescribeContinuousBackups, kReads},
+      {"DescribeContinuousBackups", shapes::kOnlyTable, ContinuousBackups, kReads},
+      {"UpdateContinuousBackups", shapes::kUpdateContinuousBackups, ContinuousBackups},
+      {"DescribeContributorInsights", shapes::kDescribeContributorInsights, ContributorInsights, kReads},
+      {"UpdateContributorInsights", shapes::kUpdateContributorInsights, ContributorInsights},
+      {"GetResourcePolicy", shapes::kGetResourcePolicy, ResourcePolicy, kReads},
+      {"DeleteResourcePolicy", shapes::kDeleteResourcePolicy, ResourcePolicy},
+      {"DescribeKinesisStreamingDestination", shapes::kOnlyTable, DescribeKinesisStreamingDestination, kReads},
+      {"ListContributorInsights", {}, ListNothing, kReads},
+      {"ListBackups", {}, ListNothing, kReads},
+      {"ListExports", {}, ListNothing, kReads},
+      {"ListImports", {}, ListNothing, kReads},
+      {"ListGlobalTables", {}, ListNothing, kReads},
+      {"DescribeBackup", shapes::kOnlyBackup, FindNothing, kReads},
+      {"DeleteBackup", shapes::kOnlyBackup, FindNothing},
+      {"DescribeExport", shapes::kOnlyExport, FindNothing, kReads},
+      {"DescribeImport", shapes::kOnlyImport, FindNothing, kReads},
+      {"DescribeGlobalTable", shapes::kOnlyGlobalTable, FindNothing, kReads},
+      {"DescribeGlobalTableSettings", shapes::kOnlyGlobalTable, FindNothing, kReads},
+      {"DescribeTableReplicaAutoScaling", shapes::kOnlyTable, FindNothing, kReads},
       {"DescribeLimits", {}, DescribeLimits, kReads},
       {"DescribeEndpoints", {}, DescribeEndpoints, kReads},
   };
@@ -150,6 +164,7 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
 
 Result<json::value> Dispatcher::Parse(std::string_view body, json::storage_ptr memory) {
   if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);
+  if (body.starts_with("\x1f\x8b")) return Refuse("SerializationException", "Compressed requests are not supported");
   std::optional<json::parser> own;
   json::parser& parser = body.size() <= kSmallRequestBytes ? parser_ : own.emplace(json::storage_ptr(), ParseOptions());
   parser.reset(std::move(memory));

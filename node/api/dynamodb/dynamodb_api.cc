@@ -6,6 +6,7 @@
 
 #include "common/base/text.h"
 #include "node/api/auth/client_auth.h"
+#include "node/api/dynamodb/browser_origins.h"
 #include "node/api/dynamodb/dispatcher.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/signatures.h"
@@ -33,56 +34,77 @@ DynamodbApi::~DynamodbApi() = default;
 Async<> DynamodbApi::Serve(std::shared_ptr<Connection> connection) {
   ApiLimits limits = env_->limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kDynamodbRequestBytesMax;
+  const auto client = std::make_shared<Client>(Client{connection});
   HttpAuthorizer authorize;
-  if (env_->auth != nullptr) authorize = std::bind_front(&DynamodbApi::Authorize, this, connection);
-  return ServeHttp(connection, limits, std::bind_front(&DynamodbApi::Answer, this, connection), env_->tls,
-                   std::move(authorize), std::bind_front(&DynamodbApi::Reword, this));
+  if (env_->auth != nullptr || !env_->dynamodb_origins.empty())
+    authorize = std::bind_front(&DynamodbApi::Authorize, this, client);
+  return ServeHttp(std::move(connection), limits, std::bind_front(&DynamodbApi::Answer, this, client), env_->tls,
+                   std::move(authorize), std::bind_front(&DynamodbApi::Reword, this, client));
 }
 
 // A client without the id of an access key that has grants gets no memory for a large body. The signature needs that
 // body.
-Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Connection> connection,
-                                                          const HttpRequest& head) {
-  if (!MayHaveLargeBody(head)) co_return std::nullopt;
+Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Client> client, const HttpRequest& head) {
+  client->origin = dynamodb::AllowedOrigin(env_->dynamodb_origins, head);
+  if (env_->auth == nullptr || !MayHaveLargeBody(head)) co_return std::nullopt;
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(head, /*has_body=*/false);
   if (caller && ClientAuth::MayUseSharedMemory(*caller->user)) co_return std::nullopt;
   if (caller)
-    co_return Respond(dynamodb::Refuse("AccessDeniedException", "A user without grants may send a body of 64 KiB"));
-  env_->auth->OnFailure(ClientAuth::Api::kDynamodb, connection->stream().Client());
-  co_return Respond(Fail(caller.error()));
+    co_return Respond(dynamodb::Refuse("AccessDeniedException", "A user without grants may send a body of 64 KiB"),
+                      client->origin);
+  env_->auth->OnFailure(ClientAuth::Api::kDynamodb, client->connection->stream().Client());
+  co_return Respond(Fail(caller.error()), client->origin);
 }
 
-Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Connection> connection, HttpRequest request) {
-  using boost::beast::http::verb;
-  if (env_->handler->Leaving()) connection->EndSoon();
-  if (request.method() == verb::get || request.method() == verb::head)
-    co_return Respond(env_->tables->CheckServing().map([] { return std::string(R"({"healthy":true})"); }));
-  if (request.method() != verb::post)
-    co_return Respond(dynamodb::Refuse("UnknownOperationException", "The method must be POST"));
+Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpRequest request) {
+  if (env_->handler->Leaving()) client->connection->EndSoon();
+  if (request.method() != boost::beast::http::verb::post) co_return AnswerOtherMethod(*client, request);
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(request, /*has_body=*/true);
   if (!caller) {
-    env_->auth->OnFailure(ClientAuth::Api::kDynamodb, connection->stream().Client());
-    co_return Respond(Fail(caller.error()));
+    env_->auth->OnFailure(ClientAuth::Api::kDynamodb, client->connection->stream().Client());
+    co_return Respond(Fail(caller.error()), client->origin);
   }
   const std::string_view target = request[kTargetHeader];
   // A large answer has waited for its memory, so the server sends it in any case, as after any POST.
-  co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller));
+  co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller), client->origin);
 }
 
-HttpResponse DynamodbApi::Respond(Result<std::string> answer) {
+HttpResponse DynamodbApi::AnswerOtherMethod(const Client& client, const HttpRequest& request) {
+  using boost::beast::http::verb;
+  const auto refuse = [&](const char* why) {
+    return Respond(dynamodb::Refuse("UnknownOperationException", why), client.origin);
+  };
+  if (request.method() == verb::options) {
+    if (client.origin.empty()) return refuse("The node setting dynamodb-allowed-origins does not list this origin");
+    HttpResponse response = dynamodb::AnswerPreflight(request);
+    dynamodb::ShareWithOrigin(client.origin, &response);
+    return response;
+  }
+  if (request.method() != verb::get && request.method() != verb::head) return refuse("The method must be POST");
+  if (const std::string_view path = request.target(); path.starts_with("/buckets") || path.starts_with("/types"))
+    return refuse("This is the port for DynamoDB clients; dynamoctl names a table here as dynamodb://HOST:PORT/TABLE");
+  const boost::json::object health{
+      {"healthy", true}, {"node", env_->node_name}, {"nodeID", ToString(env_->handler->node_id())}};
+  return Respond(env_->tables->CheckServing().map([&health] { return serialize(health); }), client.origin);
+}
+
+HttpResponse DynamodbApi::Respond(Result<std::string> answer, std::string_view origin) {
   HttpResponse response(static_cast<HttpStatus>(answer ? 200 : dynamodb::HttpStatusOf(answer.error())), kHttp11);
   const std::string& body = response.body() = answer ? *std::move(answer) : dynamodb::ErrorJson(answer.error());
   response.insert(boost::beast::http::field::content_type, "application/x-amz-json-1.0");
   response.insert("x-amzn-RequestId", fmt::format("{:016X}", env_->random->rng().Next()));
   response.insert("x-amz-crc32", std::to_string(crc32_z(0, reinterpret_cast<const Bytef*>(body.data()), body.size())));
+  dynamodb::ShareWithOrigin(origin, &response);
   return response;
 }
 
-HttpResponse DynamodbApi::Reword(const HttpResponse& refusal) {
+HttpResponse DynamodbApi::Reword(const std::shared_ptr<Client>& client, const HttpResponse& refusal) {
   const std::string text(TrimAscii(refusal.body()));
-  if (refusal.result() == HttpStatus::service_unavailable) return Respond(Fail(Errc::kOverloaded, text));
+  if (refusal.result() == HttpStatus::service_unavailable)
+    return Respond(Fail(Errc::kOverloaded, text), client->origin);
   const bool too_large = refusal.result() == HttpStatus::payload_too_large;
-  HttpResponse response = Respond(Fail(Errc::kInvalidArgument, too_large ? "The request has more than 16 MB" : text));
+  HttpResponse response =
+      Respond(Fail(Errc::kInvalidArgument, too_large ? "The request has more than 16 MB" : text), client->origin);
   response.result(refusal.result());
   return response;
 }

@@ -28,10 +28,17 @@ class DynamodbApi {
  private:
   struct Parts;
 
-  Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head);
-  Async<HttpAnswer> Answer(std::shared_ptr<Connection> connection, HttpRequest request);
-  HttpResponse Respond(Result<std::string> answer);
-  HttpResponse Reword(const HttpResponse& refusal);
+  struct Client {
+    std::shared_ptr<Connection> connection;
+    std::string origin = {};  // Of the present request, if that origin is allowed.
+  };
+
+  Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Client> client, const HttpRequest& head);
+  Async<HttpAnswer> Answer(std::shared_ptr<Client> client, HttpRequest request);
+  // For the methods other than POST.
+  HttpResponse AnswerOtherMethod(const Client& client, const HttpRequest& request);
+  HttpResponse Respond(Result<std::string> answer, std::string_view origin = {});
+  HttpResponse Reword(const std::shared_ptr<Client>& client, const HttpResponse& refusal);
 
   const ApiEnv* env_;
   std::unique_ptr<Parts> parts_;

@@ -12,8 +12,9 @@ constexpr size_t kMessageBytesMax = 16u << 10;
 std::string_view NamespaceOf(std::string_view type) {
   if (type == "ValidationException") return "com.amazon.coral.validate";
   if (type == "ThrottlingException") return "com.amazon.coral.availability";
-  for (const std::string_view own : {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table",
-                                     "Transaction", "Idempotent", "Duplicate", "Expired", "Trimmed"}) {
+  for (const std::string_view own :
+       {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table", "Transaction", "Idempotent",
+        "Duplicate", "Expired", "Trimmed", "Policy", "Backup", "Export", "Import", "GlobalTable"}) {
     if (type.starts_with(own)) return "com.amazonaws.dynamodb.v20120810";
   }
   return "com.amazon.coral.service";

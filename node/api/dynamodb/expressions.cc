@@ -48,9 +48,10 @@ class ExpressionReader {
 
   Result<Expressions> Read() {
     std::vector<std::string_view> legacy = NamesGiven(kLegacySources), modern = NamesGiven(kExpressionSources);
-    if (!modern.empty() && (!legacy.empty() || Given("ConditionalOperator"))) {
-      if (Given("ConditionalOperator"))
-        legacy.insert(std::ranges::find(legacy, "KeyConditions"), "ConditionalOperator");
+    if (Given("ConditionalOperator")) legacy.insert(std::ranges::find(legacy, "KeyConditions"), "ConditionalOperator");
+    // KeyConditions go with the expressions of filters and projections.
+    if (!Given("KeyConditionExpression")) std::erase(legacy, "KeyConditions");
+    if (!modern.empty() && !legacy.empty()) {
       return Invalid(
           "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: "
           "{{{}}} Expression parameters: {{{}}}",

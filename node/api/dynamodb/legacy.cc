@@ -52,7 +52,7 @@ Status AddComparison(std::string_view name, std::span<const json::value> operand
     out->AddConstant(*std::move(value));
   }
   const Comparison* const comparison = std::ranges::find(kComparisons, name, &Comparison::name);
-  if (comparison == std::end(kComparisons)) return InvalidValues("Invalid comparison operator");
+  if (comparison == std::end(kComparisons)) return InvalidValues("Invalid comparison operator: {}", name);
   if (operands.size() < comparison->operands_min ||
       operands.size() > std::min(comparison->operands_max, kLegacyInstructionsMax))
     return InvalidValues("Invalid number of argument(s) for the {} ComparisonOperator", name);
@@ -66,7 +66,12 @@ Status AddComparison(std::string_view name, std::span<const json::value> operand
   if (comparison->op == Op::kBetween && values.front().payload > values.back().payload)
     return Invalid("The BETWEEN condition was provided a range where the lower bound is greater than the upper bound");
   out->Add(comparison->op, 1 + operands.size());
-  if (name == "NOT_CONTAINS") out->Add(Op::kNot, 1);
+  if (name != "NOT_CONTAINS") return {};
+  // Unlike NOT contains(), this operator needs the attribute.
+  out->Add(Op::kNot, 1);
+  out->Add(Op::kPath, out->paths.size() - 1);
+  out->Add(Op::kExists, 1);
+  out->Add(Op::kAnd, 2);
   return {};
 }
 

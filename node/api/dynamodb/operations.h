@@ -72,8 +72,18 @@ Async<Answer> DescribeTimeToLive(Request* request);
 // TagResource and UntagResource.
 Async<Answer> ChangeTags(Request* request);
 Async<Answer> ListTagsOfResource(Request* request);
-Async<Answer> DescribeContinuousBackups(Request* request);
 Async<Answer> DescribeLimits(Request* request);
 Async<Answer> DescribeEndpoints(Request* request);
+// The table that the first member of the request names. `manages`: the user needs more than to see the table.
+Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages);
+
+// absent_features.cc. The first three serve the question, and the operation that switches the feature off.
+Async<Answer> ContinuousBackups(Request* request);
+Async<Answer> ContributorInsights(Request* request);
+Async<Answer> ResourcePolicy(Request* request);
+Async<Answer> DescribeKinesisStreamingDestination(Request* request);
+// For the lists and the descriptions of backups, exports, imports and global tables.
+Async<Answer> ListNothing(Request* request);
+Async<Answer> FindNothing(Request* request);
 
 }  // namespace dynamo::dynamodb

@@ -27,11 +27,10 @@ Permission Request::PermissionToCheck(std::string_view table) const {
 Status Request::Authorize(Permission permission, std::string_view table) const {
   if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
   env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
-  return Refuse(
-      "AccessDeniedException",
-      fmt::format(
-          "User: {} is not authorized to perform: dynamodb:{} on resource: {} because no grant has the permission {}",
-          caller->user->name, operation, ArnOf(table), PermissionName(permission)));
+  return Refuse("AccessDeniedException",
+                fmt::format("User: {} is not authorized to perform: dynamodb:{} on resource: {} because no grant has "
+                            "the permission {} on the type tables and the bucket {}",
+                            caller->user->name, operation, ArnOf(table), PermissionName(permission), table));
 }
 
 Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string name) {

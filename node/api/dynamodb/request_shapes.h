@@ -319,4 +319,23 @@ inline constexpr ShapeMember kTagResource[] = {{"ResourceArn", &kResource, kRequ
 inline constexpr ShapeMember kUntagResource[] = {{"ResourceArn", &kResource, kRequired}, {"TagKeys", &kTagKeys}};
 inline constexpr ShapeMember kListTagsOfResource[] = {{"ResourceArn", &kResource, kRequired}, {"NextToken", &kText}};
 
+// ---- Features that are off
+
+inline constexpr Shape kInsightsAction = Choice("ENABLE, DISABLE");
+inline constexpr ShapeMember kOfRecovery[] = {{"PointInTimeRecoveryEnabled", &kFlag, kRequired},
+                                              {"RecoveryPeriodInDays", &kNumber}};
+inline constexpr Shape kRecovery = Structure("PointInTimeRecoverySpecification", kOfRecovery);
+inline constexpr ShapeMember kUpdateContinuousBackups[] = {kOnlyTable[0],
+                                                           {"PointInTimeRecoverySpecification", &kRecovery, kRequired}};
+inline constexpr ShapeMember kDescribeContributorInsights[] = {kOnlyTable[0], {"IndexName", &kIndexName}};
+inline constexpr auto kUpdateContributorInsights =
+    Joined(kDescribeContributorInsights,
+           {{"ContributorInsightsAction", &kInsightsAction, kRequired}, {"ContributorInsightsMode", &kText}});
+inline constexpr ShapeMember kGetResourcePolicy[] = {{"ResourceArn", &kResource, kRequired}};
+inline constexpr ShapeMember kDeleteResourcePolicy[] = {kGetResourcePolicy[0], {"ExpectedRevisionId", &kText}};
+inline constexpr ShapeMember kOnlyBackup[] = {{"BackupArn", &kText, kRequired}},
+                             kOnlyExport[] = {{"ExportArn", &kText, kRequired}},
+                             kOnlyImport[] = {{"ImportArn", &kText, kRequired}},
+                             kOnlyGlobalTable[] = {{"GlobalTableName", &kIndexName, kRequired}};
+
 }  // namespace dynamo::dynamodb::shapes

@@ -180,7 +180,9 @@ Status CheckShape(const Shape& shape, json::value* request) {
 
 std::string_view TableNameIn(std::string_view name_or_arn) {
   constexpr std::string_view kResource = ":table/";
-  const size_t resource = name_or_arn.starts_with("arn:") ? name_or_arn.find(kResource) : std::string_view::npos;
+  constexpr size_t kArnBytesMax = 1024;
+  const bool is_arn = name_or_arn.starts_with("arn:") && name_or_arn.size() <= kArnBytesMax;
+  const size_t resource = is_arn ? name_or_arn.find(kResource) : std::string_view::npos;
   return resource == std::string_view::npos ? name_or_arn : name_or_arn.substr(resource + kResource.size());
 }
 

@@ -69,7 +69,8 @@ void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, st
   const auto [first, end] = request.equal_range(name);
   for (auto field = first; field != end; ++field) {
     if (field != first) *out += ',';
-    const std::string_view value = field->value();
+    std::string value(field->value());
+    std::ranges::replace(value, '\t', ' ');
     std::unique_copy(value.begin(), value.end(), std::back_inserter(*out),
                      [](char a, char b) { return a == ' ' && b == ' '; });
   }
@@ -104,7 +105,12 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
   if (IsRegionName(given.region)) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
-  if (header.empty()) return Refuse("MissingAuthenticationTokenException", "Request is missing Authentication Token");
+  if (header.empty()) {
+    const bool is_presigned = std::string_view(request.target()).find("X-Amz-Signature=") != std::string_view::npos;
+    return Refuse("MissingAuthenticationTokenException",
+                  is_presigned ? "Presigned requests are not supported; sign with the header Authorization"
+                               : "Request is missing Authentication Token");
+  }
   if (given.scope.empty() || given.signature.empty())
     return Refuse("IncompleteSignatureException",
                   "The header Authorization must have AWS4-HMAC-SHA256 with Credential, SignedHeaders and Signature");

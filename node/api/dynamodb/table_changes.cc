@@ -168,7 +168,7 @@ Status ChangeStream(Parameter given, Parameter settings, WallMicros now, table::
 
 Result<table::Definition> NewDefinition(Parameter request, WallMicros now) {
   json::value settings = json::object();
-  Status valid = ApplySettings(request, /*creates=*/true, &settings);
+  Status valid = ApplySettings(request, /*creates=*/true, now, &settings);
   if (!valid) return Fail(std::move(valid.error()));
   Result<table::KeySchema> key = ReadKeySchema(request["KeySchema"], request["AttributeDefinitions"], /*global=*/false);
   if (!key) return Fail(std::move(key.error()));
@@ -215,7 +215,7 @@ Status CheckTableUpdate(Parameter request) {
 }
 
 Status UpdateDefinition(Parameter request, WallMicros now, table::Definition* definition, json::value* settings) {
-  Status valid = ApplySettings(request, /*creates=*/false, settings);
+  Status valid = ApplySettings(request, /*creates=*/false, now, settings);
   if (valid) valid = ChangeStream(request["StreamSpecification"], *settings, now, definition);
   for (const Parameter change : request["GlobalSecondaryIndexUpdates"].elements()) {
     if (valid) valid = ChangeIndex(change, request["AttributeDefinitions"], &definition->schema, settings);

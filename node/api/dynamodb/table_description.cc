@@ -58,6 +58,13 @@ void AddStream(const Request& request, const table::Definition& definition, json
     (*out)["TableStatus"] = "UPDATING";
 }
 
+// `key`: an ARN, an alias or an id.
+std::string ArnOfKey(const Request& request, std::string_view key) {
+  if (key.starts_with("arn:")) return std::string(key);
+  return fmt::format("arn:aws:kms:{}:000000000000:{}{}", request.caller->region,
+                     key.starts_with("alias/") ? "" : "key/", key);
+}
+
 std::string UuidOf(uint64_t id) {
   std::string text = ToHex(HashOf("", id));
   for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
@@ -104,7 +111,15 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
                    {"DeletionProtectionEnabled", settings["DeletionProtectionEnabled"].flag()}};
   AddThroughputs(settings, &out);
   AddStream(request, definition, &out);
-  if (!IsProvisioned(settings)) out["BillingModeSummary"].emplace_object()["BillingMode"] = *settings["BillingMode"];
+  if (!IsProvisioned(settings)) {
+    const auto since =
+        settings["LastUpdateToPayPerRequestDateTime"].number(static_cast<int64_t>(definition.created_us / 1'000'000));
+    out["BillingModeSummary"] = {{"BillingMode", "PAY_PER_REQUEST"}, {"LastUpdateToPayPerRequestDateTime", since}};
+  }
+  // A restore may have brought the table to volumes that are not encrypted.
+  if (const Parameter key = settings["SSESpecification"]["KMSMasterKeyId"]; key && request.env->volumes_encrypted)
+    out["SSEDescription"] = {
+        {"Status", "ENABLED"}, {"SSEType", "KMS"}, {"KMSMasterKeyArn", ArnOfKey(request, key.text())}};
   if (settings["TableClass"]) out["TableClassSummary"].emplace_object()["TableClass"] = *settings["TableClass"];
   for (const table::Index& index : schema.indexes) {
     json::value& list = out[index.global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"];

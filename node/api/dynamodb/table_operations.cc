@@ -18,25 +18,6 @@ std::string Wrapped(std::string_view name, const json::value& value) {
   return fmt::format(R"({{"{}":{}}})", name, json::serialize(value));
 }
 
-// The table that TableName or ResourceArn names.
-Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
-  const bool by_arn = request->members.front().name == "ResourceArn";
-  const std::string_view given = (*request)[request->members.front().name].text();
-  const std::string name(TableNameIn(given));
-  if (given.empty()) co_return Invalid("Invalid TableArn");
-  if (by_arn && (name == given || !table::IsValidName(name)))
-    co_return Invalid("Invalid TableArn: Invalid ResourceArn provided as input {}", given);
-  if (manages || !request->MaySee(name)) {
-    if (Status allowed = request->Authorize(manages ? Permission::kManageTable : Permission::kReadItems, name);
-        !allowed)
-      co_return Fail(std::move(allowed.error()));
-  }
-  Result<table::TablePtr> table = co_await request->tables->Load(name, request->deadline);
-  if (!table && table.error().code == Errc::kNotFound && request->operation != "UntagResource")
-    table.error().message += fmt::format(": {}: {} not found", by_arn ? "ResourcArn" : "Table", by_arn ? given : name);
-  co_return table;
-}
-
 using DefinitionChange = std::function<Status(table::Definition*, json::value* settings)>;
 
 // Repeats the change while others change the definition, too.
@@ -61,6 +42,13 @@ Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionCh
 Answer Described(const Request& request, const Result<table::Definition>& definition) {
   if (!definition) return Fail(definition.error());
   return Wrapped("TableDescription", DescriptionOf(request, *definition));
+}
+
+// The store encrypts nothing itself, and must not report a protection that does not exist.
+Status CheckEncryption(const Request& request) {
+  if (request.env->volumes_encrypted || !AsksForEncryption(request.body)) return {};
+  return Invalid(
+      "SSESpecification needs encrypted volumes: once they are, declare that with the node setting volumes-encrypted");
 }
 
 Status MarkDeleted(table::Definition* definition, json::value* settings) {
@@ -88,7 +76,28 @@ Status SetTags(Parameter list, bool adds, table::Definition* /*definition*/, jso
 
 }  // namespace
 
+Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
+  const bool by_arn = request->members.front().name == "ResourceArn";
+  const std::string_view given = (*request)[request->members.front().name].text();
+  std::string name(TableNameIn(given));
+  // Streams have policies, too.
+  if (request->operation.ends_with("ResourcePolicy")) name.resize(std::min(name.size(), name.find("/stream/")));
+  if (given.empty()) co_return Invalid("Invalid TableArn");
+  if (by_arn && (name == given || !table::IsValidName(name)))
+    co_return Invalid("Invalid TableArn: Invalid ResourceArn provided as input {}", given);
+  if (manages || !request->MaySee(name)) {
+    if (Status allowed = request->Authorize(manages ? Permission::kManageTable : Permission::kReadItems, name);
+        !allowed)
+      co_return Fail(std::move(allowed.error()));
+  }
+  Result<table::TablePtr> table = co_await request->tables->Load(name, request->deadline);
+  if (!table && table.error().code == Errc::kNotFound && request->operation != "UntagResource")
+    table.error().message += fmt::format(": {}: {} not found", by_arn ? "ResourcArn" : "Table", by_arn ? given : name);
+  co_return table;
+}
+
 Async<Answer> CreateTable(Request* request) {
+  if (Status may = CheckEncryption(*request); !may) co_return Fail(std::move(may.error()));
   Result<table::Definition> definition = NewDefinition(request->body, request->now());
   if (!definition) co_return Fail(std::move(definition.error()));
   if (Status allowed = request->Authorize(Permission::kManageTable, definition->name); !allowed)
@@ -100,6 +109,7 @@ Async<Answer> CreateTable(Request* request) {
 }
 
 Async<Answer> UpdateTable(Request* request) {
+  if (Status may = CheckEncryption(*request); !may) co_return Fail(std::move(may.error()));
   if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
   co_return Described(
       *request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body, request->now())));
@@ -167,15 +177,6 @@ Async<Answer> ListTagsOfResource(Request* request) {
 }
 
 // ---- Tools ask these without being told to.
-
-Async<Answer> DescribeContinuousBackups(Request* request) {
-  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
-  if (!table && table.error().code == Errc::kNotFound)
-    co_return Refuse("TableNotFoundException", "Table not found: " + request->table_name());
-  if (!table) co_return Fail(table.error());
-  co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
-            R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";
-}
 
 // Capacity has no limit.
 Async<Answer> DescribeLimits(Request* /*request*/) {

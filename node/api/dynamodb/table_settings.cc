@@ -46,6 +46,21 @@ Status CheckThroughputs(Parameter request, Parameter before, bool provisioned, b
       units["ReadCapacityUnits"].number(), units["WriteCapacityUnits"].number());
 }
 
+Status ApplyEncryption(Parameter request, json::value* settings) {
+  constexpr size_t kKeyIdBytesMax = 2048;
+  const Parameter given = request["SSESpecification"], key = given["KMSMasterKeyId"];
+  if (!AsksForEncryption(request)) {
+    if (key) return InvalidValues("KMSMasterKeyId can not be specified if Enabled is false");
+    if (given["Enabled"]) settings->get_object().erase("SSESpecification");
+    return {};
+  }
+  if (given["SSEType"] && given["SSEType"].text() != "KMS")
+    return InvalidValues("SSEType {} is not supported", given["SSEType"].text());
+  if (key.text().size() > kKeyIdBytesMax) return InvalidValues("KMSMasterKeyId has more than 2048 characters");
+  ObjectIn(settings, "SSESpecification")["KMSMasterKeyId"] = key.text().empty() ? "alias/aws/dynamodb" : key.text();
+  return {};
+}
+
 }  // namespace
 
 json::object& ObjectIn(json::value* parent, std::string_view name) {
@@ -60,13 +75,18 @@ json::value SettingsOf(const table::Definition& definition) {
 
 bool IsProvisioned(Parameter settings) { return settings["BillingMode"].text() != "PAY_PER_REQUEST"; }
 
-Status ApplySettings(Parameter request, bool creates, json::value* settings) {
+bool AsksForEncryption(Parameter request) {
   const Parameter encryption = request["SSESpecification"];
-  if (encryption["Enabled"].flag() || encryption["KMSMasterKeyId"]) return Invalid("SSESpecification is not supported");
+  return encryption["Enabled"].flag(static_cast<bool>(encryption["KMSMasterKeyId"]));
+}
+
+Status ApplySettings(Parameter request, bool creates, WallMicros now, json::value* settings) {
+  if (Status valid = ApplyEncryption(request, settings); !valid) return valid;
   const bool provisioned = IsProvisioned(request["BillingMode"] ? request : *settings);
   if (Status valid = CheckThroughputs(request, *settings, provisioned, creates); !valid) return valid;
   json::object& members = settings->get_object();
   if (provisioned != IsProvisioned(*settings)) {
+    if (!provisioned) members["LastUpdateToPayPerRequestDateTime"] = now / 1'000'000;
     for (const char* of_other_mode : {"ProvisionedThroughput", "OnDemandThroughput"}) {
       members.erase(of_other_mode);
       for (json::key_value_pair& index : ObjectIn(settings, "Indexes")) {

@@ -14,8 +14,10 @@ namespace dynamo::dynamodb {
 json::value SettingsOf(const table::Definition& definition);
 bool IsProvisioned(Parameter settings);
 
-// These fail with ValidationException. `request`: CreateTable or UpdateTable.
-Status ApplySettings(Parameter request, bool creates, json::value* settings);
+// `request`: CreateTable or UpdateTable.
+bool AsksForEncryption(Parameter request);
+// These fail with ValidationException.
+Status ApplySettings(Parameter request, bool creates, WallMicros now, json::value* settings);
 // `index`: the creation or the update of a global index.
 Status ApplyIndexSettings(Parameter index, json::value* settings);
 Status AddTags(Parameter tags, json::value* settings);

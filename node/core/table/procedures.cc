@@ -28,12 +28,10 @@ struct ItemChange {
   }
 };
 
-// An upper bound for the objects that the change writes.
+// An upper bound for the values that the change writes: the item, its local entries, and the entry of the feed.
 size_t BytesOf(const ItemChange& change) {
-  size_t bytes = change.item.size();
-  for (const IndexChange& entry : change.local) bytes += entry.deletes ? 0 : change.item.size();
-  for (const IndexChange& entry : change.relayed) bytes += entry.record.size();
-  return bytes + (change.relayed.empty() ? 0 : change.item.size());
+  const size_t copies = static_cast<size_t>(std::ranges::count(change.local, false, &IndexChange::deletes));
+  return Encode(change).size() + (copies + (change.relayed.empty() ? 0 : 1)) * change.item.size();
 }
 
 // DynamoDB ignores a time that is more than five years past. A time in milliseconds lies beyond the year 9999.
@@ -50,7 +48,8 @@ Item Returned(const WriteItem& write, std::string_view before, std::string_view 
   if (write.returns == Returns::kNone) return {};
   const std::string_view item = write.returns >= Returns::kAllNew ? after : before;
   if (write.returns == Returns::kAllOld || write.returns == Returns::kAllNew) return Item(item);
-  std::vector<Path> targets = write.update.Targets(/*with_removed=*/write.returns == Returns::kUpdatedOld);
+  // A removed element of a list leaves its place to the next one.
+  std::vector<Path> targets = write.update.Targets();
   std::ranges::sort(targets);
   return Project(item, targets);
 }
@@ -153,6 +152,7 @@ class ProcedureRun {
     if (write.kind == Kind::kCheck) next = Item(old->item);
     if (write.kind == Kind::kPut || write.kind == Kind::kRestore) next = std::move(write.item);
     if (!next) return Fail(std::move(next.error()));
+    if (old->item.empty() && write.update.OnlyRemoves()) next->clear();
 
     const std::vector<Path> indexed = IndexedPaths(schema_);
     const Item old_indexed = Project(old->item, indexed), new_indexed = Project(*next, indexed);

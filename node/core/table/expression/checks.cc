@@ -40,6 +40,11 @@ bool TakesType(Op op, Type type) {
   switch (op) {
     case Op::kPlus:
     case Op::kMinus: return type == Type::kNumber;
+    case Op::kLess:
+    case Op::kLessOrEqual:
+    case Op::kGreater:
+    case Op::kGreaterOrEqual:
+    case Op::kBetween: return IsScalar(type);
     case Op::kListAppend: return type == Type::kList;
     case Op::kBeginsWith: return type == Type::kString || type == Type::kBinary;
     case Op::kAdd: return type == Type::kNumber || IsSet(type);

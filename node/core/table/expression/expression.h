@@ -1,6 +1,7 @@
 // A condition or an update, as a program for a stack machine. The parser and the legacy parameters both make one.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <string>
@@ -89,14 +90,18 @@ struct Expression {
     constants.push_back(std::move(value));
   }
   // The paths that the actions of an update change.
-  std::vector<Path> Targets(bool with_removed = true) const {
+  std::vector<Path> Targets() const {
     std::vector<Path> targets;
     for (size_t i = 0; i < code.size(); ++i) {
-      if (code[i].op == Op::kRemove && !with_removed && !targets.empty()) targets.pop_back();
       const bool begins_action = code[i].op == Op::kPath && (i == 0 || code[i - 1].op >= Op::kSet);
       if (begins_action && code[i].argument < paths.size()) targets.push_back(paths[code[i].argument]);
     }
     return targets;
+  }
+  // The update has actions, but none that sets or adds. Such an update creates no item.
+  bool OnlyRemoves() const {
+    return !code.empty() &&
+           std::ranges::none_of(code, [](Op op) { return op == Op::kSet || op == Op::kAdd; }, &Instruction::op);
   }
 
   static auto Fields(auto& self) { return std::tie(self.code, self.paths, self.constants, self.is_legacy); }

@@ -42,6 +42,8 @@ class Parser {
   using Rule = void (Parser::*)();
   // The first fault of the lowest rank is reported.
   enum class Rank : uint8_t { kSyntax, kPlaceholder, kMeaning, kNone };
+  static constexpr Op kComparisons[] = {Op::kEqual,   Op::kNotEqual,       Op::kLess,    Op::kLessOrEqual,
+                                        Op::kGreater, Op::kGreaterOrEqual, Op::kBetween, Op::kIn};
 
   // ---- Conditions
 
@@ -59,17 +61,26 @@ class Parser {
       return Emit(Op::kNot, 1);
     }
     const size_t open = at_;
-    if (!Take("(")) return Predicate();
+    if (AtOperandInParentheses() || !Take("(")) return Predicate();
     Nested(&Parser::Disjunction);
     if (last_group_ == std::pair(open + 1, at_)) Note(Rank::kMeaning, "The expression has redundant parentheses;");
     Expect(")");
     last_group_ = {open, at_};
   }
 
+  // A group of conditions is followed by no comparison.
+  bool AtOperandInParentheses() const {
+    if (!Is("(")) return false;
+    size_t ahead = 1;
+    for (int open = 1; open > 0 && Peek(ahead).kind != Kind::kEnd; ++ahead)
+      open += Peek(ahead).text == "(" ? 1 : Peek(ahead).text == ")" ? -1 : 0;
+    return std::ranges::any_of(kComparisons, [&](Op op) { return SameWord(Peek(ahead).text, OpName(op)); });
+  }
+
   void Predicate() {
     if (!AtFunction() || Is("size")) return Comparison();
     const Op function = Function({Op::kExists, Op::kNotExists, Op::kHasType, Op::kBeginsWith, Op::kContains});
-    function <= Op::kHasType ? DocumentPath() : Comparand();
+    function < Op::kHasType ? DocumentPath() : Comparand();
     if (function >= Op::kHasType) {
       Expect(",");
       Comparand();
@@ -80,8 +91,7 @@ class Parser {
 
   void Comparison() {
     Comparand();
-    const std::optional<Op> op = TakeOp({Op::kEqual, Op::kNotEqual, Op::kLess, Op::kLessOrEqual, Op::kGreater,
-                                         Op::kGreaterOrEqual, Op::kBetween, Op::kIn});
+    const std::optional<Op> op = TakeOp(kComparisons);
     if (!op) return Unexpected();
     if (op == Op::kIn) {
       Expect("(");
@@ -96,9 +106,13 @@ class Parser {
   }
 
   void Comparand() {
+    if (Take("(")) {
+      Nested(&Parser::Comparand);
+      return Expect(")");
+    }
     if (!AtFunction() || !Take("size")) return PathOrConstant();
     Expect("(");
-    DocumentPath();
+    PathOrConstant();
     Expect(")");
     Emit(Op::kSize, 1);
   }
@@ -220,7 +234,8 @@ class Parser {
     if (!Take(text)) Unexpected();
   }
 
-  std::optional<Op> TakeOp(std::initializer_list<Op> choices) {
+  template <class Choices = std::initializer_list<Op>>
+  std::optional<Op> TakeOp(const Choices& choices) {
     for (const Op op : choices) {
       if (Take(OpName(op))) return op;
     }

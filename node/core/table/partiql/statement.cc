@@ -29,7 +29,7 @@ class StatementParser {
   Result<Statement> Parse() {
     if (Take("INSERT")) {
       Insert();
-    } else if (Take("UPDATE")) {
+    } else if (Is("UPDATE") || Is("FROM")) {
       Update();
     } else if (Take("DELETE")) {
       Delete();
@@ -89,7 +89,9 @@ class StatementParser {
 
   void Update() {
     statement_.kind = Statement::Kind::kUpdate;
+    const bool where_follows = Either("UPDATE", "FROM");
     Source();
+    if (!where_follows) Where();
     out_ = &statement_.update;
     do {
       const bool removes = Take("REMOVE");
@@ -97,7 +99,7 @@ class StatementParser {
       for (Action(removes); Take(",");) Action(removes);
     } while (Is("SET") || Is("REMOVE"));
     Refuse(FaultOfPaths(out_->Targets()));
-    Where();
+    if (where_follows) Where();
     Returning();
   }
 
@@ -190,6 +192,8 @@ class StatementParser {
     } else if (!Function({Op::kBeginsWith, Op::kContains, Op::kHasType, Op::kExists, Op::kNotExists},
                          &StatementParser::Comparand)) {
       Comparison();
+    } else if (Take("=") && !Either("TRUE", "FALSE")) {
+      Emit(Op::kNot, 1);
     }
   }
 
@@ -201,7 +205,10 @@ class StatementParser {
       return Emit(op, 2);
     }
     const bool is = Take("IS"), negated = Take("NOT");
-    if (is && Either("MISSING", "NULL")) {
+    if (const std::optional<Type> type = is ? TakeTypeName() : std::nullopt) {
+      Push(Copy({Type::kString, TypeName(*type)}));
+      Emit(Op::kHasType, 2);
+    } else if (is && Either("MISSING", "NULL")) {
       Emit(Op::kNotExists, 1);
     } else if (is) {
       Push(OwnedValue());
@@ -215,6 +222,17 @@ class StatementParser {
       Take("IN") ? In() : Unexpected("a comparison");
     }
     if (negated) Emit(Op::kNot, 1);
+  }
+
+  std::optional<Type> TakeTypeName() {
+    constexpr std::pair<std::string_view, Type> kNames[] = {
+        {"STRING", Type::kString}, {"NUMBER", Type::kNumber}, {"DECIMAL", Type::kNumber}, {"BINARY", Type::kBinary},
+        {"BLOB", Type::kBinary},   {"BOOLEAN", Type::kBool},  {"BOOL", Type::kBool},      {"LIST", Type::kList},
+        {"MAP", Type::kMap},       {"TUPLE", Type::kMap},     {"STRUCT", Type::kMap}};
+    for (const auto& [name, type] : kNames) {
+      if (Take(name)) return type;
+    }
+    return std::nullopt;
   }
 
   void In() {
