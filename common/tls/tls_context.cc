@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <ctime>
@@ -124,7 +125,8 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Make(TlsUse use, const Tls
   const bool authorities = use != TlsUse::kClient && !files.authorities.empty();
   if (use == TlsUse::kSite && context->site_.empty())
     return Fail(Wrong("tls.crt",
-                      "names no site: expected a URI dynamo://GROUP/site/NAME, with NAME in lower case, among the "
+                      "names no site: expected a URI dynamo://GROUP/site/NAME, with NAME of lower-case letters, digits "
+                      "and dashes, among the "
                       "subject alternative names"));
   if (IsBetweenNodes(use) && !authorities)
     return Fail(Wrong("ca.crt", "is required: the authorities of the other nodes' certificates"));
@@ -147,7 +149,10 @@ Status TlsContext::LoadCertificate(const TlsFiles& files, std::time_t now) {
   const auto chain = ReadCertificates(files.certificate);
   if (!chain) return Fail(Wrong("tls.crt", chain.error().message));
   const Certificate& own = chain->front();
-  if (Status valid = CheckTimes(own.get(), now); !valid) return valid;
+  if (Status valid = now == 0 ? Status() : CheckTimes(own.get(), now); !valid) return valid;
+  constexpr uint32_t kBothEnds = XKU_SSL_CLIENT | XKU_SSL_SERVER;
+  if (use_ == TlsUse::kSite && (X509_get_extended_key_usage(own.get()) & kBothEnds) != kBothEnds)
+    return Fail(Wrong("tls.crt", "must be valid for clients and for servers: its extended key usage needs both"));
   if (SSL_CTX_use_certificate(context_, own.get()) != 1) return Fail(Wrong("tls.crt", TakeOpensslError()));
   for (size_t i = 1; i < chain->size(); ++i) {
     if (SSL_CTX_add1_chain_cert(context_, (*chain)[i].get()) != 1) return Fail(Wrong("tls.crt", TakeOpensslError()));

@@ -31,7 +31,7 @@ using TlsSession = std::unique_ptr<SSL, FreeTlsSession>;
 class TlsContext {
  public:
   // kInvalidArgument: the message names the invalid file and the reason: not PEM, expired, the key
-  // of another certificate, or a required authority or cluster name is missing.
+  // of another certificate, or a required authority or cluster name is missing. `now`: 0 accepts any dates.
   static Result<std::shared_ptr<const TlsContext>> Make(TlsUse use, const TlsFiles& files,
                                                         std::time_t now = std::time(nullptr));
   ~TlsContext();

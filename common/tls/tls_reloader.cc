@@ -46,6 +46,12 @@ Result<std::unique_ptr<TlsReloader>> TlsReloader::Open(TlsUse use, TlsMode mode,
   auto files = ReadTlsFiles(directory);
   if (!files) return Fail(std::move(files.error()));
   auto context = TlsContext::Make(use, *files);
+  // Other sites refuse an expired certificate, but the clients of this site must not suffer from it.
+  if (!context && use == TlsUse::kSite) {
+    const Error why = context.error();
+    context = TlsContext::Make(use, *files, /*now=*/0);
+    if (context) log.Error("site_certificate_invalid error=\"{}/{}\"", directory, why.message);
+  }
   if (!context) return Fail(context.error().code, fmt::format("{}/{}", directory, context.error().message));
   std::unique_ptr<TlsReloader> reloader(new TlsReloader(use, mode, std::move(directory), metrics, std::move(log)));
   reloader->current_ = std::move(*files);

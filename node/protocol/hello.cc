@@ -15,8 +15,8 @@ bool HasCrdts(const Topology& topology) {
 bool HasRedisKeys(const Topology& topology) { return topology.types.contains(std::string(redis::kBucketType)); }
 
 bool HasTables(const Topology& topology) {
-  const auto type = topology.types.find(kTablesType);
-  return type != topology.types.end() && type->second.consistent();
+  const BucketType* type = topology.FindType(kTablesType);
+  return type != nullptr && type->consistent();
 }
 
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers) {

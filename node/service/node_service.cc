@@ -122,6 +122,7 @@ BackupNode NodeService::State::PartsOfBackups() {
   Shard& first = *shards.front();
   BackupNode node{
       &first.context(), &first.peers(), {}, [this] { return buckets.Encode(); }, [this] { return admin.Reports(); }};
+  node.active_tables = [&first] { return first.values().tables().ActiveTables(); };
   for (const auto& shard : shards) node.sources.push_back(&shard->backup_source());
   return node;
 }
@@ -209,7 +210,7 @@ Async<Status> NodeService::State::Start() {
                                                            membership.get(), [this] { OnRolledBack(); });
   done = co_await topology_consensus->Start();
   if (!done) co_return done;
-  admin.SetMembership(membership.get(), topology_consensus.get());
+  admin.SetMembership(membership.get(), topology_consensus.get(), std::bind_front(&State::SetProperties, this));
   const auto decide = [this](TopologyChange change) { return topology_consensus->Change(std::move(change)); };
   const auto topology = [this] { return shards.front()->context().view()->topology; };
   ownership_changes = std::make_unique<OwnershipChanges>(&envs.front(), topology, decide);

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "common/admin/reserved_types.h"
 #include "common/base/text.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/node_requests.h"
@@ -56,20 +57,21 @@ bool MayChangeReplicas(const Object& cluster, const admin::Topology::Type& there
   return OwnerAllowsAnyReplicas(cluster, there.name);
 }
 
-// A type that loses its quorum with one node makes the whole cluster unavailable, and cannot be deleted.
+// A type that loses its quorum with one node makes the whole cluster unavailable.
 bool MayCreate(const Object& cluster, const admin::CreateTypeOperation& wanted) {
   return wanted.n_val >= std::min(kReplicasThatSpareOne, ReplicationFactorOf(cluster)) ||
          OwnerAllowsAnyReplicas(cluster, wanted.name);
 }
 
-std::string UnfitForRedis(const admin::CreateTypeOperation& type) {
-  return fmt::format("Redis clients need the bucket type {} with the policy {} and no datatype", type.name,
+std::string UnfitForClients(const admin::CreateTypeOperation& type) {
+  return fmt::format("{} clients need the bucket type {} with the policy {} and no datatype",
+                     type.name.starts_with(kRedisType) ? "Redis" : "DynamoDB", type.name,
                      type.name == kRedisType ? "siblings or consistent" : "consistent");
 }
 
-// A type can be neither changed nor deleted.
-bool LocksOutRedis(const admin::CreateTypeOperation& type) {
-  if (type.name != kRedisType && type.name != kConsistentRedisType) return false;
+// The policy of a type cannot be changed.
+bool LocksOutClients(const admin::CreateTypeOperation& type) {
+  if (type.name != kRedisType && ApiOfConsistentType(type.name).empty()) return false;
   return type.datatype || (type.policy != "consistent" && (type.name != kRedisType || type.policy != "siblings"));
 }
 
@@ -173,10 +175,10 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     if (StringAt(nodes->cluster, "status.restore.state") == "Pending")
       return NotReady(subject, kClusterRestoring,
                       "the cluster has not restored spec.restoreFrom yet, which brings its types");
-    if (LocksOutRedis(wanted))
+    if (LocksOutClients(wanted))
       return NotReady(
           subject, "SpecInvalid",
-          fmt::format("{}: correct the resource, or create this type with dynamoctl", UnfitForRedis(wanted)));
+          fmt::format("{}: correct the resource, or create this type with dynamoctl", UnfitForClients(wanted)));
     if (!MayCreate(nodes->cluster, wanted)) {
       return NotReady(
           subject, "TooFewReplicas",
@@ -215,7 +217,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
                     fmt::format("the older DynamoBucketType {} sets another number of replicas", *rival));
   }
   if (there->n_val == wanted.n_val) {
-    const std::string remark = LocksOutRedis(wanted) ? UnfitForRedis(wanted) : RemarkOnReplicas(ring, wanted.n_val);
+    const std::string remark = LocksOutClients(wanted) ? UnfitForClients(wanted) : RemarkOnReplicas(ring, wanted.n_val);
     return After(subject->Report(true, "Ready", remark), kPollReadyType);
   }
   if (wanted.n_val > there->n_val && !too_few.empty()) return NotReady(subject, "TooFewNodes", too_few);

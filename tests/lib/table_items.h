@@ -13,6 +13,14 @@ namespace dynamo::table {
 inline OwnedValue Text(std::string text) { return {Type::kString, std::move(text)}; }
 inline OwnedValue Number(std::string_view text) { return {Type::kNumber, ParseNumber(text).value()}; }
 
+// Leaves 4 KiB of an item's size to other attributes, and is twice as large when it is stored.
+inline OwnedValue LargestList() {
+  OwnedValue list{Type::kList, ""};
+  const OwnedValue digit = Number("7");
+  for (int i = 0; i < 135'000; ++i) AppendElement(list.type, {{}, digit}, &list.payload);
+  return list;
+}
+
 inline Item ItemWith(const std::map<std::string, OwnedValue>& attributes) {
   Item item;
   for (const auto& [name, value] : attributes) AppendElement(Type::kMap, {name, value}, &item);

@@ -16,6 +16,7 @@
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "common/cli/generate_option.h"
+#include "tools/dynamoctl/confirmation.h"
 #include "tools/dynamoctl/output_file.h"
 
 namespace dynamo::ctl {
@@ -124,6 +125,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddTableCommands(app, &settings, &chosen);
   AddTypeCommands(app, &settings, &chosen);
   AddSiteCommands(app, &settings, &chosen);
+  AddConfirmations(app);
   AddGenerateOption(app);
 
   std::vector<std::string> reversed = SplitEmptyFlags(arguments);
@@ -139,7 +141,9 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
     return app.exit(error, out, err) == 0 ? 0 : 2;
   }
   settings.http.with.ca_file = settings.admin.with.ca_file;
-  Status done = chosen();
+  const bool asks = settings.terminal != nullptr && &in == &std::cin && ::isatty(STDIN_FILENO) != 0 && !settings.json();
+  Status done = asks ? Confirm(app, in, err) : Status();
+  if (done) done = chosen();
   if (done) done = Flush(out, "standard output");
   if (done) return exit_code;
   err << "dynamoctl: " << done.error().message << '\n';

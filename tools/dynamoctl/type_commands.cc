@@ -8,11 +8,12 @@
 #include <boost/json/serialize.hpp>
 #include <memory>
 #include <ostream>
+#include <random>
 #include <string>
 #include <vector>
 
 #include "common/admin/client.h"
-#include "node/core/redis/key_name.h"
+#include "common/admin/reserved_types.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
@@ -75,17 +76,15 @@ Status ListTypes(const Settings& settings) {
 Status CreateType(const Settings& settings, const CreateTypeArguments& arguments) {
   admin::Client client(settings.admin);
   const admin::CreateTypeOperation& operation = arguments.operation;
-  if (operation.name == redis::kConsistentBucketType && !arguments.has_policy) {
-    return Fail(
-        Errc::kInvalidArgument,
-        "the Redis databases of this bucket type need --policy consistent, and the policy cannot be changed later");
-  }
+  const std::string_view api = ApiOfConsistentType(operation.name);
+  if (!api.empty() && !arguments.has_policy)
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("{} need --policy consistent, and the policy cannot be changed later", api));
   const auto done = client.Start(OperationId(arguments.operation_id, "type", json::serialize(ToJson(operation))),
                                  "create-bucket-type", operation);
   if (!done) return Fail(done.error());
-  // Programs may have chosen this name for objects before it had a meaning.
-  if (operation.name == redis::kConsistentBucketType && operation.policy != "consistent")
-    *settings.err << "Warning: with this policy, the cluster cannot have the Redis databases 100 to 115.\n";
+  if (!api.empty() && operation.policy != "consistent")
+    *settings.err << fmt::format("Warning: with this policy, the cluster cannot have {}.\n", api);
   if (settings.json()) return PrintJson(settings, ToJson(*done));
   *settings.out << fmt::format("Created {}\n", done->message);
   return {};
@@ -100,6 +99,24 @@ Status ChangeType(const Settings& settings, const ChangeTypeArguments& arguments
   const auto done = client.Start(id, "change-bucket-type", operation);
   if (!done) return Fail(done.error());
   return PrintChange(settings, *done, arguments.wait);
+}
+
+Status DeleteType(const Settings& settings, const admin::CreateTypeOperation& operation) {
+  // The name may have had a type of its own before, so the id is new.
+  std::random_device random;
+  const std::string id = fmt::format("delete-type-{:08x}{:08x}", random(), random());
+  const auto done = admin::Client(settings.admin, std::chrono::minutes(1)).Start(id, "delete-bucket-type", operation);
+  if (!done) return Fail(done.error());
+  if (settings.json()) return PrintJson(settings, ToJson(*done));
+  *settings.out << fmt::format("Deleted {}\n", done->message);
+  return {};
+}
+
+void AddDelete(CLI::App* type, const Settings* settings, Chosen* chosen) {
+  const auto operation = std::make_shared<admin::CreateTypeOperation>();
+  CLI::App* erase = type->add_subcommand("delete", "Delete a bucket type that has no keys; all members must be up");
+  erase->add_option("name", operation->name, "Name of the bucket type")->required();
+  erase->callback([=] { *chosen = [=] { return DeleteType(*settings, *operation); }; });
 }
 
 void AddChange(CLI::App* type, const Settings* settings, Chosen* chosen) {
@@ -119,12 +136,13 @@ void AddChange(CLI::App* type, const Settings* settings, Chosen* chosen) {
 }  // namespace
 
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
-  CLI::App* type = app.add_subcommand("type", "List, create and change bucket types");
+  CLI::App* type = app.add_subcommand("type", "List, create, change and delete bucket types");
   type->require_subcommand(1);
   type->add_subcommand("list", "List the bucket types of the cluster")->callback([=] {
     *chosen = [=] { return ListTypes(*settings); };
   });
   AddChange(type, settings, chosen);
+  AddDelete(type, settings, chosen);
   const auto arguments = std::make_shared<CreateTypeArguments>();
   admin::CreateTypeOperation& operation = arguments->operation;
   CLI::App* create = type->add_subcommand("create", "Create a bucket type");

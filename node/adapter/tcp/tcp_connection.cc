@@ -171,7 +171,7 @@ bool TcpConnection::OnFirstBytes(std::string_view bytes) {
 
 bool TcpConnection::OnPlaintext(std::string_view bytes) {
   if (options_.tls->required()) {
-    Refuse({TlsReason::kPlaintext, "expected TLS"});
+    Refuse({TlsReason::kPlaintext, "expected TLS; the address may have another port than that for nodes or sites"});
     return false;
   }
   if (role_ == TlsRole::kCaller) {

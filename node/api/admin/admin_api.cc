@@ -11,6 +11,7 @@
 #include "common/admin/cancel_backup.h"
 #include "common/admin/json.h"
 #include "common/admin/metrics_text.h"
+#include "common/admin/reserved_types.h"
 #include "common/base/text.h"
 #include "node/api/admin/admin_backups.h"
 #include "node/api/admin/admin_convert.h"
@@ -46,6 +47,7 @@ constexpr char kUserHeader[] = "Client-Authorization";
 constexpr std::string_view kCreate = "create";
 constexpr std::string_view kCreateType = "create-bucket-type";
 constexpr std::string_view kChangeType = "change-bucket-type";
+constexpr std::string_view kDeleteType = "delete-bucket-type";
 constexpr std::string_view kRepair = "repair";
 constexpr std::string_view kCancelBackup = "cancel-backup";
 
@@ -54,12 +56,12 @@ bool IsChange(std::string_view type) {
   return type == kChangeType || IsMemberOperation(type) || IsLossOperation(type) || KindOfSiteOperation(type);
 }
 
-// The "type" of an operation; empty if missing.
-std::string TypeOf(const std::string& body) {
+// A member of an operation; empty if missing.
+std::string TextIn(const std::string& body, std::string_view name) {
   boost::system::error_code error;
   const json::value parsed = json::parse(body, error);
-  const json::value* type = !error && parsed.is_object() ? parsed.get_object().if_contains("type") : nullptr;
-  return type != nullptr && type->is_string() ? std::string(type->get_string()) : "";
+  const json::value* text = !error && parsed.is_object() ? parsed.get_object().if_contains(name) : nullptr;
+  return text != nullptr && text->is_string() ? std::string(text->get_string()) : "";
 }
 
 Result<TopologyChange> ChangeOf(const admin::Operation& operation, const std::string& body, const KnownNodes& known) {
@@ -138,6 +140,7 @@ Status AsForHttpPort(HttpRequest* request) {
 
 Async<std::optional<HttpResponse>> AdminApi::Authorize(std::shared_ptr<Connection> connection, AdminAuth* auth,
                                                        const HttpRequest& head) {
+  if (auto refusal = RefuseAwsClient(head)) co_return refusal;
   auto refusal = auth == nullptr ? std::nullopt : auth->Refuse(head, connection->stream().is_admin());
   if (refusal && head.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
   co_return refusal;
@@ -450,17 +453,18 @@ Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
   if (id.empty() || id.size() > 100) {
     co_return JsonError({Errc::kInvalidArgument, "an operation id must have 1 to 100 characters"});
   }
-  const std::string type = TypeOf(body);
+  const std::string type = TextIn(body, "type");
   if (type == kRepair) co_return StartRepair(id, body);
   if (IsBackupOperation(type)) co_return StartBackup(id, type, body);
   if (type == kCancelBackup) {
     const Status runs = CheckNamedJobRuns(*backups_, body);
     co_return runs ? CancelBackup() : JsonError(runs.error());
   }
-  if (type != kCreate && type != kCreateType && !IsChange(type)) {
+  if (type != kCreate && type != kCreateType && type != kDeleteType && !IsChange(type)) {
     co_return JsonError(
         {Errc::kInvalidArgument,
          "expected a JSON object with \"type\": \"create\", \"create-bucket-type\", \"change-bucket-type\", "
+         "\"delete-bucket-type\", "
          "\"repair\", \"join\", \"leave\", \"cancel\", \"replace\", \"capacity\", \"rebalance\", "
          "\"forget\", \"change\", \"force-topology\", \"accept-loss\", \"backup\", \"verify-backup\", \"restore\", "
          "\"add-site\", \"share-bucket-type\", \"remove-site\", \"drain-site\", \"resume-site\", "
@@ -498,7 +502,7 @@ Async<Status> AdminApi::Run(admin::Operation* operation, std::string body) {
   if (operation->type == kCreate) {
     done = co_await Create(operation, std::move(body));
   } else {
-    done = co_await CreateType(operation, std::move(body));
+    done = co_await CreateOrDeleteType(operation, std::move(body));
   }
   if (done) operation->state = "done";
   co_return done;
@@ -535,10 +539,16 @@ Async<Status> AdminApi::Create(admin::Operation* operation, std::string body) {
   co_return Status{};
 }
 
-Async<Status> AdminApi::CreateType(admin::Operation* operation, std::string body) {
+Async<Status> AdminApi::CreateOrDeleteType(admin::Operation* operation, std::string body) {
   const auto wanted = admin::FromJson<admin::CreateTypeOperation>(body);
   if (!wanted) co_return Fail(wanted.error());
   auto change = FromAdmin(*wanted, operation->id);
+  if (change && operation->type == kDeleteType) {
+    change->what = DeleteBucketType{wanted->name};
+  } else if (const std::string_view api = ApiOfConsistentType(wanted->name);
+             !api.empty() && TextIn(body, "policy").empty()) {
+    change = Fail(Errc::kInvalidArgument, fmt::format("{} need the policy consistent in this bucket type", api));
+  }
   if (!change) co_return Fail(change.error());
   const auto epoch = co_await handler_->Change(std::move(*change));
   if (!epoch) co_return Fail(epoch.error());

@@ -83,7 +83,7 @@ class AdminApi {
   Async<Status> Run(admin::Operation* operation, std::string body);
   Async<Status> Change(admin::Operation* operation, std::string body);
   Async<Status> Create(admin::Operation* operation, std::string body);
-  Async<Status> CreateType(admin::Operation* operation, std::string body);
+  Async<Status> CreateOrDeleteType(admin::Operation* operation, std::string body);
 
   AdminHandler* const handler_;
   BackupHandler* const backups_;

@@ -100,6 +100,7 @@ admin::Topology ToAdmin(const Topology& topology) {
   out.to_move = progress.to_move;
   out.cancelling = topology.cancelling;
   for (const auto& [name, type] : topology.types) {
+    if (type.deleted()) continue;
     out.types.push_back({name, NameOf(type.policy), NameOf(type.durability), type.n_val, type.n_next});
     if (type.datatype) out.types.back().datatype = CrdtTypeName(*type.datatype);
   }

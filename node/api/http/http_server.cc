@@ -398,6 +398,14 @@ HttpResponse TextResponse(HttpStatus status, std::string_view text) {
   return response;
 }
 
+std::optional<HttpResponse> RefuseAwsClient(const HttpRequest& head) {
+  if (head.target() != "/" || head.count("X-Amz-Target") == 0) return std::nullopt;
+  return JsonResponse(
+      HttpStatus::bad_request,
+      R"({"__type":"UnknownOperationException",)"
+      R"("message":"This port does not serve DynamoDB clients; use the port of the setting dynamodb-port"})");
+}
+
 HttpResponse JsonResponse(HttpStatus status, std::string json) {
   HttpResponse response(status, kHttp11);
   response.set(beast_http::field::content_type, "application/json");

@@ -63,6 +63,9 @@ Async<> ServeHttp(std::shared_ptr<Connection> connection, ApiLimits limits, Http
 // Whether the body counts in the memory budget, as far as the head tells.
 bool MayHaveLargeBody(const HttpRequest& head);
 
+// For the ports other than dynamodb-port: the answer to an SDK of AWS, which posts to the root. nullopt: it is none.
+std::optional<HttpResponse> RefuseAwsClient(const HttpRequest& head);
+
 // A plain-text response; a newline is added to `text`.
 HttpResponse TextResponse(HttpStatus status, std::string_view text);
 HttpResponse JsonResponse(HttpStatus status, std::string json);

@@ -15,8 +15,9 @@ class Term {
   static constexpr Version kVersionsLostMax = Version{1} << 40;
   static constexpr size_t kFetchedMax = 256;
 
-  // `opening` has been decided in this term.
-  Term(const Slot& opening, bool after_loss);
+  // `opening` has been decided in this term. `loss_epoch`: not 0 if the owners may lack decided steps; the epoch
+  // that began the change of members in which that loss was accepted.
+  Term(const Slot& opening, uint64_t loss_epoch);
 
   const Ballot& ballot() const { return decided_.term; }
   const Slot& decided() const { return decided_; }

@@ -22,6 +22,8 @@
 
 namespace dynamo::redis {
 
+class CompiledScripts;
+
 // The name, in any letter case, and the arguments.
 using Command = std::vector<Bytes>;
 
@@ -168,6 +170,7 @@ struct ExecContext {
   size_t memory_bytes_max = std::numeric_limits<size_t>::max();  // For what the commands add; see CheckMemoryOfStep.
   size_t reply_bytes_max = 0;  // Beyond it the replies are counted, and not kept. 0: no limit.
   uint64_t fields_max = std::numeric_limits<uint64_t>::max();  // To which a hash or set may grow.
+  CompiledScripts* scripts = nullptr;                          // See ScriptCall.
 };
 
 struct Results {

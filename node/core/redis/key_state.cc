@@ -9,11 +9,12 @@
 namespace dynamo::redis {
 namespace {
 
-// A removed sum matters only while its actor counts on, unaware of the removal. Each restart makes a new actor.
-constexpr ptrdiff_t kRemovedSumsMax = 16;
+// A removed sum matters only while its actor counts on, unaware of the removal. Each restart makes a new actor. Within
+// one cluster that takes a cut; between sites, an actor may be unaware for days.
+constexpr ptrdiff_t kFewRemovedSums = 16, kRemovedSumsMax = 1024;
 
-void ForgetOldestRemovedSums(std::vector<Sum>* sums) {
-  for (ptrdiff_t removed = std::ranges::count(*sums, false, &Sum::counts); removed > kRemovedSumsMax; --removed) {
+void ForgetOldestRemovedSums(ptrdiff_t kept, std::vector<Sum>* sums) {
+  for (ptrdiff_t removed = std::ranges::count(*sums, false, &Sum::counts); removed > kept; --removed) {
     sums->erase(std::ranges::min_element(*sums, {}, [](const Sum& sum) { return std::pair(sum.counts(), sum.last); }));
   }
 }
@@ -55,6 +56,7 @@ KeyState::KeyState(const Object& head, Fields some, WallMicros now) {
 }
 
 void KeyState::Merge(std::vector<SiblingValue> values, WallMicros now) {
+  ShareLastExpiry(&values);
   const Stamp removal = LatestRemoval(values, now), certain = LatestRemoval(values, /*now=*/0);
   if (removal != certain) {
     freed_ = values.size() == 1 ? values.front().metadata : MergeValues(values, certain).metadata;
@@ -207,7 +209,7 @@ Content KeyState::ToContent(WallMicros written_at) const {
   if (plain && own.removed == Stamp{written_at, write_.writer}) return content;
   KeyMetadata metadata = freed_ && !exists() && !changed_ ? *freed_ : own;
   metadata.format = format_;
-  ForgetOldestRemovedSums(&metadata.sums);
+  ForgetOldestRemovedSums(is_of_one_site_ ? kFewRemovedSums : kRemovedSumsMax, &metadata.sums);
   content.user_metadata.emplace_back(kMetadataName, EncodeMetadata(metadata));
   return content;
 }

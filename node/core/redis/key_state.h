@@ -50,6 +50,8 @@ class KeyState {
 
   // Precedes them. They get this stamp, or a later one if the key has a later one.
   void BeginWrite(const Stamp& write, MetadataFormat format);
+  // No other site writes the key, so it needs only a few notes of removed sums.
+  void SetOfOneSite() { is_of_one_site_ = true; }
 
   // Replaces the value. The expiry goes, unless it is to be kept.
   void Set(Bytes value, bool keep_expiry = false);
@@ -90,7 +92,7 @@ class KeyState {
   Stamp plain_tombstone_;             // The latest one without metadata.
   Stamp write_;
   MetadataFormat format_ = MetadataFormat::kLives;
-  bool changed_ = false;
+  bool changed_ = false, is_of_one_site_ = false;
 };
 
 // The object as the other APIs show it: with the one value that its siblings give, so that a copy of it has that value.

@@ -199,6 +199,23 @@ std::vector<SiblingValue> ValuesOf(const Object& object) {
   return values;
 }
 
+void ShareLastExpiry(std::vector<SiblingValue>* values) {
+  if (values->size() < 2) return;
+  Stamp deleted;
+  for (const SiblingValue& value : *values) deleted = std::max(deleted, value.metadata.removed);
+  Expiry last;
+  WallMicros youngest = 0;
+  for (const SiblingValue& value : *values) {
+    if ((!value.exists && !value.metadata.freed) || Removes(deleted, value, value.metadata.latest)) continue;
+    last = std::max(last, value.metadata.expiry);
+    youngest = std::max(youngest, value.metadata.born);
+  }
+  if (last.at_ms == 0 || youngest / kMillisecond >= last.at_ms) return;
+  for (SiblingValue& value : *values) {
+    if (Outlives(value, deleted)) value.metadata.expiry = last;
+  }
+}
+
 Stamp LatestRemoval(const std::vector<SiblingValue>& values, WallMicros now) {
   Stamp deleted;
   WallMicros youngest = 0;

@@ -31,6 +31,10 @@ std::optional<KeyMetadata> MetadataOf(const Sibling& sibling);
 // first format, are left out: they remove only the siblings that they have superseded.
 std::vector<SiblingValue> ValuesOf(const Object& object);
 
+// Gives the expiry that was set last to all values that were born before its time. Once it is due, it therefore also
+// removes what another coordinator has added to the same life since.
+void ShareLastExpiry(std::vector<SiblingValue>* values);
+
 // The latest DEL, SET or expiry that is due at `now`, by the wall clock.
 Stamp LatestRemoval(const std::vector<SiblingValue>& values, WallMicros now);
 

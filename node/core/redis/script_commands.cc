@@ -102,6 +102,7 @@ Reply RunScriptOn(const ScriptWords& words, const ExecContext& context, Step* st
   script.work = &step->work;
   script.at_limit = &step->at_limit;
   script.thread_time = context.thread_time;
+  script.compiled = context.scripts;
   return RunScript(script);
 }
 

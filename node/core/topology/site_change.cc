@@ -23,6 +23,17 @@ tl::unexpected<Error> RemovedForGood(const Sites& sites, const std::string& site
                                            sites.name, site));
 }
 
+// Rule 15.
+Status CheckNotRestoredFrom(const Sites& sites, const std::string& type, const std::string& site) {
+  const Sharing& sharing = sites.types.at(type);
+  if (sharing.paired.contains(site) || !sharing.restored_from.contains(sites.others.at(site).cluster)) return {};
+  return Fail(
+      Errc::kConflict,
+      fmt::format("bucket type {0} was restored here from a backup of site {1}, and its copies would count as "
+                  "new writes there: delete its keys and the type here, or create a new site, and let site {1} seed it",
+                  type, site));
+}
+
 // Rule 12: a type without history pairs with one whole list.
 void Relist(SiteNames listed, Sharing* sharing) {
   if (listed == sharing->listed) return;
@@ -62,7 +73,7 @@ Status ShareType(Topology& next, const ChangeSites& wanted) {
     return Fail(
         Errc::kInvalidArgument,
         fmt::format("bucket type {} cannot be shared: consistent types and tables stay within one site", wanted.type));
-  if (type == next.types.end())
+  if (next.FindType(wanted.type) == nullptr)
     return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}': create it first", wanted.type));
   SiteNames listed = wanted.sites;
   if (listed.erase(sites.name) == 0 || listed.empty())
@@ -88,7 +99,8 @@ Status ShareType(Topology& next, const ChangeSites& wanted) {
               "site {} was removed from bucket type {} for good, because it may hold deleted data: share a new type",
               site, wanted.type));
     if (sharing.listed.contains(site)) continue;
-    if (sites.stale) return Fail(StaleSite(sites.name).WithCode(Errc::kConflict));
+    if (sites.stale) return Fail(StaleSite(sites.name, sites.stale_for).WithCode(Errc::kConflict));
+    if (Status apart = CheckNotRestoredFrom(sites, wanted.type, site); !apart) return apart;
     other->second.since = next.version.epoch + 1;
   }
   if (!sharing.has_history) sites.unseeded.insert(wanted.type);
@@ -111,6 +123,8 @@ Status RemoveSite(Sites& sites, const ChangeSites& wanted) {
     if (listed.empty()) sites.unseeded.erase(type);
     Relist(std::move(listed), &sharing);
   }
+  if (sites.TypesWith(wanted.site).empty() && sites.stale_for.erase(wanted.site) > 0)
+    sites.stale = !sites.stale_for.empty();
   sites.stale &= std::ranges::any_of(sites.types, [](const auto& type) { return !type.second.listed.empty(); });
   if (!wanted.type.empty())
     return has_shared || was_listed ? Status()
@@ -130,13 +144,19 @@ Status ApplyNote(Topology& next, const NoteOfSites& note) {
       return Fail(Errc::kConflict,
                   fmt::format("not all sites of bucket type {} share it yet; see dynamoctl site status", type));
     sharing.has_history = true;
+    const auto is_origin = [&](const std::string& site) { return sites.others.at(site).cluster == note.restored_from; };
+    if (note.restored_from && std::ranges::none_of(sharing.paired, is_origin))
+      sharing.restored_from.insert(note.restored_from);
   }
   for (const std::string& type : note.seeded) sites.unseeded.erase(type);
   if (note.site.empty()) return {};
   if (Status known = CheckKnownSite(sites, note.site, note.cluster); !known) return known;
   sites.others[note.site].cluster = note.cluster;
   for (const std::string& type : sites.TypesWith(note.site)) {
-    sites.stale |= note.stale;
+    if (note.stale && !sites.IsStaleFor(note.site)) {
+      sites.stale = true;
+      note.stale_for_all ? sites.stale_for.clear() : static_cast<void>(sites.stale_for.insert(note.site));
+    }
     if (sites.stale || !CheckPairing(next, type, note.site, note.types)) continue;
     Sharing& sharing = sites.types[type];
     sharing.paired.insert(note.site);
@@ -197,17 +217,18 @@ Status CheckPairing(const Topology& topology, const std::string& type, const std
   if (const uint32_t kind = KindOfValues(topology.types.at(type)); kind != theirs.kind)
     return refuse(
         fmt::format("has {0} here, but {1} at site {2}: take the share back with dynamoctl site remove {2} --type {3}, "
-                    "and share a new type",
+                    "then delete the type at one site and create it again",
                     DescribeKind(kind), DescribeKind(theirs.kind), site, type));
   if (const SiteNames list = topology.sites.ListOf(type); list != theirs.sites)
-    return refuse(fmt::format("lists {} here, but {} at site {}: run the same type share or site remove at both",
-                              fmt::join(list, ","), fmt::join(theirs.sites, ","), site));
+    return refuse(fmt::format(
+        "lists {} here, but {} at site {}: run the same type share at both, or remove a site at each of the others",
+        fmt::join(list, ","), fmt::join(theirs.sites, ","), site));
   const Sharing& sharing = topology.sites.types.at(type);
   if (sharing.has_history && !sharing.paired.contains(site) && !theirs.may_pair)
     return refuse(fmt::format(
         "was shared or restored before, both here and at site {}, so deleted data could return: create a new site",
         site));
-  return {};
+  return CheckNotRestoredFrom(topology.sites, type, site);
 }
 
 Status CheckKnownSite(const Sites& sites, const std::string& site, ClusterId cluster) {

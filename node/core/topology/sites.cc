@@ -1,6 +1,7 @@
 #include "node/core/topology/sites.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -35,7 +36,7 @@ const Sharing* Sites::SharingOf(const std::string& type) const {
 
 bool Sites::Flows(const std::string& type, const std::string& site) const {
   const Sharing* sharing = SharingOf(type);
-  return sharing != nullptr && !stale && sharing->FlowsWith(site);
+  return sharing != nullptr && !IsStale(type) && sharing->FlowsWith(site);
 }
 
 SiteNames Sites::ListOf(const std::string& type) const {
@@ -61,15 +62,21 @@ SiteNames Sites::Remaining() const {
   return names;
 }
 
-Error StaleSite(const std::string& name) {
+bool Sites::IsStale(const std::string& type) const {
+  const Sharing* sharing = stale ? SharingOf(type) : nullptr;
+  return sharing != nullptr && std::ranges::any_of(sharing->listed, [this](auto& site) { return IsStaleFor(site); });
+}
+
+Error StaleSite(const std::string& name, const SiteNames& stale_for) {
+  const std::string others = stale_for.empty() ? "all other sites" : fmt::to_string(fmt::join(stale_for, " and "));
   return {Errc::kUnavailable,
           fmt::format("site {} is stale, because its volumes are copies from before other sites removed tombstones: "
-                      "replace it with a new site, or remove all other sites from it",
-                      name)};
+                      "replace it with a new site, or remove {} from it",
+                      name, others)};
 }
 
 Status Sites::CheckReadable(const std::string& type) const {
-  return stale && SharingOf(type) != nullptr ? Fail(StaleSite(name)) : Status();
+  return IsStale(type) ? Fail(StaleSite(name, stale_for)) : Status();
 }
 
 Status Sites::CheckWritable(const std::string& type) const {
@@ -80,11 +87,11 @@ Status Sites::CheckWritable(const std::string& type) const {
 
 std::string_view Sites::StateOf(const std::string& type) const {
   if (SharingOf(type) == nullptr) return "";
-  return stale ? "stale" : unseeded.contains(type) ? "seeding" : drained ? "drained" : "";
+  return IsStale(type) ? "stale" : unseeded.contains(type) ? "seeding" : drained ? "drained" : "";
 }
 
 Status Sites::CheckFitForBackup() const {
-  if (stale) return Fail(StaleSite(name).WithCode(Errc::kConflict));
+  if (stale) return Fail(StaleSite(name, stale_for).WithCode(Errc::kConflict));
   if (unseeded.empty()) return {};
   return Fail(
       Errc::kConflict,
@@ -133,6 +140,31 @@ Sites Sites::DecodeFrom(ByteReader& in) {
       in.Invalidate();
   });
   return sites;
+}
+
+bool Sites::HasDetails() const {
+  return !stale_for.empty() ||
+         std::ranges::any_of(types, [](const auto& type) { return !type.second.restored_from.empty(); });
+}
+
+void Sites::EncodeDetailsTo(ByteWriter& out) const {
+  out.Varint(stale_for.size());
+  for (const std::string& site : stale_for) out.String(site);
+  for (const auto& [type, sharing] : types) {
+    out.Varint(sharing.restored_from.size());
+    for (const ClusterId cluster : sharing.restored_from) out.Hash(cluster.value);
+  }
+}
+
+void Sites::DecodeDetailsFrom(ByteReader& in) {
+  ReadByName(in, [this](const std::string& site) { stale_for.insert(site); });
+  for (auto& [type, sharing] : types) {
+    for (size_t left = in.Count(kHash128Bytes); left > 0 && in.ok(); --left) {
+      const ClusterId cluster{in.Hash()};
+      if (!sharing.restored_from.empty() && cluster <= *sharing.restored_from.rbegin()) in.Invalidate();
+      sharing.restored_from.insert(cluster);
+    }
+  }
 }
 
 }  // namespace dynamo

@@ -27,6 +27,9 @@ struct Sharing {
   SiteNames listed, paired, removed;
   // The type may hold copies of what other sites have deleted since. Only then is its data exchanged (rule 12).
   bool has_history = false;
+  // The other clusters whose backups were restored into the type before it was shared with them. The copies have new
+  // versions, so they would count as further writes there (rule 15).
+  std::set<ClusterId> restored_from = {};
 
   bool FlowsWith(const std::string& site) const { return has_history && paired.contains(site); }
   friend bool operator==(const Sharing&, const Sharing&) = default;
@@ -41,6 +44,8 @@ struct Sites {
   bool stale = false;  // Rule 14.
   // The types that were shared without a history, until all their sites have sent their earlier data.
   std::set<std::string> unseeded = {};
+  // The sites that have shown this one to be stale, which then concerns only their types. Empty: all sites.
+  SiteNames stale_for = {};
 
   // nullptr: the type lists no other site.
   const Sharing* SharingOf(const std::string& type) const;
@@ -49,6 +54,9 @@ struct Sites {
   SiteNames ListOf(const std::string& type) const;
   std::set<std::string> TypesWith(const std::string& site) const;
   SiteNames Remaining() const;
+  bool IsStaleFor(const std::string& site) const { return stale && (stale_for.empty() || stale_for.contains(site)); }
+  // This site is stale for one of the type's sites.
+  bool IsStale(const std::string& type) const;
 
   // kUnavailable: the type is shared, and this site is stale or, for a write, drained.
   Status CheckReadable(const std::string& type) const;
@@ -60,9 +68,13 @@ struct Sites {
 
   void EncodeTo(ByteWriter& out) const;
   static Sites DecodeFrom(ByteReader& in);
+  // `stale_for` and `restored_from`, which the first encoding lacks.
+  bool HasDetails() const;
+  void EncodeDetailsTo(ByteWriter& out) const;
+  void DecodeDetailsFrom(ByteReader& in);
   friend bool operator==(const Sites&, const Sites&) = default;
 };
 
-Error StaleSite(const std::string& name);
+Error StaleSite(const std::string& name, const SiteNames& stale_for = {});
 
 }  // namespace dynamo

@@ -101,6 +101,16 @@ uint32_t Topology::LargestN() const {
   return n_val;
 }
 
+const BucketType* Topology::FindType(const std::string& name) const {
+  const auto found = types.find(name);
+  return found == types.end() || found->second.deleted() ? nullptr : &found->second;
+}
+
+bool Topology::NeedsFormat9() const {
+  const auto was_deleted = [](const auto& entry) { return entry.second.deleted() || entry.second.life_since != 0; };
+  return std::ranges::any_of(types, was_deleted) || sites.HasDetails();
+}
+
 bool Topology::HasConsistentTypes() const {
   return std::ranges::any_of(types, [](const auto& entry) { return entry.second.consistent(); });
 }

@@ -38,7 +38,13 @@ struct BucketType {
   uint64_t n_since = 0;
   // The type holds counters or sets instead of objects. Fixed when it is created.
   std::optional<CrdtType> datatype = {};
+  // The epoch that deleted the type; 0: it exists. A deleted type is hidden from clients, but keeps its properties, so
+  // that its tombstones are reaped as before.
+  uint64_t deleted_at = 0;
+  // The epoch that created the type again after a deletion; 0: this is its first life.
+  uint64_t life_since = 0;
 
+  bool deleted() const { return deleted_at != 0; }
   bool consistent() const { return policy == ConflictPolicy::kConsistent; }
   // The N of a partition that has or has not moved in the change in progress.
   uint32_t NWhere(bool moved) const { return moved && n_next != 0 ? n_next : n_val; }
@@ -120,6 +126,8 @@ struct Topology {
   // A replacement may have the same name as the replaced member, so members that have not been removed come first.
   const Member* FindByName(std::string_view name) const;
   MembershipStatus StatusOf(NodeId id) const;
+  // nullptr: there is none, or it was deleted.
+  const BucketType* FindType(const std::string& name) const;
   // The ids of all members that have not been removed, sorted.
   std::vector<NodeId> MemberIds() const;
 
@@ -129,6 +137,8 @@ struct Topology {
   // The largest N of any bucket type, now or after the change in progress. Placement and moves use it.
   uint32_t LargestN() const;
   bool HasConsistentTypes() const;
+  // A type was ever deleted, or the sites have details that release 0.2.0 cannot read.
+  bool NeedsFormat9() const;
 
   friend bool operator==(const Topology&, const Topology&) = default;
 };
@@ -161,7 +171,7 @@ std::vector<uint32_t> PartitionsWithOtherOwners(const Topology& before, const To
 // The encoding is canonical: a version byte, 8 bytes XXH3-64 of everything after them, then the fields in order; a map
 // is one member index per token. The version is 1, or 2 with operations, 3 while members change or after a cancelled
 // operation, 4 after any loss, 5 once any N has changed, 6 with a type of counters or sets, 7 with a consistent type,
-// 8 at a site.
+// 8 at a site, 9 if NeedsFormat9.
 Bytes EncodeTopology(const Topology& topology);
 // kCorrupt: malformed, or a violated invariant.
 Result<Topology> DecodeTopology(std::string_view encoded);

@@ -25,7 +25,15 @@ Status CheckId(const TopologyChange& change) {
               fmt::format("an operation id must have 1 to {} bytes", TopologyOperation::kIdBytesMax));
 }
 
+// Tools derive the id of a creation from its properties, so the id returns after a deletion of the type.
+bool IsUndone(const Topology& current, const TopologyOperation& earlier, const TopologyChange& change) {
+  const auto* create = std::get_if<CreateBucketType>(&change.what);
+  const auto type = create == nullptr ? current.types.end() : current.types.find(create->name);
+  return type != current.types.end() && earlier.epoch < std::max(type->second.deleted_at, type->second.life_since);
+}
+
 void Remember(Topology& next, TopologyOperation operation) {
+  std::erase_if(next.operations, [&](const TopologyOperation& earlier) { return earlier.id == operation.id; });
   if (next.operations.size() >= TopologyOperation::kRemembered) next.operations.erase(next.operations.begin());
   next.operations.push_back(std::move(operation));
 }
@@ -55,7 +63,7 @@ Result<ChangedTopology> ApplyChange(const Topology& current, const TopologyChang
   if (Status id = CheckId(change); !id) return Fail(std::move(id.error()));
   const uint64_t fingerprint = std::visit([](const auto& what) { return FingerprintOf(what); }, change.what);
   const auto before = std::ranges::find(current.operations, change.operation_id, &TopologyOperation::id);
-  if (before != current.operations.end()) {
+  if (before != current.operations.end() && !IsUndone(current, *before, change)) {
     if (before->fingerprint == fingerprint) return ChangedTopology{before->epoch, std::nullopt};
     return Fail(Errc::kInvalidArgument,
                 fmt::format("operation id '{}' was used for another change: use a new id", change.operation_id));

@@ -23,7 +23,7 @@ struct TopologyChange {
   // change was already in progress at this epoch.
   std::optional<uint64_t> epoch;
   std::variant<CreateBucketType, ChangeMembers, ReplaceMember, CancelChange, ForgetMember, FinishTransfer,
-               FinishLeaving, AcceptLoss, ForceTopology, ChangeBucketType, ChangeSites, NoteOfSites>
+               FinishLeaving, AcceptLoss, ForceTopology, ChangeBucketType, ChangeSites, NoteOfSites, DeleteBucketType>
       what;
 };
 

@@ -18,6 +18,7 @@ constexpr uint8_t kWithChangedN = 5;
 constexpr uint8_t kWithDataTypes = 6;
 constexpr uint8_t kWithConsistentTypes = 7;
 constexpr uint8_t kWithSites = 8;
+constexpr uint8_t kWithLives = 9;
 constexpr size_t kHeaderBytes = 1 + 8;
 
 void WriteMap(ByteWriter& out, const Topology& topology, const TokenMap& map) {
@@ -66,6 +67,7 @@ void WriteOperations(ByteWriter& out, const std::vector<TopologyOperation>& oper
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.NeedsFormat9()) return kWithLives;
   if (!topology.sites.name.empty()) return kWithSites;
   if (topology.HasConsistentTypes()) return kWithConsistentTypes;
   const auto has_datatype = [](const auto& entry) { return entry.second.datatype.has_value(); };
@@ -129,6 +131,15 @@ void WriteChangedNs(ByteWriter& out, const std::map<std::string, BucketType>& ty
 // Fields added in format 6.
 void WriteDataTypes(ByteWriter& out, const std::map<std::string, BucketType>& types) {
   for (const auto& [name, type] : types) out.U8(type.datatype ? static_cast<uint8_t>(*type.datatype) : 0);
+}
+
+// Fields added in format 9.
+void WriteLivesOfTypes(ByteWriter& out, const Topology& topology) {
+  for (const auto& [name, type] : topology.types) {
+    out.Varint(type.deleted_at);
+    out.Varint(type.life_since);
+  }
+  topology.sites.EncodeDetailsTo(out);
 }
 
 // Reads an enumerator in [1, last]; any other value makes the reader fail.
@@ -294,6 +305,14 @@ void ReadDataTypes(ByteReader& in, std::map<std::string, BucketType>* types) {
   }
 }
 
+void ReadLivesOfTypes(ByteReader& in, Topology* topology) {
+  for (auto& [name, type] : topology->types) {
+    type.deleted_at = in.Varint();
+    type.life_since = in.Varint();
+  }
+  topology->sites.DecodeDetailsFrom(in);
+}
+
 // N changes only while partitions move.
 bool NsHold(const Topology& topology) {
   return std::ranges::all_of(topology.types, [&](const auto& entry) {
@@ -351,6 +370,7 @@ Bytes EncodeTopology(const Topology& topology) {
   if (format >= kWithChangedN) WriteChangedNs(out, topology.types);
   if (format >= kWithDataTypes) WriteDataTypes(out, topology.types);
   if (format >= kWithSites) topology.sites.EncodeTo(out);
+  if (format >= kWithLives) WriteLivesOfTypes(out, topology);
 
   Bytes encoded;
   ByteWriter whole(&encoded);
@@ -365,9 +385,9 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   const uint8_t version = in.U8();
   const uint64_t checksum = in.U64();
   if (!in.ok()) return Fail(Errc::kCorrupt, "the topology is truncated");
-  if (version < kWithoutOperations || version > kWithSites) {
+  if (version < kWithoutOperations || version > kWithLives) {
     return Fail(Errc::kCorrupt, fmt::format("the topology has format {}, but this version reads {} to {}", version,
-                                            kWithoutOperations, kWithSites));
+                                            kWithoutOperations, kWithLives));
   }
   if (checksum != Checksum64(encoded.substr(kHeaderBytes)))
     return Fail(Errc::kCorrupt, "the topology's checksum is wrong");
@@ -390,6 +410,7 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   if (version >= kWithChangedN) ReadChangedNs(in, &topology.types);
   if (version >= kWithDataTypes) ReadDataTypes(in, &topology.types);
   if (version >= kWithSites) topology.sites = Sites::DecodeFrom(in);
+  if (version >= kWithLives) ReadLivesOfTypes(in, &topology);
   // The encoding is canonical.
   if (!in.at_end() || FormatOf(topology) != version) return Fail(Errc::kCorrupt, "the topology is malformed");
   if (!InvariantsHold(topology))

@@ -44,7 +44,7 @@ std::string Describe(const std::optional<CrdtType>& datatype) {
 Status CheckSame(const std::string& name, const BucketType& there, const BucketType& wanted) {
   if (there.datatype != wanted.datatype) {
     return Fail(Errc::kUnsupported, fmt::format("bucket type {} exists with {}, which cannot be changed: create "
-                                                "another type",
+                                                "another type, or delete this one if it has no keys",
                                                 name, Describe(there.datatype)));
   }
   if (there.n_val != wanted.n_val) {
@@ -55,7 +55,7 @@ Status CheckSame(const std::string& name, const BucketType& there, const BucketT
   }
   if (there.policy != wanted.policy) {
     return Fail(Errc::kUnsupported, fmt::format("bucket type {} exists with another conflict policy, which cannot be "
-                                                "changed: create another type",
+                                                "changed: create another type, or delete this one if it has no keys",
                                                 name));
   }
   if (there.durability != wanted.durability) {
@@ -65,28 +65,76 @@ Status CheckSame(const std::string& name, const BucketType& there, const BucketT
   return {};
 }
 
+Result<Applied> CreateAgain(Topology& next, const CreateBucketType& wanted) {
+  BucketType& type = next.types.at(wanted.name);
+  if (wanted.after_deletion != type.deleted_at)
+    return Fail(Errc::kConflict, fmt::format("bucket type {} has just been deleted: repeat the request", wanted.name));
+  if (Status idle = CheckIdle(next); !idle && !TakesLeftovers(next, wanted)) return Fail(std::move(idle.error()));
+  type = wanted.type;
+  // Replicas refuse the writes that were sent in the earlier life.
+  type.life_since = type.n_since = next.version.epoch + 1;
+  // The sites that were removed from the name stay so, since they may still send the earlier life's data.
+  if (const auto shared = next.sites.types.find(wanted.name); shared != next.sites.types.end())
+    shared->second = {.listed = {}, .paired = {}, .removed = std::move(shared->second.removed)};
+  return Applied::kChanged;
+}
+
+tl::unexpected<Error> NoSuchType(const std::string& name) {
+  return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}'", name));
+}
+
 }  // namespace
+
+bool TakesLeftovers(const Topology& topology, const CreateBucketType& wanted) {
+  const BucketType &deleted = topology.types.at(wanted.name), &type = wanted.type;
+  // Once the new type is shared, a tombstone would delete the other site's value.
+  const bool may_be_shared = !topology.sites.name.empty() && !type.consistent();
+  return !may_be_shared && deleted.policy == type.policy && deleted.datatype == type.datatype &&
+         deleted.n_val == type.n_val;
+}
+
+Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted) {
+  const auto there = next.types.find(wanted.name);
+  if (there == next.types.end()) return NoSuchType(wanted.name);
+  BucketType& type = there->second;
+  if (type.deleted() != wanted.takes_back) return Applied::kUnchanged;
+  if (wanted.name == "default" || wanted.name == "siblings" || wanted.name == "lww")
+    return Fail(Errc::kInvalidArgument, fmt::format("bucket type {} is built in, and cannot be deleted", wanted.name));
+  if (const Sharing* sharing = next.sites.SharingOf(wanted.name)) {
+    return Fail(Errc::kConflict,
+                fmt::format("bucket type {0} is shared: first run dynamoctl site remove {1} --type {0}", wanted.name,
+                            *sharing->listed.begin()));
+  }
+  // While objects move, the members cannot be asked one by one whether they have any.
+  if (Status idle = CheckIdle(next); !idle && !wanted.takes_back) return Fail(std::move(idle.error()));
+  type.deleted_at = wanted.takes_back ? 0 : next.version.epoch + 1;
+  return Applied::kChanged;
+}
 
 Result<Applied> Apply(Topology& next, const CreateBucketType& wanted) {
   if (Status sound = Check(next, wanted); !sound) return Fail(std::move(sound.error()));
   const auto there = next.types.find(wanted.name);
-  if (there != next.types.end()) {
+  const bool was_deleted = there != next.types.end() && there->second.deleted();
+  if (there != next.types.end() && !was_deleted) {
     if (Status same = CheckSame(wanted.name, there->second, wanted.type); !same) return Fail(std::move(same.error()));
     return Applied::kUnchanged;
   }
-  if (next.types.size() >= kTypesMax) {
-    return Fail(Errc::kInvalidArgument, fmt::format("there are already {} bucket types, the maximum", kTypesMax));
+  if (!was_deleted && next.types.size() >= kTypesMax) {
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("there are already {} bucket types, the maximum; the names of deleted types count", kTypesMax));
   }
   if (!next.pending.empty() && wanted.type.n_val > next.LargestN()) {
     return Fail(Errc::kConflict, NameOfChange(next) + " is moving partitions for a smaller N: wait for it");
   }
+  if (was_deleted) return CreateAgain(next, wanted);
   next.types.emplace(wanted.name, wanted.type);
   return Applied::kChanged;
 }
 
 Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
   const auto there = next.types.find(wanted.name);
-  if (there == next.types.end()) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}'", wanted.name));
+  if (next.FindType(wanted.name) == nullptr) return NoSuchType(wanted.name);
   if (Status sound = CheckN(next, wanted.n_val); !sound) return Fail(std::move(sound.error()));
   if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
   BucketType& type = there->second;
@@ -101,7 +149,7 @@ Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
 Status CheckConsistentTypes(const Topology& topology) {
   constexpr uint32_t kConsistentNMax = 7;
   for (const auto& [name, type] : topology.types) {
-    if (!type.consistent()) continue;
+    if (!type.consistent() || type.deleted()) continue;
     const auto needs = [&name](std::string_view what) {
       return Fail(Errc::kInvalidArgument, fmt::format("the consistent bucket type {} needs {}", name, what));
     };
@@ -127,6 +175,10 @@ uint64_t FingerprintOf(const CreateBucketType& wanted) {
   out.U8(static_cast<uint8_t>(wanted.type.durability));
   if (wanted.type.datatype) out.U8(static_cast<uint8_t>(*wanted.type.datatype));
   return Checksum64(words);
+}
+
+uint64_t FingerprintOf(const DeleteBucketType& wanted) {
+  return Checksum64(fmt::format("delete-type {} {}", wanted.takes_back, wanted.name));
 }
 
 uint64_t FingerprintOf(const ChangeBucketType& wanted) {

@@ -18,7 +18,18 @@ namespace dynamo {
 struct CreateBucketType {
   std::string name;
   BucketType type;
+  // Set by the node: no member holds anything of the deleted type of this name, whose `deleted_at` this is.
+  uint64_t after_deletion = 0;
 };
+
+// The type is shared with no site. Whether it has keys is for the caller to find out, before and after the change.
+struct DeleteBucketType {
+  std::string name;
+  bool takes_back = false;  // The deleted type exists again as it was.
+};
+
+// Whether the tombstones and receipts of the deleted type of that name are harmless in the new type.
+bool TakesLeftovers(const Topology& topology, const CreateBucketType& wanted);
 
 // Changes the N of a type. Other properties cannot be changed.
 struct ChangeBucketType {
@@ -26,13 +37,14 @@ struct ChangeBucketType {
   uint32_t n_val = 3;
 };
 
-// Both modify `next` and return true, or return false if nothing has to change.
+// These modify `next` and return true, or return false if nothing has to change.
 //  kInvalidArgument  the request can never succeed;
 //  kNotFound         there is no type of that name to change;
 //  kConflict         another change is in progress (the message names it);
 //  kAlreadyExists, kUnsupported  a type of that name exists with other properties.
 Result<Applied> Apply(Topology& next, const CreateBucketType& wanted);
 Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted);
+Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted);
 
 // kInvalidArgument: a consistent type has an N other than 1, 3, 5 or 7, another durability than sync, or fewer owners
 // than its N, now or after the change in progress.
@@ -41,5 +53,6 @@ Status CheckConsistentTypes(const Topology& topology);
 // Equal requests have equal fingerprints.
 uint64_t FingerprintOf(const CreateBucketType& wanted);
 uint64_t FingerprintOf(const ChangeBucketType& wanted);
+uint64_t FingerprintOf(const DeleteBucketType& wanted);
 
 }  // namespace dynamo

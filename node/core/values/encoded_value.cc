@@ -1,9 +1,38 @@
 #include "node/core/values/encoded_value.h"
 
+#include <algorithm>
+
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
 
 namespace dynamo {
+namespace {
+
+uint64_t HighestNumberOf(const ObjectHeader& header) {
+  uint64_t highest = header.timestamp;
+  for (const Dot& dot : header.vclock.entries()) highest = std::max(highest, dot.counter);
+  return highest;
+}
+
+uint64_t HighestNumberOf(const DotSet& dots) {
+  uint64_t highest = 0;
+  for (const DotRange& range : dots.ranges()) highest = std::max(highest, range.last);
+  return highest;
+}
+
+Result<uint64_t> HighestNumberIn(std::string_view encoded) {
+  const auto highest = [](const auto& part) { return HighestNumberOf(part); };
+  if (redis::IsPatch(encoded))
+    return redis::DecodePatch(encoded)
+        .and_then([](const redis::Patch& patch) { return DecodeValueHeader(patch.head); })
+        .map(highest);
+  if (!IsCrdt(encoded)) return DecodeObjectHeader(encoded).map(highest);
+  if (CrdtPartOf(encoded) == CrdtPart::kOperation)
+    return DecodeOperation(encoded).map([](const CrdtOperation& operation) { return operation.dots.last; });
+  return DecodeHead(encoded).map([](const CrdtHead& head) { return HighestNumberOf(head.applied); });
+}
+
+}  // namespace
 
 Bytes EncodeVector(const VersionVector& vector) {
   Bytes encoded;
@@ -50,6 +79,13 @@ Hash128 DigestOf(std::string_view encoded) {
 MergeMethod MergeMethodOf(std::string_view encoded) {
   if (IsCrdt(encoded)) return MergeMethod::kByContent;
   return redis::IsPatch(encoded) ? MergeMethod::kAsPatch : MergeMethod::kByVersionVector;
+}
+
+Status CheckForeignValue(std::string_view encoded) {
+  const Result<uint64_t> highest =
+      IsHeadOfRecords(encoded) ? Fail(Errc::kCorrupt, "a value lacks its records") : HighestNumberIn(encoded);
+  if (!highest) return Fail(highest.error());
+  return *highest <= kCounterMax / 2 ? Status() : Fail(Errc::kCorrupt, "the version of a value is out of range");
 }
 
 bool SupersedesOperation(const Bytes& later, const Bytes& earlier) {

@@ -28,6 +28,10 @@ enum class MergeMethod : uint8_t {
 };
 MergeMethod MergeMethodOf(std::string_view encoded);
 
+// For a state, an operation or a patch from another site. kCorrupt: it is malformed, is a head without its records, or
+// has a number that no node assigns and to which the next write cannot add.
+Status CheckForeignValue(std::string_view encoded);
+
 // Whether both are operations, and `later` makes `earlier` unnecessary.
 bool SupersedesOperation(const Bytes& later, const Bytes& earlier);
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,12 @@ struct BackupJob {
   std::string as;                 // The new name of the table that `bucket` names; empty: the same.
   bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
 
-  bool Covers(const std::string& bucket_type) const { return type.empty() || type == bucket_type; }
+  // Set by the restore: the types that the cluster has deleted since the backup. Only `type` brings one of them back.
+  std::set<std::string> deleted_types = {};
+
+  bool Covers(const std::string& bucket_type) const {
+    return type.empty() ? !deleted_types.contains(bucket_type) : type == bucket_type;
+  }
   bool operator==(const BackupJob&) const = default;
 };
 

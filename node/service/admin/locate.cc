@@ -53,7 +53,7 @@ Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
 
 Async<Result<KeyLocation>> LocateKey(Shard* shard, KeyPtr key) {
   ShardContext& context = shard->context();
-  const BucketType* type = context.TypeOf(key->key);
+  const BucketType* type = context.topology().FindType(key->key.type);
   if (type == nullptr) co_return Fail(UnknownTypeError(key->key.type));
   KeyLocation location;
   location.position = key->position;

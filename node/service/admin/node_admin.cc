@@ -56,9 +56,13 @@ Async<Result<StateHere>> StateHereOf(Shard* shard) {
 
 }  // namespace
 
-void NodeAdmin::SetMembership(Membership* membership, TopologyConsensus* topology_consensus) {
+void NodeAdmin::SetMembership(Membership* membership, TopologyConsensus* topology_consensus,
+                              SetBucketProperties set_properties) {
   membership_ = membership;
   consensus_ = topology_consensus;
+  type_deletion_.emplace(
+      shards_, [this](TopologyChange change) { return consensus_->Change(std::move(change)); },
+      std::move(set_properties));
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnReportGet);
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnAdminCall);
 }
@@ -179,7 +183,13 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
     sites->own_name = here.context().config->site_name;
     sites->context_secret = DrawSecret(*here.context().env.random);
   }
-  const Result<uint64_t> epoch = co_await consensus_->Change(std::move(change));
+  if (auto* create = std::get_if<CreateBucketType>(&change.what)) {
+    if (Status free = co_await type_deletion_->CheckNameIsFree(create); !free) co_return Fail(std::move(free.error()));
+  }
+  Async<Result<uint64_t>> decision = std::holds_alternative<DeleteBucketType>(change.what)
+                                         ? type_deletion_->Delete(std::move(change))
+                                         : consensus_->Change(std::move(change));
+  const Result<uint64_t> epoch = co_await std::move(decision);
   if (epoch) co_await AwaitShards();
   co_return epoch;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/env/handler/admin_handler.h"
+#include "node/service/admin/type_deletion.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
@@ -25,7 +26,7 @@ class NodeAdmin : public AdminHandler {
 
   // Called while the node starts; both outlive this.
   void SetIdentity(const StoredIdentity& identity) { identity_ = identity; }
-  void SetMembership(Membership* membership, TopologyConsensus* topology_consensus);
+  void SetMembership(Membership* membership, TopologyConsensus* topology_consensus, SetBucketProperties set_properties);
   // Reports of the shards, on shard 0's thread.
   void OnServing(ShardIndex shard) { serving_[shard] = true; }
   void OnRolledBack() { rolled_back_ = true; }
@@ -74,6 +75,7 @@ class NodeAdmin : public AdminHandler {
   StoredIdentity identity_;
   Membership* membership_ = nullptr;
   TopologyConsensus* consensus_ = nullptr;
+  std::optional<TypeDeletion> type_deletion_;
   std::vector<std::vector<HintCount>> hints_;
   std::vector<bool> serving_;
   bool rolled_back_ = false;

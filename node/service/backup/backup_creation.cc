@@ -14,6 +14,7 @@
 #include "node/env/async/awaited.h"
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/backup/running_mark.h"
 
 namespace dynamo {
@@ -86,7 +87,9 @@ Async<Status> BackupCreation::Run() {
   co_await ReadParent(*parent);
   const bool delivered = co_await hints_.AwaitDelivery(progress_);
   if (!delivered) AddGap(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
+  Result<ActiveTables> tables = co_await ReadActiveTables();
   Status done = co_await WriteTrees();
+  if (done) co_await NoteWholeTables(std::move(tables));
   if (done && !mark.IsRespected()) {
     done =
         Fail(Errc::kStorage, "the storage was away for so long that a deletion may have removed parts of the backup");
@@ -111,12 +114,14 @@ void BackupCreation::DescribeCluster() {
   manifest_.set_began_us(shard.env.clock->WallNow());
   manifest_.set_bucket_properties(node_->bucket_properties());
   for (const auto& [name, type] : topology.types) {
+    if (type.deleted()) continue;
     types_.push_back(name);
     peer::BackupType* described = manifest_.add_types();
     described->set_name(name);
     described->set_policy(static_cast<uint32_t>(type.policy));
     described->set_n_val(NAfter(PlacedBy(type)));
     described->set_durability(static_cast<uint32_t>(type.durability));
+    described->set_life_since(type.life_since);
     if (type.datatype) described->set_datatype(static_cast<uint32_t>(*type.datatype));
   }
 }
@@ -178,6 +183,25 @@ std::string BackupCreation::IndexInParent(const Tree& tree) const {
            other.consistent_type() == tree.consistent_type;
   });
   return same == parent_.trees().end() ? "" : same->index();
+}
+
+Async<Result<BackupCreation::ActiveTables>> BackupCreation::ReadActiveTables() {
+  ShardContext& shard = *node_->shard;
+  if (!HasTables(shard.topology())) co_return ActiveTables();
+  for (const TimePoint until = shard.Now() + kDownMax;;) {
+    Result<ActiveTables> active = co_await node_->active_tables();
+    if (active || progress_->cancelled || shard.Now() >= until) co_return active;
+    co_await shard.env.Sleep(std::chrono::seconds(1));
+  }
+}
+
+Async<> BackupCreation::NoteWholeTables(Result<ActiveTables> before) {
+  peer::WholeTables& whole = *manifest_.mutable_whole_tables();
+  const Result<ActiveTables> after = co_await ReadActiveTables();
+  if (!after) co_return AddGap(progress_.get(), "no table is known to be whole: " + after.error().message);
+  for (const auto& [id, is_restored] : *after) {
+    if (!is_restored || (before && before->contains(id))) whole.add_ids(id);
+  }
 }
 
 // ---- Trees

@@ -43,6 +43,11 @@ class BackupCreation {
   Async<> ReadParent(std::string id);
   std::string IndexInParent(const Tree& tree) const;
 
+  // The catalog and the items are saved at different instants. So the tables are read before and after all trees.
+  using ActiveTables = std::map<uint64_t, bool>;
+  Async<Result<ActiveTables>> ReadActiveTables();
+  Async<> NoteWholeTables(Result<ActiveTables> before);
+
   // Each tree until an owner has written it, or none could for a while.
   Async<Status> WriteTrees();
   // Each tree once, many at a time.

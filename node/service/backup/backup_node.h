@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,9 +19,10 @@ namespace dynamo {
 struct BackupNode {
   ShardContext* shard = nullptr;  // Shard 0, as its peers.
   Peers* peers = nullptr;
-  std::vector<BackupSource*> sources;                         // By shard.
-  std::function<Bytes()> bucket_properties;                   // As nodes gossip them.
-  std::function<Async<std::vector<MemberReport>>()> reports;  // As AdminHandler::Reports.
+  std::vector<BackupSource*> sources;                                           // By shard.
+  std::function<Bytes()> bucket_properties;                                     // As nodes gossip them.
+  std::function<Async<std::vector<MemberReport>>()> reports;                    // As AdminHandler::Reports.
+  std::function<Async<Result<std::map<uint64_t, bool>>>()> active_tables = {};  // As Tables::ActiveTables.
 };
 
 // Of a running job; readers see each change.

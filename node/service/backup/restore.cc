@@ -13,6 +13,7 @@
 #include "node/service/backup/restored_tables.h"
 #include "node/service/backup/stored_backups.h"
 #include "node/service/quorum/bucket_table.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -98,6 +99,27 @@ void TakeRestoreResult(const peer::RestoreResult& result, BackupProgress* progre
   for (const std::string& gap : result.gaps()) AddGap(progress, gap);
 }
 
+void LeaveOutDeletedTypes(const Topology& topology, const peer::BackupManifest& manifest, BackupProgress* progress,
+                          peer::RestoreRun* run) {
+  if (!progress->job.type.empty() || manifest.cluster() != ToBytes(topology.cluster.value)) return;
+  for (const peer::BackupType& backed_up : manifest.types()) {
+    const auto type = topology.types.find(backed_up.name());
+    if (type == topology.types.end() || (!type->second.deleted() && type->second.life_since == backed_up.life_since()))
+      continue;
+    progress->job.deleted_types.insert(type->first);
+    run->add_deleted_types(type->first);
+    AddGap(progress, fmt::format("not restored: bucket type {0} was deleted after the backup; --type {0} restores it",
+                                 type->first));
+  }
+}
+
+// A consistent type needs as many members as its N, while other types only keep fewer copies.
+uint32_t NThatFits(const Topology& topology, const BucketType& type) {
+  const auto& owners = topology.current.owners();
+  const auto members = static_cast<uint32_t>(std::set(owners.begin(), owners.end()).size());
+  return type.consistent() && type.n_val > members ? (members - 1) | 1 : type.n_val;
+}
+
 // A restore supersedes what the owners that are up have. A write that reaches them only later would undo it.
 Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
   EarlierHints hints(node);
@@ -142,6 +164,7 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   }
   const Result<peer::BackupManifest> manifest = co_await ReadManifest(job);
   if (!manifest) co_return Fail(manifest.error());
+  LeaveOutDeletedTypes(shard_->topology(), *manifest, progress.get(), &run);
   Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
   if (!missing) co_return Fail(std::move(missing.error()));
   for (const std::string& gap : manifest->gaps()) AddGap(progress.get(), "when the backup was made: " + gap);
@@ -221,12 +244,10 @@ Result<std::vector<CreateBucketType>> Restore::MissingTypes(const BackupJob& job
                                                   "release that made the backup, or a later one",
                                                   backed_up.name()));
     }
-    const BucketType type = TypeOf(backed_up);
-    const BucketType* existing = shard_->TypeOf({backed_up.name(), {}, {}});
+    BucketType type = TypeOf(backed_up);
+    const BucketType* existing = shard_->topology().FindType(backed_up.name());
     if (existing == nullptr) {
-      // The first table then creates the type with fewer copies.
-      if (backed_up.name() == kTablesType && type.consistent() && type.n_val > shard_->topology().MemberIds().size())
-        continue;
+      type.n_val = NThatFits(shard_->topology(), type);
       missing.push_back({backed_up.name(), type});
     } else if (existing->policy != type.policy || existing->datatype != type.datatype) {
       return Fail(Errc::kConflict,
@@ -261,7 +282,8 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
   const BucketMap existing = server_->buckets();
   for (const auto& [name, entry] : *backed_up) {
     const auto& [type, bucket] = name;
-    const bool wanted = job.Covers(type) && (job.bucket.empty() || bucket.empty() || bucket == job.bucket);
+    const bool wanted = job.Covers(type) && CheckOpenToClients(*shard_, {type, bucket, {}}) &&
+                        (job.bucket.empty() || bucket.empty() || bucket == job.bucket);
     // Other keys of a type that was there go by these properties, too.
     const bool restores_all = job.key.empty() && (job.bucket.empty() || !bucket.empty());
     if (!restores_all && !new_types.contains(type)) continue;
@@ -360,7 +382,7 @@ Async<Status> Restore::BeginAtAllSites(const peer::BackupManifest* manifest, Bac
   hold.set_run(run->id());
   if (!shard_->sites().name.empty()) static_cast<void>(co_await HoldAll(hold));
   sites_.Choose(std::move(types));
-  Status begun = co_await sites_.Admit(run->id());
+  Status begun = co_await sites_.Admit(run->id(), ClusterId{ByteReader(manifest->cluster()).Hash()});
   if (begun) co_await Begin(run);
   if (begun) begun = co_await sites_.AwaitTheirWrites(&progress->cancelled);
   hold.set_end(true);

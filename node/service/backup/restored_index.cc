@@ -119,6 +119,7 @@ Async<> SendAll(WorkPtr work, std::vector<peer::BackupRecord> records) {
 bool IsWanted(const peer::RestoreTree& tree, const peer::BackupRecord& record) {
   if (record.type() == kTablesType && PartitionBitsOf(record.bucket()) != 0)
     return RestoredTableOf(tree.run(), record.bucket()) != nullptr;
+  if (std::ranges::count(tree.run().deleted_types(), record.type()) > 0) return false;
   return (tree.type().empty() || tree.type() == record.type()) &&
          (tree.bucket().empty() || tree.bucket() == record.bucket()) &&
          (tree.key().empty() || tree.key() == record.key());

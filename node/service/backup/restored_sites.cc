@@ -1,6 +1,7 @@
 #include "node/service/backup/restored_sites.h"
 
 #include "node/env/async/task_group.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
@@ -18,7 +19,7 @@ Async<Result<peer::SiteHeld>> RestoredSites::Ask(const std::string& site, peer::
 }
 
 // The caller holds this site's members already. So of two restores, at least one finds the other.
-Async<Status> RestoredSites::Admit(uint64_t run) {
+Async<Status> RestoredSites::Admit(uint64_t run, ClusterId origin) {
   if (sites_->shard->sites().name.empty() || types_.empty()) co_return Status{};
   for (const std::string& type : types_) {
     if (Status open = sites_->shard->sites().CheckWritable(type); !open) co_return open;
@@ -48,8 +49,14 @@ Async<Status> RestoredSites::Admit(uint64_t run) {
           fmt::format("the clocks of site {} and of this site are more than {} s apart; correct them before a restore",
                       site, apart_max / 1'000'000));
   }
-  // Rule 12.
-  TopologyChange change{{}, {}, NoteOfSites{.restored = types_}};
+  // Rules 12 and 15. Until all members can store the origin, the topology refuses only that of a known site.
+  const Topology& topology = sites_->shard->topology();
+  const bool is_of_site = std::ranges::any_of(topology.sites.others,
+                                              [origin](const auto& other) { return other.second.cluster == origin; });
+  if (origin == topology.cluster ||
+      (!is_of_site && !CheckMembersSupport(*sites_->shard->view(), kRelease030Version, "")))
+    origin = {};
+  TopologyChange change{{}, {}, NoteOfSites{.restored = types_, .restored_from = origin}};
   co_return (co_await sites_->change_topology(std::move(change))).map([](uint64_t) {});
 }
 

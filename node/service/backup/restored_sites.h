@@ -15,7 +15,7 @@ class RestoredSites {
   void Choose(std::set<std::string> types);
   // Before anything is written. kUnavailable: a site is silent, drained or stale. kConflict: a type is not yet shared
   // by all its sites, or one of them runs a restore, which would count counters twice.
-  Async<Status> Admit(uint64_t run);
+  Async<Status> Admit(uint64_t run, ClusterId origin);
   // The answers of their members, and an error for each site at which any is missing.
   Async<std::vector<Result<peer::RestoreHeld>>> Hold(peer::RestoreHold hold);
   // Waits until what they have acknowledged so far is here. kTimeout. `cancelled` outlives the call.

@@ -49,6 +49,11 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   return definition;
 }
 
+bool IsWhole(const peer::BackupManifest& manifest, const table::Definition& table) {
+  return table.state == table::State::kActive &&
+         (!manifest.has_whole_tables() || std::ranges::count(manifest.whole_tables().ids(), table.schema.id) > 0);
+}
+
 bool AcceptsGaps(const BackupJob& job) { return !job.as.empty() && job.replace; }
 
 bool GoesOnWith(const table::Definition& there, const table::Definition& wanted) {
@@ -104,10 +109,14 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   }
   for (const table::Definition& backed_up : *definitions) {
     if (!job.bucket.empty() && job.bucket != backed_up.name) continue;
-    if (backed_up.state == table::State::kCreating) {
-      AddGap(progress.get(), fmt::format("table {} was itself being restored when the backup was made; only a restore "
-                                         "with --as and --replace creates it",
-                                         backed_up.name));
+    if (!IsWhole(*manifest, backed_up)) {
+      AddGap(progress.get(),
+             fmt::format("table {} was being {} when the backup was made, and may lack items; use another "
+                         "backup, or restore it with --as and --replace",
+                         backed_up.name,
+                         backed_up.state == table::State::kCreating ? "restored"
+                         : backed_up.restored_by == 0               ? "deleted"
+                                                                    : "restored or deleted"));
       if (!AcceptsGaps(job) && !job.bucket.empty()) co_return Fail(Errc::kConflict, progress->gaps.back());
       if (!AcceptsGaps(job)) continue;
     }

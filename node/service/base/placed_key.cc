@@ -36,4 +36,14 @@ void ToProto(const ObjectKey& key, peer::Key* out) {
   out->set_key(key.key);
 }
 
+Status CheckName(const ObjectKey& key) {
+  // Far below the 32-bit lengths of a storage key, because RocksDB works best with short keys.
+  constexpr size_t kNameBytesMax = 64 * 1024;
+  if (key.type.empty()) return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
+  if (key.bucket.empty()) return Fail(Errc::kInvalidArgument, "Bucket cannot be zero-length");
+  if (key.key.empty()) return Fail(Errc::kInvalidArgument, "Key cannot be zero-length");
+  if (key.type.size() + key.bucket.size() + key.key.size() <= kNameBytesMax) return {};
+  return Fail(Errc::kInvalidArgument, "type, bucket and key together exceed 65536 bytes");
+}
+
 }  // namespace dynamo

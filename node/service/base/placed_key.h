@@ -34,4 +34,7 @@ bool HasValidPosition(const PlacedKey& key, const Topology& topology);
 ObjectKey FromProto(const peer::Key& key);
 void ToProto(const ObjectKey& key, peer::Key* out);
 
+// kInvalidArgument: a part of the name is empty, or the name is too long.
+Status CheckName(const ObjectKey& key);
+
 }  // namespace dynamo

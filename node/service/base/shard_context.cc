@@ -105,7 +105,7 @@ const BucketType* ShardContext::TypeOf(const ObjectKey& key) const {
 }
 
 Async<> ShardContext::FetchTopologyIfTypeUnknown(ObjectKey key) {
-  if (catch_up && TypeOf(key) == nullptr) static_cast<void>(co_await catch_up());
+  if (catch_up && !HasType(key.type)) static_cast<void>(co_await catch_up());
 }
 
 uint32_t ShardContext::NOf(const ObjectKey& key) const {

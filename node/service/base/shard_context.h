@@ -86,7 +86,9 @@ class ShardContext {
   }
   // Whether the node's release speaks this version of the protocol between nodes.
   bool Supports(NodeId node, uint32_t version) const;
-  // nullptr: the type does not exist.
+  // Whether clients can use the type.
+  bool HasType(const std::string& name) const { return topology().FindType(name) != nullptr; }
+  // nullptr: the type has never existed.
   const BucketType* TypeOf(const ObjectKey& key) const;
   // If the key's bucket type is unknown here, asks other members for a newer topology first: a type
   // must be usable at every node as soon as its creation is acknowledged.

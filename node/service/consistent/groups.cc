@@ -61,6 +61,11 @@ void Groups::OnTopology() {
   const Topology& topology = shard_->topology();
   for (const auto& [name, type] : topology.types) {
     if (type.consistent()) types_.insert(name);
+    // The name of a deleted type that was never written may return with another policy.
+    if (type.consistent() || types_.erase(name) == 0) continue;
+    for (const auto& [id, group] : groups_) {
+      if (id.type == name) group->leader.Resign();
+    }
   }
   if (types_.empty()) return;
   reviewing_.Wake(kReviewEvery);

@@ -112,9 +112,12 @@ Async<Status> Leader::Open() {
     if (!held) co_return Fail(std::move(held.error()));
     if (!latest || IsEarlier(latest->slot(), held->slot())) latest = *std::move(held);
   }
+  // The change may end during the opening.
+  const Topology& topology = shard_->topology();
+  const uint64_t loss_epoch = topology.change_since != 0 ? topology.change_since : topology.version.epoch;
   const Proposal opening{term, latest->step};
   if (Status decided = co_await Decide(opening); !decided) co_return decided;
-  term_.emplace(opening.slot(), round->majorities().after_loss);
+  term_.emplace(opening.slot(), round->majorities().after_loss ? loss_epoch : 0);
   shard_->metrics->terms_opened.Add();
   shard_->env.log.Debug("term_opened type={} partition={} term={} step={}", group_->id.type, group_->id.partition,
                         term.round, opening.step.head.number);

@@ -198,8 +198,25 @@ Result<TopologyPtr> ClusterCreation::CreatedBefore(const CreateCluster& request)
   }
   const bool same_id = !request.cluster || request.cluster == topology->cluster;
   const bool same_members = members == AddressesOf(request) && members.size() == topology->members.size();
-  if (same_id && (request.operation_id == last_operation_ || same_members)) return topology;
-  return Fail(Errc::kAlreadyExists, "create: this node already belongs to cluster " + ToString(topology->cluster));
+  std::string differs;
+  const BucketType& first_type = topology->types.at("default");
+  if (request.partitions != topology->partitions)
+    differs = fmt::format(", which has {} partitions", topology->partitions);
+  if (request.ring_seed != 0 && request.ring_seed != topology->ring_seed) differs = ", which has another seed";
+  if (request.n_val != first_type.n_val && first_type.n_since == 0)
+    differs = fmt::format(", which has N = {}", first_type.n_val);
+  for (const Member& member : topology->members) {
+    const NodeInfo* info = context_->table.Find(member.id);
+    const auto wanted =
+        std::ranges::find(request.members, info != nullptr ? info->peer_address : "", &CreateMember::peer_address);
+    if (wanted == request.members.end()) continue;
+    if ((!wanted->zone.empty() && wanted->zone != member.zone) ||
+        (wanted->capacity != 0 && wanted->capacity != member.capacity && topology->operations.empty()))
+      differs = fmt::format(", in which {} has another zone or capacity", member.name);
+  }
+  if (same_id && differs.empty() && (request.operation_id == last_operation_ || same_members)) return topology;
+  return Fail(Errc::kAlreadyExists,
+              "create: this node already belongs to cluster " + ToString(topology->cluster) + differs);
 }
 
 Async<Result<TopologyPtr>> ClusterCreation::RunCreate(CreateCluster request) {

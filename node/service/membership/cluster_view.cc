@@ -36,6 +36,9 @@ Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, u
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::vector<Member> newcomers = next.members;
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
+  if (next.NeedsFormat9())
+    return CheckSupport(view, view.topology->NeedsFormat9() ? newcomers : next.members, kRelease030Version,
+                        "a deleted bucket type, or what the cluster knows of its sites,");
   // A member that is down may be of an unknown release.
   if (HasRedisKeys(next) && CheckMembersSupport(view, kRelease020Version, "", UnknownRelease::kIgnored)) {
     Status reads = CheckSupport(view, newcomers, kRelease020Version, "the bucket type redis", UnknownRelease::kIgnored);

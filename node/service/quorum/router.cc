@@ -10,7 +10,7 @@ namespace dynamo {
 bool MayTryAnother(const Error& error) { return error.code == Errc::kUnavailable || error.code == Errc::kReadOnly; }
 
 Result<BucketProperties> Router::PropertiesOf(const std::string& type, const std::string& bucket) const {
-  const BucketType* found = shard_->TypeOf({type, bucket, {}});
+  const BucketType* found = shard_->topology().FindType(type);
   if (found == nullptr) return Fail(UnknownTypeError(type));
   return dynamo::PropertiesOf(*found, *buckets_, type, bucket);
 }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "node/core/replication/error_details.h"
 #include "node/service/quorum/bucket_table.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/quorum/write_task.h"
@@ -73,7 +74,11 @@ Async<Reply> Router::RunCounted(Operation operation, KeyPtr key, Origin origin, 
   const ScopedCount request_in_flight(&in_flight_);
   if (Status admitted = CheckAdmission(); !admitted) co_return Fail(std::move(admitted.error()));
   const TimePoint began = shard_->Now();
-  if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FetchTopologyIfTypeUnknown(key->key);
+  if (!shard_->HasType(key->key.type)) {
+    co_await shard_->FetchTopologyIfTypeUnknown(key->key);
+    const BucketType* const type = shard_->TypeOf(key->key);
+    if (type != nullptr && type->deleted()) co_return Fail(UnknownTypeError(key->key.type));
+  }
   Reply reply = co_await std::move(work);
   // Only the node that the client asked counts a request. A drained site refuses writes on purpose.
   if (!origin.forwarded &&

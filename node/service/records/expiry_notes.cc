@@ -90,8 +90,9 @@ WallMicros TimeOfExpiryNote(std::string_view note) { return ByteReader(note).U64
 
 std::string_view KeyOfExpiryNote(std::string_view note) { return note.substr(std::min(note.size(), sizeof(uint64_t))); }
 
-NotesScan::NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at)
+NotesScan::NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at, WallMicros due_before)
     : storage_(storage), place_(std::move(place)), end_mark_(MarkAt(due_at ? *due_at / kSecondUs : kMarkSecondMax)) {
+  if (due_before != 0) begin_ = NoteAtMark(std::min(MarkAt(due_before / kSecondUs), end_mark_));
   end_ = due_at ? place_.prefix + NoteAtMark(end_mark_) : EndOfPrefix(place_.prefix);
 }
 

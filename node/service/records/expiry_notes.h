@@ -34,8 +34,9 @@ std::string_view KeyOfExpiryNote(std::string_view note);
 // Reads notes page by page, and passes over those that are damaged.
 class NotesScan {
  public:
-  // `storage` outlives it. `due_at`: only the notes that are due at this time; nullopt: all.
-  NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at);
+  // `storage` outlives it. `due_at`: only the notes that are due at this time; nullopt: all. `due_before`: without
+  // those that were due at this time.
+  NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at, WallMicros due_before = 0);
 
   // The next notes, without the prefix; none only at the end. Never kCorrupt.
   Async<Result<std::vector<Bytes>>> Next();

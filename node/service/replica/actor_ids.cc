@@ -15,13 +15,17 @@ uint64_t ActorIds::HighestReapedCounterOf(PartitionId partition) const { return 
 void ActorIds::OnReaped(PartitionId partition, const VersionVector& vector) {
   ActorState& state = actors_[partition];
   if (state.actor.value != 0) state.floor = std::max(state.floor, vector.Get(state.actor));
+  if (state.floor > UINT32_MAX) RetireActorOf(partition);
 }
 
 uint64_t ActorIds::OperationFloorOf(PartitionId partition) const { return actors_.Of(partition).operation_floor; }
 
-void ActorIds::OnOperationsReaped(PartitionId partition, const DotSet& applied) {
+void ActorIds::OnOperationsReaped(PartitionId partition, const DotSet& applied, uint64_t latest) {
   ActorState& state = actors_[partition];
   if (state.actor.value != 0) state.operation_floor = std::max(state.operation_floor, applied.Last(state.actor));
+  // Each addition of an operation takes a dot of its own.
+  constexpr uint64_t kAheadMax = 60'000'000;
+  if (state.operation_floor > latest + kAheadMax) RetireActorOf(partition);
 }
 
 void ActorIds::RetireActorOf(PartitionId partition) { actors_[partition] = {}; }

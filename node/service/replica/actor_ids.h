@@ -22,11 +22,12 @@ class ActorIds {
   // For Write::highest_reaped_counter: the highest counter of the actor that was reaped from any key of the partition.
   // The actor id stays valid after a reap, but must not use a reaped dot again.
   uint64_t HighestReapedCounterOf(PartitionId partition) const;
-  // A reap round removes this version vector, or entries of it.
+  // A reap round removes this version vector, or entries of it. A counter that the actor cannot have reached comes from
+  // another site, and retires the actor, since the floor is that of all bucket types.
   void OnReaped(PartitionId partition, const VersionVector& vector);
-  // The same for counters and sets, whose dots are much higher.
+  // The same for counters and sets, whose dots are times. `latest`: of this node's hybrid clock.
   uint64_t OperationFloorOf(PartitionId partition) const;
-  void OnOperationsReaped(PartitionId partition, const DotSet& applied);
+  void OnOperationsReaped(PartitionId partition, const DotSet& applied, uint64_t latest);
 
   // The partition gets a new actor id, because this node may no longer store, or cannot read, a version that it created
   // there. The reasons: hints were delivered, a read or a write failed, ownership changed.

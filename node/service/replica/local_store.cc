@@ -187,7 +187,7 @@ Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
 WriteOps LocalStore::ObjectOps(const PlacedKey& key, Bytes object) const {
   WriteOps ops;
   // A key that expires gets an entry in an index by time, where the Expirer finds it.
-  if (auto note = ExpiryNote(shard_->key_index.prefix(), key, object, shard_->env.clock->WallNow()))
+  if (auto note = ExpiryNote(shard_->key_index.prefix(), key, object, shard_->CorrectedWallTime()))
     ops.push_back(std::move(*note));
   ops.push_back(PutObject(key, std::move(object)));
   return ops;
@@ -196,7 +196,7 @@ WriteOps LocalStore::ObjectOps(const PlacedKey& key, Bytes object) const {
 WriteOps LocalStore::RemovalOps(const PlacedKey& key, std::string_view stored) const {
   WriteOps ops{{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key.storage_key, {}}};
   // If the key lived long, its note is another one, and goes when it is due.
-  if (const auto note = ExpiryNote(shard_->key_index.prefix(), key, stored, shard_->env.clock->WallNow())) {
+  if (const auto note = ExpiryNote(shard_->key_index.prefix(), key, stored, shard_->CorrectedWallTime())) {
     ops.push_back({WriteOp::Kind::kDelete, note->family, note->key, {}});
   }
   return ops;

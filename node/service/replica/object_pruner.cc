@@ -70,7 +70,7 @@ Result<Removal> ObjectPruner::RetireIfDead(const PlacedKey& key, const Bytes& st
   if (!dead) return Fail(dead.error());
   if (!*dead) return Removal::kKept;
   shard_->actors.OnReaped(key.partition, (*dead)->versions);
-  shard_->actors.OnOperationsReaped(key.partition, (*dead)->operations);
+  shard_->actors.OnOperationsReaped(key.partition, (*dead)->operations, shard_->hybrid_clock.Latest());
   return Removal::kRemoved;
 }
 

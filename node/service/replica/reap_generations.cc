@@ -122,6 +122,11 @@ bool ReapGenerations::HasHints(PartitionId partition) const {
   return hints_->HasIn(partition) || states_.Of(partition).hints_being_written > 0;
 }
 
+void ReapGenerations::Hold(uint64_t restore, TimePoint until) {
+  std::erase_if(held_until_, [this](const auto& hold) { return hold.second <= shard_->Now(); });
+  held_until_[restore] = until;
+}
+
 bool ReapGenerations::held(uint64_t except) const {
   return std::ranges::any_of(held_until_,
                              [&](const auto& hold) { return hold.first != except && hold.second > shard_->Now(); });

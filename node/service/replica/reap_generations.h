@@ -62,7 +62,7 @@ class ReapGenerations {
   void SetCleaning(PartitionId partition, bool cleaning) { states_[partition].cleaning = cleaning; }
   // While a restore runs, this member lets no round of tombstone removal end: what the restore has found deleted must
   // stay so. A restore that is not heard of until `until` is over.
-  void Hold(uint64_t restore, TimePoint until) { held_until_[restore] = until; }
+  void Hold(uint64_t restore, TimePoint until);
   void Release(uint64_t restore) { held_until_.erase(restore); }
   // `except`: a restore that does not count.
   bool held(uint64_t except = 0) const;

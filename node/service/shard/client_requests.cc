@@ -15,9 +15,6 @@
 namespace dynamo {
 namespace {
 
-// Far below the 32-bit lengths of a storage key, because RocksDB works best with short keys.
-constexpr size_t kKeyBytesMax = 64 * 1024;
-
 // Riak's clients may send 0 for R or W, which means 1.
 void AtLeastOne(QuorumValue* quorum) {
   if (*quorum == QuorumValue::Number(0)) *quorum = QuorumValue::One();
@@ -37,12 +34,7 @@ Result<TimePoint> ClientRequests::DeadlineOf(const std::optional<Duration>& time
 
 Result<ClientRequests::Routed> ClientRequests::ValidateAndRoute(const ObjectKey& key,
                                                                 const std::optional<Duration>& timeout) const {
-  if (key.type.empty()) return Fail(Errc::kInvalidArgument, "Type cannot be zero-length");
-  if (key.bucket.empty()) return Fail(Errc::kInvalidArgument, "Bucket cannot be zero-length");
-  if (key.key.empty()) return Fail(Errc::kInvalidArgument, "Key cannot be zero-length");
-  if (key.type.size() + key.bucket.size() + key.key.size() > kKeyBytesMax) {
-    return Fail(Errc::kInvalidArgument, "type, bucket and key together exceed 65536 bytes");
-  }
+  if (Status valid = CheckName(key); !valid) return Fail(std::move(valid.error()));
   if (Status serving = shard_->context().CheckServing(); !serving) return Fail(std::move(serving.error()));
   if (Status open = CheckOpenToClients(shard_->context(), key); !open) return Fail(std::move(open.error()));
   if (Status current = shard_->context().sites().CheckReadable(key.type); !current)
@@ -144,6 +136,7 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (Status serving = shard_->context().CheckServing(); !serving) co_return serving;
   const Result<BucketProperties> now = co_await GetProperties(type, bucket);
   if (!now) co_return Fail(now.error());
+  if (Status open = CheckOpenToClients(shard_->context(), {type, bucket, {}}); !open) co_return open;
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);
   const ShardContext& here = shard_->context();
   const Status speak = CheckMembersSupport(*here.view(), kRelease011Version, "properties of a bucket type");
@@ -183,7 +176,7 @@ Async<Result<std::vector<PreferredNode>>> ClientRequests::GetPreferenceList(Obje
   if (!routed) co_return Fail(routed.error());
   ShardContext& here = shard_->context();
   co_await here.FetchTopologyIfTypeUnknown(key);
-  if (here.TypeOf(key) == nullptr) co_return Fail(UnknownTypeError(key.type));
+  if (!here.HasType(key.type)) co_return Fail(UnknownTypeError(key.type));
   const PlacedKey& placed = *routed->key;
   const ReplicaPlan plan = ChooseReplicas(here, here.PreferenceListOf(placed), /*sloppy=*/true, {}).plan;
   std::vector<PreferredNode> out;

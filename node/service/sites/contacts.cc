@@ -27,6 +27,11 @@ uint64_t MarkOfLosses(const ClusterView& view) {
   return mark;
 }
 
+bool AreAlike(const Topology& topology, const peer::SiteState& state) {
+  return state.ring_seed() == topology.ring_seed && state.partitions() == topology.partitions &&
+         state.context_secret() == topology.sites.context_secret && state.needed_in() < topology.partitions;
+}
+
 TypesThere TypesIn(const peer::SiteState& state) {
   TypesThere types;
   for (const peer::SiteState::Type& type : state.types())
@@ -90,11 +95,10 @@ Async<> SiteContacts::StoreGreeting(std::string site) {
 
 Status SiteContacts::CheckBelongs(const std::string& site, const peer::SiteState& state) const {
   const Topology& topology = shard_->topology();
-  if (state.ring_seed() != topology.ring_seed || state.partitions() != topology.partitions ||
-      state.context_secret() != topology.sites.context_secret || state.needed_in() >= topology.partitions)
-    return Fail(
-        Errc::kConflict,
-        "the two clusters were created independently: create one of them again with dynamoctl cluster create --like");
+  if (!AreAlike(topology, state))
+    return Fail(Errc::kConflict,
+                "the two clusters were created independently: erase the data directories of one, and "
+                "create it again with dynamoctl cluster create --like");
   return CheckKnownSite(topology.sites, site, ClusterIn(state));
 }
 
@@ -117,7 +121,7 @@ Async<Status> SiteContacts::Greet(std::string site) {
                                  : TimeOfAge(state->running_for(), shard_->Now()) > contact.last_greeting;
   contact.last_greeting = sent;
   if (has_restarted || state->stale() != contact.state.stale() || state->last_loss() != contact.state.last_loss())
-    sites_->PostToAll([site](ShardSites* there) { there->senders.at(site).OpenAllGaps(kSinceEver); });
+    sites_->PostToAll([site](ShardSites* there) { there->OnLossAt(site); });
   contact.state = *state;
   std::function<Async<Status>(ShardSites*)> check = [site, partition = state->needed_in(),
                                                      needed = state->needed()](ShardSites* there) {
@@ -183,7 +187,7 @@ Async<Result<peer::SiteState>> SiteContacts::StateFor(std::string site) {
   state->set_partitions(topology.partitions);
   state->set_ring_seed(topology.ring_seed);
   state->set_context_secret(topology.sites.context_secret);
-  state->set_stale(topology.sites.stale);
+  state->set_stale(topology.sites.IsStaleFor(site));
   state->set_drained(topology.sites.drained);
   const std::optional<Duration> lag = lags_.LagOf(site, shard_->Now());
   state->set_lag(lag ? static_cast<uint64_t>(lag->count()) : kUnknownAge);
@@ -214,9 +218,9 @@ void SiteContacts::Describe(SiteStatus* status) {
   };
   status->state = !status->lag ? kSeeding : status->gaps > 0 ? kComparing : kReplicating;
   status->protocol_version = contact.state.protocol_version();
-  if (sites.stale || contact.state.stale())
-    consider(kStale, sites.stale ? "it gets nothing from here; " + StaleSite(sites.name).message
-                                 : StaleSite(status->name).message);
+  if (const bool here = sites.IsStaleFor(status->name); here || contact.state.stale())
+    consider(kStale, here ? "it gets nothing from here; " + StaleSite(sites.name, sites.stale_for).message
+                          : StaleSite(status->name).message);
   if (!contact.outcome)
     consider(contact.outcome.error().code == Errc::kConflict ? kRefused : kUnreachable,
              contact.outcome.error().message);
@@ -229,7 +233,7 @@ void SiteContacts::Describe(SiteStatus* status) {
   for (const peer::SiteState::Type& type : contact.state.types()) {
     if (!types.contains(type.name())) {
       consider(kListsDiffer, fmt::format("site {1} shares bucket type {0} with this site, but this site does not: run "
-                                         "the same type share or site remove at both",
+                                         "the same type share here, or remove this site from the type there",
                                          type.name(), status->name));
     } else if (type.allow_mult() != HashOfAllowMult(type.name())) {
       status->warnings.push_back(
@@ -269,11 +273,19 @@ Async<Result<std::vector<SiteStatus>>> SiteContacts::Report() {
 }
 
 Async<Result<CreateCluster>> SiteContacts::MakeLike(std::string address, CreateCluster request) {
-  // Create tells a repetition from another request.
-  if (shard_->has_topology())
-    co_return shard_->sites().name.empty()
-        ? Fail(Errc::kAlreadyExists, "create: this node already belongs to a cluster that is no site")
-        : Result<CreateCluster>(request);
+  const auto refuse = [] {
+    return Fail(Errc::kAlreadyExists,
+                "create: this node already belongs to a cluster that was not created like that site; "
+                "to create it again, first stop its nodes and erase their data directories");
+  };
+  if (shard_->has_topology()) {
+    if (shard_->sites().name.empty()) co_return refuse();
+    // Create compares the rest of the request. Only a site that is alike gets bound to its cluster.
+    request.partitions = shard_->topology().partitions;
+    request.ring_seed = 0;
+    const auto is_bound = [&](const auto& other) { return other.second.cluster && other.second.address == address; };
+    if (std::ranges::any_of(shard_->sites().others, is_bound)) co_return request;
+  }
   const auto addresses = ParseSiteAddresses(address);
   if (!addresses) co_return Fail(addresses.error());
   Result<peer::SiteState> state;
@@ -286,6 +298,8 @@ Async<Result<CreateCluster>> SiteContacts::MakeLike(std::string address, CreateC
     if (state) break;
   }
   if (!state) co_return Fail(state.error().code, fmt::format("create like {}: {}", address, state.error().message));
+  if (shard_->has_topology())
+    co_return AreAlike(shard_->topology(), *state) ? Result<CreateCluster>(request) : refuse();
   if (Status valid = CheckSiteName(state->name()); !valid) co_return Fail(std::move(valid.error()));
   request.partitions = state->partitions();
   request.ring_seed = state->ring_seed();

@@ -40,6 +40,10 @@ void AddLack(uint32_t place, const Error& why, peer::SiteLacks* lacks) {
 Status SiteReceiver::Admit(const std::string& site, const Arrival& arrival) const {
   const PlacedKey& key = *arrival.key;
   if (Status flows = CheckFlows(*shard_, key.key.type, site); !flows) return flows;
+  if (Status valid = CheckName(key.key); !valid) return valid;
+  for (const Bytes& part : arrival.object.parts()) {
+    if (Status valid = CheckForeignValue(part); !valid) return valid;
+  }
   const auto fits_type = [&](const Bytes& part) {
     return (MergeMethodOf(part) == MergeMethod::kByContent) == MergesByContent(*shard_, key.key);
   };

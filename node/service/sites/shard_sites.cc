@@ -1,6 +1,7 @@
 #include "node/service/sites/shard_sites.h"
 
 #include "node/env/synced_write.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/protocol/reap_messages.h"
 
 namespace dynamo {
@@ -33,7 +34,7 @@ void OutdateDeltasOfCheckedKeys(LocalShard* shard, SiteSenders* senders, Partiti
 
 bool HasOtherSites(const std::string& type, const Topology* before, const Sites& now) {
   const Sharing* was = before == nullptr ? nullptr : before->sites.SharingOf(type);
-  return was == nullptr || *was != now.types.at(type) || before->sites.stale != now.stale;
+  return was == nullptr || *was != now.types.at(type) || before->sites.IsStale(type) != now.IsStale(type);
 }
 
 }  // namespace
@@ -128,16 +129,24 @@ Async<Status> ShardSites::CheckProof(std::string site, PartitionId partition, ui
   const auto lacking = std::ranges::count_if(answers, lacks_proof);
   // If any member has the proof, only single volumes are old, which the reap generations show.
   if (2 * lacking > std::ssize(answers) &&
-      lacking == std::ranges::count_if(answers, &Result<peer::Response>::has_value) && !shard->sites().stale &&
-      !shard->sites().TypesWith(site).empty()) {
+      lacking == std::ranges::count_if(answers, &Result<peer::Response>::has_value) &&
+      !shard->sites().IsStaleFor(site) && !shard->sites().TypesWith(site).empty()) {
     shard->env.log.Error("site_stale other={} partition={}", site, partition);
-    TopologyChange change{
-        {}, {}, NoteOfSites{.site = site, .cluster = shard->sites().others.at(site).cluster, .stale = true}};
+    NoteOfSites note{.site = site, .cluster = shard->sites().others.at(site).cluster, .stale = true};
+    note.stale_for_all = !CheckMembersSupport(*shard->view(), kRelease030Version, "", UnknownRelease::kIgnored);
+    TopologyChange change{{}, {}, std::move(note)};
     // The next greeting tries again.
     static_cast<void>(co_await change_topology(std::move(change)));
   }
   co_return Fail(Errc::kConflict, fmt::format("the volume of {} is a copy from before site {} removed tombstones",
                                               shard->config->self.name, site));
+}
+
+void ShardSites::OnLossAt(const std::string& site) {
+  for (const std::string& type : shard->sites().TypesWith(site)) {
+    for (const std::string& other : shard->sites().types.at(type).listed)
+      senders.at(other).OpenGapsOf(type, kSinceEver);
+  }
 }
 
 Async<> ShardSites::Suspect(std::string site, PartitionId partition, uint64_t needed) {

@@ -21,8 +21,11 @@ class ShardSites {
   // Refuses further writes of shared types, sends the queues for a short time, and leaves the mark that Load looks for.
   Async<> Stop();
   // Rule 13. `needed`: what the site demands of this one. An error: this node has no such proof. If a majority of the
-  // members has none either, the topology marks this site as stale.
+  // members has none either, the topology marks this site as stale for that one.
   Async<Status> CheckProof(std::string site, PartitionId partition, uint64_t needed);
+
+  // The site may have lost data, and with it the duty to send that data to the other sites of its types.
+  void OnLossAt(const std::string& site);
 
   // Runs `work` on the thread of another shard, or of this one, if that shard serves.
   template <class T>

@@ -111,9 +111,29 @@ Async<SiteReaper::Answers> SiteReaper::RunEverywhere(Steps steps) {
   co_return answers;
 }
 
-Async<Result<peer::Response>> SiteReaper::RunAtFirstOwner(peer::SiteStep step) {
+Async<Result<peer::Response>> SiteReaper::RunAtFirstOwner(std::string leader, peer::SiteStep step) {
+  SiteNames third = shard_->sites().ListOf(step.type());
+  third.erase(leader);
+  third.erase(shard_->sites().name);
+  if (step.kind() != peer::SiteStep::REAP) third.clear();
+  for (const std::string& site : third) {
+    if (Status made = co_await ConfirmProof(site, step); !made) co_return Fail(std::move(made.error()));
+  }
   const NodeId first = PreferenceListOf(*shard_, {step.range().partition(), step.type()}).owners.front();
-  return AskMember(shard_, first, AsRequest(std::move(step)), shard_->Now() + shard_->config->site_timeout);
+  co_return co_await AskMember(shard_, first, AsRequest(std::move(step)), shard_->Now() + shard_->config->site_timeout);
+}
+
+// Rule 16.
+Async<Status> SiteReaper::ConfirmProof(std::string site, peer::SiteStep step) {
+  const uint64_t needed = ProofsOf(step.proofs())[site].needed;
+  step.set_kind(peer::SiteStep::ASK);
+  step.clear_keys();
+  step.clear_vectors();
+  const auto asked =
+      co_await Expect<peer::SiteStepDone>(links_->Ask(site, SiteLinks::Lane::kBulk, AsRequest(std::move(step))));
+  if (!asked) co_return Fail(asked.error());
+  if (ProofsOf(asked->proofs())[shard_->sites().name].proved >= needed) co_return Status{};
+  co_return Fail(Errc::kConflict, "site " + site + " has not made the proof that the step names");
 }
 
 Status SiteReaper::CheckStep(const SharedRange& range, const peer::SiteStep& step) const {
@@ -142,7 +162,8 @@ Async<Result<peer::SiteStepDone>> SiteReaper::OnStep(peer::SiteStep step) {
     co_return Fail(Errc::kConflict, "the clocks of the sites are too far apart");
   Reaper::SiteStep part{step.kind() != peer::SiteStep::REAP, {}};
   SiteProofs given = ProofsOf(step.proofs());
-  for (const std::string& site : shard_->sites().types.at(range.type).listed) part.proofs[site] = given[site];
+  for (const std::string& site : shard_->sites().types.at(range.type).listed)
+    part.proofs[site] = {given[site].proved, part.only_proves ? 0 : given[site].needed};
   const Reaper::Passed passed = co_await reaper_->RunStep(ReplicasOf(*shard_, range), *items, part);
   if (!part.only_proves && passed.items.size() < items->size()) CompareSoon(range);
   done.set_proof(passed.proof);

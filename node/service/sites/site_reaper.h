@@ -12,8 +12,8 @@ class SiteReaper {
   // All outlive it. From now on `reaper` leaves shared types to it.
   SiteReaper(LocalShard* shard, Reaper* reaper, SiteLinks* links, SiteSenders* senders);
 
-  // Has this site's first owner run the step.
-  Async<Result<peer::Response>> RunAtFirstOwner(peer::SiteStep step);
+  // Has this site's first owner run the step that the site `leader` has sent.
+  Async<Result<peer::Response>> RunAtFirstOwner(std::string leader, peer::SiteStep step);
 
  private:
   using Steps = std::map<std::string, peer::SiteStep>;
@@ -26,6 +26,8 @@ class SiteReaper {
   // Empty unless all sites answer.
   Async<Answers> RunEverywhere(Steps steps);
   Async<Result<peer::SiteStepDone>> OnStep(peer::SiteStep step);
+  // Asks the site whether it has made the proof that the step names.
+  Async<Status> ConfirmProof(std::string site, peer::SiteStep step);
   Status CheckStep(const SharedRange& range, const peer::SiteStep& step) const;
   // Only a tombstone that all sites have can be removed.
   void CompareSoon(const SharedRange& range);

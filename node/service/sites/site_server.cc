@@ -23,6 +23,8 @@ Async<Result<peer::Response>> AsResponse(Async<Result<Message>> work) {
   co_return response;
 }
 
+Async<Result<peer::Response>> RefuseWith(Error why) { co_return Fail(std::move(why)); }
+
 // On shard 0. The results of this site's own restores are not the other site's business.
 Async<Result<peer::SiteHeld>> HoldMembers(LocalShard* shard, std::string site, peer::RestoreHold hold) {
   if (shard->sites().TypesWith(site).empty())
@@ -122,6 +124,16 @@ SiteServer::Answer SiteServer::InRange(std::string site, Message message, Work w
   co_return co_await sites_->On<peer::Response>(shard_->ShardOf(partition), std::move(run));
 }
 
+// Each restore takes memory at all members for an hour, and makes them draw new actors for all bucket types.
+bool SiteServer::AdmitRestore(const std::string& site, uint64_t run) {
+  constexpr size_t kRunsMax = 256;
+  std::map<uint64_t, TimePoint>& runs = restores_[site];
+  std::erase_if(runs, [this](const auto& seen) { return seen.second + std::chrono::hours(1) < shard_->Now(); });
+  if (runs.size() >= kRunsMax && !runs.contains(run)) return false;
+  runs[run] = shard_->Now();
+  return true;
+}
+
 SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
   const auto ask_owners = [](ShardSites* there, const auto& message) {
     return AsResponse(there->trees.AskOwners(message));
@@ -132,19 +144,19 @@ SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
     case peer::Request::kSiteOffer:
       return InRange(std::move(site), std::move(*request.mutable_site_offer()), ask_owners);
     case peer::Request::kSiteStep:
-      return InRange(std::move(site), request.site_step(), [](ShardSites* there, const peer::SiteStep& step) {
-        return there->site_reaper.RunAtFirstOwner(step);
+      return InRange(site, request.site_step(), [site](ShardSites* there, const peer::SiteStep& step) {
+        return there->site_reaper.RunAtFirstOwner(site, step);
       });
     case peer::Request::kSiteHello:
       return sites_->On<peer::Response>(
           0, [contacts = contacts_, site](ShardSites*) { return AsResponse(contacts->StateFor(site)); });
     case peer::Request::kRestoreHold:
+      if (!AdmitRestore(site, request.restore_hold().run()))
+        return RefuseWith({Errc::kOverloaded, "overload: too many restores within an hour"});
       return sites_->On<peer::Response>(0, [site, hold = request.restore_hold()](ShardSites* first) {
         return AsResponse(HoldMembers(first->shard, site, hold));
       });
-    default:
-      return
-          []() -> Answer { co_return Fail(Errc::kUnsupported, "the site port does not serve this kind of request"); }();
+    default: return RefuseWith({Errc::kUnsupported, "the site port does not serve this kind of request"});
   }
 }
 

@@ -23,6 +23,7 @@ class SiteServer : public PeerHandler {
   Status CheckClusters(const std::string& site, const peer::Request& request) const;
   Async<> Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise copies, Responder respond);
   Answer Serve(std::string site, peer::Request request);
+  bool AdmitRestore(const std::string& site, uint64_t run);
   Async<Result<peer::SiteLacks>> Store(std::string site, peer::SitePut put);
   template <class Message, class Work>
   Answer InRange(std::string site, Message message, Work work);
@@ -30,7 +31,8 @@ class SiteServer : public PeerHandler {
   ShardSites* sites_;
   LocalShard* shard_;
   SiteContacts* contacts_;
-  size_t bytes_ = 0;  // Of the requests that run.
+  size_t bytes_ = 0;                                               // Of the requests that run.
+  std::map<std::string, std::map<uint64_t, TimePoint>> restores_;  // By site and run: when it was last heard of.
 };
 
 }  // namespace dynamo

@@ -24,6 +24,9 @@ constexpr WallMicros kSameWithin = 300'000'000;
 // The leader removes the notes of others with their keys. After this time they look themselves.
 constexpr WallMicros kLeaderTakes = 60'000'000;
 
+// A note that waits is read again after so long for each such note, which takes about a thousandth of that time.
+constexpr Duration kPauseForANote = std::chrono::milliseconds(5), kPauseForNotesMax = std::chrono::hours(1);
+
 size_t BytesOfRemoval(std::string_view stored) {
   const std::optional<redis::FieldsSummary> fields = redis::SummaryOfStored(stored);
   return fields ? fields->bytes + redis::BytesForFields(fields->count) : stored.size();
@@ -34,8 +37,14 @@ size_t BytesOfRemoval(std::string_view stored) {
 Async<Result<Duration>> Expirer::Turn() {
   if (!notes_moved_) notes_moved_ = co_await MoveEarlierNotes();
   // A full disk does not take them at their new place.
-  if (!notes_moved_) co_await RemoveDue(NotesOfEarlierReleases());
-  co_await RemoveDue(NotesOfIndex(shard_->key_index.prefix()));
+  const WallMicros now = shard_->CorrectedWallTime();
+  if (!notes_moved_) co_await RemoveDue(NotesScan(shard_->env.storage, NotesOfEarlierReleases(), now));
+  if (shard_->Now() >= all_read_at_ + std::min(kPauseForANote * static_cast<int64_t>(waiting_), kPauseForNotesMax)) {
+    all_read_at_ = shard_->Now();
+    waiting_ = read_through_ = 0;
+  }
+  co_await RemoveDue(
+      NotesScan(shard_->env.storage, NotesOfIndex(shard_->key_index.prefix()), now, std::exchange(read_through_, now)));
   co_await ReapExpired();
   co_return kInterval;
 }
@@ -64,9 +73,9 @@ Async<bool> Expirer::MoveEarlierNotes() {
   }
 }
 
-Async<> Expirer::RemoveDue(NotesPlace place) {
+Async<> Expirer::RemoveDue(NotesScan scan) {
   Storage* storage = shard_->env.storage;
-  for (NotesScan scan(storage, std::move(place), shard_->env.clock->WallNow());;) {
+  for (;;) {
     const Result<std::vector<Bytes>> page = co_await scan.Next();
     if (!page || page->empty()) co_return;
     WriteOps served;
@@ -89,6 +98,7 @@ Async<> Expirer::RemoveDue(NotesPlace place) {
     co_await writes.WaitAll();
     for (DueKey& key : keys) {
       if (key.verdict == Verdict::kServed) served.push_back(std::move(key.deletion));
+      if (key.verdict == Verdict::kWaits) ++waiting_;
     }
     if (!served.empty() && !co_await storage->Write(std::move(served))) co_return;
   }
@@ -111,6 +121,7 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   const WallMicros now = shard_->CorrectedWallTime();
   const bool leads = commands_->RunsCommandsOf(*key);
   if (!leads && now < due_key->due + kLeaderTakes) co_return 0;
+  due_key->verdict = Verdict::kWaits;
   // A clock that is ahead would delete keys that live.
   if (!shard_->IsClockConfirmed() || !shard_->CheckClock()) co_return 0;
   const Result<Bytes> stored = co_await shard_->replica.ReadForDigest(key);
@@ -127,9 +138,11 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   if (work->has_siblings || shard_->TypeOf(key->key)->consistent() || !reaper_->MayBegin() ||
       lead == Reaper::Lead::kNone || now >= due_key->due + kSameWithin || !shard_->hybrid_clock.Observe(work->latest)) {
     due_key->verdict = Verdict::kNeedsWrite;
-  } else if (expired_[tree].emplace(key->storage_key, Expired{DigestOf(*stored), BytesOfRemoval(*stored)}).second) {
-    expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
+    co_return stored->size();
   }
+  due_key->verdict = Verdict::kStays;
+  if (expired_[tree].emplace(key->storage_key, Expired{DigestOf(*stored), BytesOfRemoval(*stored)}).second)
+    expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
   co_return stored->size();
 }
 
@@ -139,7 +152,8 @@ Async<> Expirer::RemoveAsClient(DueKey* key) {
   const Origin origin{shard_->Now() + shard_->config->request_timeout, /*forwarded=*/true};
   CommandsRequest removal;  // A request without commands removes what has expired, and merges siblings.
   removal.key = key->key->key;
-  if (co_await commands_->Execute(key->key, std::move(removal), origin)) key->verdict = Verdict::kServed;
+  const bool removed = (co_await commands_->Execute(key->key, std::move(removal), origin)).has_value();
+  key->verdict = removed ? Verdict::kServed : Verdict::kWaits;
 }
 
 // The notes go with their keys, or are settled next time.

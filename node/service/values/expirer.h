@@ -32,6 +32,7 @@ class Expirer {
   enum class Verdict : uint8_t {
     kServed,  // The key is gone, or was renewed and has another note.
     kStays,
+    kWaits,  // For a clock, a site or another owner, perhaps for long.
     kNeedsWrite,
   };
   struct DueKey {
@@ -48,7 +49,7 @@ class Expirer {
   Async<Result<Duration>> Turn();
   bool IsHere(const Result<KeyPtr>& key) const;
   Async<bool> MoveEarlierNotes();
-  Async<> RemoveDue(NotesPlace place);
+  Async<> RemoveDue(NotesScan scan);
   // These set the verdicts. The keys outlive the calls.
   Async<> ExamineAll(std::span<DueKey> keys);
   // Returns the bytes that it has read.
@@ -63,6 +64,10 @@ class Expirer {
   std::map<ReplicaRange, std::map<Bytes, Expired>> expired_;  // By storage key.
   size_t expired_keys_ = 0;
   bool notes_moved_ = false;
+  // While many notes wait, most turns begin where the last one has ended.
+  size_t waiting_ = 0;
+  TimePoint all_read_at_;
+  WallMicros read_through_ = 0;
   Job job_{shard_->env, [this] { return Turn(); }};
 };
 

@@ -223,6 +223,8 @@ class SiteRun {
     for (auto& [site, chaos] : chaos_) chaos.Heal();
     if (!Require("P15", group_.AwaitDecisions())) return false;
     for (const std::string& site : live_) group_.Decide(site, ChangeSites{ChangeSites::Kind::kResume});
+    // Until all expiries are due.
+    group_.world.RunFor(20s);
     return Require("P15", group_.AwaitDecisions()) && Await("P9", [this] { return WhyMoving(); }) &&
            Await("P24", [this] { return group_.WhyLagging(live_); }) &&
            Await("P6", [this] { return AnyDifference(); }) &&

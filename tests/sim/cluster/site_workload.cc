@@ -86,6 +86,13 @@ Async<> SiteWorkload::RunClient(std::string site, Duration think_max) {
     const bool once = rng_.Chance(0.15);
     Key* const key = once ? NewKey(static_cast<Kind>(rng_.Below(kKindsOfValue))) : &keys_[rng_.Below(kBusyKeys)];
     if (!Lists(site, *key) || group_->world.now() < key->rests_until) continue;
+    if (once && key->kind >= Kind::kHash && rng_.Chance(0.6)) {
+      co_await AddAndExpire(site, key);
+      continue;
+    }
+    if (expiring_ != nullptr && expiring_->expired_by != site && Lists(site, *expiring_) &&
+        expiring_->additions.size() < kAdditionsMax && rng_.Chance(0.2))
+      co_await Add(site, expiring_, {});
     const uint64_t choice = once ? 0 : rng_.Below(10);
     if (choice > 4 && choice < 9 && rng_.Chance(0.7)) {
       const Result<Reading> read = co_await Read(site, key);
@@ -182,6 +189,18 @@ Async<> SiteWorkload::Add(std::string site, Key* key, Reading replaced) {
   if (done) key->additions[number].acknowledged = group_->world.now();
   if (clears) EndClearing(key, done);
   Conclude(site, key, replaced.numbers, done, fmt::format("adds {},", number));
+}
+
+// Only the first addition is sure to be removed: a later one may begin a new life, or fall into the old one.
+Async<> SiteWorkload::AddAndExpire(std::string site, Key* key) {
+  key->cleared = TimePoint::max();
+  co_await Add(site, key, {});
+  const redis::Command expire{"pexpire", "", std::to_string(rng_.Between(1, 4000))};
+  const Result<redis::Reply> reply = co_await Execute(site, key, expire);
+  key->expired_by = site;
+  expiring_ = key;
+  const bool is_set = reply && reply->view().number == 1 && key->additions.front().acknowledged != TimePoint::max();
+  Conclude(site, key, is_set && clocks_are_right_ ? Numbers{0} : Numbers(), WithoutValue(reply), "expires,");
 }
 
 Async<Status> SiteWorkload::SendAddition(std::string site, const Key* key, uint32_t number, Bytes context) {

@@ -52,6 +52,7 @@ class SiteWorkload {
     Reading last = {};                         // At any site.
     TimePoint cleared = {}, rests_until = {};  // What began before `cleared` may be removed.
     uint32_t clearing = 0;                     // Such removals that run.
+    std::string expired_by = {};               // The site that has set its expiry.
 
     bool MayLack(const Addition& addition) const {
       return addition.may_be_removed || clearing > 0 || addition.began < cleared;
@@ -64,6 +65,8 @@ class SiteWorkload {
   Async<Result<Reading>> Read(std::string site, const Key* key);
   Async<> Add(std::string site, Key* key, Reading replaced);
   Async<Status> SendAddition(std::string site, const Key* key, uint32_t number, Bytes context);
+  // Adds to a new Redis key, and lets the key expire while other sites add to it.
+  Async<> AddAndExpire(std::string site, Key* key);
   // Without a reading, the whole value.
   Async<Status> Remove(std::string site, Key* key, std::optional<Reading> seen);
   Async<Status> SendRemoval(std::string site, const Key* key, std::optional<Reading> seen);
@@ -90,6 +93,7 @@ class SiteWorkload {
   Rng rng_;
   const uint64_t ring_seed_;
   std::deque<Key> keys_;
+  Key* expiring_ = nullptr;  // The latest such key.
   SiteNames lost_;
   uint32_t running_ = 0;
   bool stopped_ = false;

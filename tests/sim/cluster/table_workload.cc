@@ -135,6 +135,8 @@ Async<Status> TableWorkload::Write(Rng rng, table::TableHandler* tables, table::
   const uint64_t began = ++events_;
   // Some items are too large for the key index.
   attributes["write"] = table::Text(std::to_string(began) + std::string(rng.Chance(0.05) ? 5000 : 0, ' '));
+  // With a stream and an index, the entry of such an item takes several batches.
+  if (began % 199 == 0) attributes["list"] = table::LargestList();
   if (rng.Chance(0.9)) attributes["tag"] = table::Text(std::to_string(rng.Below(kTags)));
   if (expires) attributes["ttl"] = table::Number(std::to_string(cluster_->client_clock().WallNow() / 1'000'000 - 60));
   table::WriteItem write{deletes ? table::WriteItem::Kind::kDelete : table::WriteItem::Kind::kPut,

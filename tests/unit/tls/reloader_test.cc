@@ -162,5 +162,14 @@ TEST_F(TlsReloaderTest, CountsAndLogsRejectedConnections) {
                                 "detail=\"certificate of dynamo://theirs: expected dynamo://demo\""));
 }
 
+TEST_F(TlsReloaderTest, StartsWithAnExpiredCertificateOnlyForSites) {
+  WriteTlsDirectory(directory_.path(), authority_.Issue({.uris = {"dynamo://demo", "dynamo://group/site/eu"},
+                                                         .valid_until = std::chrono::seconds(-60)}));
+  EXPECT_FALSE(Open());
+  const Logger log(LogLevel::kError, [this](LogLevel, std::string_view line) { log_.emplace_back(line); });
+  EXPECT_TRUE(TlsReloader::Open(TlsUse::kSite, TlsMode::kRequired, directory_.path(), &metrics_, log));
+  EXPECT_THAT(log_, ElementsAre(HasSubstr("expired at")));
+}
+
 }  // namespace
 }  // namespace dynamo

@@ -168,8 +168,8 @@ void AddSiteCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
                 "This site is not drained any more");
 
   CLI::App* remove = site->add_subcommand("remove", "Remove another site for good; its name cannot be used again");
-  operation =
-      RunsOperation(remove, settings, chosen, "remove-site", "Removed; repeat the command at each remaining site");
+  operation = RunsOperation(remove, settings, chosen, "remove-site",
+                            "Removed here; remove it at each other remaining site, too");
   remove->add_option("site", operation->site, "Name of the site")->required();
   RefuseEmpty(remove->add_option("--type", operation->bucket_type, "Remove it only from this bucket type"));
 

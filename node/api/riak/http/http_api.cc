@@ -108,6 +108,7 @@ Error KeyKeepsChanging() {
 
 Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection> connection, const HttpRequest& head,
                                                       HttpPort port) {
+  if (auto refusal = RefuseAwsClient(head); refusal && port != HttpPort::kAdmin) co_return refusal;
   if (IsCrossSite(head, env_.secure_referer_check)) {
     co_return TextResponse(HttpStatus::forbidden,
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");

@@ -36,6 +36,9 @@ Result<HttpConditions> ConditionsFrom(const HttpRequest& request) {
     if (request.count(name) > 0 && request[name].empty())
       return Fail(Errc::kInvalidArgument, name + " is empty; for a key that has no value, send If-None-Match: *");
   }
+  // No key has this tag, so the write would replace any value.
+  if (request[beast_http::field::if_none_match] == R"("*")")
+    return Fail(Errc::kInvalidArgument, "send If-None-Match: * without quotes");
   HttpConditions out;
   out.match = request[beast_http::field::if_match];
   out.none_match = request[beast_http::field::if_none_match];

@@ -78,17 +78,39 @@ const char* NextPiece(lua_State* lua, void* user, size_t* size) {
   return piece;
 }
 
+int AppendCode(lua_State* /*lua*/, const void* piece, size_t size, void* code) {
+  static_cast<Bytes*>(code)->append(static_cast<const char*>(piece), size);
+  return 0;
+}
+
+// Of the function at the top. Raises no error.
+Bytes CodeOf(lua_State* lua) {
+  Bytes code;
+  lua_dump(lua, AppendCode, &code);
+  return code;
+}
+
 // Pushes the script as a function.
 void Compile(lua_State* lua) {
-  std::string_view text = SandboxOf(lua).call.text;
+  Sandbox& sandbox = SandboxOf(lua);
+  CompiledScripts* const kept = sandbox.call.compiled;
+  std::string_view text = sandbox.call.text;
   Charge(lua, text.size());
   text = ReadShebang(lua, text);
+  if (const CompiledScripts::Compiled* compiled = kept != nullptr ? kept->Find(sandbox.call.text) : nullptr) {
+    Charge(lua, compiled->work);
+    if (luaL_loadbuffer(lua, compiled->code.data(), compiled->code.size(), "@user_script") != 0) lua_error(lua);
+    return;
+  }
   // Lua would load bytecode, which it does not verify.
   if (text.starts_with(LUA_SIGNATURE[0])) Raise(lua, "Error compiling script: a script must be text, not bytecode");
+  const uint64_t work_before = *sandbox.work;
   Charge(lua, JumpListCost(text));
   if (lua_load(lua, NextPiece, &text, "@user_script") != 0) {
     Raise(lua, "Error compiling script (new function): %s", lua_tostring(lua, -1));
   }
+  if (kept != nullptr && sandbox.passed == Limit::kNone)
+    kept->Add(sandbox.call.text, {CodeOf(lua), *sandbox.work - work_before});
 }
 
 // The __index of the globals. It opens a library at its first use.

@@ -13,6 +13,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/time.h"
+#include "node/core/redis/lua/compiled_scripts.h"
 #include "node/core/redis/reply.h"
 
 namespace dynamo::redis {
@@ -34,6 +35,7 @@ struct ScriptCall {
   bool* at_limit = nullptr;  // Is set when the script meets one of its limits.
   // Tells the processor time of this thread. nullptr: only counted work is limited.
   Duration (*thread_time)() = nullptr;
+  CompiledScripts* compiled = nullptr;  // nullptr: the text is compiled in any case.
 };
 
 // Every failure is an error reply. The commands that a failed script has run stay done.

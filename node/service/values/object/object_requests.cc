@@ -65,7 +65,7 @@ Object ObjectRequests::ForClient(const PlacedKey& key, const BucketProperties& p
 
 template <class Reply, class Request>
 Async<Reply> ObjectRequests::Change(KeyPtr key, Request request, Origin origin) {
-  const BucketType* type = shard_->TypeOf(key->key);
+  const BucketType* type = shard_->topology().FindType(key->key.type);
   co_return co_await (type != nullptr && type->consistent()
                           ? consistent_.Change(key, std::move(request), origin.deadline)
                           : router_->Write<Reply>(this, key, std::move(request), origin));

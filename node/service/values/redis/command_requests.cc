@@ -87,14 +87,14 @@ CommandRequests::CommandRequests(LocalShard* shard, Router* router, consistent::
 
 Async<Result<CommandsReply>> CommandRequests::ExecuteInNewType(KeyPtr key, CommandsRequest request, Origin origin) {
   co_await shard_->FetchTopologyIfTypeUnknown(key->key);
-  if (shard_->TypeOf(key->key) == nullptr) co_return Fail(UnknownTypeError(key->key.type));
+  if (!shard_->HasType(key->key.type)) co_return Fail(UnknownTypeError(key->key.type));
   co_return co_await Execute(std::move(key), std::move(request), origin);
 }
 
 Async<Result<CommandsReply>> CommandRequests::Execute(KeyPtr key, CommandsRequest request, Origin origin) {
   const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
   if (shard_->serving) {
-    const BucketType* type = shard_->TypeOf(key->key);
+    const BucketType* type = shard_->topology().FindType(key->key.type);
     if (type == nullptr) return ExecuteInNewType(std::move(key), std::move(request), origin);
     if (type->consistent()) {
       return router_->RunCounted(reads ? Operation::kGet : Operation::kPut, key, origin,

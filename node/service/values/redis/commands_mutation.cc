@@ -28,17 +28,19 @@ RedisKeys::RedisKeys(LocalShard* local, const RedisFormat* metadata_format)
     : shard(local),
       format(metadata_format),
       fields(local),
+      scripts(local->config->step_memory_bytes_max / 64 / local->env.link->count()),
       // A write that has waited for a whole hold still has time to run.
       holds(local->env.scope, local->env.clock, local->config->request_timeout * 4 / 5,
             local->config->key_waiters_max) {}
 
 redis::ExecContext RedisKeys::ContextFor(const PlacedKey& key, const CommandsRequest& request, const Object& object,
-                                         const redis::SomeFields* some, WallMicros now) const {
+                                         const redis::SomeFields* some, WallMicros now) {
   redis::ExecContext context{now, request.protocol, shard->config->object_bytes_max, request.denied, &object, some};
   // Older releases compute the version of a watched key without it.
   context.reap_generation =
       format->Current() == redis::MetadataFormat::kFirst ? 0 : shard->generations.Of(key.partition);
   context.thread_time = shard->env.clock->thread_time();
+  context.scripts = &scripts;
   context.reply_bytes_max = request.reply_bytes_max;
   context.fields_max = shard->config->elements_max;
   return context;
@@ -111,6 +113,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   if (!time) return Fail(time.error());
   const redis::MetadataFormat format = keys_->format->Current();
   value.BeginWrite({*time, actor}, format);
+  if (shard_->sites().SharingOf(key.key.type) == nullptr) value.SetOfOneSite();
 
   redis::ExecContext context = keys_->ContextFor(key, request, before, state.fields ? &*state.fields : nullptr, now);
   context.memory_bytes_max = shard_->config->step_memory_bytes_max;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/core/redis/large_key.h"
+#include "node/core/redis/lua/compiled_scripts.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/service/values/object/object_mutations.h"
 #include "node/service/values/redis/field_reader.h"
@@ -23,11 +24,12 @@ struct RedisKeys {
   }
   // `some`: the fields that were read, if `object` is a head.
   redis::ExecContext ContextFor(const PlacedKey& key, const CommandsRequest& request, const Object& object,
-                                const redis::SomeFields* some, WallMicros now) const;
+                                const redis::SomeFields* some, WallMicros now);
 
   LocalShard* shard;
   const RedisFormat* format;
   FieldReader fields;
+  redis::CompiledScripts scripts;
   KeyHolds holds;
   LongSteps long_steps;
 };

@@ -98,12 +98,13 @@ redis::NamedKey WithoutExpiredValue(size_t place, consistent::View* view) {
   return {{view->Get(place), view->now()}, &view->Get(place)};
 }
 
-redis::ExecContext ContextAtLeader(const LocalShard& shard, const CommandsRequest& request,
-                                   const consistent::View& view) {
+redis::ExecContext ContextAtLeader(RedisKeys* shared, const CommandsRequest& request, const consistent::View& view) {
+  const LocalShard& shard = *shared->shard;
   const size_t value_bytes_max = std::min(shard.config->object_bytes_max, consistent::kValueBytesMax);
   redis::ExecContext context{view.now(), request.protocol, value_bytes_max, request.denied, &view.Get(0)};
   context.reap_generation = shard.generations.Of(PlaceOnRing(request.key, shard.topology())->partition);
   context.thread_time = shard.env.clock->thread_time();
+  context.scripts = &shared->scripts;
   context.memory_bytes_max = shard.config->step_memory_bytes_max;
   context.reply_bytes_max = request.reply_bytes_max;
   return context;
@@ -131,7 +132,7 @@ consistent::Reply RunCommandsCall(RedisKeys* shared, const std::string& /*type*/
     states.push_back(&named.first->second.state);
     states.back()->BeginWrite({view->now(), consistent::kActorOfChanges}, redis::MetadataFormat::kLives);
   }
-  const redis::ExecContext context = ContextAtLeader(*shared->shard, *request, *view);
+  const redis::ExecContext context = ContextAtLeader(shared, *request, *view);
   Result<redis::Results> ran =
       arguments.front() == kOfNamedKeys
           ? RunOnNamedKeys(shared, request->commands, context, &keys)

@@ -1,14 +1,12 @@
 #include "node/service/values/table/relay.h"
 
-#include <map>
+#include "node/core/table/deliveries.h"
 
 namespace dynamo::table {
 namespace {
 
 // So many delivered entries are deleted at once, and fewer within so many seconds.
 constexpr size_t kEntriesDeletedAtOnce = 64, kSecondsBetweenDeletions = 5;
-// Of the index entries of one batch, unless a single entry of the feed has more.
-constexpr size_t kDeliveredBytesMax = 2u << 20;
 
 }  // namespace
 
@@ -42,14 +40,20 @@ Async<Result<Duration>> Relay::Turn() {
   if (!room) co_return Fail(room.error());
   const Result<Records> page = co_await calls_->ReadRecords(feed, kNoDeadline);
   if (!page) co_return Fail(page.error());
-  for (std::span<const Record> left = page->records; !left.empty();) {
-    oldest_us_ = left.front().written_us;
-    const Result<size_t> count = co_await DeliverSome(left, &*room);
-    if (!count) co_return Fail(count.error());
-    if (*count == 0) co_return Job::kNoPause;
-    delivered_ = left[*count - 1].key;
-    to_delete_ += *count;
-    left = left.subspan(*count);
+  for (FeedPlace next; next.record < page->records.size();) {
+    oldest_us_ = page->records[next.record].written_us;
+    Result<Deliveries> batch = NextDeliveries(page->records, next, Deliveries::kBytesMax);
+    if (batch && !room->Grow(batch->bytes)) batch = NextDeliveries(page->records, next, room->bytes());
+    if (!batch) co_return Fail(batch.error());
+    if (!room->Grow(batch->bytes)) {
+      room_wanted_ = batch->bytes;
+      co_return Job::kNoPause;
+    }
+    const Status delivered = co_await calls_->RunAll(CallsOf(std::move(batch->of_targets)));
+    if (!delivered) co_return Fail(delivered.error());
+    to_delete_ += batch->next.record - next.record;
+    next = batch->next;
+    if (next.record > 0) delivered_ = page->records[next.record - 1].key;
   }
   if (!page->through) oldest_us_ = 0;
   if (std::exchange(deletion_due_, false) || to_delete_ >= kEntriesDeletedAtOnce) {
@@ -59,33 +63,11 @@ Async<Result<Duration>> Relay::Turn() {
   co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
 }
 
-Async<Result<size_t>> Relay::DeliverSome(std::span<const Record> records, ValueRoom::Share* room) {
-  std::map<PartitionId, Deliver> targets;
-  size_t count = 0;
-  for (size_t bytes = 0; count < records.size(); ++count) {
-    const Record& record = records[count];
-    Result<FeedEntry> entry = Decode<FeedEntry>(record.value);
-    if (!entry) co_return Fail(std::move(entry.error()));
-    for (const IndexChange& change : entry->changes)
-      bytes += (change.record.empty() ? entry->item : change.record).size();
-    if (count > 0 && bytes > kDeliveredBytesMax) break;
-    if (!room->Grow(bytes)) {
-      if (count == 0) room_wanted_ = bytes;
-      break;
-    }
-    for (IndexChange& change : entry->changes) {
-      std::vector<FeedEntry>& entries = targets[PartitionIn(change.bucket, change.key)].entries;
-      if (entries.empty() || entries.back().key != record.key) entries.push_back({{}, {}, record.key});
-      if (!change.deletes && change.record.empty()) entries.back().item = entry->item;
-      entries.back().changes.push_back(std::move(change));
-    }
-  }
+std::vector<consistent::Call> Relay::CallsOf(std::map<PartitionId, Deliver> of_targets) const {
   std::vector<consistent::Call> calls;
-  for (const auto& [target, deliver] : std::exchange(targets, {}))
-    calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, deliver));
-  const Status delivered = co_await calls_->RunAll(std::move(calls));
-  if (!delivered) co_return Fail(delivered.error());
-  co_return count;
+  for (auto& [target, deliver] : of_targets)
+    calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, std::exchange(deliver, {})));
+  return calls;
 }
 
 Async<Status> Relay::DeleteDelivered() {

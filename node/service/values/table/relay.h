@@ -1,7 +1,7 @@
 // Delivers the feed of one partition to the global indexes and streams, each entry once and in order (rules 6 and 7).
 #pragma once
 
-#include <span>
+#include <map>
 
 #include "node/service/values/table/leader_job.h"
 
@@ -26,8 +26,7 @@ class Relay {
 
  private:
   Async<Result<Duration>> Turn();
-  // Delivers the first records, and returns their number; 0: the room is too small. Both outlive the call.
-  Async<Result<size_t>> DeliverSome(std::span<const Record> records, ValueRoom::Share* room);
+  std::vector<consistent::Call> CallsOf(std::map<PartitionId, Deliver> of_targets) const;
   Async<Status> DeleteDelivered();
   Range FeedAfter(const Bytes& key) const;
 

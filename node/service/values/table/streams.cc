@@ -32,14 +32,25 @@ Async<Result<StreamEntry>> EntryOf(Catalog* catalog, ShardCursor cursor, TimePoi
   co_return co_await LoadStreamEntry(catalog, cursor.table + '/' + cursor.label, deadline);
 }
 
+// Most shards have nothing to trim, which a read shows without a synced write.
+Async<Status> TrimShard(TableCalls* calls, Range records, Trim trim) {
+  Range first = records;
+  first.keys_max = 1;
+  const Result<Records> found = co_await LookAtShard(calls, std::move(first), {.with_values = false}, kNoDeadline);
+  if (!found) co_return Fail(found.error());
+  const bool is_due = found->records.size() > 1 ? AreApart(found->records[1].written_us, trim.now, trim.age)
+                                                : found->through.has_value();
+  if (!is_due) co_return Status{};
+  co_return co_await calls->SweepRange(CallOnShard(std::move(records), trim, peer::GroupCall::CHANGE));
+}
+
 Async<Status> TrimStream(TableCalls* calls, StreamEntry entry) {
   LocalShard* const shard = calls->shard();
   const Trim trim{static_cast<WallMicros>(shard->config->stream_retention.count()), shard->CorrectedWallTime()};
   if (!AreApart(entry.stream.created_us, trim.now, trim.age)) co_return Status{};
   std::vector<Async<Status>> trims;
   for (uint32_t each = 0; each < entry.stream.shards; ++each)
-    trims.push_back(calls->SweepRange(
-        CallOnShard(calls->layout().ShardRecords(entry.stream.id, each), trim, peer::GroupCall::CHANGE)));
+    trims.push_back(TrimShard(calls, calls->layout().ShardRecords(entry.stream.id, each), trim));
   const std::vector<Status> results = co_await AwaitAll(shard->env.scope, std::move(trims));
   for (const Status& trimmed : results) {
     if (!trimmed) co_return trimmed;

@@ -150,6 +150,23 @@ Async<Result<std::vector<std::string>>> Tables::List(std::string after, size_t l
   return parts_->catalog.List(std::move(after), limit, deadline);
 }
 
+Async<Result<std::map<uint64_t, bool>>> Tables::ActiveTables() {
+  constexpr size_t kAtOnce = 64;
+  std::map<uint64_t, bool> active;
+  const KeyName prefix = parts_->calls.layout().DefinitionOf("");
+  for (Bytes after = prefix.key;;) {
+    const auto records = co_await parts_->catalog.ListRecords(prefix, after, kAtOnce, Look(), kNoDeadline);
+    if (!records) co_return Fail(records.error());
+    for (const Record& record : *records) {
+      const Result<Definition> definition = Decode<Definition>(record.value);
+      if (!definition) co_return Fail(definition.error());
+      if (definition->state == State::kActive) active[definition->schema.id] = definition->restored_by != 0;
+    }
+    if (records->size() < kAtOnce) co_return active;
+    after = records->back().key;
+  }
+}
+
 Async<Result<std::vector<Task>>> Tables::Tasks(TimePoint deadline) {
   if (Status there = co_await parts_->catalog.CheckType(); !there) co_return Fail(std::move(there.error()));
   Result<std::map<Bytes, Task>> by_key = co_await parts_->catalog.Tasks(deadline);
@@ -170,9 +187,10 @@ void Tables::DrawIds(Schema* schema) {
 }
 
 Async<Status> Tables::CreateType() {
-  if (shard_->topology().types.contains(kTablesType))
+  if (shard_->HasType(kTablesType))
     co_return Fail(Errc::kUnsupported,
-                   "this cluster cannot have tables, because its bucket type tables is not consistent");
+                   "this cluster cannot have tables, because its bucket type tables is not consistent; if that type "
+                   "has no keys, run dynamoctl type delete tables");
   const uint32_t n_val = shard_->topology().MemberIds().size() < 3 ? 1 : 3;
   TopologyChange change;
   change.operation_id = fmt::format("create-tables-{}", n_val);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "node/core/topology/topology_change.h"
@@ -49,6 +50,9 @@ class Tables final : public TableHandler {
   Async<> Expire(KeyPtr key);
   // Puts an object of a backup into the table. Errors as RestoredKeys::Restore.
   Async<Result<RestoreOutcome>> Restore(uint64_t table_id, Bytes object);
+
+  // For backups: the ids of the active tables, and whether a restore has created them. The type of tables exists.
+  Async<Result<std::map<uint64_t, bool>>> ActiveTables();
 
  private:
   struct Parts;

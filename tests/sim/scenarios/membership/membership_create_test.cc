@@ -103,6 +103,22 @@ TEST(Create, RefusesOtherMembersOrClusterIdIfClusterExists) {
   EXPECT_EQ(cluster.TopologyAt(2), nullptr);
 }
 
+TEST(Create, RequestThatDiffersInAnyPartIsNoRepetition) {
+  Creation cluster(3);
+  Must(cluster.CreateAt(0, cluster.Of({0, 1}, "op")));
+  std::vector<CreateCluster> others(5, cluster.Of({0, 1}, "another"));
+  others[0].partitions *= 2;
+  others[1].n_val = 1;
+  others[2].ring_seed = 12345;
+  others[3].members[1].zone = "elsewhere";
+  others[4].members[0].capacity = 77;
+  for (const CreateCluster& other : others) {
+    const Created refused = cluster.CreateAt(0, other);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message, HasSubstr("which"));
+  }
+}
+
 TEST(Create, ListsUnreachableNodesAndChangesNothing) {
   Creation cluster(4);
   cluster.node(1).Crash();

@@ -21,10 +21,11 @@ class SharedSites : public SiteGroup {
     bool shares = true;
     uint32_t n_val = 3;
     Headroom headroom_of_b = {};
+    uint64_t seed = 1;
   };
   static constexpr Duration kForGood = 100h;
 
-  SharedSites(std::string_view bug, Setup setup) : SiteGroup(1) {
+  SharedSites(std::string_view bug, Setup setup) : SiteGroup(setup.seed) {
     SimClusterConfig config;
     config.nodes = setup.nodes;
     config.partitions = 8;
@@ -115,10 +116,23 @@ class SharedSites : public SiteGroup {
     return last_batch_;
   }
   // From a to any node of b.
-  void Repeat(const peer::Request& request) {
-    SimSiteTransport(&network, &sites.at("a").client_clock(), kNobody, "a")
-        .CallAddress("b:8100", std::make_shared<const Bytes>(Compressed(request.SerializeAsString())),
+  void Repeat(const peer::Request& request) { Send("a", "b", request); }
+  // With the certificate and the cluster of `from`.
+  void Send(const std::string& from, const std::string& to, peer::Request request) {
+    request.set_from_cluster(ToBytes(sites.at(from).NewestTopology()->cluster.value));
+    request.set_to_cluster(sites.at(to).NewestTopology()->cluster.value.low);
+    SimSiteTransport(&network, &sites.at(from).client_clock(), kNobody, from)
+        .CallAddress(to + ":8100", std::make_shared<const Bytes>(Compressed(request.SerializeAsString())),
                      world.now() + 10s, [](const Result<Bytes>&) {});
+  }
+  BackupProgress RunJob(const std::string& site, const std::string& id, BackupJob job) {
+    BackupHandler& backups = sites.at(site).node(0).service().backups();
+    job.url = "s3://backups/a";
+    Must(backups.StartJob(id, job));
+    EXPECT_EQ(
+        Await([&] { return backups.Job(id).value().state == BackupProgress::State::kRunning ? "it runs" : ""; }, 1h),
+        "");
+    return backups.Job(id).value();
   }
 
  private:

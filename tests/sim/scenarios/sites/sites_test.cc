@@ -261,6 +261,57 @@ TEST(Sites, SiteThatWentBackWhileTheOtherWasOffIsFilledAgain) {
   EXPECT_EQ(group.Has("b"), true);
 }
 
+TEST(Sites, WriteThatASiteHasLostBeforeItReachedTheThirdComesFromTheSecond) {
+  SitesHoldOnlyWithout("loss-opens-no-gap-to-third-site", {.sites = 3}, [](SharedSites& group) {
+    group.world.RunFor(20s);
+    for (size_t node = 0; node < 3; ++node) group["a"].node(node).Stop();
+    for (size_t node = 0; node < 3; ++node) {
+      group["a"].node(node).disk().TakeSnapshot();
+      group["a"].node(node).Start();
+    }
+    group.world.RunFor(30s);
+    group.network.cuts = {{"a", "c"}};
+    group.Put("a");
+    group.world.RunFor(5s);
+    // Site a compares with c before it has the write again.
+    group.network.cuts = {{"b", "a"}};
+    group.RestartWith("a", &SimDisk::RestoreSnapshot);
+    group.world.RunFor(1min);
+    group.network.cuts.clear();
+    group.world.RunFor(20s);
+    group.CatchUp();
+    return group.Has("c") == true;
+  });
+}
+
+TEST(Sites, TypeThatWasRestoredFromAnotherSiteIsNotSharedWithIt) {
+  SitesHoldOnlyWithout("restored-type-pairs", {.shares = false}, [](SharedSites& group) {
+    const ObjectKey counter = SharedSites::Key(0, "counters");
+    group.Update("a", counter, {CrdtType::kCounter, 100, {}, {}});
+    BackupJob job;
+    EXPECT_EQ(group.RunJob("a", "backup", job).error, "");
+    group["b"].backups().files("s3://backups/a") = group["a"].backups().files("s3://backups/a");
+    job.kind = BackupJob::Kind::kRestore;
+    EXPECT_EQ(group.RunJob("b", "restore", job).objects, 1u);
+    group.Share("counters", {"a", "b"});
+    static_cast<void>(group.AwaitDecisions());
+    group.world.RunFor(1min);
+    return Must(group.On(group["a"].Fetch(0, {counter, {}}, 10s))).value.value_or(CrdtValue()).counter == 100;
+  });
+}
+
+TEST(Sites, NameOfADeletedTypeTakesNothingFromTheSiteThatSharedIt) {
+  SharedSites group(kNoBug, {});
+  EXPECT_THAT(group.Change("b", DeleteBucketType{"sets"}).error().message, HasSubstr("site remove a --type sets"));
+  Must(group.Change("b", ChangeSites{.kind = kRemove, .site = "a", .type = "sets"}));
+  group.Update("a", SharedSites::Key(0, "sets"), {CrdtType::kSet, 0, {"old"}, {}});
+  Must(group.Change("b", DeleteBucketType{"sets"}));
+  Must(group.Change("b", CreateBucketType{"sets", {.datatype = CrdtType::kSet}}));
+  EXPECT_FALSE(group.Change("b", ChangeSites{.kind = kShare, .type = "sets", .sites = {"a", "b"}}));
+  group.world.RunFor(1min);
+  EXPECT_EQ(group.Objects("b"), 0u);
+}
+
 TEST(Sites, SiteWithOneCopyIsComparedAfterEachStart) {
   SharedSites group(kNoBug, {.n_val = 1});
   group.Put("a");
@@ -461,17 +512,10 @@ TEST(Sites, FurtherTypeIsComparedAloneAndCountsAsUnseededUntilItHasArrived) {
 TEST(Sites, RestoreReachesAllSitesAndNeedsThem) {
   SharedSites group(kNoBug, {});
   const auto run = [&group](const std::string& id, BackupJob::Kind kind) {
-    BackupHandler& backups = group["a"].node(0).service().backups();
     BackupJob job;
     job.kind = kind;
-    job.url = "s3://backups/a";
     job.replace = kind == BackupJob::Kind::kRestore;
-    Must(backups.StartJob(id, job));
-    EXPECT_EQ(
-        group.Await([&] { return backups.Job(id).value().state == BackupProgress::State::kRunning ? "it runs" : ""; },
-                    1h),
-        "");
-    return backups.Job(id).value().state != BackupProgress::State::kFailed;
+    return group.RunJob("a", id, job).state != BackupProgress::State::kFailed;
   };
   const ObjectKey counter = SharedSites::Key(0, "counters");
   group.Update("a", counter, {CrdtType::kCounter, 5, {}, {}});

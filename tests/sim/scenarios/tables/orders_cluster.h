@@ -13,8 +13,8 @@ namespace dynamo::sim {
 // Has the table Orders with its global index. Calls go through the node `at`.
 class OrdersCluster : public TestCluster {
  public:
-  explicit OrdersCluster(std::string_view bug = kNoBug, size_t members = 3, uint32_t n_val = 3)
-      : TestCluster(ConfigWith(bug, members)) {
+  explicit OrdersCluster(std::string_view bug = kNoBug, size_t members = 3, uint32_t n_val = 3, size_t spares = 0)
+      : TestCluster(ConfigWith(bug, members, spares)) {
     Must(CreateType(this, {kTablesType, {ConflictPolicy::kConsistent, n_val}}));
     table::Definition definition = table::Orders();
     definition.schema.indexes.push_back(table::ByTag());
@@ -82,8 +82,8 @@ class OrdersCluster : public TestCluster {
   table::TablePtr orders;
 
  private:
-  static SimClusterConfig ConfigWith(std::string_view bug, size_t members) {
-    SimClusterConfig config = ConsistentCluster::Config(members);
+  static SimClusterConfig ConfigWith(std::string_view bug, size_t members, size_t spares) {
+    SimClusterConfig config = ConsistentCluster::Config(members, spares);
     config.planted = bug;
     config.service.fetches_before_catch_up = UINT32_MAX;
     config.service.stream_retention = std::chrono::minutes(2);

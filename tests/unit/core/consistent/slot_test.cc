@@ -38,7 +38,7 @@ TEST(GroupSlot, IsDecodedOnlyWhenWhole) {
 }
 
 TEST(GroupTerm, TrustsCopiesOfItsOpeningStepAndFetchedOnes) {
-  Term term(SlotAt(2, 7), /*after_loss=*/false);
+  Term term(SlotAt(2, 7), /*loss_epoch=*/0);
   EXPECT_TRUE(term.Trusts({1, 1}, 21));
   EXPECT_FALSE(term.Trusts({1, 1}, 20));
   term.OnFetched({1, 1});
@@ -48,9 +48,19 @@ TEST(GroupTerm, TrustsCopiesOfItsOpeningStepAndFetchedOnes) {
 }
 
 TEST(GroupTerm, SkipsTheVersionsThatALossMayHaveLeftBehind) {
-  const Term term(SlotAt(2, 7), /*after_loss=*/true);
+  const Term term(SlotAt(2, 7), /*loss_epoch=*/1);
   EXPECT_EQ(term.last_version(), 30 + Term::kVersionsLostMax);
   EXPECT_FALSE(term.Trusts({1, 1}, 1000));
+}
+
+TEST(GroupTerm, WithoutAnySlotExceedsAllTermsOfEarlierLosses) {
+  Slot last;
+  for (int terms = 0; terms < 100; ++terms) {
+    const Version next = Term(last, /*loss_epoch=*/5).last_version() + 1000;
+    EXPECT_GT(next, last.head.last + 1000);
+    last.head.last = next;
+  }
+  EXPECT_GT(Term(Slot(), /*loss_epoch=*/6).last_version(), last.head.last);
 }
 
 }  // namespace

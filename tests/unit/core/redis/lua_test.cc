@@ -50,8 +50,12 @@ class RedisLua : public testing::Test {
     const auto command = [&](std::vector<Bytes> words, int, bool read_only) {
       return Command(std::move(words), read_only);
     };
-    return LuaShown(RunScript({text, keys, arguments, 2, command, &work_}).view());
+    ScriptCall call{text, keys, arguments, 2, command, &work_};
+    call.compiled = &compiled_;
+    return LuaShown(RunScript(call).view());
   }
+
+  CompiledScripts compiled_{1u << 20};
 
   void ExpectResults(Examples examples) {
     for (const auto& [text, result] : examples) EXPECT_EQ(Eval(text), result) << text;
@@ -282,6 +286,38 @@ TEST_F(RedisLua, HasTheLibrariesOfRedis) {
   EXPECT_EQ(Sha1Hex("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq"),
             "84983e441c3bd26ebaae4aa1f95129e5e54670f1");
   EXPECT_EQ(Sha1Hex(std::string(1'000'000, 'a')), "34aa973cd4c4daa4f61eeb2bdbad27316534016f");
+}
+
+TEST_F(RedisLua, AKeptScriptHasTheSameResultsErrorsFlagsAndWork) {
+  for (const char* text : {"local n = 1 return function() n = n + #ARGV[1] return n end and {KEYS[1], 1.5 or n}",
+                           "\nreturn nothing.field", "#!lua flags=no-writes\nreturn redis.call('read-only')"}) {
+    const size_t bytes = compiled_.bytes();
+    const uint64_t start = work_;
+    const std::string first = Eval(text);
+    const uint64_t first_work = work_ - start;
+    EXPECT_GT(compiled_.bytes(), bytes);
+    EXPECT_EQ(Eval(text), first);
+    EXPECT_EQ(work_ - start, 2 * first_work) << text;
+  }
+}
+
+TEST_F(RedisLua, AKeptScriptIsNotCompiledAgain) {
+  EXPECT_EQ(Eval("return 1"), Eval("return 0 + 1"));
+  compiled_.Add("this is no Lua", *compiled_.Find("return 1"));
+  EXPECT_EQ(Eval("this is no Lua"), Eval("return 1"));
+}
+
+TEST(CompiledScripts, DropThoseThatHaveNotRunForLongest) {
+  CompiledScripts scripts(8000);
+  for (int i = 0; i < 100; ++i) {
+    scripts.Add(std::to_string(i), {Bytes(1000, 'c')});
+    EXPECT_NE(scripts.Find("0"), nullptr);
+    EXPECT_LE(scripts.bytes(), 8000u);
+  }
+  EXPECT_EQ(scripts.Find("1"), nullptr);
+  EXPECT_NE(scripts.Find("99"), nullptr);
+  scripts.Add("large", {Bytes(3000, 'c')});
+  EXPECT_EQ(scripts.Find("large"), nullptr);
 }
 
 }  // namespace

@@ -63,6 +63,35 @@ TEST_F(RedisMerge, ADeletedNumberKeepsOnlyLaterIncrements) {
   EXPECT_EQ(Merged({"get", "k"}), "$1\r\n6\r\n");
 }
 
+TEST_F(RedisMerge, ADeletedNumberStaysSoForAWriterThatWasIdleForManyStartsOfTheOther) {
+  Later(b_, {{"incrby", "k", "1000"}});
+  a_.MeetWith(&b_);
+  for (a_.actor.value = 10; a_.actor.value < 50; ++a_.actor.value) Later(a_, {{"incr", "k"}});
+  a_.MeetWith(&b_);
+  Later(a_, {{"del", "k"}});
+  Later(b_, {{"incr", "k"}});
+  EXPECT_EQ(Merged({"get", "k"}), "$1\r\n1\r\n");
+}
+
+TEST_F(RedisMerge, ADueExpiryTakesWhatTheOtherHasAddedToTheSameLifeWheneverTheyMeet) {
+  for (const Command& add : {Command{"incr", "k"}, Command{"sadd", "k", "later"}}) {
+    for (const bool is_freed : {false, true}) {
+      a_.object = b_.object = {};
+      Both({add.size() == 2 ? add : Command{"sadd", "k", "first"}});
+      Later(a_, {{"pexpire", "k", "3000"}});
+      b_.now = a_.now += 4 * kOneSecond;
+      if (is_freed) a_.Do({});
+      Later(b_, {add});
+      KeyCopy unaware = b_;
+      EXPECT_EQ(Merged({"exists", "k"}), ":0\r\n") << add[0] << is_freed;
+      // The first has written the merged key, while the second goes on.
+      Later(unaware, {add.size() == 2 ? add : Command{"sadd", "k", "last"}});
+      a_.MeetWith(&unaware);
+      EXPECT_EQ(a_.Do({{"exists", "k"}}), ":0\r\n") << add[0] << is_freed;
+    }
+  }
+}
+
 TEST_F(RedisMerge, ANumberThatAnotherApiHasChangedCountsOnFromThere) {
   Both({{"incrby", "k", "100"}});
   a_.object.siblings.front().content.value = "7";

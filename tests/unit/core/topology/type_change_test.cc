@@ -130,5 +130,24 @@ RC_GTEST_PROP(ChangeOfN, CancellingRestoresTheOriginalTopology, (uint64_t seed))
   RC_ASSERT(change.topology.change_since == 0);
 }
 
+TEST(TypeDeletion, SurvivesTheEncodingAndLetsTheSameOperationCreateTheTypeAgain) {
+  const TopologyChange create{"create-carts", {}, CreateBucketType{"carts", {}}};
+  const Topology created = ApplyChange(ClusterOf(3), create).value().next.value();
+  EXPECT_FALSE(created.NeedsFormat9());
+  const Topology deleted = After(created, DeleteBucketType{"carts"});
+  EXPECT_EQ(deleted.FindType("carts"), nullptr);
+  EXPECT_EQ(DecodeTopology(EncodeTopology(deleted)), deleted);
+  EXPECT_EQ(After(deleted, DeleteBucketType{"carts", /*takes_back=*/true}).types, created.types);
+
+  EXPECT_FALSE(ApplyChange(deleted, create)) << "the members were not asked";
+  TopologyChange again = create;
+  std::get<CreateBucketType>(again.what).after_deletion = deleted.version.epoch;
+  const Topology second = ApplyChange(deleted, again).value().next.value();
+  EXPECT_EQ(second.types.at("carts").life_since, second.version.epoch);
+  EXPECT_EQ(DecodeTopology(EncodeTopology(second)), second);
+  EXPECT_FALSE(ApplyChange(second, again).value().next);
+  EXPECT_FALSE(ApplyChange(second, {"built-in", {}, DeleteBucketType{"default"}}));
+}
+
 }  // namespace
 }  // namespace dynamo

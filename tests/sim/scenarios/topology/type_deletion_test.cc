@@ -1,0 +1,131 @@
+// The deletion of bucket types, and the second life of their names.
+#include <gmock/gmock.h>
+
+#include "tests/sim/scenarios/backup/backup_jobs.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+const ObjectKey kCart{"carts", "bucket", "key"};
+const BucketType kOfSets{.datatype = CrdtType::kSet}, kConsistent{ConflictPolicy::kConsistent};
+
+class CartsCluster : public TestCluster {
+ public:
+  explicit CartsCluster(const BucketType& type = {}, uint64_t seed = 1) : TestCluster(Config(), seed) {
+    Must(Change(0, CreateBucketType{"carts", type}));
+  }
+  // The refusal; empty: it is done.
+  std::string DeleteType(size_t at = 1) { return RefusalOf(Change(at, DeleteBucketType{"carts"})); }
+  std::string CreateAgain(const BucketType& type) { return RefusalOf(Change(1, CreateBucketType{"carts", type})); }
+
+ private:
+  static SimClusterConfig Config() {
+    SimClusterConfig config;
+    config.nodes = 5;
+    config.shards = 2;
+    config.service.reap_interval = 10s;
+    config.service.reap_age_min = 2min;
+    return config;
+  }
+  static std::string RefusalOf(const Result<uint64_t>& epoch) { return epoch ? "" : epoch.error().message; }
+};
+
+TEST(TypeDeletion, AnUnusedTypeReturnsAsAnyOtherKindWithoutItsProperties) {
+  for (const BucketType& first : {BucketType(), kOfSets, kConsistent}) {
+    for (const BucketType& second : {BucketType{ConflictPolicy::kLastWriterWins, 1}, kConsistent}) {
+      CartsCluster cluster(first);
+      static_cast<void>(cluster.Get(0, kCart));
+      BucketPropertiesChange change;
+      change.r = QuorumValue::All();
+      Must(cluster.Await(cluster.SetProperties(0, {"carts", "bucket", change}, 10s)));
+      ASSERT_EQ(cluster.DeleteType(), "");
+      for (size_t at = 0; at < cluster.size(); ++at)
+        EXPECT_THAT(cluster.Put(at, kCart, "x").error().message, HasSubstr("carts"));
+      ASSERT_EQ(cluster.CreateAgain(second), "");
+      for (size_t at = 0; at < cluster.size(); ++at) Must(cluster.Replace(at, kCart, "new"));
+      EXPECT_THAT(cluster.Read(4, kCart), ElementsAre("new"));
+      EXPECT_EQ(Must(cluster.Await(cluster.node(0).service().requests(0).GetProperties("carts", "bucket"))).r,
+                QuorumValue::Quorum());
+    }
+  }
+}
+
+TEST(TypeDeletion, NeedsAllMembersAndNoKeyNorHint) {
+  CartsCluster cluster;
+  const std::vector<size_t> walk = cluster.WalkOf(kCart);
+  cluster.Crash({walk[0]});
+  EXPECT_THAT(cluster.DeleteType(walk[1]), HasSubstr("is down"));
+  Must(cluster.Put(walk[1], kCart, "old"));
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.AwaitDelivered());
+  EXPECT_THAT(cluster.DeleteType(), HasSubstr("has the key carts/bucket/key"));
+  EXPECT_THAT(cluster.Read(0, kCart), ElementsAre("old"));
+}
+
+TEST(TypeDeletion, AnotherKindWaitsForTheTombstones) {
+  CartsCluster cluster;
+  Must(cluster.Put(0, kCart, "old"));
+  Must(cluster.Delete(0, kCart));
+  cluster.RunFor(1s);
+  ASSERT_EQ(cluster.DeleteType(), "");
+  EXPECT_THAT(cluster.CreateAgain(kOfSets), HasSubstr("tombstones"));
+  cluster.RunFor(3min);
+  ASSERT_EQ(cluster.CreateAgain(kOfSets), "");
+  Must(cluster.Update(0, kCart, {CrdtType::kSet, 0, {"milk"}, {}}));
+}
+
+TEST(TypeDeletion, AConsistentTypeThatWasWrittenReturnsAsItself) {
+  CartsCluster cluster(kConsistent);
+  Must(cluster.Put(0, kCart, "old"));
+  Must(cluster.Delete(0, kCart));
+  cluster.RunFor(1s);
+  ASSERT_EQ(cluster.DeleteType(), "");
+  EXPECT_THAT(cluster.CreateAgain({}), HasSubstr("only as a consistent type"));
+  ASSERT_EQ(cluster.CreateAgain(kConsistent), "");
+  EXPECT_THAT(cluster.Read(2, kCart), IsEmpty());
+  Must(cluster.Put(2, kCart, "new"));
+}
+
+// Either the write is acknowledged and the type stays, or the new type is empty.
+TEST(TypeDeletion, LosesNoWriteThatRacesWithIt) {
+  std::set<bool> outcomes;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CartsCluster cluster(seed % 2 == 0 ? kConsistent : BucketType(), seed);
+    const auto deleted = cluster.BeginChange(1, {cluster.NewOperation(), {}, DeleteBucketType{"carts"}});
+    cluster.RunFor(Duration(seed * seed * 40));
+    const bool acknowledged = cluster.Put(seed % 5, kCart, "raced").has_value();
+    ASSERT_TRUE(cluster.RunUntil([&] { return deleted->has_value(); }));
+    outcomes.insert(acknowledged);
+    if (deleted->value()) {
+      EXPECT_FALSE(acknowledged) << "seed " << seed;
+    } else if (acknowledged) {
+      EXPECT_THAT(cluster.Read(3, kCart), ElementsAre("raced")) << "seed " << seed;
+    }
+  }
+  EXPECT_EQ(outcomes.size(), 2u);
+}
+
+TEST(TypeDeletion, AnOlderBackupBringsItsKeysOnlyIfItNamesTheType) {
+  CartsCluster cluster;
+  Must(cluster.Put(0, kCart, "old"));
+  Must(cluster.Put(0, kKey, "other"));
+  ASSERT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).error, "");
+  for (const ObjectKey& key : {kCart, kKey}) Must(cluster.Delete(0, key));
+  cluster.RunFor(1s);
+  ASSERT_EQ(cluster.DeleteType(), "");
+  ASSERT_EQ(cluster.CreateAgain({}), "");
+  BackupJob restore = JobOf(BackupJob::Kind::kRestore);
+  EXPECT_THAT(RunJob(cluster, 0, restore).gaps, ElementsAre(HasSubstr("carts was deleted after the backup")));
+  EXPECT_THAT(cluster.Read(0, kCart), IsEmpty());
+  EXPECT_THAT(cluster.Read(0, kKey), ElementsAre("other"));
+  restore.type = "carts";
+  EXPECT_EQ(RunJob(cluster, 0, restore).objects, 1u);
+}
+
+}  // namespace
+}  // namespace dynamo::sim

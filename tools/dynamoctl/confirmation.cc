@@ -1,0 +1,65 @@
+#include "tools/dynamoctl/confirmation.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <istream>
+#include <ostream>
+
+#include "common/base/text.h"
+#include "tools/dynamoctl/output_text.h"
+
+namespace dynamo::ctl {
+namespace {
+
+std::string TextOfOption(const CLI::App& command, const char* option) {
+  const std::vector<std::string>& given = command.get_option(option)->results();
+  return given.empty() ? "" : LineText(given.back());
+}
+
+std::string AskToRemoveSite(const CLI::App& command) {
+  const std::string site = TextOfOption(command, "site"), type = TextOfOption(command, "--type");
+  if (type.empty()) return fmt::format("Remove site {} from ALL bucket types? A removed site can never return.", site);
+  return fmt::format("Remove site {} from bucket type {}? Once they have exchanged data, that is for good.", site,
+                     type);
+}
+
+struct Irreversible {
+  const char *group, *name;
+  std::string (*question)(const CLI::App&);
+};
+constexpr Irreversible kIrreversible[] = {
+    {"site", "remove", AskToRemoveSite},
+    {"type", "delete",
+     [](const CLI::App& command) {
+       return fmt::format("Delete bucket type {} and the properties of its buckets?", TextOfOption(command, "name"));
+     }},
+    {"backup", "delete", [](const CLI::App&) { return std::string("Deleted backups cannot be restored. Delete?"); }},
+    {"cluster", "replace",
+     [](const CLI::App&) { return std::string("A replaced member can never return with its data. Replace it?"); }},
+};
+
+}  // namespace
+
+void AddConfirmations(CLI::App& app) {
+  for (const Irreversible& each : kIrreversible)
+    app.get_subcommand(each.group)
+        ->get_subcommand(each.name)
+        ->add_flag("--yes")
+        ->description("Do not ask at a terminal");
+}
+
+Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal) {
+  for (const Irreversible& each : kIrreversible) {
+    const CLI::App& command = *app.get_subcommand(each.group)->get_subcommand(each.name);
+    if (!command.parsed() || command.count("--yes") > 0) continue;
+    terminal << each.question(command) << " [y/N] " << std::flush;
+    std::string line;
+    std::getline(in, line);
+    if (const std::string_view answer = Trimmed(line); !SameWord(answer, "y") && !SameWord(answer, "yes"))
+      return Fail(Errc::kConflict, "nothing was changed");
+  }
+  return {};
+}
+
+}  // namespace dynamo::ctl
