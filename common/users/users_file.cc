@@ -17,6 +17,26 @@ namespace {
 
 constexpr char kTypeNameLetters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
+constexpr std::string_view kTypeOfTables = "tables";
+
+bool IsOfTables(Permission permission) { return PermissionName(permission).starts_with("dynamodb."); }
+bool IsOfObjects(Permission permission) { return PermissionName(permission).starts_with("riak_kv."); }
+
+bool CanNameTable(std::string_view name) {
+  return name.size() >= 3 && name.size() <= 255 &&
+         name.find_first_not_of(std::string(kTypeNameLetters) + '.') == std::string_view::npos;
+}
+
+// As a shell, Kubernetes or a template would have replaced it.
+bool IsUnexpandedVariable(std::string_view text) {
+  const auto encloses = [text](std::string_view open, std::string_view close) {
+    return text.find(close, text.find(open)) != std::string_view::npos;
+  };
+  return encloses("${", "}") || encloses("$(", ")") || encloses("{{", "}}") ||
+         (text.size() > 1 && text.starts_with('$') &&
+          text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_", 1) == std::string_view::npos);
+}
+
 // Parses one file; its name is part of the error messages.
 class Reader {
  public:
@@ -122,9 +142,26 @@ class Reader {
         return Wrong(key, "id: may have only letters, digits, '-' and '_'");
       if (!access_key_ids_.insert(*id).second)
         return Wrong(key, fmt::format("access key \"{}\" is defined twice", *id));
+      DoubtSecret(key["secret"], *secret);
       user->access_keys.emplace(*id, *secret);
     }
     return {};
+  }
+
+  void Doubt(const YAML::Node& at, const std::string& what) {
+    doubts_.push_back(YamlErrorAt(file_, at.Mark(), what).message);
+  }
+
+  // One recorded signature lets anyone try secrets at full speed. The warning is logged, so it omits the secret.
+  void DoubtSecret(const YAML::Node& at, std::string_view secret) {
+    constexpr size_t kSecretBytesMin = 16;
+    if (IsUnexpandedVariable(secret)) {
+      Doubt(at, "secret: looks like a variable, but the node expands none and takes the text itself as the secret");
+    } else if (secret == "use-the-output-of-dynamoctl-access-key") {
+      Doubt(at, "secret: is the placeholder of the manual; draw one with dynamoctl access-key");
+    } else if (secret.size() < kSecretBytesMin) {
+      Doubt(at, "secret: is short enough to be guessed; draw one with dynamoctl access-key");
+    }
   }
 
   // A block ends with a line end, and copied text may end with a no-break space. Ordinary spaces at the ends stay,
@@ -133,12 +170,14 @@ class Reader {
     auto text = ReadText(user, "password");
     if (!text) return text;
     const std::string_view seen = Trimmed(*text);
+    if (IsUnexpandedVariable(seen)) {
+      Doubt(user["password"],
+            "password: looks like a variable, but the node expands none and takes the text itself as the password");
+    }
     const auto spaces = [](std::string_view part) { return static_cast<size_t>(std::ranges::count(part, ' ')); };
     if (text->size() - seen.size() == spaces(*text) - spaces(seen)) return text;
     if (seen.empty()) return Wrong(user["password"], "password: has only invisible characters");
-    doubts_.push_back(
-        YamlErrorAt(file_, user["password"].Mark(), "password: the invisible characters at its ends are left out")
-            .message);
+    Doubt(user["password"], "password: the invisible characters at its ends are left out");
     return std::string(seen);
   }
 
@@ -159,12 +198,11 @@ class Reader {
     return hash;
   }
 
-  // Warns about impossible names and about names that look like "all": requests of the user would be
-  // rejected for no visible reason.
+  // Warns about impossible names, names that look like "all", and permissions of another API than the type's:
+  // requests of the user would be rejected for no visible reason.
   void DoubtNames(const YAML::Node& on, const Grant& grant) {
     const auto doubt = [&](const char* field, std::string_view name, const char* instead) {
-      doubts_.push_back(
-          YamlErrorAt(file_, on[field].Mark(), fmt::format("on: {} is '{}'; {}", field, name, instead)).message);
+      Doubt(on[field], fmt::format("on: {} is '{}'; {}", field, name, instead));
     };
     const std::string& type = *grant.type;
     const bool possible = type.find_first_not_of(kTypeNameLetters) == std::string::npos;
@@ -172,11 +210,20 @@ class Reader {
       doubt("type", type, "for all types use on: any");
     } else if (type != "default" && SameWord(type, "default")) {
       doubt("type", type, "the name of Riak's default type is default");
+    } else if (type != kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfTables)) {
+      doubt("type", type, "the dynamodb permissions apply only to {type: tables} or {type: tables, bucket: TABLE}");
+    } else if (type == kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfObjects)) {
+      doubt("type", type, "the riak_kv permissions do not apply to tables; use dynamodb.read and dynamodb.write");
     }
     if (grant.bucket && (*grant.bucket == "*" || SameWord(*grant.bucket, "any"))) {
       doubt("bucket", *grant.bucket, "for all buckets omit bucket");
     } else if (grant.bucket && Trimmed(*grant.bucket) != *grant.bucket) {
       doubt("bucket", Trimmed(*grant.bucket), "invisible characters at its ends are part of the name");
+    } else if (grant.bucket && grant.bucket->find('*') != std::string::npos) {
+      doubt("bucket", *grant.bucket, "a name is no pattern, so give each bucket or table a grant of its own");
+    } else if (grant.bucket && type == kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfTables) &&
+               !CanNameTable(*grant.bucket)) {
+      doubt("bucket", *grant.bucket, "the name of a table has 3 to 255 letters, digits, dots, dashes and underscores");
     }
   }
 

@@ -196,6 +196,38 @@ TEST(Users, WarnsAboutNamesThatLookLikeAll) {
   EXPECT_THAT(doubts("{type: default, bucket: '*'}"), ElementsAre(HasSubstr("omit bucket")));
 }
 
+TEST(Users, WarnsAboutGrantsThatReachNoTable) {
+  const auto doubts = [](const char* permission, const char* on) {
+    return Parse(fmt::format("users:\n- name: a\n  password: p\n  grants:\n  - permissions: [{}]\n    on: {}",
+                             permission, on))
+        .doubts();
+  };
+  for (const char* on : {"any", "{type: tables}", "{type: tables, bucket: Orders_2.a-b}"})
+    EXPECT_THAT(doubts("dynamodb.read", on), ::testing::IsEmpty()) << on;
+  for (const char* on : {"{type: table}", "{type: orders}", "{type: Tables}", "{type: default, bucket: orders}"})
+    EXPECT_THAT(doubts("dynamodb.write", on), ElementsAre(HasSubstr("apply only to {type: tables}"))) << on;
+  EXPECT_THAT(doubts("dynamodb.read", "{type: tables, bucket: 'ord*'}"), ElementsAre(HasSubstr("no pattern")));
+  EXPECT_THAT(doubts("riak_kv.get", "{type: default, bucket: 'ord*'}"), ElementsAre(HasSubstr("no pattern")));
+  EXPECT_THAT(doubts("dynamodb.read", "{type: tables, bucket: table/orders}"),
+              ElementsAre(HasSubstr("name of a table")));
+  EXPECT_THAT(doubts("riak_kv.get", "{type: tables}"), ElementsAre(HasSubstr("use dynamodb.read")));
+  EXPECT_THAT(doubts("riak_core.get_bucket_type", "{type: tables}"), ::testing::IsEmpty());
+}
+
+TEST(Users, WarnsAboutSecretsThatOthersKnowWithoutShowingThem) {
+  const auto doubts = [](const std::string& secret) {
+    return Parse(fmt::format("users:\n- {{name: a, access_keys: [{{id: A, secret: '{}'}}]}}\n", secret)).doubts();
+  };
+  for (const char* secret :
+       {"use-the-output-of-dynamoctl-access-key", "${THE_SECRET_OF_THE_SHOP}", "$THE_SECRET_OF_THE_SHOP",
+        "$(THE_SECRET_OF_THE_SHOP)", "{{ .Values.shop.secret }}", "test"}) {
+    EXPECT_THAT(doubts(secret),
+                ElementsAre(::testing::AllOf(StartsWith("users.yaml:2: secret:"), ::testing::Not(HasSubstr(secret)))));
+  }
+  EXPECT_THAT(doubts(DrawAccessKey().secret), ::testing::IsEmpty());
+  EXPECT_THAT(Parse("users:\n- {name: a, password: '${WORD}'}\n").doubts(), ElementsAre(HasSubstr("a variable")));
+}
+
 TEST(Users, ADenialHasTheMessageOfRiak) {
   EXPECT_EQ(DenialText("x", Permission::kPut, {"default", "b"}),
             "Permission denied: User 'x' does not have 'riak_kv.put' on default/b");
