@@ -10,6 +10,7 @@
 #include <iostream>
 #include <istream>
 #include <ostream>
+#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -18,6 +19,7 @@
 #include "common/cli/generate_option.h"
 #include "tools/dynamoctl/confirmation.h"
 #include "tools/dynamoctl/output_file.h"
+#include "tools/dynamoctl/output_text.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -81,8 +83,7 @@ std::string WhyNoCommand(const CLI::App& command, const std::vector<std::string>
     names.push_back(known->get_name());
   }
   const std::string why = unknown.empty() ? "a command is missing" : fmt::format("'{}' is not a command", unknown[0]);
-  return fmt::format("dynamoctl: {}; {} has the commands {}; see --help\n", why, command.get_name(),
-                     fmt::join(names, ", "));
+  return fmt::format("{}; {} has the commands {}; see --help", why, command.get_name(), fmt::join(names, ", "));
 }
 
 }  // namespace
@@ -135,10 +136,13 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   } catch (const CLI::ParseError& error) {
     const CLI::App& command = LastCommand(app);
     if (error.get_name() == "RequiredError" && command.get_require_subcommand_min() > 0) {
-      err << WhyNoCommand(command, app.remaining(/*recurse=*/true));
+      PrintMessage(err, WhyNoCommand(command, app.remaining(/*recurse=*/true)));
       return 2;
     }
-    return app.exit(error, out, err) == 0 ? 0 : 2;
+    std::stringstream refusal;
+    const int code = app.exit(error, out, refusal);
+    for (std::string line; std::getline(refusal, line);) err << MessageText(line) << '\n';
+    return code == 0 ? 0 : 2;
   }
   settings.http.with.ca_file = settings.admin.with.ca_file;
   const bool asks = settings.terminal != nullptr && &in == &std::cin && ::isatty(STDIN_FILENO) != 0 && !settings.json();
@@ -146,7 +150,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   if (done) done = chosen();
   if (done) done = Flush(out, "standard output");
   if (done) return exit_code;
-  err << "dynamoctl: " << done.error().message << '\n';
+  PrintMessage(err, done.error().message);
   return done.error().code == Errc::kInvalidArgument ? 2 : 1;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <ostream>
+#include <utility>
 
 #include "common/base/text.h"
 #include "tools/dynamoctl/redis_keys.h"
@@ -23,11 +24,46 @@ std::string Escaped(char c) {
   }
 }
 
-void AppendText(std::string_view text, std::string* out) {
-  for (const char c : text) {
-    const bool control = static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
-    *out += control || c == '\\' ? Escaped(c) : std::string(1, c);
+// The bytes of the character at the start of valid UTF-8 if a terminal would obey it, or else 0.
+size_t ControlBytesAt(std::string_view text) {
+  // C0, DEL and C1; the marks of direction; separators, embeddings and overrides; isolates.
+  constexpr std::pair<std::string_view, std::string_view> kControls[] = {
+      {{"\0", 1}, "\x1f"},
+      {"\x7f", "\x7f"},
+      {"\xc2\x80", "\xc2\x9f"},
+      {"\xd8\x9c", "\xd8\x9c"},
+      {"\xe2\x80\x8e", "\xe2\x80\x8f"},
+      {"\xe2\x80\xa8", "\xe2\x80\xae"},   // NOLINT(misc-misleading-bidirectional)
+      {"\xe2\x81\xa6", "\xe2\x81\xa9"}};  // NOLINT(misc-misleading-bidirectional)
+  if (text.front() >= ' ' && text.front() <= '~') return 0;
+  for (const auto& [first, last] : kControls) {
+    if (const std::string_view head = text.substr(0, first.size()); first <= head && head <= last) return head.size();
   }
+  return 0;
+}
+
+enum class TextKind : uint8_t { kName, kMessage };
+
+void AppendText(std::string_view text, TextKind kind, std::string* out) {
+  while (!text.empty()) {
+    size_t escaped = ControlBytesAt(text);
+    if (kind == TextKind::kName && text.starts_with('\\')) escaped = 1;
+    if (kind == TextKind::kMessage && text.starts_with("\n  ")) escaped = 0;
+    if (escaped == 0) *out += text.front();
+    for (const char c : text.substr(0, escaped)) *out += Escaped(c);
+    text.remove_prefix(std::max<size_t>(escaped, 1));
+  }
+}
+
+std::string EscapedText(std::string_view text, TextKind kind) {
+  std::string out;
+  while (!text.empty()) {
+    const size_t valid = std::min(FindInvalidUtf8(text), text.size());
+    AppendText(text.substr(0, valid), kind, &out);
+    if (valid < text.size()) out += Escaped(text[valid]);
+    text.remove_prefix(std::min(valid + 1, text.size()));
+  }
+  return out;
 }
 
 // Characters, not bytes.
@@ -37,21 +73,16 @@ size_t WidthOf(std::string_view text) {
 
 }  // namespace
 
-std::string LineText(std::string_view name) {
-  std::string out;
-  while (!name.empty()) {
-    const size_t valid = std::min(FindInvalidUtf8(name), name.size());
-    AppendText(name.substr(0, valid), &out);
-    if (valid < name.size()) out += Escaped(name[valid]);
-    name.remove_prefix(std::min(valid + 1, name.size()));
-  }
-  return out;
-}
+std::string LineText(std::string_view name) { return EscapedText(name, TextKind::kName); }
 
 std::string LineText(const ObjectName& name) {
   const ObjectName given = GivenName(name);
   return fmt::format("{}/{}/{}", LineText(given.type), LineText(given.bucket), LineText(given.key));
 }
+
+std::string MessageText(std::string_view message) { return EscapedText(message, TextKind::kMessage); }
+
+void PrintMessage(std::ostream& err, std::string_view message) { err << "dynamoctl: " << MessageText(message) << '\n'; }
 
 std::string BytesText(uint64_t bytes) {
   constexpr std::array<const char*, 5> kUnits{"KiB", "MiB", "GiB", "TiB", "PiB"};

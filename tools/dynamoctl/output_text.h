@@ -13,10 +13,15 @@
 namespace dynamo::ctl {
 
 // Writes a backslash as \\, and control characters and bytes that are not UTF-8 as \n, \r, \t or \xHH, which
-// `printf %b` reverses.
+// `printf %b` reverses. Control characters include C1 and those that change the direction of the text.
 std::string LineText(std::string_view name);
 // TYPE/BUCKET/KEY of a stored name, as people give it.
 std::string LineText(const ObjectName& name);
+// As LineText, for an error or a warning with texts of users or servers. Backslashes stay, so nothing is escaped twice.
+// A line break stays only before two spaces, so no text can pose as a message of its own.
+std::string MessageText(std::string_view message);
+// Prints that text on a line, after the program's name.
+void PrintMessage(std::ostream& err, std::string_view message);
 
 // "17 B", "1.5 KiB", "2.0 GiB".
 std::string BytesText(uint64_t bytes);

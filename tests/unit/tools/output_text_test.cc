@@ -2,10 +2,32 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/tools/scripted_node.h"
+
 namespace dynamo::ctl {
 namespace {
 
 constexpr int64_t kMiB = 1 << 20;
+
+TEST(LineText, EscapesC1AndDirectionControls) {
+  EXPECT_EQ(LineText("a\xc2\x9b[2J"), R"(a\xc2\x9b[2J)");
+  // NOLINTNEXTLINE(misc-misleading-bidirectional)
+  EXPECT_EQ(LineText("\xe2\x80\xae \xe2\x81\xa6 \xd8\x9c"), R"(\xe2\x80\xae \xe2\x81\xa6 \xd8\x9c)");
+  EXPECT_EQ(LineText("é€ °…‰ שלום 😀"), "é€ °…‰ שלום 😀");
+}
+
+TEST(MessageText, EscapesOnceAndKeepsOnlyIndentedLines) {
+  const std::string name = "a\x1b[2J\\\xff\ndynamoctl: done";
+  EXPECT_EQ(MessageText(name), R"(a\x1b[2J\\xff\ndynamoctl: done)");
+  EXPECT_EQ(MessageText(LineText(name)), LineText(name));
+  EXPECT_EQ(MessageText("run:\n  this"), "run:\n  this");
+}
+
+TEST(MessageText, IsAppliedToTheErrorsOfCommandsAndOfTheCommandLine) {
+  for (const Outcome& outcome :
+       {Ctl({"import", "/absent/\x1b[2J", "--table", "orders"}), Ctl({"\x1b[2J"}), Ctl({"access-key", "\x1b[2J"})})
+    EXPECT_NE(outcome.err.find(R"(\x1b[2J)"), std::string::npos) << LineText(outcome.err);
+}
 
 TEST(BytesText, HasOneDecimalAndRoundsUpToTheNextUnit) {
   EXPECT_EQ(BytesText(0), "0 B");

@@ -7,6 +7,7 @@
 
 #include "common/base/hash.h"
 #include "node/core/table/item/number.h"
+#include "tools/dynamoctl/output_text.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -147,7 +148,7 @@ Status ItemWriter::Finish() {
 
 void ItemWriter::AddFailure(std::string_view message, uint64_t items) {
   progress_.Clear();
-  *settings_->err << "dynamoctl: " << message << '\n';
+  PrintMessage(*settings_->err, message);
   counts_->failed += items;
 }
 
@@ -169,7 +170,7 @@ void ItemWriter::Take(const BatchOutcome& outcome) {
     counts_->*count += outcome.counts.*count;
   for (const std::string& key : outcome.kept_keys) {
     progress_.Clear();
-    *settings_->err << "dynamoctl: item " << key << " has another value in the table, and keeps it\n";
+    PrintMessage(*settings_->err, fmt::format("item {} has another value in the table, and keeps it", key));
     ++counts_->kept;
   }
   for (const std::string& failure : outcome.failures) {

@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "node/core/table/definition.h"
+#include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/tables/export_folder.h"
 
 namespace dynamo::ctl {
@@ -186,7 +187,7 @@ Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, c
 Status CompleteTable(TableClient client, const json::value& source, const json::value& target, std::ostream& notes) {
   const json::value &like = MemberOf(source, "Table"), &table = MemberOf(target, "Table");
   const auto note = [&](const std::string& text) {
-    notes << fmt::format("dynamoctl: table {} {}\n", client.table(), text);
+    PrintMessage(notes, fmt::format("table {} {}", client.table(), text));
   };
   if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
       MemberOf(table, "StreamSpecification").is_null())
@@ -291,8 +292,8 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   const json::value& like = MemberOf(manifest.definition, "Table");
   if (transfer.table.empty()) transfer.table = address ? address->table : manifest.table;
   if (!manifest.table.empty() && manifest.table != transfer.table)
-    *settings.err << fmt::format("dynamoctl: importing an export of table {} into table {}\n", manifest.table,
-                                 transfer.table);
+    PrintMessage(*settings.err,
+                 fmt::format("importing an export of table {} into table {}", manifest.table, transfer.table));
   if (transfer.table.empty())
     return Fail(Errc::kInvalidArgument, "--table must name the table for the items of the export");
   const Result<TableAddress> target = AddressInStore(settings, transfer.port, transfer.table);

@@ -152,7 +152,7 @@ class Exporter {
       state_ = Fail(*read.error);
     } else if (read.error) {
       progress_.Clear();
-      *settings_.err << fmt::format("dynamoctl: {}: {}\n", LineText(read.name), read.error->message);
+      PrintMessage(*settings_.err, fmt::format("{}: {}", LineText(read.name), read.error->message));
       ++end_.failed;
     } else if (!read.line.empty()) {
       out_ << read.line << '\n';

@@ -286,7 +286,7 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
   if (state || counts.written + counts.unchanged + counts.kept + counts.deleted + counts.failed > 0)
     PrintCounts(settings, counts, noun);
   if (!state && IsTransient(state.error().code)) {
-    return Fail(state.error().code, state.error().message + "\nRun the same command again to resume; " + noun +
+    return Fail(state.error().code, state.error().message + "\n  Run the same command again to resume; " + noun +
                                         "s that were already imported are skipped.");
   }
   if (!state) return state;

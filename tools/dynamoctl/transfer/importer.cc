@@ -257,7 +257,7 @@ Status Importer::AddFailure(const std::string& where, const std::string& message
 
 void Importer::Report(std::string_view line) {
   progress_.Clear();
-  *settings_.err << line << '\n';
+  *settings_.err << MessageText(line) << '\n';
 }
 
 Status Importer::Finish() {

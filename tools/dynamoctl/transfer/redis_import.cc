@@ -126,7 +126,7 @@ class RedisImporter {
 
   void Report(const std::string& line) {
     progress_.Clear();
-    *settings_.err << line << '\n';
+    *settings_.err << MessageText(line) << '\n';
   }
 
   // The reply can be an error.
