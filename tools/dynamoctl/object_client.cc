@@ -59,9 +59,21 @@ http::Headers WithContext(const std::string& context) {
   return headers;
 }
 
+bool IsOfDynamodbApi(const http::Answer& reply) {
+  return reply.header("Content-Type").starts_with("application/x-amz-json");
+}
+
+tl::unexpected<Error> NoHttpPort() {
+  return Fail(
+      Errc::kInvalidArgument,
+      "the address is that of a DynamoDB port, not of an HTTP port such as 8098; the source of a table's import "
+      "is dynamodb://HOST[:PORT]/TABLE");
+}
+
 // Passes a reply on if its status is one of `good`.
 Result<http::Answer> Check(Result<http::Answer> reply, std::initializer_list<int> good) {
   if (!reply || std::ranges::find(good, reply->status) != good.end()) return reply;
+  if (IsOfDynamodbApi(*reply)) return NoHttpPort();
   std::string message(TrimNewline(reply->body));
   if (message.empty()) message = fmt::format("the node responded with HTTP status {}", reply->status);
   // Nodes answer errors in plain text.
@@ -169,7 +181,12 @@ Result<http::Answer> ObjectClient::Send(const http::Request& request, const admi
   return Fail(Errc::kUnsupported, "a proxy has refused a request whose path has %00 or %2F; use the address of a node");
 }
 
-Status ObjectClient::Ping() { return WithoutReply(Check(Send({"GET", "/ping", {}, ""}), {200})); }
+Status ObjectClient::Ping() {
+  const auto reply = Check(Send({"GET", "/ping", {}, ""}), {200});
+  // Servers of the DynamoDB API take a GET for a health check.
+  if (reply && (IsOfDynamodbApi(*reply) || reply->body.starts_with("healthy: "))) return NoHttpPort();
+  return WithoutReply(reply);
+}
 
 bool ObjectClient::IsOfAnotherCluster(std::string_view name, std::string_view id) {
   const auto reply = Check(Send({"GET", "/stats", {}, ""}), {200});

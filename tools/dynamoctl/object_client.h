@@ -51,7 +51,7 @@ class ObjectClient {
  public:
   explicit ObjectClient(const admin::Endpoint& endpoint) : http_(endpoint) {}
 
-  // Whether the node responds.
+  // Whether the node responds. kInvalidArgument: the port is one of the DynamoDB API.
   Status Ping();
   // Whether /stats shows that the node of this name and id is of another cluster. False also if it cannot be read.
   bool IsOfAnotherCluster(std::string_view name, std::string_view id);

@@ -10,6 +10,7 @@
 
 #include "common/base/small_file.h"
 #include "common/base/text.h"
+#include "tools/dynamoctl/object_client.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -37,6 +38,45 @@ Errc CodeOfException(int status, std::string_view type) {
     if (type.starts_with(passing)) return Errc::kOverloaded;
   }
   return status >= 500 || status == 429 ? Errc::kUnavailable : Errc::kUnsupported;
+}
+
+std::string ExceptionIn(const json::value& refusal) {
+  const std::string type = StringIn(refusal, "__type");
+  return type.substr(type.find('#') + 1);
+}
+
+std::string RefusalText(int status, const json::value& refusal) {
+  if (const std::string type = ExceptionIn(refusal); !type.empty())
+    return fmt::format("{}: {}{}", type, StringIn(refusal, "message"), StringIn(refusal, "Message"));
+  return fmt::format("HTTP status {}, {}", status,
+                     status == 413 ? "the request is too large for a proxy" : "without an answer of the DynamoDB API");
+}
+
+// An emulator or the old server often has the usual port on the node's host.
+Status CheckPortIsOfNode(const Settings& settings, const TableAddress& address) {
+  constexpr size_t kHealthBytesMax = 1u << 20;
+  const auto refuse = [](Errc code, const std::string& why) {
+    return Fail(code, why + "; specify the node's DynamoDB port with --dynamodb-port");
+  };
+  const std::string port = fmt::format("the port {} at {}", address.server.port, address.server.host);
+  const Result<http::Answer> answer =
+      admin::HttpClient({address.server.text(), address.tls})
+          .SendWithin({"GET", "/", {}, ""}, admin::HttpClient::kSilenceMax, kHealthBytesMax);
+  if (!answer) return refuse(answer.error().code, answer.error().message);
+  const json::value health = ParseDocument(answer->body).value_or(nullptr);
+  if (!answer->ok() || MemberOf(health, "healthy") != true) {
+    const std::string type = ExceptionIn(health), why = RefusalText(answer->status, health);
+    if (const Errc code = CodeOfException(answer->status, type); IsTransient(code))
+      return type.empty() ? refuse(code, port + " answers with " + why) : Fail(code, port + " answers with " + why);
+    return refuse(Errc::kInvalidArgument, fmt::format("{} does not answer as a node does ({})", port, why));
+  }
+  // Release 0.2.0 does not give its name.
+  const std::string name = StringIn(health, "node");
+  // Without the user: basic authentication would send the secret of the access key.
+  ObjectClient node({settings.http.url, address.tls});
+  if (name.empty() || !node.IsOfAnotherCluster(name, StringIn(health, "nodeID"))) return {};
+  return refuse(Errc::kInvalidArgument, fmt::format("{} belongs to the node {} of another cluster than --http {}", port,
+                                                    name, settings.http.url));
 }
 
 }  // namespace
@@ -76,18 +116,23 @@ Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::st
   if (!with.user.empty()) {
     Result<std::string> secret = ReadPassword(with.password_file);
     if (!secret) return Fail(std::move(secret.error()));
-    keys = {std::exchange(with.user, ""), *std::move(secret), ""};
+    keys = {std::string(Trimmed(with.user)), std::string(Trimmed(*secret)), ""};
+    with.user.clear();
   }
   std::string region = RegionOf(server.host);
   return TableAddress{std::move(server), std::move(with), std::move(keys), std::move(region), std::move(table)};
 }
 
-Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table) {
+Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table, Retries* retries) {
   Result<Url> server = admin::ParseAddress(settings.http.url);
   if (!server) return Fail(std::move(server.error()));
   server->port = port;
   Result<TableAddress> address = AddressOfTable(*std::move(server), settings.http.with, std::move(table));
-  if (address) address->keys.session_token.clear();
+  if (!address) return address;
+  address->keys.session_token.clear();
+  address->key_options = "--user and --password-file";
+  if (Status ours = retries->Run([&] { return CheckPortIsOfNode(settings, *address); }); !ours)
+    return Fail(std::move(ours.error()));
   return address;
 }
 
@@ -115,13 +160,14 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
   if (answer->ok() && document) return document;
 
   const json::value refusal = document.value_or(nullptr);
-  std::string type = StringIn(refusal, "__type");
-  type.erase(0, type.find('#') + 1);
-  const std::string why =
-      type.empty() ? fmt::format("HTTP status {}, {}", answer->status,
-                                 answer->status == 413 ? "the request is too large for a proxy"
-                                                       : "without an answer of the DynamoDB API")
-                   : fmt::format("{}: {}{}", type, StringIn(refusal, "message"), StringIn(refusal, "Message"));
+  const std::string type = ExceptionIn(refusal);
+  std::string why = RefusalText(answer->status, refusal);
+  if (type == "UnrecognizedClientException") {
+    why += fmt::format(
+        "\n  Give the id of an access key, not a user's name, and its secret: with {}, or in "
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
+        address_->key_options);
+  }
   return Fail(CodeOfException(answer->status, type),
               fmt::format("{} at {}: {}", operation, address_->server.text(), why));
 }

@@ -24,12 +24,13 @@ struct TableAddress {
   admin::Credentials tls;
   AwsKeys keys;
   std::string region, table;
+  std::string_view key_options = "--source-user and --source-password-file";  // For messages.
 };
 
 // The keys are the user and password of `with`, or else those of AWS's variables.
 Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table);
-// At the node that --http names.
-Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table);
+// At the node that --http names. kInvalidArgument: another server, or a node of another cluster, has that port.
+Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table, Retries* retries);
 
 class TableClient {
  public:

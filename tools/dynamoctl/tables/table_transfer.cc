@@ -296,10 +296,17 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
                  fmt::format("importing an export of table {} into table {}", manifest.table, transfer.table));
   if (transfer.table.empty())
     return Fail(Errc::kInvalidArgument, "--table must name the table for the items of the export");
-  const Result<TableAddress> target = AddressInStore(settings, transfer.port, transfer.table);
+  const Result<TableAddress> target = AddressInStore(settings, transfer.port, transfer.table, &of_store);
   if (!target) return Fail(target.error());
   const Result<json::value> there = FindOrCreate(*target, &of_store, like);
   if (!there) return Fail(there.error());
+  // An export may go back into its own table.
+  if (const std::string id = StringIn(like, "TableId");
+      address && !id.empty() && id == StringIn(MemberOf(*there, "Table"), "TableId"))
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("the source and table {} at {} are one table; specify the node's DynamoDB port with "
+                            "--dynamodb-port, or another table with --table",
+                            target->table, target->server.text()));
 
   if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
   // A missing permission to read would otherwise show only after the writes.
@@ -330,9 +337,9 @@ Status ExportTable(const Settings& settings, const TableTransfer& transfer, cons
                    std::chrono::seconds retry) {
   if (folder == "-" || folder.empty())
     return Fail(Errc::kInvalidArgument, "the export of a table is a folder: dynamoctl export FOLDER --table TABLE");
-  const Result<TableAddress> address = AddressInStore(settings, transfer.port, transfer.table);
-  if (!address) return Fail(address.error());
   Retries retries(retry);
+  const Result<TableAddress> address = AddressInStore(settings, transfer.port, transfer.table, &retries);
+  if (!address) return Fail(address.error());
   const Result<json::value> definition = DefinitionAt(*address, &retries);
   if (!definition) return Fail(definition.error());
   ExportFolderWriter writer(folder);

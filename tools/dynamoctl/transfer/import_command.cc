@@ -475,7 +475,10 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
                               ->add_option("--source-password-file", arguments->source_password_file,
                                            "File whose first line is the password for the source")
                               ->check(CLI::ExistingFile);
-  command->add_option("--source-user", arguments->source_user, "User name for the source")->needs(password);
+  command
+      ->add_option("--source-user", arguments->source_user,
+                   "User name for the source; for a table, the id of an access key")
+      ->needs(password);
   CLI::Option* certificate = command->add_option("--source-tls-cert", arguments->source_certificate_file,
                                                  "PEM file with the client certificate for the source");
   CLI::Option* key = command->add_option("--source-tls-key", arguments->source_key_file,
