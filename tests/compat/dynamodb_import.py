@@ -12,6 +12,7 @@ import hashlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -110,6 +111,30 @@ class Transfers(unittest.TestCase):
         printed = self.load(code=1)
         self.assertIn("Imported 0 items; 3000 failed", printed)
         self.assertLess(printed.count("\n"), 110)
+
+    def test_a_single_file_is_refused_with_what_a_table_takes(self) -> None:
+        packed = write_export(self.folder, [{"Item": item(1)}]) / "0.json.gz"
+        (lines := self.folder / "0.json").write_bytes(gzip.decompress(packed.read_bytes()))
+        (scan := self.folder / "scan.json").write_text(json.dumps({"Items": [item(1)]}, indent=4))
+        (rows := self.folder / "rows.csv").write_text("id,text\n1,a\n")
+        for file in (packed, lines, scan):
+            self.assertIn("a table takes only", self.ctl("import", file, code=1))
+        for file in (packed, scan, rows):
+            self.assertIn("a table takes only", self.ctl("import", file, "--table", self.table, code=1))
+
+    def test_the_cause_of_an_unusable_data_file_is_named(self) -> None:
+        data = write_export(self.folder / "full", [{"Item": item(number)} for number in range(3)], [], [], [])
+        for file in data.iterdir():
+            file.write_bytes(gzip.decompress(file.read_bytes()))
+        self.assertRegex(self.load(below="full", code=1), "(?s)it was unpacked.*; 3 failed")
+        (data / "0.json.gz").rename(data / "0.json")
+        self.assertIn("it was unpacked", self.load(below="full", code=1))
+        shutil.rmtree(data)
+        self.assertRegex(self.load(below="full", code=1), "(?s)it is missing.*; 3 failed")
+        (self.folder / "full" / "manifest-files.json").write_text('{"itemCount": 3, "dataFileS3Key": "0.json.gz"}')
+        self.assertIn("lacks md5Checksum", self.load(below="full", code=1))
+        shutil.rmtree(write_export(self.folder / "later", [{"Keys": {"id": {"N": "1"}}}], exportType="INCREMENTAL_EXPORT"))
+        self.assertIn("AWSDynamoDB/data", self.load(below="later", code=1))
 
     def test_ion_and_a_cut_manifest_are_refused(self) -> None:
         write_export(self.folder, [{"Item": item(1)}], outputFormat="ION")

@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <zlib.h>
 
+#include <array>
 #include <boost/json/serialize.hpp>
 #include <cstring>
 #include <fstream>
@@ -59,6 +60,8 @@ Result<Bytes> Md5OfFile(const fs::path& path) {
   return digest;
 }
 
+bool IsUnpacked(const fs::path& path) { return std::ifstream(path, std::ios::binary).peek() == '{'; }
+
 Result<std::string> ReadManifestText(const fs::path& path) {
   return ReadSmallFile(path, kManifestBytesMax).and_then([&path](const std::string& bytes) {
     return DecodeText(bytes, path);
@@ -84,6 +87,8 @@ Result<fs::path> FindExport(const fs::path& folder) {
   if (IsManifest(folder)) return folder.parent_path();
   std::set<std::string> found;
   std::error_code error;
+  if (IsThere(folder) ? !fs::is_directory(folder, error) : folder == "-")
+    return Damaged(folder, fmt::format("it is a single file, but {}", kSourcesOfTables));
   for (fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied, error), end;
        !error && entry != end; entry.increment(error)) {
     if (entry.depth() >= kLevelsMax) entry.disable_recursion_pending();
@@ -117,6 +122,9 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
     if (name.empty() || !items || !names.insert(name).second)
       return Damaged(folder / kFilesName,
                      fmt::format("line {} must be a JSON object with itemCount and its own dataFileS3Key", number));
+    if (StringIn(entry, "md5Checksum").empty())
+      return Damaged(folder / kFilesName,
+                     fmt::format("line {} lacks md5Checksum; use the manifest as it was exported", number));
     // Incremental exports share one folder of data.
     const bool is_shared = manifest->incremental && !IsThere(folder / "data" / name);
     manifest->files.push_back(
@@ -155,6 +163,22 @@ std::string TimeOfManifest() { return fmt::format("{:%FT%T}.000Z", fmt::gmtime(s
 
 bool IsManifest(const fs::path& path) { return path.filename() == kSummaryName || path.filename() == kFilesName; }
 
+bool BeginsWithItems(std::string_view text) {
+  text = Trimmed(text);
+  if (!text.starts_with('{')) return false;
+  text = Trimmed(text.substr(1));
+  return std::ranges::any_of(std::array{R"("Item")", R"("Items")", R"("Metadata")", R"("Keys")"},
+                             [text](const char* member) { return text.starts_with(member); });
+}
+
+bool IsFileOfItems(const fs::path& path) {
+  // A pipe cannot be read twice.
+  if (std::error_code ignored; !fs::is_regular_file(path, ignored)) return false;
+  const std::unique_ptr<gzFile_s, int (*)(gzFile)> in(gzopen(path.c_str(), "rb"), gzclose);
+  std::array<char, 64> head{};
+  return in != nullptr && BeginsWithItems({head.data(), gzfread(head.data(), 1, head.size(), in.get())});
+}
+
 Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
   const Result<fs::path> found = FindExport(folder);
   if (!found) return Fail(found.error());
@@ -179,12 +203,26 @@ Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
   return manifest;
 }
 
+Status CheckIsThere(const ExportManifest::File& file, bool incremental) {
+  if (std::error_code error; fs::exists(file.path, error) || error) return {};
+  if (IsThere(fs::path(file.path).replace_extension()))
+    return Damaged(file.path, "it was unpacked; copy the file again, and leave it compressed");
+  return Damaged(file.path, incremental ? "it is missing; AWS keeps the data files of incremental exports in "
+                                          "AWSDynamoDB/data, so copy that folder beside the folder of the export"
+                                        : "it is missing; copy the export again");
+}
+
 Status ReadExportFile(const ExportManifest::File& file, bool incremental,
                       const std::function<bool(Result<ItemChange>)>& take) {
+  if (Status there = CheckIsThere(file, incremental); !there) return there;
   const Result<Bytes> md5 = Md5OfFile(file.path);
   if (!md5) return Fail(md5.error());
   if (Base64Encode(*md5) != file.md5)
-    return Damaged(file.path, "its checksum differs from that in the manifest; copy the file again");
+    return Damaged(
+        file.path,
+        IsUnpacked(file.path)
+            ? "it was unpacked, so its checksum cannot be compared; copy the file again, and leave it compressed"
+            : "its checksum differs from that in the manifest; copy the file again");
   const std::unique_ptr<gzFile_s, int (*)(gzFile)> in(gzopen(file.path.c_str(), "rb"), gzclose);
   if (in == nullptr) return Cannot("read", file.path);
 

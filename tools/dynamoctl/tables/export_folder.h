@@ -27,9 +27,18 @@ struct ExportManifest {
 };
 
 bool IsManifest(const std::filesystem::path& path);
+// Whether the text, or the file, begins like a data file of an export or like the output of a Scan.
+bool BeginsWithItems(std::string_view text);
+bool IsFileOfItems(const std::filesystem::path& path);
+inline constexpr std::string_view kSourcesOfTables =
+    "a table takes only dynamodb://HOST[:PORT]/TABLE, or the folder of an export, which has manifest-summary.json and "
+    "the data files as they were exported";
+
 // `folder` is a manifest, has the manifests, or has exactly one export somewhere below.
 Result<ExportManifest> ReadExportManifest(const std::filesystem::path& folder);
 
+// The error says where the file is expected.
+Status CheckIsThere(const ExportManifest::File& file, bool incremental);
 // Checks the file, and then passes on each line, or why that line is invalid, while `take` returns true.
 Status ReadExportFile(const ExportManifest::File& file, bool incremental,
                       const std::function<bool(Result<ItemChange>)>& take);

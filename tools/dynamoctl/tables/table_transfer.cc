@@ -229,8 +229,10 @@ Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer
   uint64_t done = 0;
   for (const ExportManifest::File& file : manifest.files) {
     const uint64_t end = done + file.items;
+    bool has_lines = file.items > 0;
     const Status read = ReadExportFile(file, manifest.incremental, [&](Result<ItemChange> change) {
       pace.AwaitTurn();
+      has_lines = true;
       done = std::min(done + 1, end);
       if (!change) writer->AddFailure(change.error().message);
       if (change)
@@ -238,7 +240,8 @@ Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer
       return state.has_value();
     });
     if (!state) break;
-    if (!read)
+    // AWS writes a file for each empty partition, too. No item is lost with it.
+    if (!read && has_lines)
       writer->AddFailure(fmt::format("{} ({} not imported)", read.error().message, CountText(end - done, "item")),
                          std::max<uint64_t>(1, end - done));
     done = end;
@@ -280,7 +283,8 @@ void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::stri
 
 bool IsTableSource(const std::string& source) {
   std::error_code ignored;
-  return IsTableUrl(source) || IsManifest(source) || std::filesystem::is_directory(source, ignored);
+  return IsTableUrl(source) || IsManifest(source) || IsFileOfItems(source) ||
+         std::filesystem::is_directory(source, ignored);
 }
 
 Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,

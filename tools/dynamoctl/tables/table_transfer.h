@@ -17,7 +17,7 @@ struct TableTransfer {
 // Adds --table, --dynamodb-port and --rate. `transfer` outlives the parsing.
 void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::string& help_of_table);
 
-// The URL of a table, a folder, or a manifest.
+// The URL of a table, a folder, a manifest, or a file with items.
 bool IsTableSource(const std::string& source);
 
 // `source`: one of these, with the credentials for a URL. Prints each item that fails, and counts it. An error means

@@ -27,6 +27,7 @@
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/tables/export_folder.h"
 #include "tools/dynamoctl/tables/table_transfer.h"
 #include "tools/dynamoctl/transfer/export_format.h"
 #include "tools/dynamoctl/transfer/importer.h"
@@ -156,6 +157,8 @@ class ExportedCount {
 // `first`: the first line, which is none of an export.
 tl::unexpected<Error> NoExport(std::string_view first, uint64_t number, const Error& error) {
   if (error.code == Errc::kUnsupported) return Fail(error);
+  if (BeginsWithItems(first))
+    return Fail(Errc::kInvalidArgument, fmt::format("line {} has items of a table, but {}", number, kSourcesOfTables));
   const bool json = first.starts_with('{') || first.starts_with('[');
   return Fail(Errc::kInvalidArgument, fmt::format("line {}: this file was not written by dynamoctl export: {}", number,
                                                   json ? error.message + " (jq -c writes each document on one line)"
@@ -399,7 +402,8 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
   if (arguments.existing == "add" ||
       !(arguments.into + arguments.type + arguments.bucket + arguments.table.key + arguments.table.value).empty())
     return Fail(Errc::kInvalidArgument,
-                "--into, --type, --bucket, --key, --value and --existing add are not for tables");
+                fmt::format("--into, --type, --bucket, --key, --value and --existing add are not for tables; {}",
+                            kSourcesOfTables));
   const auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
   ImportCounts counts;
