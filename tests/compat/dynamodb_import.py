@@ -219,6 +219,17 @@ class Transfers(unittest.TestCase):
             self.assertIn("created again", export.communicate()[1])
         self.assertIn("another export is writing", rival.stderr)
 
+    def test_swapped_keys_get_a_warning(self) -> None:
+        self.node.create_table("right", id="N", text="S")
+        self.node.create_table("swapped", text="S", id="N")
+        write_export(self.folder / "same", [{"Item": item(number, text)} for number in (7, 2, 5) for text in "abcd"])
+        write_export(self.folder / "unique", [{"Item": item(number, f"{number}{text}")} for number in (8, 3, 6) for text in "abcd"])
+        for name in ("same", "unique"):
+            self.assertEqual(self.ctl("import", self.folder / name, "--table", "right"), "Imported 12 items")
+            self.assertIn("whether they are swapped", self.ctl("import", self.folder / name, "--table", "swapped"))
+        write_export(self.folder / "constant", [{"Item": item(number)} for number in range(12)])
+        self.assertEqual(self.ctl("import", self.folder / "constant", "--table", "right"), "Imported 12 items")
+
     def test_a_wrong_key_fails_the_import(self) -> None:
         write_export(self.folder / "apart", [{"Item": item(number % 4096, str(number))} for number in range(4097)])
         self.assertIn("only 4096 of 4097", self.load("--existing", "replace", below="apart", code=1))

@@ -147,9 +147,13 @@ Status ItemWriter::Finish() {
 }
 
 void ItemWriter::AddFailure(std::string_view message, uint64_t items) {
+  Report(message);
+  counts_->failed += items;
+}
+
+void ItemWriter::Report(std::string_view message) {
   progress_.Clear();
   PrintMessage(*settings_->err, message);
-  counts_->failed += items;
 }
 
 void ItemWriter::Flush() {
@@ -169,8 +173,7 @@ void ItemWriter::Take(const BatchOutcome& outcome) {
   for (const auto count : {&ImportCounts::written, &ImportCounts::unchanged, &ImportCounts::deleted})
     counts_->*count += outcome.counts.*count;
   for (const std::string& key : outcome.kept_keys) {
-    progress_.Clear();
-    PrintMessage(*settings_->err, fmt::format("item {} has another value in the table, and keeps it", key));
+    Report(fmt::format("item {} has another value in the table, and keeps it", key));
     ++counts_->kept;
   }
   for (const std::string& failure : outcome.failures) {

@@ -25,6 +25,7 @@ class ItemWriter {
   Status Add(ItemChange change, double share);
   Status Finish();
   void AddFailure(std::string_view message, uint64_t items = 1);
+  void Report(std::string_view message);
 
  private:
   using Batch = std::vector<ItemChange>;

@@ -10,6 +10,7 @@
 #include "node/core/table/definition.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/tables/export_folder.h"
+#include "tools/dynamoctl/tables/key_sample.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -223,7 +224,14 @@ Status CompleteTable(TableClient client, const json::value& source, const json::
   return set || client.Call("DescribeTimeToLive").map(TtlAttributeOf) == wanted ? Status() : set;
 }
 
-Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer) {
+// `table`: the description of the table in the store.
+Status CopyFiles(const ExportManifest& manifest, const json::value& table, double rate, ItemWriter* writer) {
+  std::optional<KeySample> sample;
+  if (!manifest.incremental && manifest.definition.is_null()) sample.emplace(table);
+  const auto judge_sample = [&] {
+    if (const std::string doubt = sample ? sample->Doubt() : ""; !doubt.empty()) writer->Report(doubt);
+    sample.reset();
+  };
   Status state;
   Pace pace(rate);
   uint64_t done = 0;
@@ -234,6 +242,8 @@ Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer
       pace.AwaitTurn();
       has_lines = true;
       done = std::min(done + 1, end);
+      if (change && sample) sample->Add(change->item);
+      if (sample && sample->is_full()) judge_sample();
       if (!change) writer->AddFailure(change.error().message);
       if (change)
         state = writer->Add(*std::move(change), static_cast<double>(done) / static_cast<double>(manifest.items + 1));
@@ -246,6 +256,7 @@ Status CopyFiles(const ExportManifest& manifest, double rate, ItemWriter* writer
                          std::max<uint64_t>(1, end - done));
     done = end;
   }
+  judge_sample();
   return state;
 }
 
@@ -320,7 +331,7 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
                     manifest.incremental || options.existing == Existing::kReplace, &of_store, counts);
   const Status read = address ? ScanSameTable(*address, &of_source, manifest.definition, transfer.rate,
                                               [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
-                              : CopyFiles(manifest, transfer.rate, &writer);
+                              : CopyFiles(manifest, MemberOf(*there, "Table"), transfer.rate, &writer);
   if (const Status written = writer.Finish(); !written || !read) {
     const uint64_t handled = counts->written + counts->unchanged + counts->kept + counts->deleted;
     counts->failed = std::max(counts->failed, manifest.items - std::min(manifest.items, handled));
