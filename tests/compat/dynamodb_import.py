@@ -39,9 +39,10 @@ def write_export(folder: pathlib.Path, *files: list[Json], **summary: str) -> pa
         each.mkdir(parents=True, exist_ok=True)
     listed = []
     for number, records in enumerate(files):
-        (data / f"{number}.json.gz").write_bytes(packed := gzip.compress("".join(f"{json.dumps(record)}\n" for record in records).encode()))
+        name = f"{folder.name}-{number}.json.gz" if data.parent != folder else f"{number}.json.gz"
+        (data / name).write_bytes(packed := gzip.compress("".join(f"{json.dumps(record)}\n" for record in records).encode()))
         md5 = base64.b64encode(hashlib.md5(packed).digest()).decode()
-        listed.append(json.dumps({"itemCount": len(records), "md5Checksum": md5, "dataFileS3Key": f"AWSDynamoDB/data/{number}.json.gz"}))
+        listed.append(json.dumps({"itemCount": len(records), "md5Checksum": md5, "dataFileS3Key": f"AWSDynamoDB/data/{name}"}))
     (folder / "manifest-files.json").write_text("\n".join(listed))
     (folder / "manifest-summary.json").write_text(json.dumps({"itemCount": sum(map(len, files)), "outputFormat": "DYNAMODB_JSON"} | summary))
     return data
@@ -69,9 +70,63 @@ class Transfers(unittest.TestCase):
         changes = [{"Keys": {"id": {"N": "0"}}, "OldImage": item(0)}, {"Keys": {"id": {"N": "1"}}, "NewImage": item(1, "new")}]
         write_export(self.folder / "AWSDynamoDB" / "2", changes, exportType="INCREMENTAL_EXPORT")
         self.assertIn("several exports", self.load(code=1))
-        self.assertEqual(self.load(below="AWSDynamoDB/2"), "Imported 1 item; 1 deleted")
+        self.assertRegex(self.load(below="AWSDynamoDB/2"), "(?s)order cannot be checked.*Imported 1 item; 1 deleted$")
         self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "new"), *map(item, range(2, 60))])
         self.assertRegex(self.load(below="AWSDynamoDB/1"), '(?s)item {"id":{"N":"1"}} has .*Imported 1 item; 58 already existed; 1 has another value')
+
+    def write_window(self, name: str, since: str | None, until: str, *items: Json, source: str = "one") -> pathlib.Path:
+        """A full export without `since`. The times are HH:MM."""
+        begin, end = (f"2026-01-14T{clock}:00.000Z" for clock in (since, until))
+        if since is None:
+            return write_export(self.folder / name, [{"Item": each} for each in items], exportTime=end, tableId=source)
+        changes = [{"Keys": {"id": each["id"]}, "NewImage": each} for each in items]
+        return write_export(self.folder / name, changes, exportType="INCREMENTAL_EXPORT", exportFromTime=begin, exportToTime=end, tableId=source)
+
+    def test_a_chain_is_checked_first_and_imported_in_the_order_of_its_times(self) -> None:
+        self.write_window("1", None, "10:00", item(1, "first"), item(2))
+        self.write_window("2", "10:30", "11:00", item(1, "third"))
+        self.assertRegex(self.load(code=1), "gap .* from 2026-01-14T10:00:00.000Z to 2026-01-14T10:30")
+        (self.write_window("3", "10:00", "10:30", item(1, "second")) / "3-0.json.gz").unlink()
+        self.assertIn("it is missing", self.load(code=1))
+        self.assertEqual(self.node.scan(TableName=self.table), [])
+        self.write_window("3", "10:00", "10:30", item(1, "second"), item(3))
+        self.assertEqual(json.loads(self.load("-o", "json").splitlines()[-1]), {"written": 5, "unchanged": 0, "kept": 0, "failed": 0})
+        self.assertRegex(self.load(), "(?s)skipping 2 exports.*Imported 1 item$")
+        self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "third"), item(2), item(3)])
+
+    def test_a_chain_stops_at_a_damaged_export_and_resumes_there(self) -> None:
+        self.write_window("1", None, "10:00", item(1))
+        (self.write_window("2", "10:00", "10:30", item(2)) / "2-0.json.gz").write_bytes(b"")
+        self.write_window("3", "10:30", "11:00", item(3))
+        self.assertIn("later exports were not imported", self.load(code=1))
+        self.assertIn("gap", self.load(below="3", code=1))
+        self.write_window("2", "10:00", "10:30", item(2))
+        self.assertRegex(self.load(), "(?s)skipping 1 export.*Imported 2 items$")
+
+    def test_separate_imports_keep_their_order_unless_the_user_insists(self) -> None:
+        self.write_window("other/1", "10:00", "10:30", item(9), source="two")
+        self.write_window("chain/1", None, "10:00", item(1))
+        self.write_window("chain/3", "10:30", "11:00", item(1, "third"))
+        self.assertIn("different source tables", self.load(code=1))
+        for printed in ("Imported 1 item", "Imported 0 items; 1 already existed"):
+            self.assertEqual(self.load(below="chain/1"), printed)
+        self.assertIn("another source table", self.load(below="other", code=1))
+        self.assertIn("gap", self.load(below="chain/3", code=1))
+        self.assertEqual(self.load("--ignore-order", below="chain/3").count("gap"), 1)
+        self.write_window("chain/2", "10:00", "10:30", item(1, "second"), item(2))
+        self.assertRegex(self.load(below="chain/2", code=1), "state of 2026-01-14T11:00.* goes back in time")
+        self.assertNotIn("skipping", self.load(below="chain"))
+        self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "third"), item(2)])
+        self.write_window("overlap/4", "10:59", "11:30", item(4))
+        self.assertIn("in the overlap", self.load(below="overlap"))
+
+    def test_a_table_without_room_for_a_tag_is_imported_with_a_warning(self) -> None:
+        arn = self.node.call("DescribeTable", TableName=self.table)["Table"]["TableArn"]
+        self.node.call("TagResource", ResourceArn=arn, Tags=[{"Key": str(number), "Value": ""} for number in range(50)])
+        self.write_window("1", None, "10:00", item(1))
+        self.write_window("2", "10:00", "10:30", item(2))
+        self.assertEqual(self.load().count("cannot be checked"), 1)
+        self.assertIn("cannot be checked", self.load(below="2"))
 
     def test_an_export_goes_to_its_own_table_or_says_that_it_does_not(self) -> None:
         write_export(self.folder, [{"Item": item(1)}], tableArn=f"arn:aws:dynamodb:eu-west-1:1:table/{self.table}")
@@ -104,7 +159,7 @@ class Transfers(unittest.TestCase):
         for name in "12":
             write_export(self.folder / name, [{"Item": item(1)}])
         (self.folder / "2" / "manifest-summary.json").unlink()
-        self.assertIn("several exports", self.load(code=1))
+        self.assertIn("2/manifest-summary.json", self.load(code=1))
 
     def test_a_stopped_import_counts_all_that_it_leaves(self) -> None:
         write_export(self.folder, [{"Item": {"other": {"N": str(number)}}} for number in range(3000)])

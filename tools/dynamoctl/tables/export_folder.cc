@@ -1,7 +1,6 @@
 #include "tools/dynamoctl/tables/export_folder.h"
 
 #include <fmt/chrono.h>
-#include <fmt/ranges.h>
 #include <openssl/evp.h>
 #include <sys/file.h>
 #include <zlib.h>
@@ -9,6 +8,7 @@
 #include <array>
 #include <boost/json/serialize.hpp>
 #include <cstring>
+#include <ctime>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -29,6 +29,7 @@ constexpr char kSummaryName[] = "manifest-summary.json", kFilesName[] = "manifes
                kDefinitionName[] = "table-definition.json", kStartedName[] = "_started-by-dynamoctl";
 constexpr size_t kManifestBytesMax = 256u << 20, kItemLineBytesMax = 64u << 20, kDataFileBytes = 1u << 30,
                  kReadAtOnce = 64u << 10;
+constexpr WallMicros kMicrosOfASecond = 1'000'000;
 
 tl::unexpected<Error> Damaged(const fs::path& path, std::string_view why) {
   return Fail(Errc::kCorrupt, fmt::format("{}: {}", path.string(), why));
@@ -81,11 +82,11 @@ std::optional<uint64_t> ItemCountIn(const json::value& manifest) {
   return error ? std::nullopt : std::optional(count);
 }
 
-Result<fs::path> FindExport(const fs::path& folder) {
+Result<std::set<fs::path>> FindExports(const fs::path& folder) {
   constexpr int kLevelsMax = 4;
-  if (IsThere(folder / kSummaryName)) return folder;
-  if (IsManifest(folder)) return folder.parent_path();
-  std::set<std::string> found;
+  if (IsThere(folder / kSummaryName)) return std::set<fs::path>{folder};
+  if (IsManifest(folder)) return std::set<fs::path>{folder.parent_path()};
+  std::set<fs::path> found;
   std::error_code error;
   if (IsThere(folder) ? !fs::is_directory(folder, error) : folder == "-")
     return Damaged(folder, fmt::format("it is a single file, but {}", kSourcesOfTables));
@@ -100,12 +101,9 @@ Result<fs::path> FindExport(const fs::path& folder) {
   if (error)
     return Damaged(folder, fmt::format("cannot read it as the folder of an export, which has {}: {}", kSummaryName,
                                        error.message()));
-  if (found.size() == 1) return *found.begin();
+  if (!found.empty()) return found;
   return Damaged(folder,
-                 found.empty()
-                     ? fmt::format("Is a directory without {}, so it is no complete export of a table", kSummaryName)
-                     : fmt::format("there are several exports; import them one by one, the oldest first: {}",
-                                   fmt::join(found, ", ")));
+                 fmt::format("Is a directory without {}, so it is no complete export of a table", kSummaryName));
 }
 
 Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
@@ -132,6 +130,33 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
     manifest->items += *items;
   }
   return {};
+}
+
+Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
+  const Result<json::value> summary = ReadDocumentFile(folder / kSummaryName);
+  if (!summary) return Fail(summary.error());
+  if (const std::string format = StringIn(*summary, "outputFormat"); format != "DYNAMODB_JSON")
+    return Damaged(folder / kSummaryName,
+                   fmt::format("the outputFormat is '{}'; export the table as DYNAMODB_JSON", format));
+  ExportManifest manifest;
+  const std::string arn = StringIn(*summary, "tableArn");
+  manifest.table = arn.substr(arn.rfind('/') + 1);
+  manifest.incremental = StringIn(*summary, "exportType") == "INCREMENTAL_EXPORT";
+  manifest.folder = folder;
+  manifest.table_id = StringIn(*summary, "tableId");
+  const auto from = ParseExportTime(StringIn(*summary, manifest.incremental ? "exportFromTime" : "exportTime")),
+             to = ParseExportTime(StringIn(*summary, manifest.incremental ? "exportToTime" : "exportTime"));
+  if (from && to && *from <= *to) manifest.window = ExportManifest::Window{*from, *to};
+  if (Status listed = ReadFileList(folder, &manifest); !listed) return Fail(std::move(listed.error()));
+  if (ItemCountIn(*summary) != manifest.items)
+    return Damaged(folder / kFilesName,
+                   fmt::format("it lists {}, but the itemCount of {} is {}", CountText(manifest.items, "item"),
+                               kSummaryName, json::serialize(MemberOf(*summary, "itemCount"))));
+  if (!IsThere(folder / kDefinitionName)) return manifest;
+  Result<json::value> definition = ReadDocumentFile(folder / kDefinitionName);
+  if (!definition) return Fail(std::move(definition.error()));
+  manifest.definition = *std::move(definition);
+  return manifest;
 }
 
 Result<ItemChange> ChangeOfLine(std::string_view line, bool incremental, const std::string& origin) {
@@ -179,28 +204,37 @@ bool IsFileOfItems(const fs::path& path) {
   return in != nullptr && BeginsWithItems({head.data(), gzfread(head.data(), 1, head.size(), in.get())});
 }
 
-Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
-  const Result<fs::path> found = FindExport(folder);
+Result<std::vector<ExportManifest>> ReadExportManifests(const fs::path& folder) {
+  const Result<std::set<fs::path>> found = FindExports(folder);
   if (!found) return Fail(found.error());
-  const Result<json::value> summary = ReadDocumentFile(*found / kSummaryName);
-  if (!summary) return Fail(summary.error());
-  if (const std::string format = StringIn(*summary, "outputFormat"); format != "DYNAMODB_JSON")
-    return Damaged(*found / kSummaryName,
-                   fmt::format("the outputFormat is '{}'; export the table as DYNAMODB_JSON", format));
-  ExportManifest manifest;
-  const std::string arn = StringIn(*summary, "tableArn");
-  manifest.table = arn.substr(arn.rfind('/') + 1);
-  manifest.incremental = StringIn(*summary, "exportType") == "INCREMENTAL_EXPORT";
-  if (Status listed = ReadFileList(*found, &manifest); !listed) return Fail(std::move(listed.error()));
-  if (ItemCountIn(*summary) != manifest.items)
-    return Damaged(*found / kFilesName,
-                   fmt::format("it lists {}, but the itemCount of {} is {}", CountText(manifest.items, "item"),
-                               kSummaryName, json::serialize(MemberOf(*summary, "itemCount"))));
-  if (!IsThere(*found / kDefinitionName)) return manifest;
-  Result<json::value> definition = ReadDocumentFile(*found / kDefinitionName);
-  if (!definition) return Fail(std::move(definition.error()));
-  manifest.definition = *std::move(definition);
-  return manifest;
+  std::vector<ExportManifest> manifests;
+  for (const fs::path& each : *found) {
+    Result<ExportManifest> manifest = ReadExportManifest(each);
+    if (!manifest) return Fail(std::move(manifest.error()));
+    manifests.push_back(*std::move(manifest));
+  }
+  return manifests;
+}
+
+std::optional<WallMicros> ParseExportTime(const std::string& text) {
+  std::tm date{}, zone{};
+  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &date);
+  if (rest == nullptr) return std::nullopt;
+  WallMicros fraction = 0;
+  if (*rest == '.') {
+    for (WallMicros unit = kMicrosOfASecond / 10; *++rest >= '0' && *rest <= '9'; unit /= 10)
+      fraction += unit * static_cast<WallMicros>(*rest - '0');
+  }
+  rest = strptime(rest, "%z", &zone);
+  const std::time_t seconds = timegm(&date) - zone.tm_gmtoff;
+  if (rest == nullptr || *rest != '\0' || seconds < 0) return std::nullopt;
+  return static_cast<WallMicros>(seconds) * kMicrosOfASecond + fraction;
+}
+
+std::string ExportTimeText(WallMicros time) {
+  std::string fraction = fmt::format("{:06}", time % kMicrosOfASecond);
+  if (fraction.ends_with("000")) fraction.resize(3);
+  return fmt::format("{:%FT%T}.{}Z", fmt::gmtime(static_cast<std::time_t>(time / kMicrosOfASecond)), fraction);
 }
 
 Status CheckIsThere(const ExportManifest::File& file, bool incremental) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "common/base/time.h"
 #include "tools/dynamoctl/tables/item_writer.h"
 
 struct gzFile_s;
@@ -19,7 +20,14 @@ struct ExportManifest {
     std::string md5;  // In Base64.
   };
 
-  std::string table = {};  // Empty: the manifest names none.
+  // The export has the changes from one time to the other. Both are the same in a full export.
+  struct Window {
+    WallMicros from = 0, to = 0;
+  };
+
+  std::filesystem::path folder = {};
+  std::string table = {}, table_id = {};  // Empty: the manifest names none.
+  std::optional<Window> window = {};      // dynamoctl's exports have none, since a Scan is not one moment.
   std::vector<File> files;
   uint64_t items = 0;
   bool incremental = false;
@@ -34,8 +42,12 @@ inline constexpr std::string_view kSourcesOfTables =
     "a table takes only dynamodb://HOST[:PORT]/TABLE, or the folder of an export, which has manifest-summary.json and "
     "the data files as they were exported";
 
-// `folder` is a manifest, has the manifests, or has exactly one export somewhere below.
-Result<ExportManifest> ReadExportManifest(const std::filesystem::path& folder);
+// `folder` is a manifest, has the manifests, or has exports somewhere below. Returns at least one.
+Result<std::vector<ExportManifest>> ReadExportManifests(const std::filesystem::path& folder);
+
+// RFC 3339, as in manifests: "2026-01-14T10:18:00.000Z".
+std::optional<WallMicros> ParseExportTime(const std::string& text);
+std::string ExportTimeText(WallMicros time);
 
 // The error says where the file is expected.
 Status CheckIsThere(const ExportManifest::File& file, bool incremental);

@@ -174,6 +174,10 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
 
 Result<json::value> TableClient::Call(std::string_view operation, json::object request) {
   request["TableName"] = table();
+  return CallAsGiven(operation, request);
+}
+
+Result<json::value> TableClient::CallAsGiven(std::string_view operation, const json::object& request) {
   return retries_->Run([&] { return SendOnce(operation, request); });
 }
 

@@ -44,7 +44,9 @@ class TableClient {
   // times its size.
   Result<boost::json::value> SendOnce(std::string_view operation, const boost::json::object& request,
                                       std::unique_lock<std::mutex>* if_long = nullptr);
-  // The same with retries, and with the member TableName.
+  // The same with retries.
+  Result<boost::json::value> CallAsGiven(std::string_view operation, const boost::json::object& request);
+  // The same with the member TableName.
   Result<boost::json::value> Call(std::string_view operation, boost::json::object request = {});
 
  private:

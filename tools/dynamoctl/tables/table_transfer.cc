@@ -11,6 +11,7 @@
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/tables/export_folder.h"
 #include "tools/dynamoctl/tables/key_sample.h"
+#include "tools/dynamoctl/tables/position_tag.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -260,24 +261,155 @@ Status CopyFiles(const ExportManifest& manifest, const json::value& table, doubl
   return state;
 }
 
-// A running table or an export.
+// A running table or a chain of exports.
 struct TableSource {
   std::optional<TableAddress> address;
-  ExportManifest manifest;  // Of a running table, only the definition.
+  std::vector<ExportManifest> chain;  // Of a running table, one with only the definition.
 };
 
-Result<TableSource> OpenSource(const admin::Endpoint& source, Retries* retries) {
+Status CheckHasFiles(const ExportManifest& manifest) {
+  for (const ExportManifest::File& file : manifest.files) {
+    if (Status there = CheckIsThere(file, manifest.incremental); !there && file.items > 0) return there;
+  }
+  return {};
+}
+
+Result<TableSource> OpenExports(const std::string& folder, bool ignores_order, std::ostream& notes) {
+  std::vector<std::string> warnings;
+  Result<std::vector<ExportManifest>> chain = ReadExportManifests(folder);
+  if (chain) chain = ChainOf(*std::move(chain), ignores_order, &warnings);
+  if (!chain) return Fail(std::move(chain.error()));
+  for (const std::string& warning : warnings) PrintMessage(notes, "warning: " + warning);
+  // A missing file is a gap for the exports after it.
+  if (chain->size() > 1 && !ignores_order) {
+    for (const ExportManifest& manifest : *chain) {
+      if (Status whole = CheckHasFiles(manifest); !whole) return Fail(std::move(whole.error()));
+    }
+  }
+  return TableSource{{}, *std::move(chain)};
+}
+
+Result<TableSource> OpenSource(const admin::Endpoint& source, bool ignores_order, Retries* retries,
+                               std::ostream& notes) {
   if (!IsTableUrl(source.url) && source.url.find("://") != std::string::npos)
     return Fail(Errc::kInvalidArgument,
                 "the source of a table is dynamodb://HOST[:PORT]/TABLE, or a folder on this host with an export");
-  if (!IsTableUrl(source.url))
-    return ReadExportManifest(source.url).map([](ExportManifest read) { return TableSource{{}, std::move(read)}; });
+  if (!IsTableUrl(source.url)) return OpenExports(source.url, ignores_order, notes);
   const Result<TableAddress> address = AddressOfSource(source);
   if (!address) return Fail(address.error());
   return DefinitionAt(*address, retries).map([&](json::value read) {
-    return TableSource{*address, {.files = {}, .definition = std::move(read)}};
+    return TableSource{*address, {ExportManifest{.files = {}, .definition = std::move(read)}}};
   });
 }
+
+// Fills one table that exists. All references outlive it.
+class TableImport {
+ public:
+  TableImport(const Settings& settings, const TableTransfer& transfer, const ImportOptions& options,
+              const TableAddress& target, const json::value& definition, Retries* of_source, Retries* of_store)
+      : settings_(settings),
+        transfer_(transfer),
+        options_(options),
+        target_(target),
+        definition_(definition),
+        of_source_(of_source),
+        of_store_(of_store),
+        tag_(Client(), MemberOf(definition, "Table"), settings.err) {}
+
+  Status Run(const TableSource& source, ImportCounts* counts) {
+    const std::vector<ExportManifest>& chain = source.chain;
+    const Result<size_t> first = FindStart(chain);
+    if (!first) return Fail(first.error());
+    if (*first > 0)
+      Say(fmt::format("skipping {}, since the table has the state of {}; --ignore-order imports all again",
+                      CountText(*first, "export"), ExportTimeText(position_->time)));
+    for (size_t i = *first; i < chain.size(); ++i) {
+      if (chain.size() > 1) Say("importing " + ExportText(chain[i]));
+      ImportCounts own;
+      const Status done = Step(source.address, chain[i], &own);
+      for (const auto count : {&ImportCounts::written, &ImportCounts::unchanged, &ImportCounts::kept,
+                               &ImportCounts::failed, &ImportCounts::deleted})
+        counts->*count += own.*count;
+      if (!done) return done;
+      if (own.failed > 0 && i + 1 < chain.size() && !transfer_.ignores_order)
+        return Fail(Errc::kCorrupt,
+                    fmt::format("the import of {} is incomplete, so the later exports were not imported: "
+                                "see the messages above, or go on with --ignore-order",
+                                ExportText(chain[i])));
+    }
+    return {};
+  }
+
+ private:
+  TableClient Client() const { return {&target_, of_store_}; }
+  void Say(const std::string& text) const { PrintMessage(*settings_.err, text); }
+
+  // Reads the position, and returns the index of the first export to import.
+  Result<size_t> FindStart(const std::vector<ExportManifest>& chain) {
+    if (!chain.front().window) return 0;
+    const Result<std::optional<ImportPosition>> noted = tag_.Read();
+    if (!noted) return Fail(noted.error());
+    position_ = *noted;
+    if (!position_) return 0;
+    const Status continues = CheckContinues(*position_, chain);
+    if (continues) return transfer_.ignores_order ? 0 : CountImported(*position_, chain);
+    if (!transfer_.ignores_order) {
+      // The tag may be outdated if this user's imports cannot change it.
+      if (Status written = tag_.Write(*position_); !written) return Fail(std::move(written.error()));
+      if (!tag_.is_refused())
+        return Fail(Errc::kConflict, continues.error().message + "; to import all the same, add --ignore-order");
+    }
+    // The step names a gap.
+    if (continues.error().message != DoubtOfStep(position_, chain.front()))
+      Say("warning: " + continues.error().message);
+    return 0;
+  }
+
+  Status Step(const std::optional<TableAddress>& address, const ExportManifest& manifest, ImportCounts* counts) {
+    if (const std::string doubt = DoubtOfStep(position_, manifest); !doubt.empty()) Say("warning: " + doubt);
+    if (!manifest.window) return Copy(address, manifest, counts);
+    // If this import is interrupted, the next one must not skip the exports whose changes it has undone.
+    if (position_ && position_->is_whole && manifest.window->to < position_->time) {
+      if (Status noted = tag_.Write({position_->table_id, position_->time, /*is_whole=*/false}); !noted) return noted;
+    }
+    if (Status copied = Copy(address, manifest, counts); !copied || counts->failed > 0) return copied;
+    position_ = PositionAfter(position_, manifest);
+    return tag_.Write(*position_);
+  }
+
+  Status Copy(const std::optional<TableAddress>& address, const ExportManifest& manifest, ImportCounts* counts) {
+    const json::value& table = MemberOf(definition_, "Table");
+    ItemWriter writer(&settings_, &target_, table, manifest.incremental || options_.existing == Existing::kReplace,
+                      of_store_, counts);
+    const Status read = address
+                            ? ScanSameTable(*address, of_source_, manifest.definition, transfer_.rate,
+                                            [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
+                            : CopyFiles(manifest, table, transfer_.rate, &writer);
+    if (const Status written = writer.Finish(); !written || !read) {
+      const uint64_t handled = counts->written + counts->unchanged + counts->kept + counts->deleted;
+      counts->failed = std::max(counts->failed, manifest.items - std::min(manifest.items, handled));
+      return written ? read : written;
+    }
+    if (Status same = CheckSameTable(target_, of_store_, definition_); !same || manifest.incremental) return same;
+    if (MemberOf(manifest.definition, "Table").is_null())
+      return CheckItemCount(Client(), counts->written + counts->unchanged + counts->kept);
+    // An index would refuse items that are older than it when the import is repeated.
+    if (counts->failed > 0) {
+      *settings_.err << "The import adds the source's TTL and global indexes only once no item fails.\n";
+      return {};
+    }
+    return CompleteTable(Client(), manifest.definition, definition_, *settings_.err);
+  }
+
+  const Settings& settings_;
+  const TableTransfer& transfer_;
+  const ImportOptions& options_;
+  const TableAddress& target_;
+  const json::value& definition_;
+  Retries *of_source_, *of_store_;
+  PositionTag tag_;
+  std::optional<ImportPosition> position_;
+};
 
 }  // namespace
 
@@ -301,9 +433,10 @@ bool IsTableSource(const std::string& source) {
 Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
                    const ImportOptions& options, ImportCounts* counts) {
   Retries of_source(options.retry), of_store(options.retry);
-  const Result<TableSource> opened = OpenSource(source, &of_source);
+  const Result<TableSource> opened = OpenSource(source, transfer.ignores_order, &of_source, *settings.err);
   if (!opened) return Fail(opened.error());
-  const auto& [address, manifest] = *opened;
+  const std::optional<TableAddress>& address = opened->address;
+  const ExportManifest& manifest = opened->chain.front();
   const json::value& like = MemberOf(manifest.definition, "Table");
   if (transfer.table.empty()) transfer.table = address ? address->table : manifest.table;
   if (!manifest.table.empty() && manifest.table != transfer.table)
@@ -327,25 +460,7 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   // A missing permission to read would otherwise show only after the writes.
   if (auto read = TableClient(&*target, &of_store).Call("Scan", {{"Select", "COUNT"}, {"Limit", 1}}); !read)
     return Fail(std::move(read.error()));
-  ItemWriter writer(&settings, &*target, MemberOf(*there, "Table"),
-                    manifest.incremental || options.existing == Existing::kReplace, &of_store, counts);
-  const Status read = address ? ScanSameTable(*address, &of_source, manifest.definition, transfer.rate,
-                                              [&writer](json::value item) { return writer.Add({std::move(item)}, 0); })
-                              : CopyFiles(manifest, MemberOf(*there, "Table"), transfer.rate, &writer);
-  if (const Status written = writer.Finish(); !written || !read) {
-    const uint64_t handled = counts->written + counts->unchanged + counts->kept + counts->deleted;
-    counts->failed = std::max(counts->failed, manifest.items - std::min(manifest.items, handled));
-    return written ? read : written;
-  }
-  if (Status same = CheckSameTable(*target, &of_store, *there); !same || manifest.incremental) return same;
-  if (like.is_null())
-    return CheckItemCount(TableClient(&*target, &of_store), counts->written + counts->unchanged + counts->kept);
-  // An index would refuse items that are older than it when the import is repeated.
-  if (counts->failed > 0) {
-    *settings.err << "The import adds the source's TTL and global indexes only once no item fails.\n";
-    return {};
-  }
-  return CompleteTable(TableClient(&*target, &of_store), manifest.definition, *there, *settings.err);
+  return TableImport(settings, transfer, options, *target, *there, &of_source, &of_store).Run(*opened, counts);
 }
 
 Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,

@@ -12,6 +12,7 @@ struct TableTransfer {
   std::string table;  // In the store.
   uint16_t port = 8000;
   double rate = 0;
+  bool ignores_order = false;  // Of the exports that are imported.
 };
 
 // Adds --table, --dynamodb-port and --rate. `transfer` outlives the parsing.

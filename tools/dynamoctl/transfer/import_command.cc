@@ -416,6 +416,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   if ((arguments.table.key.empty() && IsTableSource(arguments.source)) || !arguments.dynamodb.table.empty())
     return ImportIntoTable(settings, arguments);
   if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for tables");
+  if (arguments.dynamodb.ignores_order) return Fail(Errc::kInvalidArgument, "--ignore-order is only for tables");
   auto redis = ParseRedisUrl(arguments.source);
   if (!redis) return Fail(redis.error());
   if (*redis) return ImportFromRedis(settings, arguments, *std::move(*redis));
@@ -444,7 +445,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command
       ->add_option("source", arguments->source,
                    "File to read; -: standard input; http://HOST:8098: a Riak node or a node of another cluster; "
-                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server; a folder: the export of a table; "
+                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server; a folder: exports of a table; "
                    "dynamodb://HOST[:PORT]/TABLE or dynamodbs://: a running table")
       ->required();
   command
@@ -498,6 +499,9 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
           [](const std::string& port) { return port.starts_with("tcp://") ? port.substr(port.rfind(':') + 1) : port; })
       ->capture_default_str();
   AddTableOptions(command, &arguments->dynamodb, "Table for the items; default: the name in the source");
+  command->add_flag("--ignore-order", arguments->dynamodb.ignores_order,
+                    "For a table: import exports despite a gap, a step back in time or another source table, and skip "
+                    "none that was imported before");
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while a node does not respond")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();

@@ -31,10 +31,12 @@ class TablePortTest : public ::testing::Test {
       out.status = serves ? status_ : 503;
       out.set_content(serves ? health_ : R"({"__type":"a#ServiceUnavailable","message":"starting"})", kAwsJson);
     });
-    port_.server.Post("/", [this](const httplib::Request&, httplib::Response& out) {
+    port_.server.Post("/", [this](const httplib::Request& in, httplib::Response& out) {
       ++posts_;
-      out.status = answer_.find("__type") == std::string::npos ? 200 : 400;
-      out.set_content(answer_, kAwsJson);
+      const std::string answer =
+          in.get_header_value("x-amz-target") == denied_ ? R"({"__type":"a#AccessDeniedException"})" : answer_;
+      out.status = answer.find("__type") == std::string::npos ? 200 : 400;
+      out.set_content(answer, kAwsJson);
     });
   }
   ~TablePortTest() override { std::filesystem::remove(secret_file_); }
@@ -52,6 +54,7 @@ class TablePortTest : public ::testing::Test {
   }
 
   int status_ = 200;
+  std::string denied_;  // An operation.
   std::string health_ = R"({"healthy":true})";
   std::string answer_ = R"({"__type":"a#UnrecognizedClientException","message":"The security token is invalid."})";
   std::atomic<int> posts_ = 0, unavailable_ = 0;
@@ -94,6 +97,22 @@ TEST_F(TablePortTest, RefusesToCopyATableOntoItself) {
   const Outcome outcome = ImportFrom(port_);
   EXPECT_EQ(outcome.code, 2);
   EXPECT_THAT(outcome.err, HasSubstr("are one table"));
+}
+
+TEST_F(TablePortTest, ATagThatTheUserCannotChangeDoesNotStopAnImport) {
+  const std::filesystem::path folder = secret_file_ + ".export";
+  std::filesystem::create_directory(folder);
+  std::ofstream(folder / "manifest-files.json") << "";
+  std::ofstream(folder / "manifest-summary.json")
+      << R"({"itemCount":0,"outputFormat":"DYNAMODB_JSON","exportType":"INCREMENTAL_EXPORT",)"
+         R"("exportFromTime":"2026-01-14T11:00:00Z","exportToTime":"2026-01-14T12:00:00Z"})";
+  answer_ = R"({"Table":{},"Tags":[{"Key":"dynamo:imported-until","Value":"v1 2026-01-14T10:00:00.000Z whole id"}]})";
+  EXPECT_EQ(Transfer({"import", folder, "--table", "orders"}).code, 1);
+  denied_ = "DynamoDB_20120810.TagResource";
+  const Outcome outcome = Transfer({"import", folder, "--table", "orders"});
+  EXPECT_EQ(outcome.code, 0) << outcome.err;
+  EXPECT_THAT(outcome.err, ::testing::AllOf(HasSubstr("cannot be checked"), HasSubstr("gap")));
+  std::filesystem::remove_all(folder);
 }
 
 TEST_F(TablePortTest, SaysWhichOptionsTakeAnAccessKey) {
