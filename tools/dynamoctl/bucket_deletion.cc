@@ -66,7 +66,7 @@ Status DeleteBucket(const Settings& settings, const BucketDeletion& deletion) {
     }
     ++failed;
     progress.Clear();
-    *settings.err << "dynamoctl: " << message << '\n';
+    PrintMessage(*settings.err, message);
   };
   OrderedWork<ObjectClient, Deleted> work(kDeletesAtOnce, [&settings] { return ObjectClient(settings.http); }, take);
   const Status read = keys->ForEach([&](const std::string& key) {

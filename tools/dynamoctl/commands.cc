@@ -61,7 +61,8 @@ void AddCommon(CLI::App& app, Settings* settings) {
       app.add_option("--password-file", user.password_file, "File whose first line is the password of --user")
           ->envname("DYNAMO_PASSWORD_FILE")
           ->check(secret_file);
-  app.add_option("--user", user.user, "User name for commands that read or write objects")
+  app.add_option("--user", user.user,
+                 "User name for commands that read or write objects; for tables, the id of an access key")
       ->envname("DYNAMO_USER")
       ->needs(password);
   app.add_option("-o,--output", settings->output, "Output format: text or json")
