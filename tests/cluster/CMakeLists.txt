@@ -44,6 +44,9 @@ else()
 endif()
 gtest_discover_tests(cluster_test ${discover} PROPERTIES LABELS ${layer} RUN_SERIAL ON)
 add_dependencies(test_soak cluster_test)
+dynamo_program_test(dynamodb_reference cluster NEEDS dynamo-node dynamoctl
+  COMMAND python3 -B "${PROJECT_SOURCE_DIR}/tests/compat/dynamodb_reference.py" "${PROJECT_BINARY_DIR}/bin"
+  PROPERTIES RUN_SERIAL ON)
 
 # In the directory of dynamo-node, for tests/kubernetes.
 add_executable(dynamo-load load_main.cc)
