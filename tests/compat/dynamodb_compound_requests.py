@@ -104,7 +104,7 @@ class CompoundRequests(Requests):
     def select_many(self) -> Json:
         index = self.pick(["", *self.keys])
         key = self.keys[index]
-        query, other = (self.key_condition(key, self.key(index), legacy=False)["KeyConditionExpression"] for _ in "ab")
+        query, other = (self.key_condition(key, self.key(index), legacy=0)["KeyConditionExpression"] for _ in "ab")
         listed = f"{key[0]} IN ({self.constant(self.value_of(key[0]))}, {self.constant(self.value_of(key[0]))})"
         ordered = query if index else f"{query} ORDER BY {key[-1]} {self.pick(['ASC', 'DESC'])}"
         where = self.pick(["", self.condition(), query, ordered, f"{query} AND ({self.condition()})", f"{query} OR {other}", listed])
@@ -121,7 +121,8 @@ class CompoundRequests(Requests):
                 operation, {"TransactItems": list(map(self.transact_write, keys))} | self.perhaps(ReturnItemCollectionMetrics=["SIZE"])
             )
         if operation == "TransactGetItems":
-            return {"TransactItems": [{"Get": {"TableName": self.table, "Key": key} | self.projection(False) | self.placeholders()} for key in keys]}
+            gets = [{"TableName": self.table, "Key": key} | self.projection(legacy=0) | self.placeholders() for key in keys]
+            return {"TransactItems": [{"Get": get} for get in gets]}
         if operation == "ExecuteStatement":
             return self.select_many() if reads else self.change(keys[0])
         statements = [self.select(self.where(key, further=0)) if reads else self.change(key, operation == "ExecuteTransaction") for key in keys]

@@ -36,8 +36,10 @@ NOT_OFFERED: dict[str, Json] = {
                     "VectorIndexUpdates": [{"Delete": {"IndexName": "vectors"}}]},
 }  # fmt: skip
 for _parameters in NOT_OFFERED.values():
-    _parameters["SSESpecification"] = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "key"}
     _parameters["GlobalTableSettingsReplicationMode"] = "ENABLED"
+ENCRYPTION = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "key"}
+# For each request, one of these is the probability that a parameter has its legacy form. Most mixtures are invalid, so most requests have none.
+LEGACY_SHARES = [0, 0, 0, 0, 0, 0, 0, 1, 1, 0.5, 0.5]
 
 
 def places(node: Any) -> Iterator[tuple[Any, Any]]:
@@ -182,33 +184,33 @@ class Requests:
         values = [{kind: bound} for bound in BOUNDS[kind]] if operator == "BETWEEN" else [self.value(kind) for _ in range(OPERANDS[operator])]
         return {"ComparisonOperator": operator} | ({"AttributeValueList": values} if values else {})
 
-    def conditions(self, legacy: bool, old: str, new: str) -> Json:
+    def conditions(self, legacy: float, old: str, new: str) -> Json:
         if self.chance(0.5):
             return {}
-        if not legacy:
+        if not self.chance(legacy):
             return {new: self.condition()}
         each = {name: self.comparison(name.upper()) for name in self.some("snb")}
         if old == "Expected":
             each |= self.perhaps(t=[{"Exists": False}, {"Value": {"BOOL": True}}, {"Exists": True, "Value": {"BOOL": False}}])
         return {old: each} | (self.perhaps(0.6, ConditionalOperator=["AND", "OR"]) if len(each) > 1 else {})
 
-    def projection(self, legacy: bool) -> Json:
+    def projection(self, legacy: float) -> Json:
         if self.chance(0.6):
             return {}
         names = self.some([*ATTRIBUTES, "pk"], 4)
-        return {"AttributesToGet": names} if legacy else {"ProjectionExpression": ", ".join(map(self.path, names))}
+        return {"AttributesToGet": names} if self.chance(legacy) else {"ProjectionExpression": ", ".join(map(self.path, names))}
 
     # ---- Items
 
     def reported(self) -> Json:
         return self.perhaps(ReturnConsumedCapacity=["INDEXES", "TOTAL", "NONE"])
 
-    def write(self, operation: str, legacy: bool) -> Json:
+    def write(self, operation: str, legacy: float) -> Json:
         request: Json = {"Item": self.item()} if operation == "PutItem" else {"Key": self.key()}
         returns = ["NONE", "ALL_OLD"]
         if operation == "UpdateItem":
             returns += ["UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"]
-            request |= {"AttributeUpdates": self.attribute_updates()} if legacy else {"UpdateExpression": self.update()}
+            request |= {"AttributeUpdates": self.attribute_updates()} if self.chance(legacy) else {"UpdateExpression": self.update()}
         request |= self.conditions(legacy, "Expected", "ConditionExpression") | self.perhaps(0.7, ReturnValues=returns)
         return request | self.perhaps(ReturnItemCollectionMetrics=["SIZE", "NONE"], ReturnValuesOnConditionCheckFailure=["ALL_OLD", "NONE"])
 
@@ -217,15 +219,15 @@ class Requests:
         return {name: {"Value": self.value(name.upper())} | self.perhaps(0.8, Action=actions[name]) if self.chance(0.8) else {"Action": "DELETE"}
                 for name in self.some(actions)}  # fmt: skip
 
-    def get(self, legacy: bool) -> Json:
+    def get(self, legacy: float) -> Json:
         return self.projection(legacy) | self.perhaps(ConsistentRead=[True, False]) | self.placeholders()
 
-    def key_condition(self, key: list[str], start: Json, legacy: bool) -> Json:
+    def key_condition(self, key: list[str], start: Json, legacy: float) -> Json:
         """A request has either a condition on the sort key or a start key, which could lie outside of the condition."""
         sorts = len(key) > 1 and self.chance(0.6)
         kind = self.types[key[-1]]
         request = {} if sorts or key != self.keys[""] else self.perhaps(ExclusiveStartKey=[start])
-        if legacy:
+        if self.chance(legacy):
             each = {key[0]: {"ComparisonOperator": "EQ", "AttributeValueList": [start[key[0]]]}}
             if sorts:
                 each[key[1]] = self.comparison(kind, ["EQ", "LE", "LT", "GE", "GT", "BETWEEN", "BEGINS_WITH"])
@@ -238,7 +240,7 @@ class Requests:
             parts.append(form.format(self.name(key[1]), self.constant(self.value(kind))))
         return request | {"KeyConditionExpression": " AND ".join(self.random.sample(parts, len(parts)))}
 
-    def page(self, operation: str, legacy: bool) -> Json:
+    def page(self, operation: str, legacy: float) -> Json:
         index = self.pick(["", *self.keys])
         request = self.projection(legacy)
         selections = ["SPECIFIC_ATTRIBUTES"] if request else ["COUNT", "ALL_ATTRIBUTES", *["ALL_PROJECTED_ATTRIBUTES"] * bool(index)]
@@ -249,7 +251,7 @@ class Requests:
         return request | self.pick([{}, {}, {}, {"Segment": 1, "TotalSegments": 3}, {"ExclusiveStartKey": self.key(index)}])
 
     def on_items(self, operation: str) -> Json:
-        legacy = self.chance(0.25)
+        legacy = self.pick(LEGACY_SHARES)
         if operation == "BatchGetItem":
             return {"RequestItems": {self.table: {"Keys": self.distinct_keys()} | self.get(legacy)}} | self.reported()
         if operation == "BatchWriteItem":
@@ -315,7 +317,7 @@ class Requests:
         if operation in ("CreateTable", "UpdateTable") and self.chance(0.15):
             request |= stream_of(self.pick(VIEW_TYPES)) if self.chance(0.7) else {"StreamSpecification": {"StreamEnabled": False}}
         if operation in NOT_OFFERED and self.chance(0.1):
-            request |= dict([self.pick(NOT_OFFERED[operation].items())])
+            request |= dict([self.pick([*NOT_OFFERED[operation].items(), ("SSESpecification", ENCRYPTION)])])
         return operation, request
 
     # ---- Faults
