@@ -6,6 +6,7 @@ import json
 import re
 from typing import Any, NamedTuple
 
+from dynamodb_requests import places
 from harness.dynamodb_client import Json
 
 
@@ -23,6 +24,8 @@ GOES_ON = "^(ok$|ConditionalCheckFailed|ResourceNotFound|ResourceInUse|Duplicate
 UNDEFINED = "used in (expression|the document path) is not defined"
 OF_THE_ITEM = "(38 significant|Number overflow|invalid for update|incorrect data type|does not exist in the item|Index Key|index key)"
 WITHOUT_EFFECT = ("OnDemandThroughput", "ProvisionedThroughput", "SSEDescription")
+# A name, a placeholder or a size in parentheses that are not those of a function or of IN; or a constant as the subject of a function.
+RARE_OPERAND = r"(^|[(=<>]|AND|OR|NOT) *\( *([^ (),=<>]+|size *\([^()]*\)) *\)|(size|attribute_type) *\( *:"
 UNKNOWN_TO_DYNOXIDE = ("ShardFilter", "WarmThroughput")
 BAD_STATEMENT = (
     "(wasn't well formed|Number of parameters|Unrecognized function|name of an attribute|Duplicate identifiers|set_add|Invalid table name"
@@ -42,6 +45,12 @@ PARTLY_CHECKED = "(" + "|".join([
 # The reason, and patterns for the store's answer and for that of Dynoxide.
 OF_ERRORS = [
     ("the store refuses by name what it does not offer", INVALID + "is not supported$", ""),
+    ("the store reports encryption only if its volumes are declared as encrypted", INVALID + "volumes-encrypted", ""),
+    ("Dynoxide refuses KeyConditions beside a filter or a projection; AWS's own SDKs send that",
+     "", r"Non-expression parameters: \{KeyConditions\} Expression parameters: \{(?!.*KeyConditionExpression)"),
+    ("another legacy parameter beside an expression: Dynoxide also lists KeyConditions",
+     INVALID + "Non-expression parameters: (?!.*KeyCondition)", r"Non-expression parameters: \{.*, KeyConditions\}"),
+    ("an unknown ComparisonOperator: the store names it", INVALID + "[cC]omparison ?[oO]perator", "Invalid comparison operator"),
     ("Dynoxide passes on the message of its JSON library",
      f"{INVALID}|{MALFORMED}", "missing field|unknown variant|invalid type|at line 1|invalid base64"),
     ("a wrong JSON type: Dynoxide names another type, or takes the value as empty", MALFORMED,
@@ -70,17 +79,17 @@ OF_ERRORS = [
      "ValidationError|Key attribute's data type|Key value must|exceeded the (maximum )?size limit|Incorrect operand"),
     ("a statement that an index cannot serve: the store has the text of Query, and sorts the attributes",
      INVALID + "(does not project|Consistent reads)", "does not project|Strongly consistent"),
-    ("a SELECT gets what a local index lacks, as a Query does; Dynoxide refuses it", "^ok$", "index local does not project"),
+    ("a SELECT gets what a local index lacks, as a Query does; AWS and Dynoxide refuse it", "^ok$", "index local does not project"),
     ("Dynoxide refuses its own NextToken if a parameter is a map", "^ok$", "NextToken does not match"),
     ("Dynoxide lacks AT_TIMESTAMP, and parameters within lists and maps", "", "Invalid ShardIteratorType: AT_TIMESTAMP|not yet (fully )?supported"),
     ("Dynoxide refuses a null that the store takes as an absent member", "", "invalid type: null"),
-    ("Dynoxide refuses to compare an attribute with itself", "", "first operand must be distinct"),
+    ("the store compares an attribute with itself, which AWS and Dynoxide refuse", "", "first operand must be distinct"),
     ("Dynoxide refuses an UpdateTable with only an empty or unknown setting", "", "At least one of ProvisionedThroughput"),
     ("a key condition with two faults: another fault first", INVALID + "(Query condition missed|Key value must)", "starting key|Incorrect operand"),
     ("a legacy condition without its values: another text", INVALID + "Invalid number of argument", "AttributeValueList must be used"),
     ("a second condition on a key, with another type: Dynoxide takes it as a filter", INVALID + "Key attribute's data type", "^ok$"),
     ("a statement with an operand of an unfit type: the condition is false, and Dynoxide refuses it",
-     GOES_ON, "^ValidationException: Incorrect operand type.*: ([<>]=?|BETWEEN|attribute_type|begins_with),"),
+     GOES_ON, "^ValidationException: Incorrect operand type.*: (attribute_type|begins_with),"),
     ("Dynoxide refuses an attribute that has the name of a function", GOES_ON, "requires a document path"),
     ("a faulty ORDER BY: another text", INVALID + "ORDER BY", INVALID + "ORDER BY"),
     ("Dynoxide has no valid sequence number for an empty shard", "^ok$", "Invalid SequenceNumber for the shard"),
@@ -89,10 +98,10 @@ OF_ERRORS = [
     ("a transaction with an invalid key of its table or an index: the store refuses it where Dynoxide cancels",
      INVALID + "(exceeded the (maximum )?size limit|mismatch for Index Key)", "^TransactionCanceled.*ValidationError"),
     ("a statement with two conditions on one key, and none on the other: another text", INVALID + "mandatory equality", "Multiple conditions"),
-    ("Dynoxide refuses the view type of a disabled stream, which the store ignores", GOES_ON, "created with a stream disabled"),
+    ("the store ignores the view type of a disabled stream, which AWS and Dynoxide refuse", GOES_ON, "created with a stream disabled"),
     ("a legacy key condition with an unfit operator: another text", INVALID + "not an indexable", "Unsupported KeyConditions"),
     ("an invented start key: the two servers divide a table into other segments", INVALID + "does not map to the provided Segment", "^ok$"),
-    ("overlapping key conditions of a SELECT: Dynoxide refuses them, and the store reads each item once", "", "Overlapping conditions"),
+    ("overlapping key conditions of a SELECT: AWS and Dynoxide refuse them, and the store reads each item once", "", "Overlapping conditions"),
 ]  # fmt: skip
 
 
@@ -118,6 +127,13 @@ def needs_items_of_local_index(case: Case) -> bool:
     if case.request.get("IndexName") != "local" or not local_index_lacks_attributes(case):
         return False
     return re.search("Filter|ProjectionExpression|AttributesToGet|ALL_ATTRIBUTES", json.dumps(case.request)) is not None
+
+
+def only_removes(update: Json) -> bool:
+    """For an UpdateItem, or an Update of a transaction, that both servers have accepted."""
+    if text := update.get("UpdateExpression"):
+        return re.search(r"\b(SET|ADD)\b", text, re.IGNORECASE) is None
+    return {each.get("Action") for each in (update.get("AttributeUpdates") or {}).values()} == {"DELETE"}
 
 
 def changes_only(records: list[Json]) -> list[Json]:
@@ -160,8 +176,6 @@ def reason_for_compounds(case: Case) -> str | None:
         return "a SELECT gets what a local index lacks, as a Query does; Dynoxide takes it as missing"
     if re.search(r"SELECT.*( OR | IN |NOT \()", statement, re.DOTALL) and equal_without(case, "ConsumedCapacity"):
         return "a SELECT with alternatives: Dynoxide reads more, and charges for that"
-    if re.search(r"\[\d\].*MODIFIED", statement, re.DOTALL) and equal_without(case, "l", "m", "Item", "Items"):
-        return "MODIFIED of a list element: Dynoxide returns what has that place now; the store does as UpdateItem does"
     if "ClientRequestToken" in case.request and "ReadCapacity" in str(case.ours) and equal_without(case, "ConsumedCapacity", "ItemCollectionMetrics"):
         return "a repeated transaction: the store counts read units by the request, and Dynoxide by the items"
     if case.operation == "Scan" and case.request.get("IndexName") == "local" and equal_without(case, "Table", "LocalSecondaryIndexes"):
@@ -182,6 +196,8 @@ def reason_for_results(case: Case) -> str | None:
     if case.operation == "UpdateItem" and equal_without(case, "Attributes"):
         if request["ReturnValues"] == "ALL_OLD" and "Attributes" not in case.ours and case.theirs["Attributes"].keys() == keys:
             return "Dynoxide returns the key as the old state of a new item; dynalite agrees with the store"
+        if only_removes(request) and "Attributes" not in case.ours and case.theirs["Attributes"].keys() == keys:
+            return "Dynoxide creates an absent item by an update that only removes; the API reference says that nothing happens"
         if request["ReturnValues"].startswith("UPDATED") and "[" in request.get("UpdateExpression", ""):
             return "Dynoxide returns a whole list of which one element was updated; dynalite agrees with the store"
     if case.operation.endswith("Table") and equal_without(case, *WITHOUT_EFFECT):
@@ -221,6 +237,19 @@ def reason_for_parts(case: Case) -> str | None:
     return reasons[0] if reasons and all(reasons) else None
 
 
+def reason_for_conditions(case: Case) -> str | None:
+    ours, theirs = text_of(case.ours), text_of(case.theirs)
+    if "'NOT_CONTAINS'" in str(case.request):
+        fewer = ours == theirs == "ok" and case.ours.get("Count", 0) < case.theirs.get("Count", 0)
+        fails = ours.startswith("ConditionalCheckFailed") and re.search(f"^ok$|{OF_THE_ITEM}|Type mismatch for attribute", theirs)
+        if fails or (fewer and case.ours["ScannedCount"] == case.theirs["ScannedCount"]):
+            return "NOT_CONTAINS is true in Dynoxide for an absent attribute, and false on AWS"
+    texts = (str(node[name]) for node, name in places(case.request) if name in ("ConditionExpression", "FilterExpression"))
+    if re.search(GOES_ON, ours) and re.search(INVALID + "(Syntax error|Expected)", theirs) and any(re.search(RARE_OPERAND, text) for text in texts):
+        return "Dynoxide refuses an operand in parentheses, and a constant as the subject of size or attribute_type; AWS accepts them"
+    return None
+
+
 def reason_for(case: Case) -> str | None:
     lists = "Responses" if case.operation == "BatchExecuteStatement" else "CancellationReasons"
     if lists == "Responses" and "error" in case.theirs and re.search("Serialization|ValidationError", str(case.ours.get(lists))):
@@ -234,6 +263,8 @@ def reason_for(case: Case) -> str | None:
     # The generator's own tokens are numbers. Only its mutations repeat a token across tables and operations.
     if "Idempotent" in case.ours.get("error", "") and not case.request["ClientRequestToken"].isdigit():
         return "a token of an earlier table: the store keeps it for at least ten minutes, and for both kinds of transaction"
+    if reason := reason_for_conditions(case):
+        return reason
     ours, theirs = text_of(case.ours), text_of(case.theirs)
     if ours == theirs:
         return reason_for_results(case) if ours == "ok" else None

@@ -18,7 +18,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from dynamodb_compound_requests import COMPOUND, ITERATOR, SEQUENCE_NUMBER, SHARD_ID, STREAM_ARN, CompoundRequests
-from dynamodb_differences import Case, reason_for
+from dynamodb_differences import Case, only_removes, reason_for
 from dynamodb_requests import ON_ITEMS, Requests
 from harness.dynamodb_client import ON_STREAMS, WITH_DYNAMODB, Json, Refused, TableClient
 from harness.dynamodb_peers import dynoxide, serving
@@ -139,6 +139,8 @@ class Comparison:
             self.count(case)
             if "part of the key" in str(case.ours) and "error" not in case.theirs:
                 return  # Dynoxide may now hold an item without a key.
+            if "error" not in case.ours and "error" not in case.theirs:
+                self.delete_items_created_by_removals(case)
             if case.ours != case.theirs and ("error" not in case.ours or "error" not in case.theirs):
                 self.align(requests, case.operation)
         if "StreamSpecification" in requests.definition:
@@ -165,6 +167,17 @@ class Comparison:
             may_be_behind = reads_index and "error" not in case.ours and "error" not in theirs
             if case.ours == theirs or not may_be_behind or reason_for(case) or time.monotonic() > deadline:
                 return case
+
+    def delete_items_created_by_removals(self, case: Case) -> None:
+        """The answers need not show that only Dynoxide has created an item."""
+        actions = case.request["TransactItems"] if case.operation == "TransactWriteItems" else []
+        updates = [case.request] if case.operation == "UpdateItem" else [action["Update"] for action in actions if action.get("Update")]
+        for update in filter(only_removes, updates):
+            one = {"TableName": update["TableName"], "Key": update["Key"]}
+            ours, theirs = (client.call("GetItem", ConsistentRead=True, **one).get("Item") for client in (self.nodes[0], self.reference))
+            if ours is None and theirs and theirs.keys() == update["Key"].keys():
+                self.reference.call("DeleteItem", **one)
+                self.diverged.add(json.dumps(theirs, sort_keys=True))
 
     def align(self, requests: Requests, operation: str) -> None:
         """Removes what the two stores may now hold differently."""
