@@ -20,6 +20,11 @@
       <artifactId>dynamodb-lock-client</artifactId>
       <version>1.4.0</version>
     </dependency>
+    <dependency>
+      <groupId>com.amazonaws</groupId>
+      <artifactId>aws-java-sdk-dynamodb</artifactId>
+      <version>1.12.797</version>
+    </dependency>
   </dependencies>
   <build>
     <plugins>

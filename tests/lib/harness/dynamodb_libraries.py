@@ -77,6 +77,7 @@ TABLE_CLIENTS = [
     node("electrodb"),
     node("connect-dynamodb", "item"),
     java("awssdk", "table", "item", "condition", "query"),
+    java("aws-java-sdk-dynamodb", "table", "item", "condition", "query"),
     java("dynamodb-lock-client", "table", "condition"),
     library("Go aws-sdk-go-v2", "dynamodb-go", sorted((COMPAT / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
             lambda folder: [folder / "client"], ("table", "item", "condition", "query")),

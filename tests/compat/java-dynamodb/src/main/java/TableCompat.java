@@ -13,13 +13,16 @@ import software.amazon.awssdk.services.dynamodb.DynamoDbClient;
 import software.amazon.awssdk.services.dynamodb.model.ConditionalCheckFailedException;
 import software.amazon.awssdk.services.dynamodb.model.ProvisionedThroughput;
 
-/** The SDK for Java, and Amazon's lock client: TableCompat awssdk|dynamodb-lock-client ENDPOINT TABLE. */
+/**
+ * The SDKs for Java, and Amazon's lock client:
+ * TableCompat awssdk|aws-java-sdk-dynamodb|dynamodb-lock-client ENDPOINT TABLE.
+ */
 public final class TableCompat {
-  private interface Step {
+  interface Step {
     void run() throws Exception;
   }
 
-  private static void run(String name, Step step) {
+  static void run(String name, Step step) {
     try {
       step.run();
     } catch (Exception | AssertionError error) {
@@ -29,11 +32,11 @@ public final class TableCompat {
     System.out.println(name + " ok");
   }
 
-  private static void equal(Object found, Object wanted) {
+  static void equal(Object found, Object wanted) {
     if (!wanted.equals(found)) throw new AssertionError(found + " instead of " + wanted);
   }
 
-  private static void fails(Class<?> wanted, Step step) throws Exception {
+  static void fails(Class<?> wanted, Step step) throws Exception {
     try {
       step.run();
     } catch (RuntimeException error) {
@@ -84,6 +87,10 @@ public final class TableCompat {
   }
 
   public static void main(String[] arguments) {
+    if (arguments[0].equals("aws-java-sdk-dynamodb")) {
+      MapperCompat.run(arguments[1], arguments[2]);
+      return;
+    }
     try (var client = DynamoDbClient.builder().endpointOverride(URI.create(arguments[1])).build()) {
       if (arguments[0].equals("awssdk")) sdk(client, arguments[2]);
       else locks(client, arguments[2]);
