@@ -88,6 +88,9 @@ class Tables(unittest.TestCase):
             ("ExecuteStatement", {"Statement": f"DELETE {where} RETURNING ALL OLD *"}, set()),
             ("BatchExecuteStatement", {"Statements": inserts}, set()), ("ExecuteTransaction", {"TransactStatements": inserts}, set()),
             ("BatchExecuteStatement", {"Statements": [inserts[0], {"Statement": f"DELETE {where} RETURNING ALL OLD *"}]}, set()),
+            ("DescribeContributorInsights", {}, {"read", "write", "manage"}), ("DescribeContributorInsights", {"TableName": self.table}, set()),
+            ("UpdateContributorInsights", {"ContributorInsightsAction": "DISABLE"}, {"manage"}),
+            ("UpdateContinuousBackups", {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": False}}, {"manage"}),
             ("GetRecords", {"ShardIterator": self.node.iterators("granted")[0]}, {"read"}),
         ):  # fmt: skip
             for name in ("read", "write", "manage"):
@@ -337,8 +340,6 @@ class Tables(unittest.TestCase):
     def test_questions_of_tools_get_true_answers(self) -> None:
         self.assertEqual(self.node.call("DescribeEndpoints")["Endpoints"][0]["Address"], f"{ADDRESSES[0]}:{DYNAMODB_PORT}")
         self.assertIn("TableMaxReadCapacityUnits", self.node.call("DescribeLimits"))
-        backups = self.call("DescribeContinuousBackups")["ContinuousBackupsDescription"]
-        self.assertEqual(backups["PointInTimeRecoveryDescription"], {"PointInTimeRecoveryStatus": "DISABLED"})
 
 
 def main() -> int:

@@ -4,7 +4,7 @@
 usage: tests/compat/dynamodb_model.py BINARIES
 
 The generator must send every parameter of the supported operations. The node must notice a wrong JSON type in each
-parameter, which shows that it ignores none, and must refuse each other operation by name.
+parameter, which shows that it ignores none, and must refuse each other operation by name, except those that have their own tests.
 """
 
 from __future__ import annotations
@@ -24,6 +24,13 @@ from harness.nodes import Cluster
 ADDRESS = "127.0.70.1"
 # Dynoxide lacks these operations; dynamodb_cases.py sends them.
 NOT_GENERATED = {"DescribeContinuousBackups", "DescribeLimits", "DescribeEndpoints"}
+# These report that a feature is off, or switch it off; dynamodb_reference.py sends them.
+OF_FEATURES_THAT_ARE_OFF = {
+    "GetResourcePolicy", "DeleteResourcePolicy", "DescribeContributorInsights", "ListContributorInsights", "UpdateContributorInsights",
+    "UpdateContinuousBackups", "DescribeKinesisStreamingDestination", "ListBackups", "DescribeBackup", "DeleteBackup", "ListExports",
+    "DescribeExport", "ListImports", "DescribeImport", "ListGlobalTables", "DescribeGlobalTable", "DescribeGlobalTableSettings",
+    "DescribeTableReplicaAutoScaling",
+}  # fmt: skip
 ELEMENT, ENTRY = "[]", "any"
 Path = tuple[str, ...]
 
@@ -56,8 +63,9 @@ def only(path: Path, value: Any) -> Any:
 def faults_of(operation: Any, generated: list[Any], node: TableClient) -> Iterator[str]:
     name = operation.name
     if not generated:
-        if name not in NOT_GENERATED and node.send(name, {}).get("message") != f"{name} is not supported":
-            yield f"{name} is neither generated nor refused by name"
+        refused = node.send(name, {}).get("message") == f"{name} is not supported"
+        if refused == (name in NOT_GENERATED | OF_FEATURES_THAT_ARE_OFF):
+            yield f"{name} is refused" if refused else f"{name} is neither generated nor refused by name"
         return
     for path, kind in parameters(operation.input_shape):
         if path[0] in NOT_OFFERED.get(name, ()) and len(path) > 1:
