@@ -11,6 +11,7 @@ authors run against AWS: those of dynalite, of ScyllaDB's Alternator (2021), and
 from __future__ import annotations
 
 import base64
+import concurrent.futures
 import http.client
 import itertools
 import pathlib
@@ -294,6 +295,8 @@ def error_of(answer: Json) -> str | None:
 
 # ---- Tests
 
+POOL = concurrent.futures.ThreadPoolExecutor(len(SUBJECTS))
+
 
 class OnNode(unittest.TestCase):
     """Each test has its own table, with an item for each subject. The node runs with the options of the class."""
@@ -320,6 +323,7 @@ class OnNode(unittest.TestCase):
 
     def setUp(self) -> None:
         self.node, self.table = TableClient(ADDRESS), self.new_name()
+        self.clients = {subject: TableClient(ADDRESS) for subject in SUBJECTS}
         self.arn = self.node.call("CreateTable", **table_with(self.table, p="S", s="S"))["TableDescription"]["TableArn"]
         self.put_subjects()
 
@@ -331,6 +335,11 @@ class OnNode(unittest.TestCase):
 
     def send(self, operation: str, **request: Any) -> Json:
         return self.node.send(operation, {"TableName": self.table, **request})
+
+    def send_all(self, requests: dict[str, tuple[str, Json]]) -> dict[str, str | None]:
+        """Returns the error for each subject. Concurrent writes share their syncs."""
+        answers = POOL.map(lambda subject: self.clients[subject].send(*requests[subject]), requests)
+        return dict(zip(requests, map(error_of, answers)))
 
     def key(self, subject: str) -> Json:
         return {"p": {"S": "a"}, "s": {"S": subject}}
@@ -366,9 +375,9 @@ class Conditions(OnNode):
 
     def written(self, condition: Json) -> set[str] | str:
         """These writes leave each subject as it is."""
-        errors = {NO_ITEM: self.send("DeleteItem", Key=self.key(NO_ITEM), **condition).get("error")}
-        if errors[NO_ITEM] != INVALID:
-            errors |= {subject: self.send("PutItem", Item=self.item(subject), **condition).get("error") for subject in SUBJECTS[1:]}
+        request = {"TableName": self.table} | condition
+        puts = {subject: ("PutItem", request | {"Item": self.item(subject)}) for subject in SUBJECTS}
+        errors = self.send_all(puts | {NO_ITEM: ("DeleteItem", request | {"Key": self.key(NO_ITEM)})})
         if set(errors.values()) <= {None, FAILED}:
             return {subject for subject, error in errors.items() if not error}
         return " or ".join(sorted(set(map(str, errors.values()))))
@@ -440,9 +449,9 @@ class Conditions(OnNode):
 
 
 class Actions(OnNode):
-    def check(self, actions: Iterable[Action], update: Callable[[Action, str], Json]) -> None:
+    def check(self, actions: Iterable[Action], update: Callable[[Action, str], tuple[str, Json]]) -> None:
         for action in actions:
-            errors = {subject: error_of(update(action, subject)) for subject in action.results}
+            errors = self.send_all({subject: update(action, subject) for subject in action.results})
             items = self.call("Query", ConsistentRead=True, **ALL_OF_A)["Items"]
             stored = {item["s"]["S"]: {name: item[name] for name in item.keys() - {"p", "s"}} for item in items}
             if not all(errors.values()):
@@ -458,22 +467,22 @@ class Actions(OnNode):
         return {"TableName": self.table, "Key": self.key(subject)} | expression("UpdateExpression", action.text, action.constants)
 
     def test_update_expression(self) -> None:
-        self.check(UPDATE_EXPRESSIONS, lambda action, subject: self.send("UpdateItem", **self.update(action, subject)))
+        self.check(UPDATE_EXPRESSIONS, lambda *which: ("UpdateItem", self.update(*which)))
 
     def test_update_of_a_transaction(self) -> None:
-        self.check(UPDATE_EXPRESSIONS, lambda *which: self.send("TransactWriteItems", TransactItems=[{"Update": self.update(*which)}]))
+        self.check(UPDATE_EXPRESSIONS, lambda *which: ("TransactWriteItems", {"TransactItems": [{"Update": self.update(*which)}]}))
 
     def test_update_statement(self) -> None:
-        def update(action: Action, subject: str) -> Json:
+        def update(action: Action, subject: str) -> tuple[str, Json]:
             text = f"UPDATE {self.table} {action.text} WHERE p = 'a' AND s = '{subject}'"
-            return self.send("ExecuteStatement", **statement(text, action.constants))
+            return "ExecuteStatement", statement(text, action.constants)
 
         self.check(UPDATE_STATEMENTS, update)
 
     def test_attribute_updates(self) -> None:
-        def update(action: Action, subject: str) -> Json:
+        def update(action: Action, subject: str) -> tuple[str, Json]:
             change = {"Action": action.text} | ({"Value": action.constants[0]} if action.constants else {})
-            return self.send("UpdateItem", Key=self.key(subject), AttributeUpdates={"v": change})
+            return "UpdateItem", {"TableName": self.table, "Key": self.key(subject), "AttributeUpdates": {"v": change}}
 
         self.check(ATTRIBUTE_UPDATES, update)
 
