@@ -271,6 +271,22 @@ Status CheckUsers(const NodeConfig& config) {
               "plaintext; to accept that risk, set auth-allow-plaintext to true");
 }
 
+// Browsers send exactly scheme://host[:port], without the scheme's own port.
+Status CheckOrigins(const std::vector<std::string>& origins) {
+  for (const std::string& listed : origins) {
+    const std::string_view origin = std::string_view(listed).substr(0, listed.find_last_not_of('/') + 1);
+    const size_t host = origin.find("://");
+    const bool can_match = host != origin.npos && origin.find_first_of("/*?#", host + 3) == origin.npos &&
+                           !origin.ends_with(SameWord(origin.substr(0, host), "https") ? ":443" : ":80");
+    if (can_match || origin == "*") continue;
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("dynamodb-allowed-origins: no browser sends \"{}\"; write it as https://shop.example, "
+                            "without a path, a wildcard or the default port",
+                            listed));
+  }
+  return {};
+}
+
 Status CheckBackups(const BackupStorageSettings& backups) {
   if (!backups.s3_endpoint.empty()) {
     if (const auto url = ParseUrl(backups.s3_endpoint); !url) {
@@ -293,6 +309,7 @@ Status Complete(NodeConfig& config) {
   if (Status ports = CheckPorts(config); !ports) return ports;
   if (Status tls = CheckTls(config); !tls) return tls;
   if (Status users = CheckUsers(config); !users) return users;
+  if (Status origins = CheckOrigins(config.dynamodb_allowed_origins); !origins) return origins;
   if (Status backups = CheckBackups(config.backups); !backups) return backups;
   if (config.service.request_timeout > config.service.request_timeout_max) {
     return Fail(Errc::kInvalidArgument, "request-timeout-ms must not exceed request-timeout-max-ms");

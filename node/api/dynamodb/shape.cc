@@ -129,7 +129,8 @@ class ShapeCheck {
     const Shape& shape = *at.shape;
     if (!shape.choices.empty() && !IsAmong(shape.choices, text))
       Violate(at, fmt::format("satisfy enum value set: [{}]", shape.choices), shape.if_invalid);
-    if (shape.kind == ShapeKind::kTable) text = TableNameIn(text);
+    constexpr size_t kArnAsNameBytesMax = 1024;
+    if (shape.kind == ShapeKind::kTable && text.size() <= kArnAsNameBytesMax) text = TableNameIn(text);
     if (shape.kind == ShapeKind::kTable && text.empty() && shape.if_absent.empty())
       return Violate(at, "",
                      "1 validation error detected: Value at 'TableName' failed to satisfy constraint: Member must have "
@@ -180,7 +181,7 @@ Status CheckShape(const Shape& shape, json::value* request) {
 
 std::string_view TableNameIn(std::string_view name_or_arn) {
   constexpr std::string_view kResource = ":table/";
-  constexpr size_t kArnBytesMax = 1024;
+  constexpr size_t kArnBytesMax = 1283;  // Of ResourceArn.
   const bool is_arn = name_or_arn.starts_with("arn:") && name_or_arn.size() <= kArnBytesMax;
   const size_t resource = is_arn ? name_or_arn.find(kResource) : std::string_view::npos;
   return resource == std::string_view::npos ? name_or_arn : name_or_arn.substr(resource + kResource.size());

@@ -159,8 +159,8 @@ std::set<NodeId> NotWaitedFor(const Topology& topology, PartitionId partition) {
   return nodes;
 }
 
-std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition) {
-  return GivenUp(topology, partition).empty() ? std::set<NodeId>() : NotWaitedFor(topology, partition);
+std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition, bool is_deleted) {
+  return !is_deleted && GivenUp(topology, partition).empty() ? std::set<NodeId>() : NotWaitedFor(topology, partition);
 }
 
 std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function<bool(NodeId)>& is_up) {
@@ -183,9 +183,9 @@ std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function
     }
     for (const auto& [name, type] : topology.types) {
       if (!type.consistent()) continue;
-      const consistent::Majorities majorities =
-          consistent::MajoritiesOf(now.For(partition, PlacedBy(type)).owners,
-                                   target.For(partition, PlacedBy(type)).owners, LostToMajorities(topology, partition));
+      const consistent::Majorities majorities = consistent::MajoritiesOf(
+          now.For(partition, PlacedBy(type)).owners, target.For(partition, PlacedBy(type)).owners,
+          LostToMajorities(topology, partition, type.deleted()));
       if (majorities.AreReached(is_up) || std::ranges::is_permutation(majorities.present, majorities.future)) continue;
       std::ranges::remove_copy_if(majorities.present, std::inserter(wait.owners, wait.owners.end()), is_up);
     }

@@ -50,8 +50,9 @@ uint64_t FingerprintOf(const AcceptLoss& change);
 std::set<NodeId> GivenUp(const Topology& topology, PartitionId partition);
 // Those nodes, and members replaced because their disks are lost: receivers do not wait for their data.
 std::set<NodeId> NotWaitedFor(const Topology& topology, PartitionId partition);
-// The same for consistent types, which go on without a majority only if an administrator has accepted that.
-std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition);
+// The same for consistent types, which go on without a majority only if an administrator has accepted that, or if
+// the type is deleted and so has no key to lose.
+std::set<NodeId> LostToMajorities(const Topology& topology, PartitionId partition, bool is_deleted);
 
 // Why the ownership change of a partition cannot complete, judged by the nodes that are up.
 struct PartitionWait {

@@ -11,6 +11,8 @@
 namespace dynamo {
 namespace {
 
+constexpr const char* kHasKey = "it has the key ";
+
 // On the shard's own thread.
 Async<Status> CheckHasNoKey(Shard* shard, peer::TypeCheck check) {
   LocalShard& here = shard->context();
@@ -31,7 +33,7 @@ Async<Status> CheckHasNoKey(Shard* shard, peer::TypeCheck check) {
   ByteReader name(std::string_view(names->front().key).substr(of_type.size()));
   const Bytes bucket(name.String());
   const ObjectKey key{check.type(), bucket, Bytes(name.Raw(name.remaining()))};
-  co_return Fail(Errc::kConflict, "it has the key " + ToString(key));
+  co_return Fail(Errc::kConflict, kHasKey + ToString(key));
 }
 
 }  // namespace
@@ -64,7 +66,8 @@ Async<Result<uint64_t>> TypeDeletion::Delete(TopologyChange change) {
   if (!epoch) co_return epoch;
   co_await shard_->WaitForEpoch(*epoch, shard_->ReplicaDeadline());
   if (shard_->HasType(name)) co_return refuse({Errc::kConflict, "it exists again since that operation; use a new id"});
-  empty = co_await AskAllMembers(name, /*leftovers=*/false);
+  // After the first round no member acknowledges a write, so the second round sees all that were acknowledged.
+  for (int round = 0; round < 2 && empty; ++round) empty = co_await AskAllMembers(name, /*leftovers=*/false);
   if (empty) {
     co_await ResetProperties(name);
     co_return epoch;
@@ -79,9 +82,12 @@ Async<Status> TypeDeletion::CheckNameIsFree(CreateBucketType* wanted) {
   if (type == nullptr || !type->deleted()) co_return Status{};
   const uint64_t deleted_at = type->deleted_at;
   const Status free = co_await AskAllMembers(wanted->name, /*leftovers=*/!TakesLeftovers(shard_->topology(), *wanted));
-  if (!free)
-    co_return Fail(free.error().code, fmt::format("the name of the deleted bucket type {} is not free yet: {}",
-                                                  wanted->name, free.error().message));
+  if (!free) {
+    const bool has_key = free.error().message.find(kHasKey) != std::string::npos;
+    co_return Fail(free.error().code, fmt::format("the name of the deleted bucket type {} is not free yet: {}{}",
+                                                  wanted->name, free.error().message,
+                                                  has_key ? "; repeat the deletion, which brings the type back" : ""));
+  }
   co_await ResetProperties(wanted->name);
   wanted->after_deletion = deleted_at;
   co_return Status{};

@@ -95,6 +95,11 @@ Async<Status> BackupCreation::Run() {
         Fail(Errc::kStorage, "the storage was away for so long that a deletion may have removed parts of the backup");
   }
   if (done) {
+    for (const peer::BackupType& described : manifest_.types()) {
+      const BucketType* const type = node_->shard->topology().FindType(described.name());
+      if (type != nullptr && type->life_since != described.life_since())
+        AddGap(progress_.get(), "bucket type " + described.name() + " was deleted and created again during the backup");
+    }
     ReportGaps();
     manifest_.set_ended_us(env.clock->WallNow());
     done = co_await storage_->Put(ManifestOf(id), EncodeBackupBlock(manifest_));

@@ -15,7 +15,7 @@ constexpr Duration kAskEvery = std::chrono::seconds(1);  // How many hints there
 size_t FewestCopiesOf(const BackupJob& job, const Topology& topology) {
   size_t fewest = topology.MemberIds().size();
   for (const auto& [name, type] : topology.types) {
-    if (job.Covers(name)) fewest = std::min<size_t>(fewest, type.n_val / 2 + 1);
+    if (job.Covers(name) && !type.deleted()) fewest = std::min<size_t>(fewest, type.n_val / 2 + 1);
   }
   return fewest;
 }

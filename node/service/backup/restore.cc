@@ -113,11 +113,11 @@ void LeaveOutDeletedTypes(const Topology& topology, const peer::BackupManifest& 
   }
 }
 
-// A consistent type needs as many members as its N, while other types only keep fewer copies.
+// A consistent type needs as many members as its N, while other types need only as many partitions.
 uint32_t NThatFits(const Topology& topology, const BucketType& type) {
   const auto& owners = topology.current.owners();
   const auto members = static_cast<uint32_t>(std::set(owners.begin(), owners.end()).size());
-  return type.consistent() && type.n_val > members ? (members - 1) | 1 : type.n_val;
+  return type.consistent() && type.n_val > members ? (members - 1) | 1 : std::min(type.n_val, topology.partitions);
 }
 
 // A restore supersedes what the owners that are up have. A write that reaches them only later would undo it.

@@ -20,7 +20,8 @@ const Majorities& GroupContext::majorities() {
   std::set<NodeId> lost;
   if (!topology.pending.empty() && !topology.HasMoved(id.partition)) {
     future = env->future->For(id.partition, n_val).owners;
-    lost = LostToMajorities(topology, id.partition);
+    const auto type = topology.types.find(id.type);
+    lost = LostToMajorities(topology, id.partition, type != topology.types.end() && type->second.deleted());
   }
   majorities_ = MajoritiesOf(shard->OwnersOf(id.partition, n_val), std::move(future), lost);
   return majorities_;

@@ -251,6 +251,9 @@ std::vector<Answer> Leader::RunCalls(size_t count, const std::map<size_t, Page>&
 Status Leader::CheckStillWanted(const WaitingCall& waiting) const {
   if (shard_->Now() >= waiting.deadline)
     return Fail(Errc::kOverloaded, "overload: the request has waited too long for its turn");
+  if (waiting.call.mode() == peer::GroupCall::CHANGE && waiting.call.procedure() != 0 &&
+      !shard_->HasType(group_->id.type))
+    return Fail(Errc::kUnavailable, "the leader does not know bucket type " + group_->id.type + ", or it is deleted");
   // The receipts of a removed node are reaped.
   if (shard_->topology().StatusOf(NodeId{waiting.call.sender()}) == MembershipStatus::kMember) return {};
   return Fail(Errc::kWrongCluster, "the node that has sent the request is not a member of the cluster");

@@ -56,6 +56,10 @@ bool Router::IsQuorumImpossible(const WriteTask& task) const {
   return ShortfallOfPlan(replicas.plan, task.quorum).has_value();
 }
 
+Error Router::DeletedMeanwhile(const std::string& type) {
+  return {Errc::kTimeout, "bucket type " + type + " is being deleted; the write counts only if that deletion fails"};
+}
+
 Error Router::NoCoordinator(const WriteTask& task) {
   using Which = QuorumShortfall::Which;
   const QuorumShortfall none =

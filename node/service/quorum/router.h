@@ -63,6 +63,7 @@ class Router {
   NodeId CoordinatorOf(const WriteTask& task, const std::set<NodeId>& unavailable, const Origin& origin) const;
   bool IsQuorumImpossible(const WriteTask& task) const;
   static Error NoCoordinator(const WriteTask& task);
+  static Error DeletedMeanwhile(const std::string& type);
 
   LocalShard* shard_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
@@ -80,6 +81,11 @@ Async<Reply> Router::RunCounted(Operation operation, KeyPtr key, Origin origin, 
     if (type != nullptr && type->deleted()) co_return Fail(UnknownTypeError(key->key.type));
   }
   Reply reply = co_await std::move(work);
+  // The members that have found the type empty may have looked before this write was stored.
+  if (reply && operation != Operation::kGet && !shard_->HasType(key->key.type)) {
+    const BucketType* const type = shard_->TypeOf(key->key);
+    if (type != nullptr && type->deleted()) reply = Fail(DeletedMeanwhile(key->key.type));
+  }
   // Only the node that the client asked counts a request. A drained site refuses writes on purpose.
   if (!origin.forwarded &&
       (reply || !shard_->sites().drained || shard_->sites().CheckWritable(key->key.type) != Fail(reply.error())))

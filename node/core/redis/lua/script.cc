@@ -97,14 +97,17 @@ void Compile(lua_State* lua) {
   std::string_view text = sandbox.call.text;
   Charge(lua, text.size());
   text = ReadShebang(lua, text);
+  const uint64_t work_before = *sandbox.work;
   if (const CompiledScripts::Compiled* compiled = kept != nullptr ? kept->Find(sandbox.call.text) : nullptr) {
-    Charge(lua, compiled->work);
+    // A script must reach its limit of work at the same point, whether it was kept or not.
+    const uint64_t work = compiled->work;
     if (luaL_loadbuffer(lua, compiled->code.data(), compiled->code.size(), "@user_script") != 0) lua_error(lua);
+    Charge(lua, work - std::min(work, *sandbox.work - work_before));
     return;
   }
   // Lua would load bytecode, which it does not verify.
   if (text.starts_with(LUA_SIGNATURE[0])) Raise(lua, "Error compiling script: a script must be text, not bytecode");
-  const uint64_t work_before = *sandbox.work;
+
   Charge(lua, JumpListCost(text));
   if (lua_load(lua, NextPiece, &text, "@user_script") != 0) {
     Raise(lua, "Error compiling script (new function): %s", lua_tostring(lua, -1));

@@ -46,6 +46,7 @@ bool TakesType(Op op, Type type) {
     case Op::kGreaterOrEqual:
     case Op::kBetween: return IsScalar(type);
     case Op::kListAppend: return type == Type::kList;
+    case Op::kSize: return type != Type::kNumber && type < Type::kBool;
     case Op::kBeginsWith: return type == Type::kString || type == Type::kBinary;
     case Op::kAdd: return type == Type::kNumber || IsSet(type);
     case Op::kDelete: return IsSet(type);
@@ -112,8 +113,9 @@ std::string FaultOfOperands(const Expression& expression, Op op, std::span<const
     if (operands[i].op == Op::kConstant && !TakesType(op, constant(i).type))
       return WrongOperandType(op, constant(i).type);
   }
-  if (op == Op::kHasType && operands[1].op == Op::kConstant && constant(1).type == Type::kString &&
-      !TypeNamed(constant(1).payload))
+  if (op == Op::kHasType && operands[1].op == Op::kConstant && constant(1).type != Type::kString)
+    return WrongOperandType(op, constant(1).type);
+  if (op == Op::kHasType && operands[1].op == Op::kConstant && !TypeNamed(constant(1).payload))
     return fmt::format("Invalid attribute type name found; type: {}, valid types: {{N,BS,L,B,NULL,M,S,SS,NS,BOOL}}",
                        constant(1).payload);
   if (op == Op::kBetween && operands[1].op == Op::kConstant && operands[2].op == Op::kConstant)
