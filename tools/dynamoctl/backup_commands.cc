@@ -198,7 +198,12 @@ Status Restore(const Settings& settings, BackupArguments arguments) {
                                      : "Existing objects are not changed")
                   << (operation.dry_run ? " This is a dry run: objects are only counted.\n" : "\n") << std::flush;
   }
-  return RunJob(settings, arguments);
+  Status done = RunJob(settings, arguments);
+  const auto topology = admin::Client(settings.admin).GetTopology();
+  if (!done || !topology || topology->members.size() >= 3) return done;
+  *settings.err << (operation.dry_run ? "Below three members, a restore creates consistent types with one copy.\n"
+                                      : WarningsOfOneCopy(*topology));
+  return done;
 }
 
 using ArgumentsPtr = std::shared_ptr<BackupArguments>;

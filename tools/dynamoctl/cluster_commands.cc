@@ -57,14 +57,6 @@ Status ShowMembers(const Settings& settings) {
   return {};
 }
 
-// Below three members, the first CreateTable makes the type with one copy.
-std::string WarningOfTables(const admin::Topology& topology) {
-  const auto type = std::ranges::find(topology.types, kTablesType, &admin::Topology::Type::name);
-  if (type == topology.types.end() || type->policy != "consistent" || type->n_val > 1 || topology.members.size() < 3)
-    return "";
-  return "Tables   have only one copy; for three, run dynamoctl type change tables --n 3\n";
-}
-
 Status ShowStatus(const Settings& settings) {
   admin::Client client(settings.admin);
   const auto identity = client.GetIdentity();
@@ -97,7 +89,7 @@ Status ShowStatus(const Settings& settings) {
     out << fmt::format("Change   {}: {} of {} partitions have moved; see dynamoctl cluster progress\n",
                        topology->change_id, topology->moved, topology->to_move);
   }
-  if (topology) out << DescribeLosses(*topology) << WarningOfTables(*topology);
+  if (topology) out << DescribeLosses(*topology) << (topology->members.size() < 3 ? "" : WarningsOfOneCopy(*topology));
   if (!sites.name.empty()) out << DescribeSites(sites);
   if (disk) out << DescribeDisk(*disk);
   out << fmt::format("Hints    {} stored on this node for other nodes\n\n", hints->total);

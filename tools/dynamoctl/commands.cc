@@ -146,8 +146,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
     return code == 0 ? 0 : 2;
   }
   settings.http.with.ca_file = settings.admin.with.ca_file;
-  const bool asks = settings.terminal != nullptr && &in == &std::cin && ::isatty(STDIN_FILENO) != 0 && !settings.json();
-  Status done = asks ? Confirm(app, in, err) : Status();
+  Status done = &in == &std::cin ? ConfirmIfTyped(app) : Status();
   if (done) done = chosen();
   if (done) done = Flush(out, "standard output");
   if (done) return exit_code;

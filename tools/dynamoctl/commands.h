@@ -55,5 +55,7 @@ Status PrintChange(const Settings& settings, const admin::Operation& operation, 
 std::string DescribeSites(const admin::Sites& all);
 // One line per recorded loss; empty if there is none.
 std::string DescribeLosses(const admin::Topology& topology);
+// A line for each consistent type with one copy, which the first CreateTable or a restore makes below three members.
+std::string WarningsOfOneCopy(const admin::Topology& topology);
 
 }  // namespace dynamo::ctl

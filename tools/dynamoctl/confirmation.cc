@@ -1,10 +1,11 @@
 #include "tools/dynamoctl/confirmation.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
-#include <istream>
-#include <ostream>
+#include <fstream>
+#include <iostream>
 
 #include "common/base/text.h"
 #include "tools/dynamoctl/output_text.h"
@@ -60,6 +61,13 @@ Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal) {
       return Fail(Errc::kConflict, "nothing was changed");
   }
   return {};
+}
+
+Status ConfirmIfTyped(const CLI::App& app) {
+  // A shell makes a typed command the leader of the terminal's process group. A script's commands share the script's.
+  if (::tcgetpgrp(STDIN_FILENO) != ::getpid()) return {};
+  std::ofstream terminal("/dev/tty");
+  return Confirm(app, std::cin, terminal ? terminal : std::cerr);
 }
 
 }  // namespace dynamo::ctl

@@ -15,5 +15,7 @@ namespace dynamo::ctl {
 void AddConfirmations(CLI::App& app);
 // After the parsing. kConflict: the command asks, and the answer is not yes.
 Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal);
+// Confirm at the terminal, if a person has typed the command there.
+Status ConfirmIfTyped(const CLI::App& app);
 
 }  // namespace dynamo::ctl

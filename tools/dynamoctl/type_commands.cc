@@ -86,6 +86,15 @@ Status CreateType(const Settings& settings, const CreateTypeArguments& arguments
   if (!api.empty() && operation.policy != "consistent")
     *settings.err << fmt::format("Warning: with this policy, the cluster cannot have {}.\n", api);
   if (settings.json()) return PrintJson(settings, ToJson(*done));
+  // The cluster answers a repeated operation as it did the first time.
+  const admin::Topology topology = client.GetTopology().value_or(admin::Topology());
+  for (const auto& type : topology.types) {
+    if (type.name != operation.name || type.n_val == operation.n_val) continue;
+    *settings.out << fmt::format(
+        "Bucket type {} was created earlier, and has N = {} now; dynamoctl type change changes N\n", type.name,
+        type.n_val);
+    return {};
+  }
   *settings.out << fmt::format("Created {}\n", done->message);
   return {};
 }
@@ -134,6 +143,16 @@ void AddChange(CLI::App* type, const Settings* settings, Chosen* chosen) {
 }
 
 }  // namespace
+
+std::string WarningsOfOneCopy(const admin::Topology& topology) {
+  std::string lines;
+  for (const auto& type : topology.types) {
+    if (type.policy != "consistent" || type.n_val > 1) continue;
+    lines += fmt::format(
+        "Copies   bucket type {0} has only one; with three members, run dynamoctl type change {0} --n 3\n", type.name);
+  }
+  return lines;
+}
 
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
   CLI::App* type = app.add_subcommand("type", "List, create, change and delete bucket types");

@@ -18,6 +18,18 @@ std::string GapText(WallMicros reached, const ExportManifest& next) {
                      ExportTimeText(reached), ExportTimeText(next.window->from));
 }
 
+std::string OtherSourceText(const ImportPosition& position, const ExportManifest& next) {
+  return fmt::format(
+      "the table has the state of {} of the source table with the id {}, but {} is of another source table, with the "
+      "id {}",
+      ExportTimeText(position.time), position.table_id, ExportText(next), next.table_id);
+}
+
+std::string StepBackText(const ImportPosition& position, const ExportManifest& next) {
+  return fmt::format("the table has the state of {}, so {} goes back in time", ExportTimeText(position.time),
+                     ExportText(next));
+}
+
 bool LeavesGap(WallMicros reached, const ExportManifest& next) {
   return next.incremental && next.window->from > reached;
 }
@@ -90,23 +102,19 @@ Result<std::vector<ExportManifest>> ChainOf(std::vector<ExportManifest> exports,
 
 Status CheckContinues(const ImportPosition& position, const std::vector<ExportManifest>& chain) {
   const ExportManifest &first = chain.front(), &last = chain.back();
-  if (!first.window) return {};
-  const std::string state = ExportTimeText(position.time);
-  if (IsOtherSource(position.table_id, first.table_id))
-    return Fail(Errc::kConflict,
-                fmt::format("the table has the state of {} of the source table with the id {}, but {} is of "
-                            "another source table, with the id {}",
-                            state, position.table_id, ExportText(first), first.table_id));
-  if (last.window->to < position.time)
-    return Fail(Errc::kConflict,
-                fmt::format("the table has the state of {}, so {} goes back in time", state, ExportText(last)));
+  if (!first.window || !first.incremental) return {};
+  if (IsOtherSource(position.table_id, first.table_id)) return Fail(Errc::kConflict, OtherSourceText(position, first));
+  if (!position.is_whole && last.window->to < position.time) return Fail(Errc::kConflict, StepBackText(position, last));
   if (LeavesGap(position.time, first)) return Fail(Errc::kConflict, GapText(position.time, first));
   return {};
 }
 
 size_t CountImported(const ImportPosition& position, const std::vector<ExportManifest>& chain) {
+  if (!position.is_whole || IsOtherSource(position.table_id, chain.front().table_id)) return 0;
+  // This repetition overwrites nothing, and brings deleted items back, as users of test data expect.
+  if (!chain.back().incremental && chain.back().window->to == position.time) return 0;
   size_t count = 0;
-  while (position.is_whole && count + 1 < chain.size() && chain[count].window->to <= position.time) ++count;
+  while (count < chain.size() && chain[count].window->to <= position.time) ++count;
   return count;
 }
 
@@ -117,7 +125,9 @@ std::string DoubtOfStep(const std::optional<ImportPosition>& position, const Exp
                        next.window ? "the table has no note of an import before " + ExportText(next)
                                    : ExportText(next) + " does not name its times");
   }
-  if (IsOtherSource(position->table_id, next.table_id) || next.window->to <= position->time) return "";
+  if (IsOtherSource(position->table_id, next.table_id)) return OtherSourceText(*position, next);
+  if (next.window->to < position->time) return StepBackText(*position, next);
+  if (next.window->to == position->time) return "";
   if (LeavesGap(position->time, next)) return GapText(position->time, next);
   const std::string state = ExportTimeText(position->time);
   if (!next.incremental)

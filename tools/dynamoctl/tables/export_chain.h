@@ -28,9 +28,10 @@ std::string ExportText(const ExportManifest& manifest);
 Result<std::vector<ExportManifest>> ChainOf(std::vector<ExportManifest> exports, bool ignores_order,
                                             std::vector<std::string>* warnings);
 
-// kConflict: the chain is of another source table, begins after a gap, or ends before the position.
+// kConflict: the chain has no full export, and is of another source table, begins after a gap, or ends before a
+// position that is not whole.
 Status CheckContinues(const ImportPosition& position, const std::vector<ExportManifest>& chain);
-// How many exports at the start of a chain that continues the position need no import. The last one always gets one.
+// How many exports at the start of a chain that continues the position need no import.
 size_t CountImported(const ImportPosition& position, const std::vector<ExportManifest>& chain);
 
 // What the table may lack after the import of this export. Empty: nothing.

@@ -316,9 +316,9 @@ class TableImport {
         of_store_(of_store),
         tag_(Client(), MemberOf(definition, "Table"), settings.err) {}
 
-  Status Run(const TableSource& source, ImportCounts* counts) {
+  Status Run(const TableSource& source, bool is_empty, ImportCounts* counts) {
     const std::vector<ExportManifest>& chain = source.chain;
-    const Result<size_t> first = FindStart(chain);
+    const Result<size_t> first = FindStart(chain, is_empty);
     if (!first) return Fail(first.error());
     if (*first > 0)
       Say(fmt::format("skipping {}, since the table has the state of {}; --ignore-order imports all again",
@@ -345,23 +345,23 @@ class TableImport {
   void Say(const std::string& text) const { PrintMessage(*settings_.err, text); }
 
   // Reads the position, and returns the index of the first export to import.
-  Result<size_t> FindStart(const std::vector<ExportManifest>& chain) {
+  Result<size_t> FindStart(const std::vector<ExportManifest>& chain, bool is_empty) {
     if (!chain.front().window) return 0;
     const Result<std::optional<ImportPosition>> noted = tag_.Read();
     if (!noted) return Fail(noted.error());
     position_ = *noted;
+    // A table that was emptied starts anew.
+    if (is_empty && !chain.front().incremental) position_.reset();
     if (!position_) return 0;
+    const bool replaces = options_.existing == Existing::kReplace && !chain.front().incremental;
     const Status continues = CheckContinues(*position_, chain);
-    if (continues) return transfer_.ignores_order ? 0 : CountImported(*position_, chain);
+    if (continues) return transfer_.ignores_order || replaces ? 0 : CountImported(*position_, chain);
     if (!transfer_.ignores_order) {
       // The tag may be outdated if this user's imports cannot change it.
       if (Status written = tag_.Write(*position_); !written) return Fail(std::move(written.error()));
       if (!tag_.is_refused())
         return Fail(Errc::kConflict, continues.error().message + "; to import all the same, add --ignore-order");
     }
-    // The step names a gap.
-    if (continues.error().message != DoubtOfStep(position_, chain.front()))
-      Say("warning: " + continues.error().message);
     return 0;
   }
 
@@ -458,9 +458,11 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
 
   if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
   // A missing permission to read would otherwise show only after the writes.
-  if (auto read = TableClient(&*target, &of_store).Call("Scan", {{"Select", "COUNT"}, {"Limit", 1}}); !read)
-    return Fail(std::move(read.error()));
-  return TableImport(settings, transfer, options, *target, *there, &of_source, &of_store).Run(*opened, counts);
+  auto read = TableClient(&*target, &of_store).Call("Scan", {{"Select", "COUNT"}, {"Limit", 1}});
+  if (!read) return Fail(std::move(read.error()));
+  const bool is_empty = MemberOf(*read, "Count") == 0 && MemberOf(*read, "LastEvaluatedKey").is_null();
+  return TableImport(settings, transfer, options, *target, *there, &of_source, &of_store)
+      .Run(*opened, is_empty, counts);
 }
 
 Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,
