@@ -91,8 +91,16 @@ class Transfers(unittest.TestCase):
         self.assertEqual(self.node.scan(TableName=self.table), [])
         self.write_window("3", "10:00", "10:30", item(1, "second"), item(3))
         self.assertEqual(json.loads(self.load("-o", "json").splitlines()[-1]), {"written": 5, "unchanged": 0, "kept": 0, "failed": 0})
-        self.assertRegex(self.load(), "(?s)skipping 2 exports.*Imported 1 item$")
+        self.node.call("PutItem", TableName=self.table, Item=item(1, "of the application"))
+        self.assertRegex(self.load(), "(?s)skipping 3 exports.*Imported 0 items$")
+        for below in "132":
+            self.assertIn("skipping 1 export", self.load(below=below))
+        self.assertIn(item(1, "of the application"), self.node.scan(TableName=self.table))
+        self.assertNotIn("skipping", self.load("--existing", "replace"))
         self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "third"), item(2), item(3)])
+        for number in (1, 2, 3):
+            self.node.call("DeleteItem", TableName=self.table, Key={"id": item(number)["id"]})
+        self.assertEqual(self.load().splitlines()[-1], "Imported 5 items")
 
     def test_a_chain_stops_at_a_damaged_export_and_resumes_there(self) -> None:
         self.write_window("1", None, "10:00", item(1))

@@ -299,6 +299,14 @@ TEST(Config, TlsIsOffByDefaultAndRequiresADirectory) {
   EXPECT_THAT(FakeInvocation().With({"--tls-client", "yes"}).ErrorText(), HasSubstr("off, optional, required"));
 }
 
+TEST(Config, RefusesOriginsThatNoBrowserSends) {
+  for (const char* origin : {"a.example", "https://*.a.example", "https://a.example:443", "http://a.example/shop"})
+    EXPECT_THAT(FakeInvocation().With({"--dynamodb-allowed-origins", origin}).ErrorText(), HasSubstr(origin));
+  const NodeConfig config =
+      FakeInvocation().With({"--dynamodb-allowed-origins", "*,https://a.example/,http://localhost:8080"}).Config();
+  EXPECT_EQ(config.dynamodb_allowed_origins.size(), 3u);
+}
+
 TEST(Config, UsersRequireTlsOrExplicitPlaintext) {
   EXPECT_EQ(FakeInvocation().Config().auth_users_file, "");
   EXPECT_THAT(FakeInvocation().With({"--auth-users-file", "/u"}).ErrorText(),

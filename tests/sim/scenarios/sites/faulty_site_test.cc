@@ -117,6 +117,11 @@ class Mutator {
         if (!field->is_repeated() && access.HasField(*message, field)) Mutate(access.MutableMessage(message, field));
         for (int j = 0; j < count; ++j) Mutate(access.MutableRepeatedMessage(message, field, j));
       } else if (field->is_repeated() && field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
+        if (field->type() == FieldDescriptor::TYPE_STRING) {
+          // Text must stay UTF-8 to decode.
+          if (count > 0 && rng_.Chance(0.05)) access.SetRepeatedString(message, field, 0, "other");
+          continue;
+        }
         for (int j = 0; j < count && rng_.Chance(field->name() == "parts" ? 0.8 : 0.05); ++j)
           access.SetRepeatedString(message, field, j, Changed(access.GetRepeatedString(*message, field, j)));
       } else if (!field->is_repeated() && rng_.Chance(0.08)) {

@@ -116,11 +116,14 @@ class SharedSites : public SiteGroup {
     return last_batch_;
   }
   // From a to any node of b.
-  void Repeat(const peer::Request& request) { Send("a", "b", request); }
+  void Repeat(const peer::Request& request) { SendAsItIs("a", "b", request); }
   // With the certificate and the cluster of `from`.
   void Send(const std::string& from, const std::string& to, peer::Request request) {
     request.set_from_cluster(ToBytes(sites.at(from).NewestTopology()->cluster.value));
     request.set_to_cluster(sites.at(to).NewestTopology()->cluster.value.low);
+    SendAsItIs(from, to, request);
+  }
+  void SendAsItIs(const std::string& from, const std::string& to, const peer::Request& request) {
     SimSiteTransport(&network, &sites.at(from).client_clock(), kNobody, from)
         .CallAddress(to + ":8100", std::make_shared<const Bytes>(Compressed(request.SerializeAsString())),
                      world.now() + 10s, [](const Result<Bytes>&) {});

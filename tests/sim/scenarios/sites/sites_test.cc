@@ -286,14 +286,17 @@ TEST(Sites, WriteThatASiteHasLostBeforeItReachedTheThirdComesFromTheSecond) {
 
 TEST(Sites, TypeThatWasRestoredFromAnotherSiteIsNotSharedWithIt) {
   SitesHoldOnlyWithout("restored-type-pairs", {.shares = false}, [](SharedSites& group) {
-    const ObjectKey counter = SharedSites::Key(0, "counters");
+    // A type that is older than the first other site has a history, and pairs with no restored one anyway.
+    for (const char* site : {"a", "b"})
+      Must(group.Change(site, CreateBucketType{"stock", {.datatype = CrdtType::kCounter}}));
+    const ObjectKey counter = SharedSites::Key(0, "stock");
     group.Update("a", counter, {CrdtType::kCounter, 100, {}, {}});
     BackupJob job;
     EXPECT_EQ(group.RunJob("a", "backup", job).error, "");
     group["b"].backups().files("s3://backups/a") = group["a"].backups().files("s3://backups/a");
     job.kind = BackupJob::Kind::kRestore;
     EXPECT_EQ(group.RunJob("b", "restore", job).objects, 1u);
-    group.Share("counters", {"a", "b"});
+    group.Share("stock", {"a", "b"});
     static_cast<void>(group.AwaitDecisions());
     group.world.RunFor(1min);
     return Must(group.On(group["a"].Fetch(0, {counter, {}}, 10s))).value.value_or(CrdtValue()).counter == 100;

@@ -76,11 +76,11 @@ TEST(TableLimits, ATableThatIsDeletedDuringABackupIsNotRestoredAsWhole) {
       [](OrdersCluster& cluster) {
         for (int i = 0; i < 50; ++i)
           cluster.Write(table::ItemWith({{"pk", table::Text(std::to_string(i))}, {"sk", table::Text("k")}}));
-        // The backup has saved the catalog, and then waits for a partition whose only owner it cannot reach.
-        cluster.CutAnItemFromTheCatalog();
+        cluster.backups().SetLatency(2s, 2s);
         const std::string backup = StartJob(cluster, cluster.at, JobOf(BackupJob::Kind::kCreate));
-        cluster.RunFor(8s);
-        cluster.network().HealAll();
+        const auto has_catalog = [](const auto& file) { return file.second.find("orders") != Bytes::npos; };
+        EXPECT_TRUE(
+            cluster.RunUntil([&] { return std::ranges::any_of(cluster.backups().files(kBackups), has_catalog); }));
         cluster.DeleteTable();
         EXPECT_EQ(AwaitJob(cluster, cluster.at, backup).state, BackupProgress::State::kDone);
         BackupJob restore = JobOf(BackupJob::Kind::kRestore);
@@ -90,7 +90,7 @@ TEST(TableLimits, ATableThatIsDeletedDuringABackupIsNotRestoredAsWhole) {
         const BackupProgress refused = RunJob(cluster, cluster.at, restore);
         restore.as = "accepted";
         restore.replace = true;
-        EXPECT_EQ(RunJob(cluster, cluster.at, restore).state, BackupProgress::State::kDone);
+        EXPECT_EQ(RunJob(cluster, cluster.at, restore).error, "");
         return refused.error.find("was being deleted") != std::string::npos;
       },
       /*n_val=*/1);

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "tests/sim/scenarios/backup/backup_jobs.h"
+#include "tests/sim/scenarios/consistent/consistent_cluster.h"
 
 namespace dynamo::sim {
 namespace {
@@ -52,6 +53,25 @@ TEST(TypeDeletion, AnUnusedTypeReturnsAsAnyOtherKindWithoutItsProperties) {
       EXPECT_EQ(Must(cluster.Await(cluster.node(0).service().requests(0).GetProperties("carts", "bucket"))).r,
                 QuorumValue::Quorum());
     }
+  }
+}
+
+TEST(TypeDeletion, ADeletedTypeWithOneCopyHoldsUpNeitherBackupsNorReplacements) {
+  for (const ConflictPolicy policy : {ConflictPolicy::kSiblings, ConflictPolicy::kConsistent}) {
+    TestCluster cluster(ConsistentCluster::Config(3, 1));
+    Must(cluster.Change(0, CreateBucketType{"carts", {policy, 1}}));
+    Must(cluster.Put(0, kCart, "old"));
+    Must(cluster.Delete(0, kCart));
+    Must(cluster.Change(0, DeleteBucketType{"carts"}));
+    const NodeId lost = cluster.IdOf(2);
+    cluster.Crash({2});
+    cluster.RunFor(30s);
+    EXPECT_THAT(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).gaps, IsEmpty());
+    cluster.Decide(ReplaceMember{lost, cluster.MemberOf(3)});
+    ASSERT_EQ(cluster.AwaitRest(), "");
+    Must(cluster.Change(0, CreateBucketType{"carts", {policy, 1}}));
+    EXPECT_THAT(cluster.Read(3, kCart), IsEmpty());
+    for (int i = 0; i < 20; ++i) Must(cluster.Put(3, {"carts", "bucket", std::to_string(i)}, "new"));
   }
 }
 

@@ -357,7 +357,9 @@ class MergeHistory {
     const uint64_t missing = ~Shown(all) & ~all.killed;
     for (const auto& [bit, addition] : additions_) {
       const auto excuses = [&](const Removal& one) {
-        return addition.time <= one.time && (one.bit & addition.known) == 0;
+        const bool is_of_expired_life =
+            one.setter != 0 && (one.setter & addition.known) == 0 && addition.born <= one.time;
+        return is_of_expired_life || (addition.time <= one.time && (one.bit & addition.known) == 0);
       };
       EXPECT_TRUE((missing & bit) == 0 || std::ranges::any_of(removals_, excuses)) << "lost: " << bit;
     }
@@ -372,10 +374,12 @@ class MergeHistory {
   struct Addition {
     WallMicros time = 0;
     uint64_t known = 0;
+    WallMicros born = 0;  // The earliest addition that the key had then.
   };
   struct Removal {
     WallMicros time = 0;
-    uint64_t bit = 0;  // Of an expiry, 0.
+    uint64_t bit = 0;     // Of an expiry, 0.
+    uint64_t setter = 0;  // Of an expiry: the change that has left it on the key.
   };
 
   uint64_t Shown(const Node& node) const {
@@ -407,9 +411,13 @@ class MergeHistory {
     node->copy.Do(commands);
 
     const KeyState after(node->copy.object, /*now=*/0);
-    if (adds) additions_[bit] = {after.latest(), node->known | bit};
+    WallMicros born = after.latest();
+    for (const auto& [earlier, addition] : additions_) {
+      if (!replaces && (shown & earlier) != 0) born = std::min(born, addition.born);
+    }
+    if (adds) additions_[bit] = {after.latest(), node->known | bit, born};
     if (replaces) removals_.push_back({after.latest(), bit});
-    if (after.expires_at() != 0) removals_.push_back({std::max(after.expires_at() * 1000, after.latest() + 1), 0});
+    if (after.expires_at() != 0) removals_.push_back({std::max(after.expires_at() * 1000, after.latest() + 1), 0, bit});
     node->known |= bit;
     node->killed |= replaces ? shown : thins ? lowest : 0;
     if (chance_.Chance(0.1)) node->copy.actor.value += nodes_.size();
@@ -423,7 +431,8 @@ class MergeHistory {
   std::vector<Removal> removals_;
 };
 
-// An addition may be missing only if a change has removed it, or a removal that it had not seen is later by the clock.
+// An addition may be missing only if a change has removed it, a removal that it had not seen is later by the clock, or
+// an expiry that it had not seen has ended the life that it was added to.
 TEST(RedisMergeHistories, NothingIsLostAndNothingDeletedReturns) {
   for (uint64_t seed = 1; seed <= 3000 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);

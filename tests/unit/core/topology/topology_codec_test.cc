@@ -121,10 +121,10 @@ TEST(TopologyCodec, RejectsCountsThatExceedTheData) {
 
 TEST(TopologyCodec, ReportsUnsupportedFormats) {
   Bytes encoded = EncodeTopology(ATopology());
-  encoded[0] = 9;
+  encoded[0] = 10;
   const Result<Topology> decoded = DecodeTopology(encoded);
   ASSERT_FALSE(decoded);
-  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 9, but this version reads 1 to 8"));
+  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 10, but this version reads 1 to 9"));
 }
 
 TEST(TopologyCodec, RejectsViolatedInvariants) {

@@ -73,11 +73,17 @@ TEST(ImportPosition, LetsOnlyAWholeTableSkipExports) {
     return CountImported(*position, chain);
   };
   EXPECT_EQ(skipped_after({chain[0]}), 1u);
-  EXPECT_EQ(skipped_after(chain), 2u);
+  EXPECT_EQ(skipped_after(chain), 3u);
   EXPECT_EQ(skipped_after({chain[1]}), 0u);
   EXPECT_EQ(skipped_after({chain[0], chain[2]}), 0u);
   EXPECT_EQ(skipped_after({chain[0], ExportOfMinutes(20, 20)}), 0u);
   EXPECT_EQ(skipped_after({chain[2], chain[0], chain[1]}), 2u);
+  const ImportPosition at_end{"id", 30 * kMinuteMicros, true};
+  for (const ExportManifest& each : chain) {
+    EXPECT_TRUE(CheckContinues(at_end, {each}));
+    EXPECT_EQ(CountImported(at_end, {each}), 1u);
+  }
+  EXPECT_EQ(CountImported(at_end, {ExportOfMinutes(9, 9, "other")}), 0u);
   EXPECT_FALSE(ParsePosition("v2 1970-01-01T00:09:00.000Z whole id"));
 }
 
