@@ -122,8 +122,9 @@ class Transfers(unittest.TestCase):
         self.assertIn("gap", self.load(below="chain/3", code=1))
         self.assertEqual(self.load("--ignore-order", below="chain/3").count("gap"), 1)
         self.write_window("chain/2", "10:00", "10:30", item(1, "second"), item(2))
-        self.assertRegex(self.load(below="chain/2", code=1), "state of 2026-01-14T11:00.* goes back in time")
-        self.assertNotIn("skipping", self.load(below="chain"))
+        for below in ("chain/2", "chain/3", "chain"):
+            self.assertRegex(self.load(below=below), "(?s)skipping.* state of 2026-01-14T11:00.*Imported 0 items$")
+        self.assertRegex(self.load("--ignore-order", below="chain"), "state of 2026-01-14T11:00.* goes back in time")
         self.assertCountEqual(self.node.scan(TableName=self.table), [item(1, "third"), item(2)])
         self.write_window("overlap/4", "10:59", "11:30", item(4))
         self.assertIn("in the overlap", self.load(below="overlap"))

@@ -55,7 +55,7 @@ Status CheckOneSource(const std::vector<ExportManifest>& exports) {
 }  // namespace
 
 std::string PositionText(const ImportPosition& position) {
-  return fmt::format("v1 {} {} {}", ExportTimeText(position.time), position.is_whole ? "whole" : "partial",
+  return fmt::format("v1 {} {} {}", ExportTimeText(position.time), position.has_base ? "whole" : "partial",
                      position.table_id);
 }
 
@@ -104,13 +104,14 @@ Status CheckContinues(const ImportPosition& position, const std::vector<ExportMa
   const ExportManifest &first = chain.front(), &last = chain.back();
   if (!first.window || !first.incremental) return {};
   if (IsOtherSource(position.table_id, first.table_id)) return Fail(Errc::kConflict, OtherSourceText(position, first));
-  if (!position.is_whole && last.window->to < position.time) return Fail(Errc::kConflict, StepBackText(position, last));
+  if (!position.has_base && last.window->to < position.time) return Fail(Errc::kConflict, StepBackText(position, last));
   if (LeavesGap(position.time, first)) return Fail(Errc::kConflict, GapText(position.time, first));
   return {};
 }
 
 size_t CountImported(const ImportPosition& position, const std::vector<ExportManifest>& chain) {
-  if (!position.is_whole || IsOtherSource(position.table_id, chain.front().table_id)) return 0;
+  if (IsOtherSource(position.table_id, chain.front().table_id)) return 0;
+  if (!position.has_base && !chain.front().incremental) return 0;
   // This repetition overwrites nothing, and brings deleted items back, as users of test data expect.
   if (!chain.back().incremental && chain.back().window->to == position.time) return 0;
   size_t count = 0;
@@ -143,11 +144,11 @@ std::string DoubtOfStep(const std::optional<ImportPosition>& position, const Exp
 }
 
 ImportPosition PositionAfter(const std::optional<ImportPosition>& position, const ExportManifest& next) {
-  ImportPosition after{next.table_id, next.window->to, !next.incremental};
-  if (!position) return after;
+  const bool keeps_base = position && position->has_base && !IsOtherSource(position->table_id, next.table_id);
+  return {next.table_id, next.window->to, !next.incremental || keeps_base};
   // A later full export lacks the deletions since the position.
-  after.is_whole = !IsOtherSource(position->table_id, next.table_id) && next.window->from <= position->time &&
-                   (position->is_whole || (!next.incremental && after.time < position->time));
+  after.has_base = !IsOtherSource(position->table_id, next.table_id) && next.window->from <= position->time &&
+                   (position->has_base || (!next.incremental && after.time < position->time));
   return after;
 }
 

@@ -13,7 +13,7 @@ namespace dynamo::ctl {
 struct ImportPosition {
   std::string table_id;  // Of the source; empty: unknown.
   WallMicros time = 0;
-  bool is_whole = false;  // No change is missing since a full export.
+  bool has_base = false;  // A full export was imported. Gaps that the user has accepted since do not count.
 };
 
 // As the value of a tag. Other texts give nullopt.
@@ -29,7 +29,7 @@ Result<std::vector<ExportManifest>> ChainOf(std::vector<ExportManifest> exports,
                                             std::vector<std::string>* warnings);
 
 // kConflict: the chain has no full export, and is of another source table, begins after a gap, or ends before a
-// position that is not whole.
+// position without a base.
 Status CheckContinues(const ImportPosition& position, const std::vector<ExportManifest>& chain);
 // How many exports at the start of a chain that continues the position need no import.
 size_t CountImported(const ImportPosition& position, const std::vector<ExportManifest>& chain);

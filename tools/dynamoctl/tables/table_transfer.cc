@@ -352,6 +352,9 @@ class TableImport {
     position_ = *noted;
     // A table that was emptied starts anew.
     if (is_empty && !chain.front().incremental) position_.reset();
+    if (!position_ && !is_empty && chain.size() > 1 && !chain.front().incremental)
+      Say("warning: the order cannot be checked, because the table has items but no note of an import; the "
+          "incremental exports overwrite the items that they name");
     if (!position_) return 0;
     const bool replaces = options_.existing == Existing::kReplace && !chain.front().incremental;
     const Status continues = CheckContinues(*position_, chain);
@@ -369,8 +372,10 @@ class TableImport {
     if (const std::string doubt = DoubtOfStep(position_, manifest); !doubt.empty()) Say("warning: " + doubt);
     if (!manifest.window) return Copy(address, manifest, counts);
     // If this import is interrupted, the next one must not skip the exports whose changes it has undone.
-    if (position_ && position_->is_whole && manifest.window->to < position_->time) {
-      if (Status noted = tag_.Write({position_->table_id, position_->time, /*is_whole=*/false}); !noted) return noted;
+    if (position_ && manifest.window->to < position_->time) {
+      const ImportPosition back{position_->table_id, manifest.window->from,
+                                position_->has_base && manifest.incremental};
+      if (Status noted = tag_.Write(back); !noted) return noted;
     }
     if (Status copied = Copy(address, manifest, counts); !copied || counts->failed > 0) return copied;
     position_ = PositionAfter(position_, manifest);

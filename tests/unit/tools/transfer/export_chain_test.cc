@@ -64,7 +64,7 @@ TEST(ExportChain, HasOneSourceOneFullExportAndTimes) {
   EXPECT_THAT(OrderOfExports({ExportOfMinutes(9, 9), ExportManifest()}, true), HasSubstr("does not name its time"));
 }
 
-TEST(ImportPosition, LetsOnlyAWholeTableSkipExports) {
+TEST(ImportPosition, LetsATableSkipWhatItHasOnceAFullExportIsImported) {
   const std::vector chain{ExportOfMinutes(9, 9), ExportOfMinutes(9, 20), ExportOfMinutes(20, 30)};
   const auto skipped_after = [&chain](const std::vector<ExportManifest>& imported) {
     std::optional<ImportPosition> position;
@@ -75,8 +75,8 @@ TEST(ImportPosition, LetsOnlyAWholeTableSkipExports) {
   EXPECT_EQ(skipped_after({chain[0]}), 1u);
   EXPECT_EQ(skipped_after(chain), 3u);
   EXPECT_EQ(skipped_after({chain[1]}), 0u);
-  EXPECT_EQ(skipped_after({chain[0], chain[2]}), 0u);
-  EXPECT_EQ(skipped_after({chain[0], ExportOfMinutes(20, 20)}), 0u);
+  EXPECT_EQ(skipped_after({chain[0], chain[2]}), 3u);
+  EXPECT_EQ(skipped_after({chain[0], ExportOfMinutes(20, 20)}), 2u);
   EXPECT_EQ(skipped_after({chain[2], chain[0], chain[1]}), 2u);
   const ImportPosition at_end{"id", 30 * kMinuteMicros, true};
   for (const ExportManifest& each : chain) {
