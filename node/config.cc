@@ -273,16 +273,21 @@ Status CheckUsers(const NodeConfig& config) {
 
 // Browsers send exactly scheme://host[:port], without the scheme's own port.
 Status CheckOrigins(const std::vector<std::string>& origins) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("-._:[]+").find(static_cast<char>(c)) != std::string_view::npos;
+  };
   for (const std::string& listed : origins) {
     const std::string_view origin = std::string_view(listed).substr(0, listed.find_last_not_of('/') + 1);
     const size_t host = origin.find("://");
-    const bool can_match = host != origin.npos && origin.find_first_of("/*?#", host + 3) == origin.npos &&
+    const bool can_match = host != origin.npos && std::ranges::all_of(origin.substr(0, host), is_plain) &&
+                           std::ranges::all_of(origin.substr(host + 3), is_plain) &&
                            !origin.ends_with(SameWord(origin.substr(0, host), "https") ? ":443" : ":80");
     if (can_match || origin == "*") continue;
-    return Fail(Errc::kInvalidArgument,
-                fmt::format("dynamodb-allowed-origins: no browser sends \"{}\"; write it as https://shop.example, "
-                            "without a path, a wildcard or the default port",
-                            listed));
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("dynamodb-allowed-origins: no browser sends \"{}\"; write each as https://shop.example, in ASCII, "
+                    "without a path, a wildcard or the default port",
+                    listed));
   }
   return {};
 }

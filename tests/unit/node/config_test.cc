@@ -300,7 +300,8 @@ TEST(Config, TlsIsOffByDefaultAndRequiresADirectory) {
 }
 
 TEST(Config, RefusesOriginsThatNoBrowserSends) {
-  for (const char* origin : {"a.example", "https://*.a.example", "https://a.example:443", "http://a.example/shop"})
+  for (const char* origin : {"a.example", "https://*.a.example", "https://a.example:443", "http://a.example/shop",
+                             "http://a.example;b", "http://u@a"})
     EXPECT_THAT(FakeInvocation().With({"--dynamodb-allowed-origins", origin}).ErrorText(), HasSubstr(origin));
   const NodeConfig config =
       FakeInvocation().With({"--dynamodb-allowed-origins", "*,https://a.example/,http://localhost:8080"}).Config();

@@ -146,10 +146,6 @@ std::string DoubtOfStep(const std::optional<ImportPosition>& position, const Exp
 ImportPosition PositionAfter(const std::optional<ImportPosition>& position, const ExportManifest& next) {
   const bool keeps_base = position && position->has_base && !IsOtherSource(position->table_id, next.table_id);
   return {next.table_id, next.window->to, !next.incremental || keeps_base};
-  // A later full export lacks the deletions since the position.
-  after.has_base = !IsOtherSource(position->table_id, next.table_id) && next.window->from <= position->time &&
-                   (position->has_base || (!next.incremental && after.time < position->time));
-  return after;
 }
 
 }  // namespace dynamo::ctl
