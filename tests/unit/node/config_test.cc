@@ -66,6 +66,7 @@ std::string ValueFor(const Setting& setting) {
       {"redis-cluster-host", "10.1.2.3"},
       {"backup-s3-endpoint", "https://10.1.2.3:77"},
       {"backup-s3-encryption", "AES256"},
+      {"dynamodb-allowed-origins", "https://a.example,https://b.example"},
       // Alone, a maximum below the default of what it bounds would be refused.
       {"request-timeout-max-ms", "60001"}};
   if (const auto found = by_name.find(setting.name); found != by_name.end()) return found->second;
@@ -301,7 +302,7 @@ TEST(Config, TlsIsOffByDefaultAndRequiresADirectory) {
 
 TEST(Config, RefusesOriginsThatNoBrowserSends) {
   for (const char* origin : {"a.example", "https://*.a.example", "https://a.example:443", "http://a.example/shop",
-                             "http://a.example;b", "http://u@a"})
+                             "http://a?", "http://u@a"})
     EXPECT_THAT(FakeInvocation().With({"--dynamodb-allowed-origins", origin}).ErrorText(), HasSubstr(origin));
   const NodeConfig config =
       FakeInvocation().With({"--dynamodb-allowed-origins", "*,https://a.example/,http://localhost:8080"}).Config();
