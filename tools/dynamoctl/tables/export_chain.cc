@@ -69,7 +69,7 @@ std::optional<ImportPosition> ParsePosition(const std::string& text) {
 }
 
 std::string ExportText(const ExportManifest& manifest) {
-  const std::string name = "the export " + manifest.folder.string();
+  std::string name = "the export " + manifest.folder.string();
   if (!manifest.window) return name;
   return fmt::format("{} ({} {})", name,
                      manifest.incremental ? ExportTimeText(manifest.window->from) + " to" : "full, of",

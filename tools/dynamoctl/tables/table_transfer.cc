@@ -326,7 +326,7 @@ class TableImport {
     for (size_t i = *first; i < chain.size(); ++i) {
       if (chain.size() > 1) Say("importing " + ExportText(chain[i]));
       ImportCounts own;
-      const Status done = Step(source.address, chain[i], &own);
+      Status done = Step(source.address, chain[i], &own);
       for (const auto count : {&ImportCounts::written, &ImportCounts::unchanged, &ImportCounts::kept,
                                &ImportCounts::failed, &ImportCounts::deleted})
         counts->*count += own.*count;
