@@ -188,10 +188,11 @@ std::vector<Setting> AntiEntropySettings() {
       Common("anti-entropy-bytes-per-second", DYNAMO_FIELD(service.anti_entropy_bytes_per_second),
              "Maximum rate at which each shard reads and sends data for anti-entropy, in bytes per second; 0: "
              "unlimited"),
-      Advanced("anti-entropy-interval-ms", DYNAMO_FIELD(service.anti_entropy_interval),
-               "Time between comparisons of the Merkle trees with the other owners, in milliseconds; 0: compare only "
-               "when dynamoctl repair is run",
-               0, kMostMs),
+      Advanced(
+          "anti-entropy-interval-ms", DYNAMO_FIELD(service.anti_entropy_interval),
+          "Time after which a node fetches the changes that it has missed from the other owners, in milliseconds; 0: "
+          "only when dynamoctl repair is run",
+          0, kMostMs),
       Advanced("anti-entropy-rescan-ms", DYNAMO_FIELD(service.anti_entropy_rescan),
                "Time between full scans of the stored data for corruption, in milliseconds; 0: never", 0, kMostMs),
   };

@@ -17,12 +17,14 @@ enum class ColumnFamily : uint8_t {
   kHints = 1,
   kMeta = 2,
   kElements = 3,  // Elements of large sets and hashes; see service/records/records.h.
-  kNames = 4,     // Names of all objects in order; see service/replica/key_index.h.
+  kNames = 4,     // The key index (service/replica/key_index.h), and above it the journals (service/journal).
 };
 inline constexpr size_t kColumnFamilies = 5;
 
 struct WriteOp {
-  enum class Kind : uint8_t { kPut, kDelete };
+  // kAppend puts the values of all such operations of one batch for the key, joined in their order. A later batch
+  // replaces that value. Not for a BulkWrite.
+  enum class Kind : uint8_t { kPut, kDelete, kAppend };
   Kind kind = Kind::kPut;
   ColumnFamily family = ColumnFamily::kObjects;
   Bytes key;
@@ -99,6 +101,8 @@ class Storage : public StorageScanner {
   // Resumes once the operations are visible to reads. All writes that a shard makes in one wake-up are written
   // as one batch.
   virtual Async<Result<WriteSequence>> Write(WriteOps ops) = 0;
+  // Tells the batch that a Write would join now from all other batches of this instance.
+  virtual uint64_t open_batch() const = 0;
 
   // Resumes once everything up to `sequence` is on stable storage; one sync serves all waiting coroutines. Never
   // returns if the sync fails: the process stops.
@@ -109,6 +113,9 @@ class Storage : public StorageScanner {
   virtual Async<Status> WatchLog() = 0;
 
   virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
+
+  // About the bytes that a scan of the objects in [begin, end) reads, or fewer. `end` is as for Scan.
+  virtual Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) = 0;
 
   // Reports that all keys in [begin, end) are deleted, except for about `live_bytes`. The space of the others is given
   // back soon, unless the process ends first. Changes no value. Not for names.

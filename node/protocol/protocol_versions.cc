@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 10};
+constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 11};
 
 }  // namespace dynamo

@@ -8,6 +8,7 @@
 #include "node/service/admin/node_admin.h"
 #include "node/service/backup/backups.h"
 #include "node/service/backup/restore.h"
+#include "node/service/journal/journal_recovery.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/quorum/bucket_table.h"
@@ -194,6 +195,10 @@ Async<Status> NodeService::State::Start() {
   config.boot_number = identity->boot_number;
   config.self.incarnation = identity->boot_number << kIncarnationShift;
   config.self.shards = static_cast<uint32_t>(shards.size());
+  const Result<JournalLife> life = co_await RecoverJournals(envs.front(), identity->boot_number);
+  if (!life) co_return Fail(life.error());
+  config.journal_life = life->first_boot;
+  config.membership.deals_partitions = !life->follows_earlier_release;
   Status done = co_await LoadBuckets();
   if (!done) co_return done;
   buckets.OnChange([this](std::shared_ptr<const BucketMap> map) {

@@ -5,6 +5,7 @@ usage: tests/compat/upgrade.py OLD NEW
 
 OLD is the directory of the earlier release's dynamo-node, dynamoctl and dynamo-bench; NEW has this one's, and dynamo-load.
 Redis clients write as well, and all their keys are read at each node after each step; OLD must have the Redis port.
+Further clients write to a table, whose index and stream must equal it at the end.
 Half-way a node of each release joins. The exit code is 1 if an operation fails, or an object or a write is lost.
 """
 
@@ -15,7 +16,9 @@ import pathlib
 import subprocess
 import sys
 
-from harness.nodes import HTTP_PORT, PB_PORT, Cluster, Node, wait_until
+from harness import table_load
+from harness.dynamodb_client import WITH_DYNAMODB
+from harness.nodes import HTTP_PORT, PB_PORT, WITH_REDIS, Cluster, Node, wait_until
 from redis_load import RedisLoad
 
 ADDRESSES = [f"127.0.18.{number}" for number in range(1, 6)]
@@ -39,7 +42,11 @@ def main() -> int:
         print(__doc__, file=sys.stderr)
         return 2
     old, new = (pathlib.Path(path).resolve() for path in sys.argv[1:])
-    with Cluster(old, ADDRESSES[:3], PARTITIONS) as cluster:
+    with Cluster(old, ADDRESSES[:3], PARTITIONS, options=(*WITH_REDIS, *WITH_DYNAMODB)) as cluster:
+        table_load.create_table(ADDRESSES[0], "orders")
+        names = [str(number) for number in range(100)]
+        items = table_load.TableLoad("orders", names, names)
+        items.start(ADDRESSES[:3], pause=0.02)
         fill = ["--endpoints", f"{ADDRESSES[0]}:{PB_PORT}", "--keys", str(OBJECTS), "--type", "default", "--reads", "100"]
         subprocess.check_output([old / "dynamo-bench", *fill, "--seconds", "0.1", "--warm-up", "0", "--quiet"])
         command = [str(new / "dynamo-load"), "1", *http(cluster.nodes)]
@@ -56,6 +63,8 @@ def main() -> int:
                 wait_until(lambda: ask(load, "counts")["writes_ok"] > writes + 100)
                 commands = redis.counts()["acknowledged"]
                 wait_until(lambda: redis.counts()["acknowledged"] > commands + 500)
+                written = items.acknowledged()
+                wait_until(lambda: items.acknowledged() > written + 50)
                 print(what, flush=True)
                 verify_redis()
                 redis.resume([node.address for node in cluster.nodes])
@@ -76,11 +85,14 @@ def main() -> int:
                     upgrade(node)
             report = ask(load, " ".join(["end", *http(cluster.nodes)]))
             verify_redis()
+        items.stop()
+        differences = items.differences(ADDRESSES[0])
+        print(f"Writes of items: {dict(items.outcomes)}; {differences or 'the index and the stream equal the table'}")
         listed = cluster.ctl("keys", "bench", "--http", http(cluster.nodes)[0]).stdout.splitlines()
     print(f"{len(listed)} of {OBJECTS} objects are listed; {json.dumps(report)}")
     print(f"Redis commands: {json.dumps(redis.counts())}; {len(wrong)} wrong replies and values")
     failed = report["reads_failed"] + report["writes_failed"] + report["writes_unknown"]
-    return 1 if load.returncode or failed or wrong or len(listed) != OBJECTS else 0
+    return 1 if load.returncode or failed or wrong or differences or len(listed) != OBJECTS else 0
 
 
 if __name__ == "__main__":

@@ -66,6 +66,19 @@ TEST_P(StorageContract, SnapshotShowsNoLaterWrite) {
   EXPECT_EQ(items.front().value, "old");
 }
 
+TEST_P(StorageContract, AppendsOfOneBatchAreJoinedAndALaterBatchReplacesThem) {
+  const auto append = [](Bytes key, Bytes value) {
+    return WriteOp{WriteOp::Kind::kAppend, kMeta, std::move(key), std::move(value)};
+  };
+  const uint64_t batch = storage().open_batch();
+  Write({append("a", "1"), append("b", "2"), append("a", "3")});
+  EXPECT_EQ(Read(kMeta, "a"), "13");
+  EXPECT_NE(storage().open_batch(), batch);
+  Write({append("a", "4")});
+  EXPECT_EQ(Read(kMeta, "a"), "4");
+  EXPECT_EQ(Read(kMeta, "b"), "2");
+}
+
 TEST_P(StorageContract, MissingKeyIsNotFound) { EXPECT_EQ(Read(kMeta, "key"), std::nullopt); }
 
 TEST_P(StorageContract, GetManyFindsWhatGetFindsUntilItHasEnoughBytes) {

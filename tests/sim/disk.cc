@@ -42,6 +42,7 @@ void SimDisk::ApplyTo(Families& families, const WriteOps& ops) const {
   for (const WriteOp& op : ops) {
     Family& family = families[static_cast<size_t>(op.family)];
     switch (op.kind) {
+      case WriteOp::Kind::kAppend:
       case WriteOp::Kind::kPut: family[op.key] = op.value; break;
       case WriteOp::Kind::kDelete: family.erase(op.key); break;
     }

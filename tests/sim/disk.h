@@ -143,6 +143,8 @@ class SimDisk {
   uint64_t torn_batches() const { return torn_batches_; }
   // Keys and values that scans of this family have returned.
   uint64_t& scanned_bytes(ColumnFamily family) { return scanned_bytes_[static_cast<size_t>(family)]; }
+  // All that reads of any family have waited for.
+  uint64_t& read_bytes() { return read_bytes_; }
   uint64_t written_ops(ColumnFamily family) const { return written_ops_[static_cast<size_t>(family)]; }
   uint64_t failed_reads() const { return failed_reads_; }
   uint64_t failed_syncs() const { return failed_syncs_; }
@@ -198,7 +200,7 @@ class SimDisk {
   int64_t slowness_ = 1;
   TimePoint busy_until_{};
   uint64_t lost_batches_ = 0, torn_batches_ = 0;
-  uint64_t failed_reads_ = 0, failed_syncs_ = 0;
+  uint64_t read_bytes_ = 0, failed_reads_ = 0, failed_syncs_ = 0;
   std::array<uint64_t, kColumnFamilies> scanned_bytes_{}, written_ops_{};
 };
 

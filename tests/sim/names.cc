@@ -9,6 +9,7 @@
 #include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "node/service/journal/journal_records.h"
 
 namespace dynamo::sim {
 namespace {
@@ -32,7 +33,7 @@ std::vector<std::string> WrongNames(const SimDisk& disk) {
   std::set<Bytes> left_over;
   for (const auto& [name, value] : disk.applied(ColumnFamily::kNames)) {
     const bool is_note_of_expiry = name.starts_with(prefix + '\0');
-    if (!is_note_of_expiry) left_over.insert(name);
+    if (!is_note_of_expiry && !name.starts_with(kAboveKeyIndexes)) left_over.insert(name);
   }
   std::vector<std::string> wrong;
   bool damaged = disk.has_rotten();

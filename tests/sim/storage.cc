@@ -56,6 +56,7 @@ std::optional<Result<std::optional<Bytes>>> SimStorage::DrawFailure(ColumnFamily
 }
 
 Async<> SimStorage::WaitForDisk(uint64_t bytes) {
+  disk_->read_bytes() += bytes;
   const SimDiskConfig& config = disk_->config();
   Duration latency = disk_->DrawLatency(config.read_min, config.read_max);
   auto resume_later = [this, &latency](Scope::Ticket ticket) {
@@ -171,13 +172,33 @@ Async<Result<WriteSequence>> SimStorage::Write(WriteOps ops) {
   if (gathering_.waiters.empty()) {
     world_->AtEndOfWakeUp(process_, [this] { HandDown(); });
   }
-  gathering_.ops.insert(gathering_.ops.end(), std::make_move_iterator(ops.begin()), std::make_move_iterator(ops.end()));
+  for (WriteOp& op : ops) Gather(std::move(op));
   const WriteSequence sequence = gathering_.last = ++written_;
   co_await scope_->Suspend([this](Scope::Ticket ticket) { gathering_.waiters.push_back(ticket); });
   co_return sequence;
 }
 
+void SimStorage::Gather(WriteOp op) {
+  if (op.kind == WriteOp::Kind::kAppend) {
+    const auto same = std::ranges::find_if(
+        gathering_.ops, [&op](const WriteOp& earlier) { return earlier.family == op.family && earlier.key == op.key; });
+    if (same != gathering_.ops.end()) return static_cast<void>(same->value += op.value);
+    op.kind = WriteOp::Kind::kPut;
+  }
+  gathering_.ops.push_back(std::move(op));
+}
+
+Async<Result<uint64_t>> SimStorage::EstimateObjectBytes(Bytes begin, Bytes end) {
+  const SimDisk::Family& objects = disk_->applied(ColumnFamily::kObjects);
+  uint64_t bytes = 0;
+  for (auto object = objects.lower_bound(begin); object != objects.end() && (end.empty() || object->first < end);
+       ++object)
+    bytes += object->first.size() + object->second.size();
+  co_return bytes;
+}
+
 void SimStorage::HandDown() {
+  ++batches_;
   on_the_way_.push_back(std::exchange(gathering_, {}));
   const SimDiskConfig& config = disk_->config();
   const Duration delay = disk_->DrawLatency(config.memtable_min, config.memtable_max);

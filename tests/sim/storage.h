@@ -29,7 +29,9 @@ class SimStorage : public Storage {
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
+  uint64_t open_batch() const override { return batches_; }
   Async<Status> Sync(WriteSequence sequence) override;
+  Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
   // The log of a simulated disk loses no synced write.
   Async<Status> WatchLog() override { co_return Status{}; }
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
@@ -61,6 +63,7 @@ class SimStorage : public Storage {
   // A planted bug reports the sync as done before it is.
   bool ReportsEarly() const;
   Async<Status> WriteBulk(WriteOps ops);
+  void Gather(WriteOp op);
   void HandDown();
   void ApplyNext();
 
@@ -70,6 +73,7 @@ class SimStorage : public Storage {
   SimDisk* disk_;
   WriteSequence written_ = 0;
   Batch gathering_;
+  uint64_t batches_ = 0;          // Before it.
   std::deque<Batch> on_the_way_;  // Handed to the disk, not yet visible.
   TimePoint last_visible_{};
   WriteSequence visible_ = 0;

@@ -47,7 +47,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/protocol": _PROTOCOL,
     "node/env": _ENV,
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
-    **_rows("node/service", _ENV, "background membership", "topology", "base", "records", "replica",
+    **_rows("node/service", _ENV, "background membership", "topology", "base", "records", "journal", "replica",
             "antientropy handoff listing quorum", "consistent", "reap", "sites values/forward", "values/crdt values/object values/table",
             "values/redis", "values", "backup transfer", "shard", "admin"),
     "node/adapter": _ADAPTER_USES,

@@ -102,6 +102,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.namespace }}/{{ $labels.pod }} has not completed an anti-entropy exchange for an hour'
+      - alert: DynamoReapingWaits
+        expr: max by (namespace, cluster) (dynamo_reap_stopped) > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.cluster }} has removed no tombstones for a day, because a member is down or members are changing'
       - alert: DynamoTransferStuck
         expr: sum by (namespace, cluster, pod) (increase(dynamo_transfer_failures_total[30m])) > 0 and sum by (namespace, cluster, pod) (increase(dynamo_transfer_objects_total[30m])) == 0
         for: 30m

@@ -242,6 +242,7 @@ rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandl
   Bytes prefixed;
   const Bytes& key = WithFamilyPrefix(op.family, op.key, &prefixed);
   switch (op.kind) {
+    case WriteOp::Kind::kAppend:
     case WriteOp::Kind::kPut: return batch.Put(family, key, op.value);
     case WriteOp::Kind::kDelete: return batch.Delete(family, key);
   }
@@ -463,6 +464,19 @@ class RocksdbStorage::Bulk final : public BulkWrite {
 
 std::unique_ptr<BulkWrite> RocksdbStorage::NewBulkWrite() { return std::make_unique<Bulk>(this); }
 
+// Tables count as they are compressed, and blob files not at all.
+Async<Result<uint64_t>> RocksdbStorage::EstimateObjectBytes(Bytes begin, Bytes end) {
+  if (end.empty()) end.assign(kHash128Bytes + 1, '\xff');
+  return OnReaders<uint64_t>([begin = std::move(begin), end = std::move(end)](RocksdbStore& store) -> Result<uint64_t> {
+    const rocksdb::Range range(begin, end);
+    uint64_t bytes = 0;
+    const rocksdb::Status status =
+        store.db().GetApproximateSizes(store.family(ColumnFamily::kObjects), &range, 1, &bytes);
+    if (!status.ok()) return Fail(ToError(status, "estimate the size of objects"));
+    return bytes;
+  });
+}
+
 void RocksdbStorage::ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) {
   store_->compactor().Request({store_->family(family), begin, end.empty() ? Bytes(kNamesPrefix) : end, live_bytes});
 }
@@ -495,14 +509,25 @@ Status RocksdbStorage::Append(const WriteOps& ops) {
   if (bytes > kBatchBytesKept && operations_.Count() == 0) operations_ = rocksdb::WriteBatch(bytes + kBatchBytesKept);
   operations_.SetSavePoint();
   for (const WriteOp& op : ops) {
+    if (op.kind == WriteOp::Kind::kAppend) continue;
     const rocksdb::Status added = AppendOne(operations_, store_->family(op.family), op);
     if (added.ok()) continue;
     operations_.RollbackToSavePoint();
     return Fail(ToError(added, "queue a write"));
   }
   operations_.PopSavePoint();
+  for (const WriteOp& op : ops) {
+    if (op.kind == WriteOp::Kind::kAppend) KeepAppended(op);
+  }
   if (bytes > kSmallReadBytes) queued_with_large_write_ = operations_.GetDataSize();
   return {};
+}
+
+void RocksdbStorage::KeepAppended(const WriteOp& op) {
+  const auto same = std::ranges::find_if(
+      appended_, [&op](const WriteOp& earlier) { return earlier.family == op.family && earlier.key == op.key; });
+  if (same == appended_.end()) return appended_.push_back(op);
+  same->value += op.value;
 }
 
 Async<Result<WriteSequence>> RocksdbStorage::Write(WriteOps ops) {
@@ -553,8 +578,12 @@ bool RocksdbStorage::WriteOperations(rocksdb::Status* status) {
 bool RocksdbStorage::WritePending() {
   if (batch_->waiters.empty() || waits_) return false;
   rocksdb::Status status;
+  // If the batch has to wait, the longer values follow these.
+  for (const WriteOp& op : appended_) {
+    if (status.ok()) status = AppendOne(operations_, store_->family(op.family), op);
+  }
   if (operations_.Count() > 0) {
-    if (!WriteOperations(&status)) return false;
+    if (status.ok() && !WriteOperations(&status)) return false;
     if (operations_.GetDataSize() > kBatchBytesKept) operations_ = rocksdb::WriteBatch();
     operations_.Clear();
     queued_with_large_write_ = 0;
@@ -562,6 +591,7 @@ bool RocksdbStorage::WritePending() {
   }
   const std::shared_ptr<Batch> batch = std::exchange(batch_, std::make_shared<Batch>());
   committed_ = last_;
+  appended_.clear();
   if (!status.ok()) batch->failure = ToError(status, "write");
   if (IsOutOfSpace(status)) store_->health().MarkOutOfSpace(status.ToString());
   for (const Scope::Ticket ticket : batch->waiters) scope_->Resume(ticket);

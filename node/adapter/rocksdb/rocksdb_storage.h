@@ -38,7 +38,9 @@ class RocksdbStorage final : public Storage {
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
+  uint64_t open_batch() const override { return committed_; }
   Async<Status> Sync(WriteSequence sequence) override;
+  Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
   Async<Status> WatchLog() override;
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
@@ -76,6 +78,7 @@ class RocksdbStorage final : public Storage {
   size_t HeldBytesMax(size_t write_bytes) const;
   bool HasSpaceFor(const WriteOps& ops) const;
   Status Append(const WriteOps& ops);
+  void KeepAppended(const WriteOp& op);
   bool WritePending();
   // False: RocksDB accepts no writes now, and the operations stay queued.
   bool WriteOperations(rocksdb::Status* status);
@@ -97,6 +100,7 @@ class RocksdbStorage final : public Storage {
   std::shared_ptr<Misses> misses_;           // nullptr: none wait for a reader.
 
   rocksdb::WriteBatch operations_;
+  WriteOps appended_;                   // Join `operations_` when the batch is written.
   size_t queued_with_large_write_ = 0;  // The size of the batch when the last one was added.
   std::shared_ptr<Batch> batch_ = std::make_shared<Batch>();
   bool waits_ = false;           // The batch is queued until RocksDB accepts writes again.

@@ -19,13 +19,12 @@ void LeafHash::Add(std::string_view storage_key, const Hash128& digest) {
 
 static_assert(kTreeLevels == 3, "above_ has two levels");
 
-HashTree::HashTree()
-    : leaves_(kTreeLeaves), above_(1 + kTreeFanOut), marks_(kTreeLeaves), hashed_(kTreeLeaves), checked_(kTreeLeaves) {
+HashTree::HashTree() : leaves_(kTreeLeaves), above_(1 + kTreeFanOut), marks_(kTreeLeaves), hashed_(kTreeLeaves) {
   MarkAll();
 }
 
 void HashTree::MarkAll() {
-  all_marked_ = ++mark_count_;
+  ++mark_count_;
   std::fill(marks_.begin(), marks_.end(), mark_count_);
 }
 

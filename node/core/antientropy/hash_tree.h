@@ -57,11 +57,6 @@ class HashTree {
   MarkCount Now() const { return mark_count_; }
   void SetLeaf(LeafIndex leaf, const Hash128& hash, MarkCount scan_began);
 
-  // MarkAll also asks for a check of what the hashes do not cover. It is done for a leaf once SetChecked is called for
-  // a scan that began later.
-  bool IsUnchecked(LeafIndex leaf) const { return checked_[leaf] < all_marked_; }
-  void SetChecked(LeafIndex leaf, MarkCount scan_began) { checked_[leaf] = scan_began; }
-
   // Level 0 is the root. Zero: no objects.
   Hash128 NodeAt(uint32_t level, uint32_t index) const;
   Hash128 root() const { return NodeAt(0, 0); }
@@ -72,9 +67,8 @@ class HashTree {
   mutable std::vector<std::optional<Hash128>> above_;  // The root, then the level under it.
   std::vector<MarkCount> marks_;                       // Zero: the leaf's hash is up to date.
   std::vector<MarkCount> hashed_;                      // When the latest scan of the leaf began.
-  std::vector<MarkCount> checked_;                     // When the latest scan that checked the leaf began.
+
   MarkCount mark_count_ = 0;
-  MarkCount all_marked_ = 0;
 };
 
 }  // namespace dynamo

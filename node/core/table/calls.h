@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "node/core/table/fence.h"
 #include "node/core/table/indexes.h"
-#include "node/core/table/locks.h"
 
 namespace dynamo::table {
 
@@ -28,7 +28,9 @@ enum class Verb : uint8_t {
   kFinish,
   kForget,
   kTrim,
-  kEndStream
+  kEndStream,
+  kAdvance,
+  kUnpark
 };
 
 // After such a verb follow the caller's revision and schema, and the call's first key is the fence. The call fails with
@@ -42,8 +44,8 @@ struct Done {
 // ---- One item, which is the call's second key
 
 struct Written {
-  // kIndexesBehind: nothing was written, because the partition's feed is a minute late. kLocked: a transaction holds
-  // the item.
+  // kIndexesBehind: nothing was written, because the partition's feed, or a target of the write, is a minute late.
+  // kLocked: a transaction holds the item.
   enum class Outcome : uint8_t { kDone, kConditionFailed, kIndexesBehind, kLocked };
   struct IndexUnits {
     std::string name;
@@ -219,9 +221,10 @@ struct RaiseFence {
   static constexpr Verb kVerb = Verb::kRaiseFence;
   using Reply = Raised;
 
-  Revision revision = 0;
+  Revision revision = 0;  // For all tables.
+  std::vector<TableRevision> tables = {};
 
-  static auto Fields(auto& self) { return std::tie(self.revision); }
+  static auto Fields(auto& self) { return std::tie(self.revision, self.tables); }
 };
 
 // What one change of an item changes in global indexes and in the stream. The relay needs no definition to deliver it.
@@ -243,8 +246,35 @@ struct Deliver {
   static auto Fields(auto& self) { return std::tie(self.entries); }
 };
 
-// What was stamped by a clock that was far ahead counts as old, too, or it would stay for good.
-inline bool AreApart(WallMicros a, WallMicros b, WallMicros age) { return std::max(a, b) - std::min(a, b) >= age; }
+struct Parking {
+  uint32_t target = 0;
+  Deliver deliver;
+
+  static auto Fields(auto& self) { return std::tie(self.target, self.deliver); }
+};
+
+// Its key is the fence. Adds what the relay has not delivered to the queues of its targets, and moves a cursor.
+struct Advance {
+  static constexpr Verb kVerb = Verb::kAdvance;
+  using Reply = Done;
+
+  FeedCursor cursor;
+  std::vector<Parking> parkings = {};
+
+  static auto Fields(auto& self) { return std::tie(self.cursor, self.parkings); }
+};
+
+// Its key is the fence, and its range the target's queue. Deletes the delivered changes, and unparks the target if no
+// others are left.
+struct Unpark {
+  static constexpr Verb kVerb = Verb::kUnpark;
+  using Reply = Done;
+
+  uint32_t target = 0;
+  std::vector<Bytes> delivered = {};  // Keys in the queue. Sorted.
+
+  static auto Fields(auto& self) { return std::tie(self.target, self.delivered); }
+};
 
 // ---- Transactions
 
@@ -310,15 +340,16 @@ struct StreamRecord {
   static auto Fields(auto& self) { return std::tie(self.event, self.key, self.new_image, self.old_image); }
 };
 
-// Deletes the first records of the page that have this age both at `now` and by the leader's clock. Its key is the
-// shard.
+// Raises the floor of the shard, which is its key, past the first records of the page that have this age both at `now`
+// and by the leader's clock.
 struct Trim {
   static constexpr Verb kVerb = Verb::kTrim;
   using Reply = Swept;
 
   WallMicros age = 0, now = 0;
+  std::optional<Done> by_floor = {};  // Otherwise the records also get tombstones, as owners of release 0.2.0 need.
 
-  static auto Fields(auto& self) { return std::tie(self.age, self.now); }
+  static auto Fields(auto& self) { return std::tie(self.age, self.now, self.by_floor); }
 };
 
 // Closes the stream whose entry is the call's key, or deletes that entry and adds a task that purges the shards.

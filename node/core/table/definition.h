@@ -154,6 +154,8 @@ struct Task {
   bool fenced = false;    // All fences have reached the revision, or need not.
   Bytes next_key = {};
   std::string stream_label = {};
+  // Where the task goes on in the partitions before that of `next_key`. It is done in the others of these.
+  std::vector<Bytes> earlier_keys = {};
 
   bool ends_with_fences() const {
     return kind == Kind::kDropTable || kind == Kind::kDropIndex || kind == Kind::kEnableStream ||
@@ -162,7 +164,7 @@ struct Task {
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.table, self.table_id, self.index_id, self.revision, self.bucket, self.fenced,
-                    self.next_key, self.stream_label);
+                    self.next_key, self.stream_label, self.earlier_keys);
   }
 };
 

@@ -5,7 +5,7 @@
 namespace dynamo::table {
 namespace {
 
-size_t BytesAtTarget(const FeedEntry& entry, const IndexChange& change) {
+size_t BytesOfChange(const FeedEntry& entry, const IndexChange& change) {
   constexpr size_t kBytesOfAnObject = 128;
   const size_t value = !change.record.empty() ? change.record.size() : change.deletes ? 0 : entry.item.size();
   return kBytesOfAnObject + value + Encode(change.key, change.projection).size();
@@ -22,6 +22,12 @@ Bytes KeyOfPart(Bytes key, size_t last_change) {
 
 }  // namespace
 
+size_t BytesAtTarget(const FeedEntry& entry) {
+  size_t bytes = 0;
+  for (const IndexChange& change : entry.changes) bytes += BytesOfChange(entry, change);
+  return bytes;
+}
+
 Result<Deliveries> NextDeliveries(std::span<const Record> records, FeedPlace from, size_t bytes_max) {
   Deliveries batch{.of_targets = {}, .next = from};
   for (FeedPlace& at = batch.next; at.record < records.size(); at = {at.record + 1, 0}) {
@@ -31,7 +37,7 @@ Result<Deliveries> NextDeliveries(std::span<const Record> records, FeedPlace fro
     std::map<uint32_t, FeedEntry> parts;
     for (; at.change < entry->changes.size(); ++at.change) {
       IndexChange& change = entry->changes[at.change];
-      const size_t bytes = batch.bytes + BytesAtTarget(*entry, change);
+      const size_t bytes = batch.bytes + BytesOfChange(*entry, change);
       if (batch.bytes > 0 && bytes > bytes_max) break;
       batch.bytes = bytes;
       FeedEntry& part = parts[PartitionIn(change.bucket, change.key)];

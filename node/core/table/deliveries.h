@@ -23,6 +23,9 @@ struct Deliveries {
   FeedPlace next;
 };
 
+// An upper bound for what the targets of the entry write.
+size_t BytesAtTarget(const FeedEntry& entry);
+
 // The batch that begins at `from`, which is within the records. The batch has at most `bytes_max`, or one change.
 // kCorrupt: a record is malformed.
 Result<Deliveries> NextDeliveries(std::span<const Record> records, FeedPlace from, size_t bytes_max);

@@ -31,6 +31,7 @@ enum class BucketKind : char {
   kFences = 'f',
   kFeeds = 'r',
   kMarks = 'm',
+  kParked = 'q',
   kStream = 's',
   kStatuses = 'x',
   kPrepared = 'p'
@@ -80,6 +81,10 @@ class Layout {
     return InPartition(BucketKind::kFeeds, partition, {version, count});
   }
   KeyName Mark(uint32_t target, uint32_t source) const { return InPartition(BucketKind::kMarks, target, {source}); }
+
+  // The queue of a parked target, at the source. The key of each change begins with this key, and ends with that of its
+  // entry.
+  KeyName Queue(uint32_t source, uint32_t target) const { return InPartition(BucketKind::kParked, source, {target}); }
 
   // Holds the key of the last trimmed record. The keys of the records begin with this key.
   KeyName Shard(uint64_t stream_id, uint32_t shard) const;

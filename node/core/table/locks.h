@@ -35,23 +35,6 @@ inline Lock LockOf(const TransactionId& transaction, const KeyName& item) {
   return {transaction, IdOf(item.bucket), LockedItem(item), PrefixOfKey(item.key)};
 }
 
-struct Fence {
-  static constexpr size_t kLocksMax = 1024;
-
-  Revision revision = 0;
-  std::vector<Lock> locks = {};
-
-  std::vector<Lock> ExclusiveLocks(uint64_t Lock::* member, uint64_t value) const {
-    std::vector<Lock> found;
-    for (const Lock& lock : locks) {
-      if (!lock.shared && lock.*member == value) found.push_back(lock);
-    }
-    return found;
-  }
-
-  static auto Fields(auto& self) { return std::tie(self.revision, self.locks); }
-};
-
 // The items of one partition for which a write waits. No other transaction locks these items, so that the write gets
 // its turn. Only the leader's memory has them, and no guarantee depends on them. The attempt of a plain write is 0.
 class LockWaiters {

@@ -1,5 +1,6 @@
 #include "node/core/table/procedures.h"
 
+#include <functional>
 #include <utility>
 
 #include "common/base/check.h"
@@ -91,6 +92,8 @@ class ProcedureRun {
       case Verb::kForget: return Run<Forget>(0, /*needs_page=*/true);
       case Verb::kTrim: return Run<Trim>(1, /*needs_page=*/true);
       case Verb::kEndStream: return Run<EndStream>(1);
+      case Verb::kAdvance: return Run<Advance>(1);
+      case Verb::kUnpark: return Run<Unpark>(1, /*needs_page=*/true);
     }
     return Fail(MalformedRecord());
   }
@@ -99,7 +102,8 @@ class ProcedureRun {
   template <class Call>
   consistent::Reply Run(size_t keys, bool needs_page = false) {
     if (view_->names().size() < keys || (needs_page && view_->page() == nullptr)) return Fail(MalformedRecord());
-    const bool has_fence = IsFenced(Call::kVerb) || Call::kVerb == Verb::kRaiseFence || Call::kVerb == Verb::kFinish;
+    const bool has_fence = IsFenced(Call::kVerb) || Call::kVerb == Verb::kRaiseFence || Call::kVerb == Verb::kFinish ||
+                           Call::kVerb >= Verb::kAdvance;
     if (has_fence && !ReadAt(0, &fence_)) return Fail(MalformedRecord());
     if (IsFenced(Call::kVerb) && !PassesFence())
       return Fail(Errc::kConflict, "the table's definition may have changed");
@@ -132,8 +136,10 @@ class ProcedureRun {
   bool PassesFence() {
     const Revision revision = in_.Varint();
     ReadField(in_, &schema_);
-    return revision >= fence_.revision;
+    return revision >= fenced();
   }
+
+  Revision fenced() const { return fence_.RevisionOf(schema_.id); }
 
   // ---- Items
 
@@ -170,7 +176,7 @@ class ProcedureRun {
       change = {view_->names()[1].bucket, view_->names()[1].key, *std::move(next), after.expiry_seconds};
       PlanIndexes(before, after, &*change, &written);
       PlanRecord(old->item, write.kind == Kind::kExpire, &*change);
-      if (!change->relayed.empty() && surroundings_->feed_is_late) return Written{Written::Outcome::kIndexesBehind};
+      if (IsLate(change->relayed)) return Written{Written::Outcome::kIndexesBehind};
       if (Status room = CheckTargetsHaveSpace(change->relayed, /*deletes=*/change->item.empty()); !room)
         return Fail(std::move(room.error()));
     }
@@ -194,8 +200,7 @@ class ProcedureRun {
   void PlanIndexes(const StoredItem& before, const StoredItem& after, ItemChange* planned, Written* written) const {
     for (const Index& index : schema_.indexes) {
       // Rule 4. An active index does not depend on the fence, which may have been lost with its partition.
-      if (index.state == State::kDeleting || (index.state == State::kCreating && fence_.revision < index.since))
-        continue;
+      if (index.state == State::kDeleting || (index.state == State::kCreating && fenced() < index.since)) continue;
       uint32_t units = 0;
       for (IndexChange& change : IndexChanges(layout_, schema_, index, before, after)) {
         units += change.write_units;
@@ -209,9 +214,7 @@ class ProcedureRun {
   void PlanRecord(std::string_view old, bool expires, ItemChange* change) const {
     using Event = StreamRecord::Event;
     const std::optional<Stream>& stream = schema_.stream;
-    if (!stream || (stream->state != State::kActive && fence_.revision < stream->since) ||
-        fence_.revision >= stream->until)
-      return;
+    if (!stream || (stream->state != State::kActive && fenced() < stream->since) || fenced() >= stream->until) return;
     const Event event = old.empty()            ? Event::kInsert
                         : expires              ? Event::kExpire
                         : change->item.empty() ? Event::kRemove
@@ -220,6 +223,15 @@ class ProcedureRun {
                               stream->has_new_images ? change->item : "", Item(stream->has_old_images ? old : "")};
     const KeyName shard = layout_.Shard(stream->id, PrefixOfKey(change->key) * stream->shards / kPrefixes);
     change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});
+  }
+
+  // Rule F5.
+  bool IsLate(const std::vector<IndexChange>& changes) const {
+    return std::ranges::any_of(changes, [this](const IndexChange& change) {
+      const ParkedTarget* const parked = fence_.Parked(PartitionIn(change.bucket, change.key));
+      return surroundings_->feed_is_late ||
+             (parked != nullptr && AreApart(parked->parked_us, view_->now(), ParkedTarget::kLateMicros));
+    });
   }
 
   // A delivery is never refused, so its source asks for the space. A deletion may add a small record.
@@ -315,7 +327,7 @@ class ProcedureRun {
     if (change && BytesOf(*change) > consistent::kValueBytesMax)
       return Fail(Errc::kInvalidArgument, "The item, its index entries and its stream record take more than 8 MiB");
     Lock lock = LockOf(transaction, view_->names()[1]);
-    lock.fence = fence_.revision;
+    lock.fence = fenced();
     lock.shared = !change;
     // Rule 13: only locks that change nothing are held together.
     DYNAMO_CHECK(lock.shared || std::ranges::count(fence_.locks, lock.item, &Lock::item) == 0);
@@ -388,8 +400,8 @@ class ProcedureRun {
     view_->UseReserve();
     for (const auto& [key, value] : view_->page()->values) {
       if (!HasAge(value, trim.age) || !AreApart(value.last_modified_us, trim.now, trim.age)) return Swept();
-      view_->PutTombstone({view_->names().front().bucket, key});
-      PutAt(0, key);
+      if (!trim.by_floor) view_->PutTombstone({view_->names().front().bucket, key});
+      if (key > ValueAt(0)) PutAt(0, key);
     }
     return SweptPage();
   }
@@ -437,6 +449,7 @@ class ProcedureRun {
 
   // Rule 5.
   Result<Swept> Serve(const Sweep& sweep) {
+    if (Status turn = TakeTurnToSweep(); !turn) return Fail(std::move(turn.error()));
     const Index* const index = schema_.IndexWithId(sweep.index_id);
     for (const auto& [key, value] : view_->page()->values) {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
@@ -455,8 +468,17 @@ class ProcedureRun {
   }
 
   Result<Swept> Serve(const Purge& purge) {
+    if (Status turn = KindOf(purge.bucket) == BucketKind::kFeeds ? Status() : TakeTurnToSweep(); !turn)
+      return Fail(std::move(turn.error()));
     for (const auto& [key, value] : view_->page()->values) view_->PutTombstone({purge.bucket, key});
     return SweptPage();
+  }
+
+  // Rule T2.
+  Status TakeTurnToSweep() const {
+    if (surroundings_->sweeps_wait) return Fail(Errc::kOverloaded, "overload: the task gives way to clients");
+    surroundings_->swept_bytes = SweptPage().bytes;
+    return {};
   }
 
   Swept SweptPage() const {
@@ -485,9 +507,72 @@ class ProcedureRun {
 
   Result<Raised> Serve(const RaiseFence& raise) {
     view_->UseReserve();
-    if (raise.revision > fence_.revision) PutAt(0, Encode(Fence{raise.revision, fence_.locks}));
-    std::erase_if(fence_.locks, [&raise](const Lock& lock) { return lock.fence >= raise.revision; });
+    bool raised = raise.revision > fence_.revision;
+    fence_.revision = std::max(fence_.revision, raise.revision);
+    for (const TableRevision& table : raise.tables) raised |= fence_.Raise({table.table, table.revision, view_->now()});
+    fence_.DropOldTables(view_->now());
+    if (raised) PutAt(0, Encode(fence_));
+    const auto is_older = [&raise](const Lock& lock) {
+      return lock.fence < raise.revision || std::ranges::any_of(
+                                                raise.tables,
+                                                [&lock](const TableRevision& table) {
+                                                  return table.table == lock.table && lock.fence < table.revision;
+                                                });
+    };
+    std::erase_if(fence_.locks, std::not_fn(is_older));
     return Raised{std::move(fence_.locks)};
+  }
+
+  // Rule F2.
+  Result<Done> Serve(const Advance& advance) {
+    view_->UseReserve();
+    const Bytes passed = fence_.CursorOf(FeedCursor::kRelay);
+    for (const auto& [target, deliver] : advance.parkings) {
+      for (const FeedEntry& entry : deliver.entries) {
+        if (entry.key > passed) Park(target, entry);
+      }
+    }
+    fence_.MoveCursor(advance.cursor);
+    fence_.DropOldTables(view_->now());
+    PutAt(0, Encode(fence_));
+    return Done();
+  }
+
+  void Park(uint32_t target, const FeedEntry& entry) {
+    KeyName name = layout_.Queue(partition(), target);
+    name.key += entry.key;
+    view_->Put(std::move(name), Encode(entry));
+    if (fence_.Parked(target) == nullptr) fence_.parked.push_back({target, entry.key, view_->now()});
+    Bytes& first = std::ranges::find(fence_.parked, target, &ParkedTarget::target)->first;
+    first = std::min(first, entry.key);
+    // The call may come from the relay of a former leader.
+    surroundings_->added_to_feed = true;
+  }
+
+  // Rule F4.
+  Result<Done> Serve(const Unpark& unpark) {
+    view_->UseReserve();
+    const KeyName queue = layout_.Queue(partition(), unpark.target);
+    std::optional<ParkedTarget> left;
+    for (const auto& [key, value] : view_->page()->values) {
+      if (!key.starts_with(queue.key)) return Fail(MalformedRecord());
+      if (std::ranges::binary_search(unpark.delivered, key)) {
+        view_->PutTombstone({queue.bucket, key});
+      } else if (!left) {
+        left = {unpark.target, key.substr(queue.key.size()), value.last_modified_us};
+      }
+    }
+    const auto parked = std::ranges::find(fence_.parked, unpark.target, &ParkedTarget::target);
+    if (parked == fence_.parked.end()) return Done();
+    if (left) {
+      *parked = *std::move(left);
+    } else if (!view_->page()->through) {
+      fence_.parked.erase(parked);
+    } else if (!view_->page()->values.empty()) {
+      parked->parked_us = view_->page()->values.back().second.last_modified_us;
+    }
+    PutAt(0, Encode(fence_));
+    return Done();
   }
 
   // Rule 7.

@@ -21,8 +21,12 @@ struct Surroundings {
   LockWaiters* waiters = nullptr;                        // May be nullptr.
   std::function<bool(uint32_t partition)> is_full = {};  // No majority of its owners has space. May be empty.
 
+  bool sweeps_wait = false;  // Tasks have used up their share of this node's time.
+
+  size_t swept_bytes = 0;
   bool added_tasks = false, added_lock = false, added_to_feed = false;
-  std::optional<uint32_t> probed_prefix = {};  // A task has found a key there, and may wait for its deletion.
+  std::optional<uint32_t> probed_prefix =
+      {};  // A task has found an entry of the feed there, and may wait for the cursor.
 };
 
 // `arguments` and the reply: see calls.h. kCorrupt: the arguments or an object are malformed.

@@ -144,6 +144,12 @@ bool ChangesInSteps(std::string_view whole) {
   return IsCrdt(whole) || BecomesPatchableHead(whole) || HasLargeSiblings(whole);
 }
 
+bool IsBeyond(const Bytes& stored, const Bytes& head) {
+  if (!IsHeadOfRecords(stored) || !IsHeadOfRecords(head)) return false;
+  const Bytes seen = DigestStateOf(stored).seen;
+  return seen != DigestStateOf(head).seen && HasAllChanges(seen, head);
+}
+
 bool HasAllChanges(const Bytes& seen, const Bytes& whole) {
   if (IsCrdt(whole)) return HasSeen(seen, SeenOf(whole));
   const Result<ObjectHeader> header = DecodeValueHeader(whole);

@@ -77,5 +77,8 @@ ObjectSummary SummaryOfObject(ObjectHeader header, const Bytes& stored);
 bool ChangesInSteps(std::string_view whole);
 // Whether a replica that reports `seen` has all changes of the whole state, or of its head.
 bool HasAllChanges(const Bytes& seen, const Bytes& whole);
+// Whether both are heads, and `stored` has all changes of `head` and further ones. A busy large value differs between
+// replicas at each moment, but is not missing where this holds.
+bool IsBeyond(const Bytes& stored, const Bytes& head);
 
 }  // namespace dynamo

@@ -134,6 +134,14 @@ ObjectHeader HeaderOf(const Object& object);
 // Makes the same checks as DecodeObject without copying values.
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded);
 
+// What reaping asks of each object that is stored.
+struct ObjectRemains {
+  bool has_tombstone = false;
+  size_t vclock_entries = 0;
+};
+// Makes the checks of DecodeObjectHeader.
+Result<ObjectRemains> DecodeObjectRemains(std::string_view encoded);
+
 // Like Dominates for objects, but decided by headers alone. Correct for any two states created by ApplyWrite and Join
 // under the rule of Write::actor, because then a vector determines its siblings, and a timestamp with its dot the
 // register. (A state that dominates another has seen all of its writes, and which of them were superseded.)

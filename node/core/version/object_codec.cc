@@ -197,6 +197,12 @@ Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded) {
   return View(encoded).map([](ObjectView view) { return std::move(view.header); });
 }
 
+Result<ObjectRemains> DecodeObjectRemains(std::string_view encoded) {
+  return View(encoded).map([](const ObjectView& view) {
+    return ObjectRemains{std::ranges::any_of(view.siblings, &SiblingView::tombstone), view.header.vclock.size()};
+  });
+}
+
 Result<Bytes> JoinEncodedObjects(std::string_view a, std::string_view b) {
   Result<ObjectView> of_a = View(a);
   if (!of_a) return Fail(std::move(of_a).error());

@@ -10,7 +10,6 @@
 #include "node/protocol/protocol_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"
-#include "node/service/antientropy/tree_limit.h"
 #include "node/service/records/key_properties.h"
 
 namespace dynamo {
@@ -228,10 +227,7 @@ bool NodeAdmin::ForgetFinishedRepair() {
 Result<RepairProgress> NodeAdmin::StartRepair(std::string operation_id, std::optional<PartitionId> partition) {
   if (auto known = Repair(operation_id)) return *known;
   if (const Status may = MayRepair(partition); !may) return Fail(may.error());
-  Shard& first = *shards_->front();
-  if (Status fit = CheckTreesFit(first.anti_entropy().trees().Owned().size(), first.context().config->merkle_trees_max);
-      !fit)
-    return Fail(std::move(fit.error()));
+
   if (!ForgetFinishedRepair()) return Fail(Errc::kOverloaded, "too many repairs run: wait for one of them");
   ShardContext& here = shards_->front()->context();
   OrderedRepair ordered{std::move(operation_id), {}};

@@ -1,5 +1,5 @@
-// Anti-entropy between the owners of a partition: compares Merkle trees, on schedule and on demand, and repairs objects
-// that differ or fail their checksum. Dynamo section 4.7.
+// Anti-entropy between the owners of a partition: decides when this node pulls the others' journals, walks, and reads
+// its own objects again. Dynamo section 4.7; docs/dev/anti-entropy.md has the design.
 #pragma once
 
 #include <deque>
@@ -12,11 +12,9 @@
 #include <vector>
 
 #include "node/env/async/job.h"
+#include "node/env/async/task_group.h"
 #include "node/env/handler/admin_handler.h"
-#include "node/service/antientropy/merkle_trees.h"
-#include "node/service/antientropy/tree_exchange.h"
-#include "node/service/antientropy/tree_server.h"
-#include "node/service/background/throttle.h"
+#include "node/service/antientropy/comparisons.h"
 
 namespace dynamo {
 
@@ -26,33 +24,36 @@ struct RepairRequest {
   std::optional<PartitionId> partition;  // nullopt: all partitions of this node.
 };
 
-// One loop for each shard, one exchange at a time. InitiatesExchange decides which of two owners starts the scheduled
-// ones. Differences are repaired at both.
+// One for each shard. Pulls, the walks that cursors owe, and rescans have a job each, so that no long one delays a
+// short one.
 class AntiEntropy {
  public:
-  // Both outlive it.
-  AntiEntropy(LocalShard* shard, PeerHandlers* handlers);
+  // `shard` outlives it.
+  explicit AntiEntropy(LocalShard* shard);
 
   // Call it once the shard serves. Needs a topology, as all below.
   void Start();
-  void OnObjectWritten(const PlacedKey& key) { trees_.OnObjectWritten(key); }
+  void OnObjectWritten(const PlacedKey& key) { comparisons_.trees().OnObjectWritten(key); }
   // The stored object fails its checksum: it is soon repaired from the other owners.
-  void OnCorrupt(const Bytes& storage_key);
-  void OnTopology() { trees_.OnTopology(); }
-  MerkleTrees& trees() { return trees_; }
+  void OnCorrupt(const Bytes& storage_key) { comparisons_.corrupt_keys().Add(storage_key); }
+  void OnTopology() { comparisons_.trees().OnTopology(); }
+  // That member, or this node, may have missed writes.
+  void OnMemberUp();
+  Comparisons& comparisons() { return comparisons_; }
 
   // Reads all objects again and compares them with every other owner.
   void StartRepair(RepairRequest request);
   // Called with the progress of each repair.
   void OnProgress(std::function<void(const RepairProgress&)> listener) { progress_ = std::move(listener); }
 
-  // Compares the tree with all other owners that are up, at once, and repairs differences. Returns with how many it
-  // worked: this node now has all objects that they had when they were asked.
-  Async<uint32_t> CompareWithOwners(ReplicaRange tree);
-  // The same with one owner.
-  Async<bool> FetchAllOf(ReplicaRange tree, NodeId owner) { return FetchAll({tree, owner}); }
+  // FetchAllOf for all other owners that are up. Returns with how many it worked.
+  Async<uint32_t> CompareWithOwners(ReplicaRange range);
+  // As in Comparisons.
+  Async<bool> FetchAllOf(ReplicaRange range, NodeId owner) { return comparisons_.FetchAllOf(range, owner); }
   // Called before the other owners are asked for an object that is damaged here.
-  void OnRepairing(std::function<void(const PlacedKey&)> listener) { repairing_ = std::move(listener); }
+  void OnRepairing(std::function<void(const PlacedKey&)> listener) {
+    comparisons_.corrupt_keys().OnRepairing(std::move(listener));
+  }
   // Called when a repair or a rescan reads a range again, for what the range has beside its objects. False: some of
   // that stays unreadable.
   void OnRescan(std::function<Async<bool>(ReplicaRange)> check) { check_beside_objects_ = std::move(check); }
@@ -61,51 +62,49 @@ class AntiEntropy {
   Async<Result<std::vector<TreeRoot>>> Roots(PartitionId partition);
 
  private:
+  using PeerShard = std::pair<NodeId, ShardIndex>;
   struct Step {
-    ReplicaRange tree;
+    ReplicaRange range;
     NodeId peer;
   };
 
-  TimePoint DrawNext(TimePoint now);
-  std::vector<Step> StepsOf(ReplicaRange tree, bool all_owners);
-  // `progress`: of a repair, which compares all leaves. A scheduled exchange ends at its byte limit, and the next one
-  // continues there. False: the comparison did not finish.
-  Async<bool> Exchange(Step step, RepairProgress* progress);
-  Async<Result<ExchangeResult>> ExchangeFrom(Step step, LeafIndex first);
-  // Until nothing is left. False: this node may still lack objects of the peer.
-  Async<bool> FetchAll(Step step);
-  // Fetches what dropped tables have held, also if no exchanges are scheduled. Ends when nothing can be missing.
+  bool IsScheduled() const { return shard_->config->anti_entropy_interval > Duration::zero(); }
+  std::vector<NodeId> OtherOwnersOf(ReplicaRange range);
+  // The ranges that this node owns, by partition.
+  std::map<PartitionId, std::vector<ReplicaRange>> OwnedRanges();
+  // One for each partition and other owner with journals that is up.
+  std::vector<Step> StepsOfCursors();
+  // Counts and logs a comparison.
+  void Record(Step step, const Result<Differences>& found);
+
+  Async<Result<Duration>> PullAll();
+  // All steps are for one shard of one peer.
+  Async<> PollAndPull(PeerShard to, std::vector<Step> steps, peer::JournalPoll poll);
+  Async<Result<Duration>> WalkAllOwed();
+  Async<> CompareWithEarlierReleases();
+
+  Async<Result<Duration>> RepairOrRescan();
+  Async<> Rescan(PartitionId partition, std::vector<ReplicaRange> ranges);
+  Async<> RunRepair(RepairRequest request);
+  Async<> RepairWith(Step step, RepairProgress* progress);
+
+  // Fetches what dropped tables have held, also if no pulls are scheduled. Ends when nothing can be missing.
   Async<Result<Duration>> RefetchLost();
   // False: an owner may still have objects of the partition that this node lacks.
   Async<bool> Refetch(PartitionId partition);
-  Async<Result<Duration>> Turn();
-  Async<> RunSchedule();
-  Async<> RunRepair(RepairRequest request);
-  // Reads all objects of the tree, and repairs those that this node cannot read. False: some cannot be read.
-  Async<bool> RepairOwn(ReplicaRange tree, RepairProgress* progress);
-  // Returns how many can be read again.
-  Async<uint64_t> RepairCorrupt();
-  // False: try again later.
-  Async<bool> RepairCorruptKey(KeyPtr key);
-  Async<std::optional<Bytes>> JoinOfOthers(KeyPtr key, ReapGeneration* reap_generation);
 
   LocalShard* shard_;
-  Throttle throttle_;
-  Throttle awaited_;  // Of comparisons that somebody waits for.
-  MerkleTrees trees_;
-  TreeServer server_;
-  TimePoint next_schedule_;
-  Job job_, refetching_;
+  Comparisons comparisons_;
+  TaskGroup polls_{shard_->env.scope};
+  std::set<PeerShard> polled_;  // Those of `polls_`.
+  Job pulling_, walking_, rescanning_, refetching_;
   std::deque<RepairRequest> requests_;
-  std::set<Bytes> corrupt_;  // Storage keys.
-  std::map<std::pair<ReplicaRange, NodeId>, LeafIndex> continue_at_;
-  TimePoint rescan_{};
+  TimePoint compare_trees_at_;
   std::function<void(const RepairProgress&)> progress_;
-  std::function<void(const PlacedKey&)> repairing_;
   std::function<Async<bool>(ReplicaRange)> check_beside_objects_;
 };
 
-// Whether `self` starts the scheduled exchanges with `peer`: each does for half of the partitions.
+// Whether `self` starts the comparisons with `peer` that repair both: each does for half of the partitions.
 bool InitiatesExchange(NodeId self, NodeId peer, PartitionId partition);
 
 }  // namespace dynamo

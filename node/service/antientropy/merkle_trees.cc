@@ -1,14 +1,13 @@
 #include "node/service/antientropy/merkle_trees.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "common/base/text.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/antientropy/tree_limit.h"
 #include "node/service/base/range_scan.h"
-#include "node/service/records/records.h"
 
 namespace dynamo {
 namespace {
@@ -25,12 +24,11 @@ struct MerkleTrees::Progress {
   LeafIndex leaf;
   LeafHash hash;
   HashTree::MarkCount began;
-  bool whole = true;  // No set of the leaf lacks elements.
 
   void AdvanceTo(LeafIndex next, HashTree::MarkCount page_began) {
     for (; leaf < next; ++leaf) {
       tree->SetLeaf(leaf, hash.value(), began);
-      if (std::exchange(whole, true)) tree->SetChecked(leaf, began);
+
       hash = LeafHash();
       began = page_began;
     }
@@ -57,8 +55,6 @@ bool MerkleTrees::Owns(ReplicaRange tree) const {
 }
 
 void MerkleTrees::OnTopology() {
-  if (const Status fit = CheckTreesFit(Owned().size(), shard_->config->merkle_trees_max); !fit)
-    shard_->env.log.Error("merkle_trees_exceed_memory error={}", Quoted(fit.error().message));
   const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
   std::erase_if(trees_,
                 [&](const auto& entry) { return !n_vals.contains(entry.first.n_val) || !MayHold(entry.first); });
@@ -75,14 +71,16 @@ void MerkleTrees::OnObjectWritten(const PlacedKey& key) {
 }
 
 void MerkleTrees::MarkAll(ReplicaRange tree) {
-  if (CheckRoomFor(tree)) Find(tree)->MarkAll();
+  if (trees_.contains(tree)) Find(tree)->MarkAll();
 }
 
 // No tree is dropped for another one, because a new tree would look to a comparison as if nothing were stored.
 Status MerkleTrees::CheckRoomFor(ReplicaRange tree) const {
   const size_t trees_max = shard_->config->merkle_trees_max;
   if (trees_.size() < trees_max || trees_.contains(tree)) return {};
-  return CheckTreesFit(std::max(Owned().size(), trees_max + 1), trees_max);
+  return Fail(Errc::kTooLarge, fmt::format("a shard of this node has the memory for {} Merkle trees, and its "
+                                           "partitions need {}: raise memory-budget-bytes in that ratio, or add nodes",
+                                           trees_max, std::max(Owned().size(), trees_max + 1)));
 }
 
 MerkleTrees::TreePtr MerkleTrees::Find(ReplicaRange tree) {
@@ -147,13 +145,6 @@ Async<Status> MerkleTrees::ScanRun(ReplicaRange name, TreePtr tree, LeafIndex fi
       if (entry->corrupt) to_read_again.push_back(leaf);
       // Objects that fail their checksum have a hash, too, which differs from that of every peer.
       progress.hash.Add(stored.key, entry->corrupt ? HashOf(stored.value) : entry->digest);
-      // The head of a large set, which is all that owners compare, may be intact without them.
-      if (!tree->IsUnchecked(leaf) || !IsHeadOfRecords(stored.value)) continue;
-      const Result<bool> whole = co_await HasAllElements(name, stored.key);
-      if (!whole) co_return Fail(whole.error());
-      if (*whole) continue;
-      progress.whole = false;
-      to_read_again.push_back(leaf);
     }
     more = IsFull(*page, kScanItems, shard_->config->background_page_bytes);
     if (more) range.begin = page->back().key + '\0';
@@ -163,16 +154,6 @@ Async<Status> MerkleTrees::ScanRun(ReplicaRange name, TreePtr tree, LeafIndex fi
   // A read may have failed just once, and no write would mark the leaf again.
   for (const LeafIndex leaf : to_read_again) tree->Mark(leaf);
   co_return Status{};
-}
-
-Async<Result<bool>> MerkleTrees::HasAllElements(ReplicaRange name, Bytes storage_key) {
-  Result<KeyPtr> key = PlaceStorageKey(storage_key, shard_->topology());
-  if (!key) co_return Fail(std::move(key.error()));
-  const Result<Bytes> set = co_await ReadWithRecords(shard_->env.storage, std::move(*key));
-  if (!set && set.error().code != Errc::kCorrupt) co_return Fail(set.error());
-  if (!set && corrupt_) corrupt_(std::move(storage_key));
-  if (set) co_await LimitOf(name)->Spend(set->size());
-  co_return set.has_value();
 }
 
 // The storage cannot read something in this run of leaves: finds the leaf.

@@ -1,7 +1,5 @@
-// The Merkle trees of one shard's partitions. Writes mark leaves, and marked leaves are hashed by a scan of the storage
-// when the tree is needed. Dynamo section 4.7.
-//
-// In memory only: after a start all leaves are marked.
+// The Merkle trees of whole partitions, which owners of release 0.2.0 and the admin API's `/roots` ask for. A tree is
+// built when it is first asked for, and kept in memory. Writes mark its leaves, which a scan hashes again.
 #pragma once
 
 #include <functional>
@@ -36,7 +34,7 @@ class MerkleTrees {
 
   // After the write has become visible, or may have.
   void OnObjectWritten(const PlacedKey& key);
-  // Bit rot does not mark a leaf: marks all, so that every object is read again, and the elements of large sets.
+  // Bit rot does not mark a leaf: marks all, so that every object is read again.
   void MarkAll(ReplicaRange tree);
   // Drops the trees that this node no longer holds. If N of a bucket type has changed, all leaves are marked.
   void OnTopology();
@@ -62,7 +60,7 @@ class MerkleTrees {
   // the storage cannot list them.
   Async<Result<LeafPage>> List(ReplicaRange tree, KeyRange range, Urgency urgency);
 
-  // Called for each stored object that a scan finds to fail its checksum, or to lack elements.
+  // Called for each stored object that a scan finds to fail its checksum.
   void OnCorrupt(std::function<void(Bytes storage_key)> listener) { corrupt_ = std::move(listener); }
 
  private:
@@ -72,8 +70,7 @@ class MerkleTrees {
   TreePtr Find(ReplicaRange tree);
   Async<Status> ScanRun(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last);
   Async<Status> ScanOneByOne(ReplicaRange name, TreePtr tree, LeafIndex first, LeafIndex last);
-  // False: a large set lacks elements, or they cannot be read.
-  Async<Result<bool>> HasAllElements(ReplicaRange name, Bytes storage_key);
+
   Throttle* LimitOf(ReplicaRange tree) const { return awaited_trees_.contains(tree) ? awaited_ : scheduled_; }
   // nullopt: the entry belongs to another tree.
   std::optional<LeafEntry> EntryOf(ReplicaRange tree, const KeyValue& stored) const;

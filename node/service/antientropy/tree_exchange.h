@@ -1,5 +1,5 @@
-// One comparison of a Merkle tree with another owner's: roots, then levels, then
-// the keys under the leaves that differ, then objects both ways. Dynamo section 4.7.
+// One comparison of a Merkle tree with that of an owner of release 0.2.0, which cannot walk: roots, then levels, then
+// the keys under the leaves that differ, then objects both ways.
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,14 @@
 #include <set>
 #include <vector>
 
+#include "node/service/antientropy/key_repair.h"
 #include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {
 
-struct ExchangeResult {
-  uint64_t leaves_differing = 0;
-  uint64_t keys_repaired = 0;
-  uint64_t keys_failed = 0;        // One side could not read or write them.
-  uint64_t keys_missed = 0;        // Of these: the peer has a readable object that this node lacks.
-  std::set<LeafIndex> unreadable;  // Leaves with objects that the peer cannot read.
+struct ExchangeResult : Differences {
   // The byte limit of one exchange was reached: where the next one continues.
   std::optional<LeafIndex> next;
 };

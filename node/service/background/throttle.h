@@ -25,7 +25,9 @@ class Throttle {
   Async<> Spend(uint64_t bytes) { return SpendUntil(bytes, TimePoint::max()); }
   // The same before answering a peer, but with a bounded wait: a peer whose deadline expires would
   // repeat its request for ever. Later calls make up for the rest.
-  Async<> SpendForPeer(uint64_t bytes) { return SpendUntil(bytes, env_->clock->Now() + kPeerWaitsMax); }
+  Async<> SpendForPeer(uint64_t bytes, TimePoint latest = TimePoint::max()) {
+    return SpendUntil(bytes, std::min(latest, env_->clock->Now() + kPeerWaitsMax));
+  }
 
  private:
   // Shorter waits are skipped and accumulate.

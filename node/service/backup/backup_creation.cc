@@ -182,12 +182,15 @@ Async<> BackupCreation::ReadParent(std::string id) {
   manifest_.set_parent(id);
 }
 
-std::string BackupCreation::IndexInParent(const Tree& tree) const {
-  const auto same = std::ranges::find_if(parent_.trees(), [&tree](const peer::BackedUpTree& other) {
-    return other.partition() == tree.partition && other.n_val() == tree.n_val &&
-           other.consistent_type() == tree.consistent_type;
-  });
-  return same == parent_.trees().end() ? "" : same->index();
+void BackupCreation::AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const {
+  // Release 0.2.0 writes one index for a tree of any size, which may not fit into memory.
+  const uint64_t objects_max = 4 * node_->shard->config->backup_index_objects;
+  for (const peer::BackedUpTree& part : parent_.trees()) {
+    if (part.partition() != tree.partition || part.n_val() != tree.n_val ||
+        part.consistent_type() != tree.consistent_type || part.index().empty() || part.objects() > objects_max)
+      continue;
+    request->parent().empty() ? request->set_parent(part.index()) : request->add_later_parents(part.index());
+  }
 }
 
 Async<Result<BackupCreation::ActiveTables>> BackupCreation::ReadActiveTables() {
@@ -357,7 +360,8 @@ peer::BackupTree BackupCreation::RequestFor(const Tree& tree) const {
   ToProto(*node_->shard, {tree.partition, tree.n_val}, request.mutable_range());
   request.set_url(progress_->job.url);
   request.set_backup(manifest_.id());
-  request.set_parent(IndexInParent(tree));
+  request.set_in_parts(true);
+  AddIndexesInParent(tree, &request);
   for (const std::string& type : tree.types) request.add_types(type);
   return request;
 }
@@ -394,16 +398,30 @@ Async<Result<peer::BackedUpTree>> BackupCreation::WriteHere(const BackupNode* no
 void BackupCreation::OnWritten(peer::BackedUpTree tree) {
   ++progress_->trees_done;
   progress_->error.clear();
-  progress_->objects += tree.objects();
-  progress_->bytes += tree.bytes();
-  progress_->bytes_written += tree.bytes_written();
+
   if (!AreEnoughCompared(tree)) {
     gaps_[fmt::format("acknowledged writes may be missing, because only {} of {} owners could be compared",
                       tree.compared() + 1, tree.owners())]
         .insert(tree.partition());
   }
   if (tree.unreadable() > 0) gaps_["some objects are damaged on all owners that are up"].insert(tree.partition());
-  *manifest_.add_trees() = std::move(tree);
+  std::vector<peer::BackedUpTree> parts(1);
+  for (peer::BackedUpTree& later : *tree.mutable_later_parts()) {
+    later.set_partition(tree.partition());
+    later.set_n_val(tree.n_val());
+    later.set_compared(tree.compared());
+    later.set_owners(tree.owners());
+    later.set_consistent_type(tree.consistent_type());
+    parts.push_back(std::move(later));
+  }
+  tree.clear_later_parts();
+  parts.front() = std::move(tree);
+  for (peer::BackedUpTree& part : parts) {
+    progress_->objects += part.objects();
+    progress_->bytes += part.bytes();
+    progress_->bytes_written += part.bytes_written();
+    *manifest_.add_trees() = std::move(part);
+  }
 }
 
 void BackupCreation::ReportGaps() {

@@ -41,7 +41,7 @@ class BackupCreation {
   // Finds the backup whose packs can be used again; empty: none.
   Async<Result<std::string>> ChooseParent();
   Async<> ReadParent(std::string id);
-  std::string IndexInParent(const Tree& tree) const;
+  void AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const;
 
   // The catalog and the items are saved at different instants. So the tables are read before and after all trees.
   using ActiveTables = std::map<uint64_t, bool>;

@@ -48,25 +48,42 @@ Async<Status> RangeBackup::Open() {
                    "it has another folder there than the node that runs the backup: mount the same one on all nodes");
   }
   if (!running) co_return Fail(running.error());
-  peer::BackupIndex earlier;
-  if (!request_.parent().empty()) {
-    auto read = co_await ReadParent();
-    if (read) {
-      earlier = std::move(*read);
-    } else {
-      env.log.Warn("earlier_backup_not_used error={}", read.error().message);
-    }
+  if (!request_.parent().empty()) parents_.push_back(request_.parent());
+  parents_.insert(parents_.end(), request_.later_parents().begin(), request_.later_parents().end());
+  co_return Status{};
+}
+
+Async<Status> RangeBackup::ChoosePart(Hash128 position) {
+  const ShardEnv& env = shard_->env;
+  const auto has_passed_parent = [&] {
+    return !parents_.empty() && (parent_.positions().empty() || *parent_.positions().rbegin() < position.high);
+  };
+  const size_t objects_max = shard_->config->backup_index_objects * (parent_.positions().empty() ? 1 : 2);
+  if (writer_ && (!request_.in_parts() || (!has_passed_parent() && objects_of_part_ < objects_max))) co_return Status{};
+  if (Status ended = co_await EndPart(); !ended) co_return ended;
+  for (; has_passed_parent(); parents_.pop_front()) {
+    Result<peer::BackupIndex> read = co_await ReadParent(parents_.front());
+    if (!read) env.log.Warn("earlier_backup_not_used error={}", read.error().message);
+    parent_ = std::move(read).value_or(peer::BackupIndex());
   }
   writer_.emplace(
       fmt::format("{}/{}-{}-{:016x}", request_.backup(), range_.partition, range_.n_val, env.random->Secret()),
-      std::move(earlier));
+      parent_);
+  objects_of_part_ = 0;
   co_return Status{};
+}
+
+Async<Status> RangeBackup::EndPart() {
+  if (!writer_) co_return Status{};
+  auto files = writer_->Finish(result_.index().empty() ? &result_ : result_.add_later_parts());
+  writer_.reset();
+  co_return files ? co_await Put(std::move(*files)) : Fail(std::move(files.error()));
 }
 
 // Packs may have gone without a deletion: rules of a bucket and scheduled jobs remove old files. A new backup that used
 // them would lack their objects.
-Async<Result<peer::BackupIndex>> RangeBackup::ReadParent() {
-  auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, request_.parent());
+Async<Result<peer::BackupIndex>> RangeBackup::ReadParent(std::string name) {
+  auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, name);
   if (!index) co_return index;
   for (const peer::BackupPack& pack : index->packs()) {
     const uint64_t last = std::max<uint64_t>(pack.bytes(), 1) - 1;
@@ -88,9 +105,7 @@ Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
   if (Status current = co_await CatchUp(); !current) co_return Fail(std::move(current.error()));
   const Status written = co_await WriteObjects();
   if (!written) co_return Fail(written.error());
-  auto files = writer_->Finish(&result_);
-  if (!files) co_return Fail(std::move(files.error()));
-  const Status put = co_await Put(std::move(*files));
+  const Status put = co_await EndPart();
   if (!put) co_return Fail(put.error());
   co_return std::move(result_);
 }
@@ -128,7 +143,7 @@ Async<Status> RangeBackup::WriteObjects() {
       // A page has only the heads of large objects.
       if (bytes_read_ < shard_->config->background_page_bytes && !last) continue;
       Status put = MayWrite();
-      if (put) put = co_await Put(writer_->TakePacks());
+      if (put && writer_) put = co_await Put(writer_->TakePacks());
       if (!put) co_return put;
       co_await throttle_->Spend(std::exchange(bytes_read_, 0));
     }
@@ -145,7 +160,10 @@ Async<Status> RangeBackup::Add(KeyValue stored) {
   const Result<ObjectHeader> header = DecodeValueHeader(stored.value);
   if (!header) co_return OnUnreadable(stored.key);
   const Hash128 position = PositionOfStorageKey(stored.key);
-  if (!header->has_value || writer_->Reuse(position, DigestOf(stored.value))) co_return Status{};
+  if (!header->has_value) co_return Status{};
+  if (Status chosen = co_await ChoosePart(position); !chosen) co_return chosen;
+  ++objects_of_part_;
+  if (writer_->Reuse(position, DigestOf(stored.value))) co_return Status{};
   if (IsHeadOfRecords(stored.value)) {
     const Result<KeyPtr> placed = PlaceStorageKey(stored.key, shard_->topology());
     Result<Bytes> whole = placed ? co_await shard_->replica.Read(*placed) : Fail(placed.error());

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -31,8 +32,12 @@ class RangeBackup {
  private:
   Status MayWrite() const;
   Async<Status> Open();
-  // The parent's index of this range. An error if it or one of its packs cannot be used.
-  Async<Result<peer::BackupIndex>> ReadParent();
+  // An error if the index or one of its packs cannot be used.
+  Async<Result<peer::BackupIndex>> ReadParent(std::string name);
+  // Makes the writer that of the part that has this position. A part ends with the part of the parent backup that it
+  // follows, so that both use the same packs, or when its index is long.
+  Async<Status> ChoosePart(Hash128 position);
+  Async<Status> EndPart();
   // Makes sure that the scans of WriteObjects find all acknowledged writes.
   Async<Status> CatchUp();
   Async<Status> WriteObjects();
@@ -50,7 +55,10 @@ class RangeBackup {
   std::set<std::string> types_;
   BackupStoragePtr storage_;
   std::unique_ptr<StorageScanner> snapshot_;  // nullptr: the types are not consistent.
-  std::optional<BackupTreeWriter> writer_;
+  std::deque<std::string> parents_;           // The indexes that are not read yet.
+  peer::BackupIndex parent_;
+  std::optional<BackupTreeWriter> writer_;  // Of the present part.
+  size_t objects_of_part_ = 0;
   peer::BackedUpTree result_;
   uint64_t bytes_read_ = 0;  // Not paid to the throttle yet.
 };

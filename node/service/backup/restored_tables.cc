@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "node/core/table/item/codec.h"
 #include "node/service/backup/restored_index.h"
 
@@ -159,9 +161,13 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, B
 }
 
 bool HasAllItems(const peer::BackupManifest& manifest) {
-  return manifest.partitions() == std::ranges::count_if(manifest.trees(), [](const peer::BackedUpTree& tree) {
-           return tree.consistent_type() == kTablesType && tree.unreadable() == 0;
-         });
+  std::set<PartitionId> partitions;
+  for (const peer::BackedUpTree& tree : manifest.trees()) {
+    if (tree.consistent_type() != kTablesType) continue;
+    if (tree.unreadable() > 0) return false;
+    partitions.insert(tree.partition());
+  }
+  return partitions.size() == manifest.partitions();
 }
 
 const peer::RestoredTable* RestoredTableOf(const peer::RestoreRun& run, const Bytes& bucket) {

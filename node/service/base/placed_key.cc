@@ -24,6 +24,10 @@ Result<KeyPtr> PlaceStorageKey(Bytes storage_key, const Topology& topology) {
   return KeyPtr(std::move(placed));
 }
 
+Result<KeyPtr> PlaceName(std::string_view name, const Topology& topology) {
+  return PlaceStorageKey(ToBytes(PositionOfName(name, topology.ring_seed)).append(name), topology);
+}
+
 bool HasValidPosition(const PlacedKey& key, const Topology& topology) {
   return StorageKeyOf(key.key, topology.ring_seed) == key.storage_key;
 }

@@ -27,6 +27,9 @@ KeyPtr PlaceOnRing(ObjectKey key, const Topology& topology);
 // Takes the position from the storage key instead of hashing again. kCorrupt if malformed.
 Result<KeyPtr> PlaceStorageKey(Bytes storage_key, const Topology& topology);
 
+// `name`: a storage key without its position. kCorrupt if malformed.
+Result<KeyPtr> PlaceName(std::string_view name, const Topology& topology);
+
 // Whether the position in the storage key is the one of its object key on this ring. Verifies
 // storage keys that peers send.
 bool HasValidPosition(const PlacedKey& key, const Topology& topology);

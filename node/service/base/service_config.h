@@ -17,6 +17,7 @@ struct ServiceConfig {
   // How this node describes itself to others. The id and incarnation are set at start.
   NodeInfo self;
   uint64_t boot_number = 0;
+  uint64_t journal_life = 0;  // See RecoverJournals.
   MembershipConfig membership;
   ConsensusConfig topology_consensus;
 
@@ -52,8 +53,9 @@ struct ServiceConfig {
   // no effect: this many per shard, for this long.
   uint32_t request_ids_max = 1u << 16;
   Duration request_id_retention{10'000'000};
-  // The leader of a consistent partition compares its Merkle tree with the other owners after so many fetches.
-  uint32_t fetches_before_catch_up = 16;
+  // Whether a new leader of a consistent partition, and an owner that has missed steps, fetch what they lack at once.
+  // Only tests switch it off, so that the rules for a leader that has not caught up are tried for long.
+  bool catches_up = true;
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.
 
   // Whether background work is slowed down to protect client latency. Its own limits below
@@ -63,17 +65,17 @@ struct ServiceConfig {
   // Bytes of objects that background work reads at a time, between client requests.
   size_t background_page_bytes = 256u << 10;
   size_t listing_page_names = 1000;  // That a node reads for one page of a listing.
-  // Time between comparisons of a Merkle tree with the other owners, with a jitter of one
-  // half; 0: on demand only.
-  Duration anti_entropy_interval{300'000'000};
+  // Time between pulls from the journals of the other owners, with a jitter of one half; 0: on demand only.
+  Duration anti_entropy_interval{10'000'000};
   // Time between full reads of all stored objects, which detect bit rot; 0: never.
   Duration anti_entropy_rescan{int64_t{7} * 24 * 3600 * 1'000'000};
   // Read from disk and sent, per shard; 0: unlimited.
   uint64_t anti_entropy_bytes_per_second = 16u << 20;
-  uint64_t anti_entropy_bytes_max = 64u << 20;  // Objects sent per exchange; the next exchange continues.
-  Duration anti_entropy_timeout{60'000'000};    // For one response about a tree.
-  size_t merkle_trees_max = SIZE_MAX;           // Per shard.
-  size_t corrupt_keys_max = 10'000;             // Keys of corrupt objects remembered for repair, per shard.
+  uint64_t anti_entropy_bytes_max = 16u << 20;  // Of the objects that one step of a comparison covers.
+  uint64_t journal_bytes_min = 256u << 10;    // Of chunks that a partition keeps for a late owner, however small it is.
+  Duration anti_entropy_timeout{60'000'000};  // For one response about a tree.
+  size_t merkle_trees_max = SIZE_MAX;         // Per shard.
+  size_t corrupt_keys_max = 10'000;           // Keys of corrupt objects remembered for repair, per shard.
 
   uint32_t transfer_max_concurrent = 8;    // Partitions that a shard receives at a time; 0: none.
   uint64_t transfer_bytes_per_second = 0;  // Per shard and direction; 0: unlimited.
@@ -93,6 +95,8 @@ struct ServiceConfig {
   uint32_t reap_vclock_entries_max = 50;      // Longer version vectors are pruned.
   uint64_t reap_bytes_per_second = 4u << 20;  // Read per shard; 0: unlimited.
   Duration reap_timeout{10'000'000};          // For one response of a member.
+  // A read during a removal may restore the object at some owners. Without anti-entropy they would stay different.
+  bool reaps() const { return reap_interval > Duration::zero() && anti_entropy_interval > Duration::zero(); }
 
   std::string site_name;                      // From the certificate of the site port.
   uint64_t site_queue_bytes_max = 64u << 20;  // Per node and other site.
@@ -100,7 +104,8 @@ struct ServiceConfig {
   Duration site_member_wait{60'000'000};      // For a silent member, before comparisons stand in for its queues.
   Duration site_compare_interval = std::chrono::hours(1);
 
-  uint64_t backup_bytes_per_second = 0;  // Read by a backup, written by a restore, per shard; 0: unlimited.
+  size_t backup_index_objects = 1u << 16;  // That one index lists, or up to twice as many in an incremental backup.
+  uint64_t backup_bytes_per_second = 0;    // Read by a backup, written by a restore, per shard; 0: unlimited.
 };
 
 }  // namespace dynamo

@@ -48,6 +48,7 @@ class ServiceMetrics {
   Counter& vclocks_cut;
   Counter& reap_refused;
   Gauge& reap_stopped;
+  Gauge& reap_listed;
   Gauge& groups_led;
   Counter& terms_opened;
   Counter& steps_decided;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
@@ -65,6 +66,7 @@ bool ShardContext::Adopt(ClusterViewPtr view) {
   // Each check of the epoch of a message relies on this.
   DYNAMO_CHECK(before == nullptr || before->version <= now->version);
   lists_.emplace(now);
+  if (const auto own = view_->shard_tables->find(self); own != view_->shard_tables->end()) shard_table_ = own->second;
   signer_.emplace(now->context_keys);
   if (!now->sites.name.empty()) {
     std::vector<ContextKey> keys = now->context_keys;
@@ -96,7 +98,12 @@ bool ShardContext::Supports(NodeId node, uint32_t version) const {
 }
 
 ShardIndex ShardContext::ShardAt(NodeId member, PartitionId partition) const {
-  return partition % std::max(view_->nodes.at(member).shards, 1u);
+  const NodeInfo& info = view_->nodes.at(member);
+  if (info.shards <= 1) return 0;
+  if (info.protocol_version < kRelease030Version) return partition % info.shards;
+  // A message for one partition always finds its shard.
+  const auto table = view_->shard_tables->find(member);
+  return table == view_->shard_tables->end() ? partition : ShardIn(table->second, partition, info.shards);
 }
 
 const BucketType* ShardContext::TypeOf(const ObjectKey& key) const {

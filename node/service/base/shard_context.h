@@ -9,6 +9,7 @@
 
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
+#include "node/core/topology/shard_table.h"
 #include "node/core/version/context.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
@@ -95,8 +96,8 @@ class ShardContext {
   Async<> FetchTopologyIfTypeUnknown(ObjectKey key);
   // The N that places the key: that of its type, or a combination while N changes (PlacedBy).
   uint32_t NOf(const ObjectKey& key) const;
-  ShardIndex ShardOf(PartitionId partition) const { return partition % env.link->count(); }
-  // The shard of another member that has the partition, as far as gossip tells.
+  ShardIndex ShardOf(PartitionId partition) const { return ShardIn(shard_table_, partition, env.link->count()); }
+  // Equal for the partitions that one shard of another member has, as far as gossip tells.
   ShardIndex ShardAt(NodeId member, PartitionId partition) const;
   // The current owners of the partition and their fallbacks.
   const PreferenceList& PreferenceListOf(PartitionId partition, uint32_t n) { return lists_->For(partition, n); }
@@ -151,6 +152,7 @@ class ShardContext {
 
   ClusterViewPtr view_;
   std::optional<PreferenceLists> lists_;
+  Bytes shard_table_;
   std::optional<ContextSigner> signer_;
   std::optional<ContextSigner> site_verifier_, site_signer_;
   std::vector<std::shared_ptr<Event>> wait_for_topology_, wait_for_view_;

@@ -65,6 +65,7 @@ Acceptor::Acceptor(GroupContext* group, const StoredVotes& stored)
       promise_(stored.promise),
       slot_(stored.slot) {
   group->OnTerm(promise_);
+  if (slot_.head.number > 0) group->OnGap();
 }
 
 peer::GroupAnswer Acceptor::OtherTopology() const {
@@ -160,6 +161,7 @@ Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
   if (!written) co_return Fail(written.error());
   // Rules 1 and 2: the step is of the promised term, and the slot never goes back.
   DYNAMO_CHECK(promise_ == proposal.term && IsEarlier(slot_, proposal.slot()));
+  if (step.head.number > slot_.head.number + 1) group_->OnGap();
   OnMerged();
   merged_ = false;
   slot_ = proposal.slot();
@@ -185,7 +187,12 @@ Async<Answer> Acceptor::Fetch(peer::GroupFetch fetch, TopologyVersion at) {
     listing = co_await ListVersions(group_, RangeOf(fetch.range()));
     if (!listing) co_return Fail(std::move(listing.error()));
   }
+  const bool asks_nothing = fetch.keys().empty() && !fetch.has_range();
   Answer answer = co_await ReadNewer(group_, std::move(fetch));
+  if (answer && asks_nothing) {
+    answer->set_behind(group_->behind());
+    SetTerm(group_->highest_term(), answer->mutable_term());
+  }
   if (answer && !listing->keys().empty()) *answer->mutable_listing() = *std::move(listing);
   // The node may have given the partition away meanwhile, and deleted its objects.
   if (!IsAt(at)) co_return OtherTopology();

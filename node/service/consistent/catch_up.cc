@@ -3,10 +3,11 @@
 #include <set>
 
 #include "node/service/consistent/decided_objects.h"
+#include "node/service/consistent/group_messages.h"
 
 namespace dynamo::consistent {
 
-Async<Result<uint64_t>> AskWhetherStoreCounts(GroupContext* group, NodeId owner) {
+Async<Result<OwnerStore>> AskWhetherStoreCounts(GroupContext* group, NodeId owner) {
   LocalShard* const shard = group->shard;
   peer::GroupRequest request;
   request.mutable_fetch();
@@ -14,7 +15,8 @@ Async<Result<uint64_t>> AskWhetherStoreCounts(GroupContext* group, NodeId owner)
   for (const TimePoint deadline = shard->ReplicaDeadline(); shard->Now() < deadline;) {
     const Answer answer = co_await shard->peers.Call<peer::GroupAnswer>(owner, group->Encode(&request), deadline);
     if (!answer) co_return Fail(answer.error());
-    if (answer->verdict() == peer::GroupAnswer::AGREED) co_return answer->boot();
+    group->OnTerm(TermOf(answer->term()));
+    if (answer->verdict() == peer::GroupAnswer::AGREED) co_return OwnerStore{answer->boot(), answer->behind()};
     co_await shard->WaitForEpoch(answer->epoch(), deadline);
   }
   co_return Fail(Errc::kUnavailable, "the owner has another topology");
@@ -23,9 +25,10 @@ Async<Result<uint64_t>> AskWhetherStoreCounts(GroupContext* group, NodeId owner)
 Async<bool> CatchUps::FetchAllOf(GroupContext* group, NodeId owner) {
   if (owner == group->shard->self) co_return CheckStoreCounts(group).has_value();
   if (!group->shard->IsUp(owner)) co_return false;
-  const Result<uint64_t> before = co_await AskWhetherStoreCounts(group, owner);
+  const Result<OwnerStore> before = co_await AskWhetherStoreCounts(group, owner);
   if (!before || !co_await anti_entropy_->FetchAllOf(group->range(), owner)) co_return false;
-  co_return co_await AskWhetherStoreCounts(group, owner) == before;
+  const Result<OwnerStore> after = co_await AskWhetherStoreCounts(group, owner);
+  co_return after && after->boot == before->boot;
 }
 
 Async<bool> CatchUps::Run(GroupContext* group) {
@@ -33,13 +36,16 @@ Async<bool> CatchUps::Run(GroupContext* group) {
   const TopologyVersion version = group->shard->topology().version;
   const Majorities majorities = group->majorities().OfStores();
   if (!turn || !majorities.IsPresent(group->shard->self)) co_return false;
+  const TimePoint began = group->shard->Now();
+  const uint64_t gaps = group->gaps();
   std::set<NodeId> compared;
-  // A comparison also repairs the other owner, so none is left out.
   for (const NodeId owner : majorities.present) {
     if (version == group->shard->topology().version && co_await FetchAllOf(group, owner)) compared.insert(owner);
   }
   if (version != group->shard->topology().version) co_return false;
-  co_return majorities.AreReached([&compared](NodeId owner) { return compared.contains(owner); });
+  if (!majorities.AreReached([&compared](NodeId owner) { return compared.contains(owner); })) co_return false;
+  group->OnCaughtUp(gaps, group->shard->Now() - began);
+  co_return true;
 }
 
 }  // namespace dynamo::consistent

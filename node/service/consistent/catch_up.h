@@ -1,4 +1,4 @@
-// Brings a leader's store up to date for all keys of its group, by comparing Merkle trees (rules 6 and 12).
+// Brings an owner's store up to date for all keys of its group, by pulls from the other owners (rules 6 and 12).
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,13 @@
 
 namespace dynamo::consistent {
 
-// Returns the boot number of another owner whose store counts. A node drops tables only when it starts, so the store
-// has counted all the time between two equal results.
-Async<Result<uint64_t>> AskWhetherStoreCounts(GroupContext* group, NodeId owner);
+struct OwnerStore {
+  // A node drops tables only when it starts, so the store has counted all the time between two equal numbers.
+  uint64_t boot = 0;
+  bool is_behind = false;  // As GroupContext::behind.
+};
+// An error: the store of the other owner does not count, or that is not known.
+Async<Result<OwnerStore>> AskWhetherStoreCounts(GroupContext* group, NodeId owner);
 
 // One for each shard, whose groups catch up one at a time.
 class CatchUps {
@@ -19,7 +23,8 @@ class CatchUps {
   // Both outlive it.
   CatchUps(Scope* scope, AntiEntropy* anti_entropy) : anti_entropy_(anti_entropy), turns_(scope, kPartitionsMax) {}
 
-  // True: this node has all objects that the stores of a majority had at the call.
+  // True: this node has all objects that the stores of a majority had at the call. If that was quick, the group is no
+  // longer behind.
   Async<bool> Run(GroupContext* group);
 
  private:

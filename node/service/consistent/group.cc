@@ -21,6 +21,7 @@ Group::Group(GroupEnv* env, GroupId id, const StoredVotes& votes, Notices* notic
       leader(&context, &acceptor, notices, catch_ups),
       sender(&context, [this](WaitingCall waiting) { OnCall(std::move(waiting)); }),
       shard_(env->shard),
+      catch_ups_(catch_ups),
       stale_reads_(shard_->env.scope, shard_->config->key_waiters_max) {}
 
 void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) {
@@ -144,9 +145,25 @@ Async<Result<Duration>> Group::RepairSlotInBackground() {
   co_return Job::kUntilWoken;
 }
 
+Async<Result<Duration>> Group::CatchUp() {
+  if (!context.behind() || !context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority())
+    co_return Job::kUntilWoken;
+  if (!co_await catch_ups_->Run(&context)) co_return Fail(context.NoMajority());
+  co_return Job::kNoPause;
+}
+
+Async<Result<Duration>> Group::GiveBack() {
+  const NodeId best = context.BestOwner();
+  if (!best || best == shard_->self) co_return Job::kUntilWoken;
+  const Result<OwnerStore> store = co_await AskWhetherStoreCounts(&context, best);
+  if (store && !store->is_behind && leader.leads()) leader.Resign();
+  co_return Job::kUntilWoken;
+}
+
 void Group::Review() {
   sender.Review();
   if (acceptor.damaged() && context.majorities().IsPresent(shard_->self) && !repairing_.running()) repairing_.Wake();
+  if (context.behind() && !catching_up_.running()) catching_up_.Wake();
   const bool should_lead = context.BestOwner() == shard_->self;
   if (!leader.leads() || should_lead) give_back_at_ = TimePoint::max();
   if (!leader.leads()) {
@@ -157,7 +174,8 @@ void Group::Review() {
   } else if (!should_lead) {
     give_back_at_ = std::min(give_back_at_, shard_->Now() + kGiveBackAfter);
     const bool unfit = shard_->HasFullDisk(shard_->self) || shard_->HasWrongClock(shard_->self);
-    if (unfit || shard_->Now() >= give_back_at_) leader.Resign();
+    if (unfit) leader.Resign();
+    if (!unfit && shard_->Now() >= give_back_at_ && !giving_back_.running()) giving_back_.Wake();
   }
 }
 

@@ -11,7 +11,7 @@ namespace dynamo::consistent {
 
 class Group {
  public:
-  // A leader gives the group back to an earlier owner that has been fit for this time.
+  // A leader gives the group back to an earlier owner that has been fit for this time, and is not behind.
   static constexpr Duration kGiveBackAfter = std::chrono::seconds(10);
 
   // The pointers outlive it.
@@ -27,7 +27,7 @@ class Group {
   // Reads this owner's slot, and has empty changes decided until they have replaced a damaged one. False: the slot
   // cannot be read.
   Async<bool> RepairSlot();
-  // Opens a term, resigns, clears the receipt or repairs the slot, if that is due.
+  // Opens a term, resigns, catches up, clears the receipt or repairs the slot, if that is due.
   void Review();
 
   GroupContext context;
@@ -43,13 +43,18 @@ class Group {
   Async<Answer> ReadStale(peer::GroupCall call, TimePoint deadline);
   Async<> Merge(Slot decided);
   Async<Result<Duration>> RepairSlotInBackground();
+  Async<Result<Duration>> CatchUp();
+  Async<Result<Duration>> GiveBack();
 
   LocalShard* shard_;
+  CatchUps* catch_ups_;
   Mutex stale_reads_;  // They take turns, since only the first read of an object may show its size.
   // The last call from each node. A call that was refused must not run when the network delivers it again.
   std::map<NodeId, ChangeNumber> last_calls_;
   TimePoint give_back_at_ = TimePoint::max();
   Job repairing_{shard_->env, [this] { return RepairSlotInBackground(); }};
+  Job catching_up_{shard_->env, [this] { return CatchUp(); }};
+  Job giving_back_{shard_->env, [this] { return GiveBack(); }};
 };
 
 }  // namespace dynamo::consistent

@@ -81,6 +81,16 @@ void GroupContext::SendCall(NodeId to, peer::GroupCall call, TimePoint deadline,
   Send(to, Encode(&request), deadline, std::move(on_answer));
 }
 
+// ---- This owner's store
+
+// A long catch-up may leave out what was missed meanwhile. But on a slow disk none is quick.
+void GroupContext::OnCaughtUp(uint64_t gaps, Duration took) {
+  constexpr int kSlowCatchUpsMax = 3;
+  if (took >= std::chrono::seconds(1) && ++slow_catch_ups_ < kSlowCatchUpsMax) return;
+  slow_catch_ups_ = 0;
+  gaps_closed_ = gaps;
+}
+
 // ---- The leader
 
 void GroupContext::OnTerm(const Ballot& term) {
@@ -110,7 +120,7 @@ void GroupContext::OnBusy(NodeId leader) {
 }
 
 bool GroupContext::HasResigned(NodeId owner) const {
-  if (owner == shard->self && env->stopping) return true;
+  if (owner == shard->self && (env->stopping || behind())) return true;
   return owner == resigned_ && shard->Now() < resigned_at_ + kResignedFor;
 }
 

@@ -99,6 +99,15 @@ class GroupContext {
   // Sets the call's hop number and timeout, and sends the call to another node.
   void SendCall(NodeId to, peer::GroupCall call, TimePoint deadline, OnAnswer on_answer);
 
+  // ---- This owner's store
+  // It may lack many decided steps, so this node leaves the lead to another owner.
+  bool behind() const { return gaps_ != gaps_closed_; }
+  // After a start, and when this owner passes over steps.
+  void OnGap() { gaps_ += shard->config->catches_up ? 1 : 0; }
+  uint64_t gaps() const { return gaps_; }
+  // `gaps`: as before the catch-up.
+  void OnCaughtUp(uint64_t gaps, Duration took);
+
   // ---- The leader
   const Ballot& highest_term() const { return highest_term_; }
   void OnTerm(const Ballot& term);
@@ -111,7 +120,8 @@ class GroupContext {
   TimePoint BusyUntil(NodeId node) const { return node == busy_ ? busy_until_ : TimePoint::min(); }
   // The leader that this owner has heard from within kLoyalFor; none: there is none that is still up and an owner.
   NodeId ActiveLeader();
-  // The first owner that is up. Owners that have resigned, or have a full disk or a wrong clock, come last.
+  // The first owner that is up. Owners that have resigned, or have a full disk or a wrong clock, come last, and so does
+  // this one while it is behind.
   NodeId BestOwner();
   // The owner of the highest term if it is up and has not resigned, else BestOwner.
   NodeId ExpectedLeader();
@@ -122,6 +132,8 @@ class GroupContext {
   Majorities majorities_;
   TopologyVersion majorities_at_;
   uint64_t calls_sent_ = 0;
+  uint64_t gaps_ = 0, gaps_closed_ = 0;
+  int slow_catch_ups_ = 0;
   Ballot highest_term_;
   NodeId heard_from_, resigned_, busy_;
   TimePoint loyal_until_, resigned_at_, busy_until_;

@@ -53,6 +53,7 @@ Async<Status> Groups::Load() {
 
 Group& Groups::Of(const GroupId& id) {
   std::unique_ptr<Group>& group = groups_[id];
+  DYNAMO_CHECK(shard_->ShardOf(id.partition) == shard_->env.link->self());
   if (group == nullptr) group = std::make_unique<Group>(&env_, id, StoredVotes(), &notices_, &catch_ups_);
   return *group;
 }
@@ -249,13 +250,26 @@ Async<Status> Groups::Settle(ReplicaRange range) {
 Async<Result<uint64_t>> Groups::CheckDonor(ReplicaRange range, NodeId owner) {
   const std::vector<GroupId> groups = GroupsIn(range);
   if (groups.empty()) co_return 0;
-  co_return co_await AskWhetherStoreCounts(&Of(groups.front()).context, owner);
+  co_return (co_await AskWhetherStoreCounts(&Of(groups.front()).context, owner)).map([](OwnerStore store) {
+    return store.boot;
+  });
 }
 
 bool Groups::IsNeededReceipt(const ObjectKey& key) const {
   if (!types_.contains(key.type)) return false;
   const NodeId sender = SenderOfReceipt({key.bucket, key.key});
   return sender && shard_->topology().StatusOf(sender) == MembershipStatus::kMember;
+}
+
+std::vector<KeyPtr> Groups::ReceiptsOfRemovedMembers(PartitionId partition) const {
+  const Topology& topology = shard_->topology();
+  std::vector<KeyPtr> receipts;
+  for (const Member& member : topology.members) {
+    if (topology.StatusOf(member.id) != MembershipStatus::kRemoved) continue;
+    const KeyName name = ReceiptName(member.id, partition, topology.partitions);
+    for (const std::string& type : types_) receipts.push_back(PlaceOnRing({type, name.bucket, name.key}, topology));
+  }
+  return receipts;
 }
 
 Async<bool> Groups::MayReap(KeyPtr key) {

@@ -81,6 +81,8 @@ class Groups {
   Async<Result<uint64_t>> CheckDonor(ReplicaRange range, NodeId owner);
   // Whether the object is the receipt of a member, which must stay although it is a tombstone.
   bool IsNeededReceipt(const ObjectKey& key) const;
+  // The keys of these receipts in all groups of the partition, whether they exist or not.
+  std::vector<KeyPtr> ReceiptsOfRemovedMembers(PartitionId partition) const;
   // Whether this owner may agree to the removal of a tombstone in a consistent type (rule 13).
   Async<bool> MayReap(KeyPtr key);
   // Precedes the repair of a damaged object (rule 12).

@@ -118,6 +118,7 @@ Async<Status> Leader::Open() {
   const Proposal opening{term, latest->step};
   if (Status decided = co_await Decide(opening); !decided) co_return decided;
   term_.emplace(opening.slot(), round->majorities().after_loss ? loss_epoch : 0);
+  if (shard_->config->catches_up) catching_up_.Hurry();
   shard_->metrics->terms_opened.Add();
   shard_->env.log.Debug("term_opened type={} partition={} term={} step={}", group_->id.type, group_->id.partition,
                         term.round, opening.step.head.number);
@@ -386,7 +387,6 @@ Async<Result<std::optional<Bytes>>> Leader::FetchRange(Range range) {
 }
 
 Async<Result<Agreements>> Leader::AskStores(peer::GroupFetch fetch) {
-  if (++fetches_ >= shard_->config->fetches_before_catch_up && !catching_up_.running()) catching_up_.Wake();
   Round::Question question{{}, [this, fetch](TopologyVersion at) { return acceptor_->Fetch(fetch, at); }};
   *question.request.mutable_fetch() = std::move(fetch);
   const auto round = std::make_shared<Round>(group_, std::move(question));
@@ -410,11 +410,10 @@ Async<Result<Leader::Fetched>> Leader::Fetch(peer::GroupFetch fetch) {
 }
 
 Async<Result<Duration>> Leader::CatchUp() {
-  if (!term_) co_return Job::kUntilWoken;
+  if (!term_ || term_->caught_up()) co_return Job::kUntilWoken;
   const Ballot term = term_->ballot();
-  const bool caught_up = co_await catch_ups_->Run(group_);
-  fetches_ = 0;
-  if (caught_up && term_ && term_->ballot() == term) term_->OnCaughtUp();
+  if (!co_await catch_ups_->Run(group_)) co_return Fail(CannotFetch());
+  if (term_ && term_->ballot() == term) term_->OnCaughtUp();
   co_return Job::kUntilWoken;
 }
 

@@ -96,7 +96,7 @@ class Leader {
   std::optional<Term> term_;
   bool busy_ = false, resigning_ = false;
   Job catching_up_{shard_->env, [this] { return CatchUp(); }};
-  uint32_t fetches_ = 0;    // Since the last attempt to catch up.
+
   size_t room_wanted_ = 0;  // The last attempt to serve the first call has lacked so much room.
   std::shared_ptr<Round> deciding_;
   std::set<NodeId> getting_slot_;

@@ -36,6 +36,12 @@ Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, u
 Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
   std::vector<Member> newcomers = next.members;
   std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
+  // Once all members can, they store in the fences of tables what release 0.2.0 cannot read.
+  if (HasTables(next) && CheckMembersSupport(view, kRelease030Version, "", UnknownRelease::kIgnored)) {
+    Status reads =
+        CheckSupport(view, newcomers, kRelease030Version, "the bucket type tables", UnknownRelease::kIgnored);
+    if (!reads) return reads;
+  }
   if (next.NeedsFormat9())
     return CheckSupport(view, view.topology->NeedsFormat9() ? newcomers : next.members, kRelease030Version,
                         "a deleted bucket type, or what the cluster knows of its sites,");

@@ -15,6 +15,8 @@
 
 namespace dynamo {
 
+using ShardTables = std::map<NodeId, Bytes>;
+
 // An immutable snapshot of the cluster as this node knows it. Shard 0 creates it and passes it to all shards.
 struct ClusterView {
   std::shared_ptr<const Topology> topology;  // nullptr: this node has not joined a cluster.
@@ -33,6 +35,10 @@ struct ClusterView {
   ClockRange clocks;                // Of the other members.
   // Where the other members serve clients of Redis Cluster, as their last probe has said. Port 0: nowhere.
   std::map<NodeId, HostPort> redis_addresses;
+
+  // The shard tables of the members with several shards, as their last probe has said. That of this node is made with
+  // the first topology of a start, and then stays. Never nullptr.
+  std::shared_ptr<const ShardTables> shard_tables = std::make_shared<ShardTables>();
 
   bool IsUp(NodeId node) const { return up.contains(node); }
   bool TakesWrites(NodeId node) const { return IsUp(node) && !refuse_writes.contains(node); }

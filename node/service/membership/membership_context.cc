@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "node/core/topology/shard_table.h"
+
 namespace dynamo {
 namespace {
 
@@ -19,13 +21,33 @@ MembershipContext::MembershipContext(ShardEnv shard_env, const MembershipConfig&
   Refresh();
 }
 
+void MembershipContext::SetShardTable(NodeId member, const Bytes& shard_table) {
+  if (shard_table.empty() || shard_table.size() > kPartitionsMax || ShardTableOf(member) == shard_table) return;
+  auto changed = std::make_shared<ShardTables>(*shard_tables_);
+  (*changed)[member] = shard_table;
+  shard_tables_ = std::move(changed);
+}
+
+std::string_view MembershipContext::ShardTableOf(NodeId member) const {
+  const auto found = shard_tables_->find(member);
+  return found == shard_tables_->end() ? std::string_view() : found->second;
+}
+
+void MembershipContext::MakeOwnShardTable() {
+  const uint32_t shards = table.self().shards;
+  if (topology == nullptr || shards == 1 || !ShardTableOf(self_id()).empty()) return;
+  SetShardTable(self_id(), config.deals_partitions ? DealPartitions(*topology, self_id(), shards)
+                                                   : ShardsByRemainder(topology->partitions, shards));
+}
+
 void MembershipContext::Refresh() {
+  MakeOwnShardTable();
   // This runs after every message, and the view rarely changes. So compare hashes and counters first.
   const bool same = view_ && view_->topology == topology && view_->nodes_hash == table.hash() &&
                     view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes &&
                     view_->full_disks == full_disks && view_->had_full_disks == had_full_disks &&
                     view_->wrong_clocks == wrong_clocks && view_->clocks == clocks &&
-                    view_->redis_addresses == redis_addresses;
+                    view_->redis_addresses == redis_addresses && view_->shard_tables == shard_tables_;
   if (same && view_verdicts_ == detector.verdicts()) return;
   view_verdicts_ = detector.verdicts();
   std::set<NodeId> up;
@@ -64,6 +86,7 @@ void MembershipContext::Refresh() {
   fresh->wrong_clocks = wrong_clocks;
   fresh->clocks = clocks;
   fresh->redis_addresses = redis_addresses;
+  fresh->shard_tables = shard_tables_;
   view_ = std::move(fresh);
   if (!same_peers) {
     up_peers_ = FindUpPeers();

@@ -44,6 +44,11 @@ class MembershipContext {
   ClockRange clocks;
   std::map<NodeId, HostPort> redis_addresses;  // As in ClusterView.
 
+  // Unless the table is empty.
+  void SetShardTable(NodeId member, const Bytes& shard_table);
+  // Empty: the node has one shard, or is not known to have more.
+  std::string_view ShardTableOf(NodeId member) const;
+
   // Publishes a new view if anything in it has changed. Cheap otherwise.
   void Refresh();
   // Passes the current view to all subscribers.
@@ -71,10 +76,12 @@ class MembershipContext {
   void CountDropped(const char* reason) const;
 
  private:
+  void MakeOwnShardTable();
   void LogUpChanges(const std::set<NodeId>& before, const std::set<NodeId>& after) const;
   std::vector<NodeId> FindUpPeers() const;
   bool FindMissingMember() const;
 
+  std::shared_ptr<const ShardTables> shard_tables_ = std::make_shared<ShardTables>();
   ClusterViewPtr view_;
   uint64_t view_verdicts_ = 0;  // FailureDetector::verdicts when the view was last compared.
   // Computed with the view, because they are used in each round, and clusters may have a thousand members.

@@ -22,6 +22,7 @@ void ReportHealth(const MembershipContext& context, Message* message) {
   message->set_disk_full(env.storage->disk_full());
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
+  message->set_shard_table(Bytes(context.ShardTableOf(context.self_id())));
   if (context.serves_clients && context.config.redis_address.port != 0)
     message->set_redis_address(ToString(context.config.redis_address));
 }
@@ -36,9 +37,10 @@ void OnRedisAddress(MembershipContext* context, NodeId from, std::string_view te
 // A member that has not noticed a restart of this node announces nothing to it. Its Ack has its address, though.
 void OnAnnounced(MembershipContext* context, NodeId member, const Result<Bytes>& reply) {
   const auto answer = ParseReply(reply);
-  if (!answer || !answer->has_ack() || context->config.redis_address.port == 0) return;
-  if (answer->ack().redis_address().empty() && context->redis_addresses.contains(member)) return;
-  OnRedisAddress(context, member, answer->ack().redis_address());
+  if (!answer || !answer->has_ack()) return;
+  if (context->IsMember(member)) context->SetShardTable(member, answer->ack().shard_table());
+  if (!answer->ack().redis_address().empty() || !context->redis_addresses.contains(member))
+    OnRedisAddress(context, member, answer->ack().redis_address());
   context->Refresh();
 }
 
@@ -53,6 +55,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
   note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
   note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
   OnRedisAddress(context, from, message.redis_address());
+  if (from != context->self_id()) context->SetShardTable(from, message.shard_table());
 }
 
 }  // namespace

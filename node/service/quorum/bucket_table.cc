@@ -127,6 +127,14 @@ bool UsesAllowMult(const BucketMap& overrides) {
   return std::ranges::any_of(overrides, [](const auto& entry) { return entry.second.set.allow_mult.has_value(); });
 }
 
+uint64_t HashOfAllowMult(const BucketMap& overrides) {
+  uint64_t hash = 0;
+  for (const auto& [bucket, entry] : overrides) {
+    if (entry.set.allow_mult) hash += HashOf(bucket.second, HashOf(bucket.first, *entry.set.allow_mult).low).low;
+  }
+  return hash;
+}
+
 BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides, const std::string& type_name,
                               const std::string& bucket) {
   BucketProperties properties;

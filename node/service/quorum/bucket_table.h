@@ -26,6 +26,8 @@ using BucketMap = std::map<std::pair<std::string, std::string>, BucketOverride>;
 
 // Whether the property is set for any bucket.
 bool UsesAllowMult(const BucketMap& overrides);
+// Of where and how the property is set. 0: nowhere.
+uint64_t HashOfAllowMult(const BucketMap& overrides);
 // Riak's defaults, the type's N and conflict policy, and the properties set for the type, then those for the bucket.
 BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides, const std::string& type_name,
                               const std::string& bucket);

@@ -1,6 +1,7 @@
 #include "node/service/reap/reaper.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "node/core/antientropy/leaf_range.h"
@@ -9,6 +10,7 @@
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/journal/reap_list.h"
 #include "node/service/records/key_properties.h"
 
 namespace dynamo {
@@ -16,13 +18,7 @@ namespace {
 
 constexpr Duration kAskAgain{200'000};
 constexpr size_t kFindItems = 1024;
-constexpr size_t kFindBytes = 1u << 20;
 constexpr size_t kRoundBytes = 4u << 20;  // Of objects: each owner reads them three times.
-
-// A read during a removal may restore the object at some owners. Without anti-entropy they would stay different.
-bool IsOn(const ServiceConfig& config) {
-  return config.reap_interval > Duration::zero() && config.anti_entropy_interval > Duration::zero();
-}
 
 // Values that a tombstone hides go with it. A write that completed the deletion could hide a client's concurrent write.
 Result<Object> DecodeToReap(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
@@ -109,7 +105,7 @@ Async<Result<ReapGeneration>> Reaper::AskGeneration(PartitionId partition, NodeI
 // ---- Leading rounds
 
 void Reaper::Start() {
-  if (IsOn(*shard_->config)) job_.Wake(DrawPause());
+  if (shard_->config->reaps()) job_.Wake(DrawPause());
 }
 
 Duration Reaper::DrawPause() {
@@ -119,109 +115,172 @@ Duration Reaper::DrawPause() {
 
 Async<Result<Duration>> Reaper::Turn() {
   co_await ReapAll();
+  int64_t listed = 0;
+  for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition)
+    listed += static_cast<int64_t>(shard_->journal.StateOf(partition).listed);
+  shard_->metrics->reap_listed.Add(listed - std::exchange(listed_, listed));
   co_return shard_->serving ? DrawPause() : Job::kUntilWoken;
 }
 
 bool Reaper::MayBegin() const {
   const Topology& topology = shard_->topology();
   const std::vector<NodeId> members = topology.MemberIds();
-  return IsOn(*shard_->config) && shard_->serving && topology.pending.empty() && topology.change_since == 0 &&
+  return shard_->config->reaps() && shard_->serving && topology.pending.empty() && topology.change_since == 0 &&
          std::all_of(members.begin(), members.end(), [&](NodeId node) { return shard_->IsUp(node); });
+}
+
+bool Reaper::Leads(PartitionId partition) {
+  return shard_->OwnersOf(partition, shard_->topology().LargestN()).front() == shard_->self;
 }
 
 Async<> Reaper::ReapAll() {
   const uint32_t partitions = shard_->topology().partitions;
-  if (std::exchange(quiet_at_, shard_->topology().version) != shard_->topology().version) quiet_.clear();
   // Continues where the last search stopped, so that all partitions get their turn.
   for (uint32_t searched = 0; searched < partitions; ++searched, next_ = (next_ + 1) % partitions) {
     const PartitionId partition = next_;
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
-    for (const uint32_t n_val : NsInUse(shard_->topology())) {
-      if (quiet_.contains({partition, n_val})) continue;
-      const bool may = MayBegin();
-      shard_->metrics->reap_stopped.Set(may ? 0 : 1);
-      if (!may) co_return;
-      const bool leads = shard_->OwnersOf(partition, n_val).front() == shard_->self;
-      if (leads) co_await ReapTree({partition, n_val});
-    }
+    const bool may = MayBegin();
+    shard_->metrics->reap_stopped.Set(may ? 0 : 1);
+    if (!may) co_return;
+    co_await CompleteLists(partition);
+    if (shard_->journal.StateOf(partition).listed == 0 && !shard_->journal.HasOpenList(partition)) continue;
+    if (!co_await shard_->journal.Close(partition)) continue;
+    for (const Reapable list : {Reapable::kNow, Reapable::kWhenOld}) co_await ReapListed(partition, list);
   }
 }
 
-Async<> Reaper::ReapTree(ReplicaRange tree) {
-  quiet_.insert(tree);
-  Bytes begin = std::exchange(go_on_[tree], {});
-  bool all = begin.empty();
-  if (all) begin = LeafKeyRange(tree.partition, shard_->topology().partitions, 0, kTreeLeaves - 1).begin;
-  for (bool more = true; more;) {
-    Result<Found> found = co_await Find(tree, begin);
-    if (!found) {
-      quiet_.erase(tree);
-      co_return;
-    }
-    all = all && !found->young;
-    more = found->next.has_value();
-    if (more) begin = std::move(*found->next);
-    // Two steps push the tombstones out of the slots. Otherwise the owners keep these tombstones.
-    if (found->consistent && co_await groups_->Settle(tree)) static_cast<void>(co_await groups_->Settle(tree));
-    if (found->items.empty() || co_await RunRound(tree, std::move(found->items))) continue;
-    // The obstacle may persist: the next search continues after this page.
-    if (more) go_on_[tree] = begin;
-    more = all = false;
+Async<> Reaper::CompleteLists(PartitionId partition) {
+  Journal& journal = shard_->journal;
+  const uint64_t settings =
+      allow_mult_ + (shard_->config->reap_vclock_entries_max ^ ServiceConfig().reap_vclock_entries_max);
+  if (const std::optional<uint64_t> listed_for = journal.StateOf(partition).listed_for; listed_for != settings) {
+    if (listed_for) journal.Change(partition).listed_for.reset();
+    // What only another owner has reaches the first one by anti-entropy.
+    if (Leads(partition) && co_await ListStored(partition)) journal.Change(partition).listed_for = settings;
   }
-  if (!all) quiet_.erase(tree);
+  const Topology& topology = shard_->topology();
+  const uint64_t removed = topology.members.size() - topology.MemberIds().size();
+  if (removed == journal.StateOf(partition).removed_members) co_return;
+  journal.Change(partition).removed_members = removed;
+  for (const KeyPtr& receipt : groups_->ReceiptsOfRemovedMembers(partition)) journal.List(*receipt, Reapable::kNow);
 }
 
-Async<Result<Reaper::Found>> Reaper::Find(ReplicaRange tree, Bytes begin) {
-  const KeyRange range = LeafKeyRange(tree.partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
-  const Duration age = shard_->config->reap_age_min;
-  const WallMicros now = shard_->CorrectedWallTime();
-  const ReapLimits old{shard_->config->reap_vclock_entries_max, now - age.count(), now};
-  const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
-  Found found;
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions,
-                 {std::move(begin), range.end});
-  // A round asks all members, however few objects it removes. So it takes more than those of one page.
-  uint64_t to_reap = 0;  // Bytes.
-  const auto keys = [&found] { return found.items.objects.size() + found.items.vectors.size(); };
-  while (!scan.at_end() && keys() < kFindItems / 2 && to_reap < kRoundBytes) {
-    const auto page = co_await scan.Next(kFindItems - keys(), kFindBytes);
-    if (!page) co_return Fail(page.error());
+Async<bool> Reaper::ListStored(PartitionId partition) {
+  const uint32_t partitions = shard_->topology().partitions;
+  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
+                 LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1));
+  const uint64_t origin = shard_->journal.StateOf(partition).origin;
+  while (!scan.at_end()) {
+    const auto page = co_await scan.Next(kFindItems, shard_->config->background_page_bytes);
+    if (!page) co_return false;
     for (const KeyValue& item : *page) {
-      const Result<ObjectKey> key = ParseStorageKey(item.key);
-      if (!key || shard_->NOf(*key) != tree.n_val || groups_->IsNeededReceipt(*key)) continue;
-      if (const Lead lead = lead_of(key->type); lead != Lead::kThisSite) {
-        found.young |= lead != Lead::kOtherSite;
-        continue;
-      }
-      // Corrupt objects are left to anti-entropy.
-      if (MergeMethodOf(item.value) == MergeMethod::kByContent) {
-        if (!HasValue(item.value)) found.items.objects.push_back({item.key, DigestOf(item.value), false});
-        continue;
-      }
-      const Result<Object> object = DecodeToReap(*shard_, *key, item.value);
-      if (!object || !IsWorthReaping(*object, any)) continue;
-      if (!IsWorthReaping(*object, old)) {
-        found.young = true;
-        continue;
-      }
-      found.consistent |= groups_->Has(key->type);
-      to_reap += item.key.size() + item.value.size();
-      if (!object->deleted()) {
-        found.items.vectors.push_back({item.key, DeadEntriesOf(*object)});
-        continue;
-      }
-      // The clock may have restarted without having seen this timestamp. A tombstone from the future must stay, because
-      // the next write would be older.
-      if (!shard_->hybrid_clock.Observe(TimeOfDeletion(*key, *object, now))) {
-        found.young = true;
-        continue;
-      }
-      found.items.objects.push_back({item.key, DigestOf(item.value), false});
+      const Result<KeyPtr> key = PlaceStorageKey(item.key, shard_->topology());
+      if (key && ReapableOf(*shard_, (*key)->key, item.value) != Reapable::kNo)
+        shard_->journal.List(**key, Reapable::kNow);
     }
+    if (shard_->journal.HasOpenList(partition) && !co_await shard_->journal.Close(partition)) co_return false;
     co_await throttle_.Spend(BytesOf(*page));
   }
-  if (!scan.at_end()) found.next = scan.next_begin();
+  // A bulk load begins a new journal.
+  co_return scan.unreadable() == 0 && origin == shard_->journal.StateOf(partition).origin;
+}
+
+Async<> Reaper::ReapListed(PartitionId partition, Reapable list) {
+  // The other owners mostly find that the first one has removed their keys by then.
+  const Duration delay = (list == Reapable::kWhenOld ? shard_->config->reap_age_min : Duration(0)) +
+                         (Leads(partition) ? Duration(0) : 2 * shard_->config->reap_interval);
+  const uint64_t now = std::max(shard_->journal.Now(), shard_->journal.StateOf(partition).last_listed);
+  uint64_t& from = read_to_[{partition, list}];
+  ReapList pages(shard_, &shard_->journal, partition, list, from, now - std::min<uint64_t>(now, delay.count()));
+  for (bool goes_on = true; goes_on;) {
+    const Result<std::vector<KeyPtr>> keys = co_await pages.Next();
+    if (!keys || keys->empty()) co_return;
+    co_await throttle_.Spend(pages.bytes());
+    std::map<uint32_t, std::vector<KeyPtr>> by_n;
+    for (const KeyPtr& key : *keys) by_n[shard_->NOf(key->key)].push_back(key);
+    for (auto& [n_val, some] : by_n) {
+      if (!co_await ReapKeys({partition, n_val}, std::move(some))) goes_on = false;
+    }
+    if (!co_await pages.Done()) co_return;
+    from = pages.from();
+  }
+}
+
+Async<bool> Reaper::ReapKeys(ReplicaRange tree, std::vector<KeyPtr> keys) {
+  std::span<const KeyPtr> left = keys;
+  bool works = true;
+  while (works && !left.empty()) {
+    Result<Found> found = co_await Find(&left);
+    if (!found) break;
+    if (found->keys.empty()) continue;
+    if (Leads(tree.partition)) {
+      // Two steps push the tombstones out of the slots. Otherwise the owners keep these tombstones.
+      if (found->consistent && co_await groups_->Settle(tree)) static_cast<void>(co_await groups_->Settle(tree));
+      works = co_await RunRound(tree, std::move(found->items));
+      // A round leaves out the objects in which owners differ.
+      for (std::span<const KeyPtr> asked = found->keys; !asked.empty();) {
+        const Result<Found> stays = co_await Find(&asked);
+        for (const KeyPtr& key : stays ? std::span(stays->keys) : std::exchange(asked, {}))
+          KeepListed(*key, Reapable::kNow);
+      }
+    } else {
+      for (const KeyPtr& key : found->keys) KeepListed(*key, Reapable::kNow);
+    }
+  }
+  for (const KeyPtr& key : left) shard_->journal.List(*key, Reapable::kNow);
+  co_return works&& left.empty();
+}
+
+void Reaper::KeepListed(const PlacedKey& key, Reapable list) {
+  shard_->journal.NoteAgain(key);
+  shard_->journal.List(key, list);
+}
+
+Async<Result<Reaper::Found>> Reaper::Find(std::span<const KeyPtr>* keys) {
+  std::vector<Bytes> names;
+  for (const KeyPtr& key : keys->first(std::min(keys->size(), kFindItems))) names.push_back(key->storage_key);
+  const auto values = co_await shard_->env.storage->GetMany(ColumnFamily::kObjects, std::move(names), kRoundBytes);
+  const auto failed =
+      std::ranges::find_if(values, [](const auto& value) { return !value && value.error().code != Errc::kCorrupt; });
+  if (failed != values.end()) co_return Fail(failed->error());
+  Found found;
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < values.size(); ++i) {
+    const KeyPtr& key = (*keys)[i];
+    // Damaged objects are left to anti-entropy.
+    if (!values[i] || (*values[i] && !DecodeValueHeader(**values[i]))) {
+      shard_->journal.List(*key, Reapable::kWhenOld);
+    } else if (*values[i]) {
+      bytes += key->storage_key.size() + (*values[i])->size();
+      Examine(key, **values[i], &found);
+    }
+  }
+  *keys = keys->subspan(values.size());
+  co_await throttle_.Spend(bytes);
   co_return found;
+}
+
+void Reaper::Examine(const KeyPtr& key, const Bytes& stored, Found* found) {
+  if (!shard_->IsOwner(shard_->self, *key) || groups_->IsNeededReceipt(key->key)) return;
+  const bool by_content = MergeMethodOf(stored) == MergeMethod::kByContent;
+  const Result<Object> object = by_content ? Object() : DecodeToReap(*shard_, key->key, stored);
+  const WallMicros now = shard_->CorrectedWallTime();
+  const ReapLimits old{shard_->config->reap_vclock_entries_max, now - shard_->config->reap_age_min.count(), now};
+  const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
+  if (by_content ? HasValue(stored) : !object || !IsWorthReaping(*object, any)) return;
+  if (!by_content && !IsWorthReaping(*object, old)) return shard_->journal.List(*key, Reapable::kWhenOld);
+  if (lead_of(key->key.type) != Lead::kThisSite) return KeepListed(*key, Reapable::kWhenOld);
+  if (by_content || object->deleted()) {
+    // The clock may have restarted without having seen this timestamp. A tombstone from the future must stay, because
+    // the next write would be older.
+    if (!by_content && !shard_->hybrid_clock.Observe(TimeOfDeletion(key->key, *object, now)))
+      return shard_->journal.List(*key, Reapable::kWhenOld);
+    found->items.objects.push_back({key->storage_key, DigestOf(stored), false});
+  } else {
+    found->items.vectors.push_back({key->storage_key, DeadEntriesOf(*object)});
+  }
+  found->keys.push_back(key);
+  found->consistent |= groups_->Has(key->key.type);
 }
 
 Async<bool> Reaper::RunRound(ReplicaRange tree, ReapItems items) {
@@ -233,7 +292,7 @@ Async<bool> Reaper::RunRound(ReplicaRange tree, ReapItems items) {
     items.RemoveType(type);
     SharedRange range{tree.partition, type};
     // Another site does not keep the search from the items of other types.
-    if (!co_await reap_at_all_sites(std::move(range), std::move(some))) quiet_.erase(tree);
+    static_cast<void>(co_await reap_at_all_sites(std::move(range), std::move(some)));
   }
   if (items.empty()) co_return true;
   co_return !(co_await RunStep(tree, std::move(items), SiteStep())).items.empty();

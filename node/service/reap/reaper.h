@@ -1,12 +1,14 @@
 // Removes tombstones, and dead entries of long version vectors, where that is safe: the first owner of a partition
-// leads rounds (core/reap/round.h) with all members. See docs/dev/protocols.md.
+// leads rounds (core/reap/round.h) with all members, for the keys in its reap lists. See docs/dev/protocols.md.
 //
 // It pauses while a member is down or members change. Nothing else waits for it.
 #pragma once
 
 #include <map>
 #include <optional>
-#include <set>
+#include <span>
+#include <utility>
+#include <vector>
 
 #include "node/core/reap/items.h"
 #include "node/core/reap/round.h"
@@ -49,25 +51,33 @@ class Reaper {
   };
   Async<Passed> RunStep(ReplicaRange tree, ReapItems items, SiteStep step);
 
-  void OnObjectWritten(PartitionId partition) {
-    quiet_.erase(quiet_.lower_bound({partition, 0}), quiet_.lower_bound({partition + 1, 0}));
-  }
-  // Objects that were not written may read as deleted now.
-  void SearchAgain() { quiet_.clear(); }
+  // `hash`: of the buckets' allow_mult. With another one, objects that were not written may read as deleted.
+  void OnAllowMult(uint64_t hash) { allow_mult_ = hash; }
 
  private:
   Duration DrawPause();
   Async<Result<Duration>> Turn();
   Async<> ReapAll();
-  // Runs rounds until the tree has nothing left that is worth reaping.
-  Async<> ReapTree(ReplicaRange tree);
+  bool Leads(PartitionId partition);
+  // Adds to the partition's reap lists what no write has added.
+  Async<> CompleteLists(PartitionId partition);
+  // False: some objects cannot be read.
+  Async<bool> ListStored(PartitionId partition);
+  // Handles what is due in the list. An obstacle may persist, so the rest is then left to the next search.
+  Async<> ReapListed(PartitionId partition, Reapable list);
+  // `keys` ascend. Lists those again that stay. False: there was an obstacle.
+  Async<bool> ReapKeys(ReplicaRange tree, std::vector<KeyPtr> keys);
   struct Found {
     ReapItems items;
-    std::optional<Bytes> next;  // Where the search continues; nullopt: at the end.
-    bool young = false;         // Some are too young and left for later.
-    bool consistent = false;    // Some are of a consistent type.
+    std::vector<KeyPtr> keys;  // Of the items.
+
+    bool consistent = false;  // Some are of a consistent type.
   };
-  Async<Result<Found>> Find(ReplicaRange tree, Bytes begin);
+  // Reads the first keys, and removes them from `keys`. Lists those again that have to wait.
+  Async<Result<Found>> Find(std::span<const KeyPtr>* keys);
+  void Examine(const KeyPtr& key, const Bytes& stored, Found* found);
+  // The other owners may lack the object, or may have removed it.
+  void KeepListed(const PlacedKey& key, Reapable list);
   Async<Result<ReapAnswer>> Ask(NodeId node, ReapRequest request);
   SharedBytes Encode(const ReapRequest& request) const;
   Async<Result<ReapGeneration>> AskGeneration(PartitionId partition, NodeId* answered);
@@ -76,11 +86,10 @@ class Reaper {
   consistent::Groups* groups_;
   Throttle throttle_;
   ReapParticipant participant_;
-  // Trees that have nothing to reap and were not written to since.
-  std::set<ReplicaRange> quiet_;
-  TopologyVersion quiet_at_;             // With another topology, trees may have other objects.
-  PartitionId next_ = 0;                 // Where the next search begins.
-  std::map<ReplicaRange, Bytes> go_on_;  // Where the next search in a tree begins; empty: at its start.
+  uint64_t allow_mult_ = 0;
+  PartitionId next_ = 0;                                          // Where the next search begins.
+  std::map<std::pair<PartitionId, Reapable>, uint64_t> read_to_;  // The lists have no page before these times.
+  int64_t listed_ = 0;                                            // This shard's part of the metric.
   Job job_{shard_->env, [this] { return Turn(); }};
 };
 

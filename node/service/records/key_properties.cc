@@ -1,7 +1,9 @@
 #include "node/service/records/key_properties.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "node/core/consistent/receipt.h"
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_outline.h"
@@ -80,6 +82,24 @@ bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_vie
 Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object) {
   if (object.siblings.size() <= 1) return object;
   return AsRead(std::move(object), /*allow_mult=*/!ShowsOnlyLatest(shard, key));
+}
+
+Reapable ReapableOf(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
+  if (IsCrdt(stored)) return HasValue(stored) ? Reapable::kNo : Reapable::kNow;
+  if (key.bucket == consistent::kReceiptBucket) {
+    const NodeId sender = consistent::SenderOfReceipt({key.bucket, key.key});
+    const BucketType* const type = shard.TypeOf(key);
+    if (type != nullptr && type->consistent() && shard.topology().StatusOf(sender) == MembershipStatus::kMember)
+      return Reapable::kNo;
+  }
+  const auto of_head = [](const Object& head) {
+    return ObjectRemains{std::ranges::any_of(head.siblings, &Sibling::tombstone), head.vclock.size()};
+  };
+  const Result<ObjectRemains> remains =
+      redis::IsHead(stored) ? redis::DecodeHead(stored).map(of_head) : DecodeObjectRemains(stored);
+  // A damaged value may be readable again later.
+  if (!remains || remains->vclock_entries > shard.config->reap_vclock_entries_max) return Reapable::kNow;
+  return remains->has_tombstone ? Reapable::kWhenOld : Reapable::kNo;
 }
 
 Result<std::optional<DeadValue>> AsDeadValue(const ShardContext& shard, const PlacedKey& key, std::string_view stored,

@@ -41,6 +41,10 @@ bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_vie
 // The object with the siblings that a read shows.
 Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object);
 
+// Whether a round of reaping may find something to remove in a stored value, whatever the properties of its bucket are.
+enum class Reapable : uint8_t { kNo, kNow, kWhenOld };
+Reapable ReapableOf(const ShardContext& shard, const ObjectKey& key, std::string_view stored);
+
 // The dots of a stored value that was deleted or has expired at `now`. nullopt: a read shows the value.
 struct DeadValue {
   VersionVector versions;

@@ -122,8 +122,10 @@ Async<Result<std::vector<Status>>> BulkLoad::Finish(std::function<bool()> may) {
     if (!still) co_return Fail(still.error());
     const Status admitted = shard_->generations.Admit(partition, oldest_);
     if (!admitted) co_return Fail(admitted.error());
-    if (!may()) co_return Fail(Errc::kNotOwner, "this node may no longer store the objects");
-    const Status written = co_await write_->Finish();
+    Status written = co_await shard_->journal.End(partition);
+    if (written && !may()) written = Fail(Errc::kNotOwner, "this node may no longer store the objects");
+    if (written) written = co_await write_->Finish();
+    shard_->journal.Begin(partition);
     shard_->store.OnBatchWritten(objects, written);
     if (!written) co_return Fail(written.error());
     batch_ = {};

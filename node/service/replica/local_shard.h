@@ -3,6 +3,7 @@
 
 #include "node/service/base/peers.h"
 #include "node/service/base/shard_memory.h"
+#include "node/service/journal/journal.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/hint_writer.h"
 #include "node/service/replica/key_index.h"
@@ -26,6 +27,7 @@ class LocalShard : public ShardContext {
     Status loaded = co_await hybrid_clock.Load();
     if (loaded) loaded = co_await hints.Load();
     if (loaded) loaded = co_await key_index.Load();
+    if (loaded) loaded = co_await journal.Load();
     if (loaded) loaded = co_await lost_objects.Load();
     if (loaded) loaded = co_await generations.Load();
     co_return loaded;
@@ -37,6 +39,7 @@ class LocalShard : public ShardContext {
   HintStore hints{this};
   ReapGenerations generations{this, &hints};
   KeyIndex key_index{this};
+  Journal journal{this};
   LostObjects lost_objects{this};
   LocalStore store{this};
   Replica replica{this};

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "node/env/space_need.h"
@@ -142,9 +143,13 @@ Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::op
   // Listings read the key index. The key's name is added or removed in the batch of the object.
   if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   if (writing_) writing_(*key, ops);
+  Bytes notes;
+  if (change) shard_->journal.Note(*key, ops, &notes);
+  shard_->journal.AddToTail(notes, &ops);
   // A write that a nearly full disk accepts does not show that there is space again.
   const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kNewData;
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(ops));
+  shard_->journal.OnWritten(notes, written ? nullptr : &written.error());
   if (change && object_written_) object_written_(*key);
   if (change && !written) shard_->key_index.OnWriteFailed(key->partition);
   if (!written) cache_.Forget(key->position);
@@ -167,7 +172,7 @@ Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes obj
   co_return Status{};
 }
 
-Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
+Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored, Removed why) {
   cache_.Forget(key->position);
   Result<WriteOps> ops;
   if (IsPatchableHead(stored)) {
@@ -177,6 +182,7 @@ Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored) {
   }
   if (!ops) co_return Fail(ops.error());
   std::ranges::move(RemovalOps(*key, stored), std::back_inserter(*ops));
+  if (why == Removed::kUnowned) shard_->journal.OnLosing(key->partition, &*ops);
   const ValuePresence change{HasValue(stored), false};
   // Many large values that have expired may wait for one write.
   Bytes().swap(stored);
@@ -207,6 +213,7 @@ WriteOps LocalStore::RemovalOps(const PlacedKey& key, std::string_view stored) c
 void LocalStore::Add(KeyPtr key, KeyLocks::Guard guard, WriteOps ops, ValuePresence change, Batch* batch) {
   CheckLocked(*key);
   batch->guards.push_back(std::move(guard));
+  shard_->journal.Note(*key, ops, &batch->notes);
   std::ranges::move(ops, std::back_inserter(batch->ops));
   shard_->key_index.OnWrite(*key, change, &batch->ops);
   // While the key is locked, no read puts it back.
@@ -221,8 +228,10 @@ void LocalStore::AddRemoval(KeyPtr key, KeyLocks::Guard guard, std::string_view 
 
 Async<Status> LocalStore::WriteBatch(Batch batch) {
   if (batch.ops.empty()) co_return Status{};
+  shard_->journal.AddToTail(batch.notes, &batch.ops);
   const bool needs_space = !read_only_ || SpaceNeedOf(batch.ops) == SpaceNeed::kNewData;
   Result<WriteSequence> written = co_await shard_->env.storage->Write(std::move(batch.ops));
+  shard_->journal.OnWritten(batch.notes, written ? nullptr : &written.error());
   OnBatchWritten(batch.objects, written ? Status{} : Fail(written.error()));
   written = OnWritten(std::move(written), needs_space);
   if (!written) co_return Fail(std::move(written.error()));
@@ -254,6 +263,9 @@ Async<std::vector<Removal>> LocalStore::RemoveAll(std::vector<ReadObject> object
       together.push_back(i);
     }
   }
+  std::set<PartitionId> partitions;
+  for (const size_t i : together) partitions.insert(objects[i].key->partition);
+  for (const PartitionId partition : partitions) shard_->journal.OnLosing(partition, &batch.ops);
   const Status written = co_await WriteBatch(std::move(batch));
   for (const size_t i : together) removed[i] = written ? Removal::kRemoved : Removal::kKept;
   for (const size_t i : alone) removed[i] = co_await RemoveExactly(objects[i].key, DigestOf(objects[i].object), may);
@@ -266,7 +278,7 @@ Async<Removal> LocalStore::RemoveExactly(KeyPtr key, Hash128 digest, std::functi
   Result<Bytes> stored = co_await Get(key);
   if (!stored || DigestOf(*stored) != digest || !may(*key)) co_return Removal::kKept;
   shard_->actors.RetireActorOf(key->partition);
-  const Status removed = co_await RemoveLocked(key, *std::move(stored));
+  const Status removed = co_await RemoveLocked(key, *std::move(stored), Removed::kUnowned);
   co_return removed ? Removal::kRemoved : Removal::kKept;
 }
 

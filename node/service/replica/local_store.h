@@ -73,7 +73,8 @@ class LocalStore {
   // Stores a whole state. `had_value`: as ValuePresence::before. `had_records`: may be true if that is not known.
   Async<Status> WriteObject(KeyPtr key, ObjectHeader header, Bytes object, std::optional<bool> had_value,
                             bool had_records);
-  Async<Status> RemoveLocked(KeyPtr key, Bytes stored);
+  enum class Removed : uint8_t { kReaped, kUnowned };
+  Async<Status> RemoveLocked(KeyPtr key, Bytes stored, Removed why);
   // The operations that store an object or head, and note when it expires.
   WriteOps ObjectOps(const PlacedKey& key, Bytes object) const;
   DiscardedRecords& records() { return records_; }
@@ -82,6 +83,7 @@ class LocalStore {
   struct Batch {
     WriteOps ops;
     std::vector<KeyPtr> objects;  // That the operations change.
+    Bytes notes;                  // For the journals.
     std::vector<KeyLocks::Guard> guards;
     std::vector<ReapGenerations::Writing> writing;
     struct Kept {

@@ -51,7 +51,7 @@ Async<Result<Removal>> ObjectPruner::Reap(KeyPtr key, Hash128 digest) {
   const Result<Removal> whole = RetireIfDead(*key, *stored);
   if (!whole) co_return Fail(whole.error());
   if (*whole == Removal::kRemoved) {
-    const Status removed = co_await shard_->store.RemoveLocked(key, *std::move(stored));
+    const Status removed = co_await shard_->store.RemoveLocked(key, *std::move(stored), LocalStore::Removed::kReaped);
     if (!removed) co_return Fail(removed.error());
     shard_->metrics->tombstones_reaped.Add();
     co_return Removal::kRemoved;

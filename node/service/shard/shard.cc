@@ -16,13 +16,13 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
     : context_(std::move(env), config, metrics),
       object_batches_(&context_, &context_.peer_handlers),
       router_(&context_),
-      anti_entropy_(&context_, &context_.peer_handlers),
+      anti_entropy_(&context_),
       groups_(&context_, &anti_entropy_),
       values_(&context_, &router_, &groups_, &reaper_),
       handoff_(&context_),
-      transfer_(&context_, &anti_entropy_.trees(), &groups_, &context_.peer_handlers),
+      transfer_(&context_, &anti_entropy_.comparisons(), &groups_, &context_.peer_handlers),
       unowned_(&context_, &transfer_.source()),
-      unowned_proofs_(&context_, &anti_entropy_.trees(), &context_.peer_handlers),
+      unowned_proofs_(&context_, &context_.peer_handlers),
       backup_source_(&context_, &anti_entropy_, &groups_, &context_.peer_handlers),
       reaper_(&context_, &groups_, &context_.peer_handlers),
       names_server_(
@@ -56,7 +56,7 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
   });
   context_.store.OnObjectWritten([this](const PlacedKey& key) {
     anti_entropy_.OnObjectWritten(key);
-    reaper_.OnObjectWritten(key.partition);
+    values_.tables().OnObjectWritten(key);
     unowned_.OnObjectWritten(key);
     sites_.trees.OnObjectWritten(key);
   });
@@ -85,7 +85,7 @@ void Shard::SetSelf(NodeId self) {
 }
 
 void Shard::SetBuckets(std::shared_ptr<const BucketMap> buckets) {
-  if (UsesAllowMult(*buckets)) reaper_.SearchAgain();
+  reaper_.OnAllowMult(HashOfAllowMult(*buckets));
   router_.SetBuckets(std::move(buckets));
 }
 
@@ -101,6 +101,7 @@ void Shard::OnView(ClusterViewPtr view) {
   });
   const bool disk_has_space = before != nullptr && !std::ranges::includes(view->full_disks, before->full_disks);
   if (context_.serving && (node_came_up || disk_has_space)) handoff_.Wake(/*at_once=*/true);
+  if (context_.serving && node_came_up) anti_entropy_.OnMemberUp();
   if (context_.serving && other_topology) handoff_.ReloadAll();
   // The clocks of other nodes may be known only now.
   if (context_.serving) context_.hybrid_clock.SetBackIfAhead(context_.env.clock->WallNow());
@@ -162,6 +163,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->context_.serving = true;
     shard->context_.hybrid_clock.SetBackIfAhead(shard->context_.env.clock->WallNow());
     shard->handoff_.Wake(/*at_once=*/true);
+    shard->context_.journal.Start();
     shard->anti_entropy_.Start();
     shard->transfer_.Start();
     shard->unowned_.Start();

@@ -14,6 +14,20 @@ constexpr size_t kComparedKeysAtOnce = 2048, kComparedBytesAtOnce = 512u << 10;
 constexpr size_t kOfferedBytesAtOnce = 16u << 20, kWeightOfAName = 32;
 constexpr int kAttemptsForRefused = 2;
 
+// Takes the keys that it has read from the front of `keys`. A damaged object comes as an empty value.
+Async<Result<std::vector<KeyValue>>> ReadNextOf(LocalShard* shard, std::span<const Bytes>* keys) {
+  const std::span<const Bytes> asked = keys->first(std::min(keys->size(), kComparedKeysAtOnce));
+  auto values = co_await shard->env.storage->GetMany(ColumnFamily::kObjects, std::vector(asked.begin(), asked.end()),
+                                                     shard->config->background_page_bytes);
+  std::vector<KeyValue> page;
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (!values[i] && values[i].error().code != Errc::kCorrupt) co_return Fail(std::move(values[i].error()));
+    if (!values[i] || *values[i]) page.push_back({asked[i], values[i] ? std::move(**values[i]) : Bytes()});
+  }
+  *keys = keys->subspan(values.size());
+  co_return page;
+}
+
 }  // namespace
 
 Async<Status> SiteComparison::Run() {
@@ -25,6 +39,7 @@ Async<Status> SiteComparison::Run() {
   // A cancelled change can take the partition away and bring it back.
   if (owners != PreferenceListOf(*shard_, range_).owners || shard_->topology().change_since > change)
     co_return Fail(Errc::kNotOwner, "members have changed during a comparison");
+  if (done && readable_) parts_.cursors->OnCompared(sender_->site(), range_, std::move(start_));
   co_return done ? readable_ : done;
 }
 
@@ -58,6 +73,51 @@ Async<Status> SiteComparison::Gather() {
 }
 
 Async<Status> SiteComparison::SendDifferences() {
+  start_ = co_await parts_.cursors->Begin(sender_->site(), range_, awaited_);
+  Result<bool> offered = false;
+  if (start_.from) offered = co_await OfferJournal(start_.from->position, start_.reached.position);
+  if (!offered) co_return Fail(offered.error());
+  Status done;
+  if (!*offered) {
+    start_.from.reset();
+    done = co_await OfferDifferingLeaves();
+  }
+  if (done) done = co_await SendOffer();
+  if (done) done = co_await SendObjects();
+  for (int attempt = 0; attempt < kAttemptsForRefused; ++attempt) {
+    const std::vector<KeyPtr> again = std::exchange(refused_, {});
+    for (size_t i = 0; done && i < again.size(); ++i) done = co_await ReadAndAdd(again[i]);
+    if (done) done = co_await SendObjects();
+  }
+  co_return !done || refused_.empty() ? done : Fail(Errc::kUnavailable, refusal_);
+}
+
+Async<Result<bool>> SiteComparison::OfferJournal(JournalPosition from, JournalPosition to) {
+  while (from != to) {
+    const auto chunks = co_await shard_->journal.ReadChunks(range_.partition, &from, to.time);
+    if (!chunks || chunks->empty()) co_return chunks.map([](const auto&) { return false; });
+    std::set<Bytes> keys;
+    for (const Bytes& chunk : *chunks) {
+      const Result<std::vector<JournalEntry>> entries = ReadEntries(DecodeChunk(chunk)->entries);
+      if (!entries) co_return false;
+      for (const JournalEntry& entry : *entries) {
+        if (TypeOfName(entry.name) != range_.type) continue;
+        if (const Result<KeyPtr> key = PlaceName(entry.name, shard_->topology())) keys.insert((*key)->storage_key);
+      }
+    }
+    if (Status done = co_await OfferKeys({keys.begin(), keys.end()}); !done) co_return Fail(std::move(done.error()));
+  }
+  co_return true;
+}
+
+Async<Status> SiteComparison::OfferKeys(std::vector<Bytes> keys) {
+  for (std::span<const Bytes> left = keys; !left.empty();) {
+    if (Status taken = co_await TakePage(ReadNextOf(shard_, &left), nullptr); !taken) co_return taken;
+  }
+  co_return co_await SendOffer();
+}
+
+Async<Status> SiteComparison::OfferDifferingLeaves() {
   const SharedLeaves ours = co_await parts_.trees->Leaves(range_, awaited_);
   if (RootOf(ours) == kEmptyLeaf) co_return Status{};
   peer::SiteTreeGet get;
@@ -80,14 +140,7 @@ Async<Status> SiteComparison::SendDifferences() {
     while (end < kTreeLeaves && differs(end)) ++end;
     if (end > first) done = co_await ScanLeaves(first, end - 1, &theirs);
   }
-  if (done) done = co_await SendOffer();
-  if (done) done = co_await SendObjects();
-  for (int attempt = 0; attempt < kAttemptsForRefused; ++attempt) {
-    const std::vector<KeyPtr> again = std::exchange(refused_, {});
-    for (size_t i = 0; done && i < again.size(); ++i) done = co_await ReadAndAdd(again[i]);
-    if (done) done = co_await SendObjects();
-  }
-  co_return !done || refused_.empty() ? done : Fail(Errc::kUnavailable, refusal_);
+  co_return done;
 }
 
 Async<Status> SiteComparison::ScanLeaves(LeafIndex first, LeafIndex last, const SharedLeaves* theirs) {
@@ -95,23 +148,31 @@ Async<Status> SiteComparison::ScanLeaves(LeafIndex first, LeafIndex last, const 
   RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
                  LeafKeyRange(range_.partition, partitions, first, last));
   while (!scan.at_end()) {
-    Result<KeyLocks::Guard> turn = co_await parts_.trees->AwaitTurnToRead();
-    if (!turn) co_return Fail(turn.error());
-    const SiteProof stamp = shard_->generations.ProofOf(range_.partition, sender_->site());
-    auto page = co_await scan.Next(kComparedKeysAtOnce, shard_->config->background_page_bytes);
-    if (!page) co_return Fail(page.error());
-    if (Status owns = CheckOwnsShared(*shard_, range_); !owns) co_return owns;
-    // A large value keeps the turn until it is sent.
-    if (BytesOf(*page) <= shard_->config->background_page_bytes + kComparedBytesAtOnce) turn->Release();
-    co_await parts_.trees->throttle(awaited_).Spend(BytesOf(*page));
-    for (KeyValue& stored : *page) {
-      const bool is_missing = (*theirs)[LeafOfStorageKey(stored.key, partitions)] == kEmptyLeaf;
-      if (Status taken = co_await Take(std::move(stored), is_missing, stamp); !taken) co_return taken;
-    }
+    const Status taken =
+        co_await TakePage(scan.Next(kComparedKeysAtOnce, shard_->config->background_page_bytes), theirs);
+    if (!taken) co_return taken;
   }
   if (scan.unreadable() > 0)
     readable_ = Fail(Errc::kCorrupt,
                      fmt::format("{} cannot read a part of partition {}", shard_->config->self.name, range_.partition));
+  co_return Status{};
+}
+
+Async<Status> SiteComparison::TakePage(Async<Result<std::vector<KeyValue>>> read, const SharedLeaves* theirs) {
+  Result<KeyLocks::Guard> turn = co_await parts_.trees->AwaitTurnToRead();
+  if (!turn) co_return Fail(turn.error());
+  const SiteProof stamp = shard_->generations.ProofOf(range_.partition, sender_->site());
+  auto page = co_await std::move(read);
+  if (!page) co_return Fail(page.error());
+  if (Status owns = CheckOwnsShared(*shard_, range_); !owns) co_return owns;
+  // A large value keeps the turn until it is sent.
+  if (BytesOf(*page) <= shard_->config->background_page_bytes + kComparedBytesAtOnce) turn->Release();
+  co_await parts_.trees->throttle(awaited_).Spend(BytesOf(*page));
+  for (KeyValue& stored : *page) {
+    const bool is_missing =
+        theirs != nullptr && (*theirs)[LeafOfStorageKey(stored.key, shard_->topology().partitions)] == kEmptyLeaf;
+    if (Status taken = co_await Take(std::move(stored), is_missing, stamp); !taken) co_return taken;
+  }
   co_return Status{};
 }
 

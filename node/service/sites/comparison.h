@@ -5,6 +5,7 @@
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/sites/sender.h"
 #include "node/service/sites/shared_trees.h"
+#include "node/service/sites/site_cursors.h"
 
 namespace dynamo {
 
@@ -16,6 +17,7 @@ class SiteComparison {
     AntiEntropy* anti_entropy;
     SharedTrees* trees;
     SiteLinks* links;
+    SiteCursors* cursors;
   };
   SiteComparison(const Parts& parts, SiteSender* sender, SharedRange range, bool awaited)
       : parts_(parts), shard_(parts.shard), sender_(sender), range_(std::move(range)), awaited_(awaited) {}
@@ -28,7 +30,14 @@ class SiteComparison {
   // Rule 4.
   Async<Status> Gather();
   Async<Status> SendDifferences();
+  // False: the journal does not reach from one position to the other.
+  Async<Result<bool>> OfferJournal(JournalPosition from, JournalPosition to);
+  // `keys`: storage keys in their order.
+  Async<Status> OfferKeys(std::vector<Bytes> keys);
+  Async<Status> OfferDifferingLeaves();
   Async<Status> ScanLeaves(LeafIndex first, LeafIndex last, const SharedLeaves* theirs);
+  // `read` returns objects in their order. `theirs`: nullptr if the leaves of the other site are not known.
+  Async<Status> TakePage(Async<Result<std::vector<KeyValue>>> read, const SharedLeaves* theirs);
   // `stamp`: from before the scan.
   Async<Status> Take(KeyValue stored, bool is_missing, SiteProof stamp);
   Async<Status> SendOffer();
@@ -44,6 +53,7 @@ class SiteComparison {
   const SharedRange range_;
   const bool awaited_;
 
+  SiteCursors::Start start_;
   peer::SiteOffer offer_;
   peer::SitePut put_;
   std::vector<KeyPtr> offered_, in_put_, refused_;

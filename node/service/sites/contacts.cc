@@ -32,6 +32,12 @@ bool AreAlike(const Topology& topology, const peer::SiteState& state) {
          state.context_secret() == topology.sites.context_secret && state.needed_in() < topology.partitions;
 }
 
+uint64_t HashOfTypesIn(const peer::SiteState& state) {
+  uint64_t hash = 1;
+  for (const peer::SiteState::Type& type : state.types()) hash = HashOf(type.name(), hash).low;
+  return hash;
+}
+
 TypesThere TypesIn(const peer::SiteState& state) {
   TypesThere types;
   for (const peer::SiteState::Type& type : state.types())
@@ -82,6 +88,8 @@ Async<> SiteContacts::LoadGreeting(std::string site) {
   ByteReader in(**stored);
   contacts_[site].state.set_wall_us(in.U64());
   contacts_[site].state.set_last_loss(in.U64());
+  contacts_[site].era = in.U64();
+  contacts_[site].hash_of_types = in.U64();
 }
 
 Async<> SiteContacts::StoreGreeting(std::string site) {
@@ -89,6 +97,8 @@ Async<> SiteContacts::StoreGreeting(std::string site) {
   ByteWriter out(&ops.front().value);
   out.U64(contacts_[site].state.wall_us());
   out.U64(contacts_[site].state.last_loss());
+  out.U64(contacts_[site].era);
+  out.U64(contacts_[site].hash_of_types);
   // An older greeting costs at most a comparison.
   static_cast<void>(co_await shard_->env.storage->Write(std::move(ops)));
 }
@@ -120,8 +130,16 @@ Async<Status> SiteContacts::Greet(std::string site) {
                                  ? state->wall_us() > contact.state.wall_us() + state->running_for()
                                  : TimeOfAge(state->running_for(), shard_->Now()) > contact.last_greeting;
   contact.last_greeting = sent;
-  if (has_restarted || state->stale() != contact.state.stale() || state->last_loss() != contact.state.last_loss())
-    sites_->PostToAll([site](ShardSites* there) { there->OnLossAt(site); });
+  const bool may_have_lost =
+      has_restarted || state->stale() != contact.state.stale() || state->last_loss() != contact.state.last_loss();
+  // Rule 19.
+  const uint64_t hash_of_types = HashOfTypesIn(*state);
+  if (std::exchange(contact.hash_of_types, hash_of_types) != hash_of_types || may_have_lost)
+    contact.era = shard_->env.random->Secret() | 1;
+  sites_->PostToAll([site, may_have_lost, era = contact.era](ShardSites* there) {
+    there->cursors.SetEra(site, era);
+    if (may_have_lost) there->OnLossAt(site);
+  });
   contact.state = *state;
   std::function<Async<Status>(ShardSites*)> check = [site, partition = state->needed_in(),
                                                      needed = state->needed()](ShardSites* there) {

@@ -101,10 +101,12 @@ Async<> GapCloser::Ask(SiteSender* sender, NodeId owner, SharedRange range, Gaps
   close.set_awaited(gap.awaited);
   const auto compared =
       co_await shard_->peers.Call<peer::GapCompared>(owner, std::move(close), shard_->ReplicaDeadline());
-  if (compared) sender->gaps().OnCompared(range, TimeOfAge(compared->age(), sent));
+  if (!compared) co_return;
+  sender->gaps().OnCompared(range, TimeOfAge(compared->age(), sent));
+  parts_.cursors->Take(sender->site(), range, *compared, sent);
 }
 
-void GapCloser::OnGapClose(NodeId /*from*/, peer::GapClose close, PeerReply<peer::GapCompared> reply) {
+void GapCloser::OnGapClose(NodeId from, peer::GapClose close, PeerReply<peer::GapCompared> reply) {
   const SharedRange range{close.range().partition(), std::move(*close.mutable_type())};
   const Status may =
       CheckOwnsShared(*shard_, range).and_then([&] { return CheckFlows(*shard_, range.type, close.site()); });
@@ -114,6 +116,7 @@ void GapCloser::OnGapClose(NodeId /*from*/, peer::GapClose close, PeerReply<peer
   gaps.Open(range, {kNoneMissing, TimeOfAge(close.age(), shard_->Now()), close.awaited()});
   peer::GapCompared compared;
   compared.set_age(AgeOf(gaps.ComparedAt(range), shard_->Now()));
+  parts_.cursors->Give(close.site(), range, from, &compared);
   reply(compared);
 }
 

@@ -94,10 +94,10 @@ void SiteSender::OpenAllGaps(TimePoint since) {
 }
 
 void SiteSender::OpenGapsOf(const std::string& type, TimePoint since) {
-  const ShardLink& link = *shard_->env.link;
-  for (SharedRange range{link.self(), type}; range.partition < shard_->topology().partitions;
-       range.partition += link.count()) {
-    if (since != kNoneMissing || PreferenceListOf(*shard_, range).owners.front() == shard_->self) OpenGap(range, since);
+  for (SharedRange range{0, type}; range.partition < shard_->topology().partitions; ++range.partition) {
+    if (shard_->ShardOf(range.partition) != shard_->env.link->self()) continue;
+    // Each owner asks for the precaution, because it gets its cursor that way.
+    if (since != kNoneMissing || PreferenceListOf(*shard_, range).Owns(shard_->self)) OpenGap(range, since);
   }
 }
 

@@ -46,7 +46,7 @@ ShardSites::ShardSites(LocalShard* shard, AntiEntropy* anti_entropy, Reaper* rea
                  if (!std::exchange(suspects_, true)) this->shard->env.scope->Spawn(Suspect(site, partition, needed));
                }),
       site_reaper(shard, reaper, &links, &senders),
-      closer_({shard, anti_entropy, &trees, &links}, &senders) {
+      closer_({shard, anti_entropy, &trees, &links, &cursors}, &senders) {
   shard->shared_writes.queue = [this, shard](const PlacedKey& key, const SiteQueue::Entry& entry) {
     const Sharing* sharing = shard->sites().SharingOf(key.key.type);
     if (sharing == nullptr) return;
@@ -67,7 +67,10 @@ void ShardSites::OnTopology(const Topology* before) {
     shard->env.scope->Spawn(closer_.KeepComparing(&sender->second));
     shard->env.scope->Spawn(closer_.KeepAsking(&sender->second));
   }
-  if (before == nullptr || before->sites.types != now.sites.types) trees.OnTypesChanged();
+  if (before == nullptr || before->sites.types != now.sites.types) {
+    trees.OnTypesChanged();
+    cursors.OnTypesChanged();
+  }
   // A member that has gone takes its queues and gaps along. It may have come and gone between the two topologies.
   const bool member_has_gone = before != nullptr && (!std::ranges::includes(now.MemberIds(), before->MemberIds()) ||
                                                      std::ranges::any_of(now.members, [&](const Member& member) {
@@ -88,7 +91,13 @@ void ShardSites::OnTopology(const Topology* before) {
 Bytes ShardSites::KeyOfMark() const { return fmt::format("sites/clean/{}", shard->env.link->self()); }
 
 Bytes ShardSites::MarkOf(uint64_t run) const {
-  return fmt::format("{} {} {}.{}", run, shard->env.link->count(), shard->topology().version.generation,
+  // Zero for the shards of release 0.2.0, whose marks therefore count.
+  uint64_t dealt = 0;
+  for (PartitionId partition = 0; partition < shard->topology().partitions; ++partition) {
+    const ShardIndex index = shard->ShardOf(partition);
+    if (index != partition % shard->env.link->count()) dealt += HashOf({}, uint64_t{index} << 32 | partition).low;
+  }
+  return fmt::format("{} {} {}.{}", run, shard->env.link->count() + dealt, shard->topology().version.generation,
                      shard->epoch());
 }
 

@@ -53,6 +53,7 @@ class ShardSites {
   SiteLinks links{shard};
   SiteSenders senders;
   SharedTrees trees{shard};
+  SiteCursors cursors{shard};
   SiteReceiver receiver;
   SiteReaper site_reaper;
   // Set before the threads start.

@@ -7,16 +7,6 @@
 #include "node/service/base/sorted_reads.h"
 
 namespace dynamo {
-namespace {
-
-// A busy large value differs at each moment, but is not missing where it has further changes.
-bool IsBeyond(const Bytes& stored, const Bytes& head) {
-  if (!IsHeadOfRecords(stored) || !IsHeadOfRecords(head)) return false;
-  const Bytes seen = DigestStateOf(stored).seen;
-  return seen != DigestStateOf(head).seen && HasAllChanges(seen, head);
-}
-
-}  // namespace
 
 std::optional<uint64_t> FingerprintOf(std::string_view storage_key, std::string_view stored) {
   return DecodeValueHeader(stored) ? std::optional(HashOf(storage_key, DigestOf(stored).low).low) : std::nullopt;
@@ -172,6 +162,14 @@ Async<Result<SharedTrees::Votes>> SharedTrees::CollectVotes(SharedRange range, p
                                                  range.partition, shard_->sites().name, why));
 }
 
+// Otherwise objects would cross the link only to be refused.
+Status SharedTrees::CheckOwnersHaveSpace(const SharedRange& range) const {
+  const std::vector<NodeId>& owners = PreferenceListOf(*shard_, range).owners;
+  const auto has_space = [this](NodeId owner) { return shard_->TakesWrites(owner) && !shard_->HasFullDisk(owner); };
+  if (std::cmp_greater_equal(std::ranges::count_if(owners, has_space), MajorityAmong(owners.size()))) return {};
+  return Fail(Errc::kConflict, fmt::format("the disks of site {} are full, or take no writes", shard_->sites().name));
+}
+
 Async<Result<peer::SiteTree>> SharedTrees::AskOwners(peer::SiteTreeGet get) {
   const SharedRange range{get.range().partition(), get.type()};
   const Result<Votes> votes = co_await CollectVotes(range, AsRequest(get));
@@ -188,11 +186,7 @@ Async<Result<peer::SiteTree>> SharedTrees::AskOwners(peer::SiteTreeGet get) {
   }
   peer::SiteTree tree;
   if (get.root() != kUnknownLeaf && get.root() == RootOf(leaves)) co_return tree;
-  // The objects would cross the link only to be refused.
-  const auto has_space = [this](NodeId owner) { return shard_->TakesWrites(owner) && !shard_->HasFullDisk(owner); };
-  if (std::cmp_less(std::ranges::count_if(PreferenceListOf(*shard_, range).owners, has_space), votes->majority))
-    co_return Fail(Errc::kConflict,
-                   fmt::format("the disks of site {} are full, or take no writes", shard_->sites().name));
+  if (Status room = CheckOwnersHaveSpace(range); !room) co_return Fail(std::move(room.error()));
   tree.mutable_leaves()->Add(leaves.begin(), leaves.end());
   co_return tree;
 }
@@ -209,7 +203,9 @@ Async<Result<peer::SiteLacks>> SharedTrees::AskOwners(peer::SiteOffer offer) {
   for (const auto& [place, owners] : without) {
     if (votes->answers.size() < votes->majority + owners) lacks.add_places(place);
   }
-  co_return lacks;
+  co_return (lacks.places().empty() ? Status() : CheckOwnersHaveSpace(range)).map([&lacks] {
+    return std::move(lacks);
+  });
 }
 
 }  // namespace dynamo

@@ -55,6 +55,7 @@ class SharedTrees {
   Async<Result<peer::SiteTree>> OnTreeGet(peer::SiteTreeGet get);
   Async<Result<peer::SiteLacks>> OnOffer(peer::SiteOffer offer);
   Async<Status> SyncAsOwner(SharedRange range);
+  Status CheckOwnersHaveSpace(const SharedRange& range) const;
 
   LocalShard* shard_;
   Throttle scheduled_, awaited_;

@@ -306,7 +306,8 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(Repl
   std::map<LeafIndex, LeafHash> leaves;
   for (const Unowned& object : unowned) leaves[object.leaf].Add(object.key->storage_key, object.digest);
   std::set<LeafIndex> differ;
-  if (shard_->Supports(owner, kRelease012Version)) {
+  // A single leaf is mostly a part of a large one, whose hash differs.
+  if (leaves.size() > 1 && shard_->Supports(owner, kRelease012Version)) {
     peer::UnownedProof proof;
     ToProto(*shard_, range, proof.mutable_range());
     std::vector<LeafIndex> asked;

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "node/core/antientropy/hash_tree.h"
 #include "node/env/async/job.h"
-#include "node/service/antientropy/merkle_trees.h"
 #include "node/service/background/throttle.h"
 #include "node/service/replica/batched_merge.h"
 #include "node/service/transfer/transfer_source.h"

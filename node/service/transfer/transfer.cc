@@ -8,7 +8,6 @@
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/names_messages.h"
 #include "node/protocol/protocol_versions.h"
-#include "node/service/antientropy/tree_exchange.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo {
@@ -44,9 +43,9 @@ std::vector<LeafRun> RunsOf(const std::vector<LeafIndex>& leaves) {
 
 }  // namespace
 
-Transfer::Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* groups, PeerHandlers* handlers)
+Transfer::Transfer(LocalShard* shard, Comparisons* comparisons, consistent::Groups* groups, PeerHandlers* handlers)
     : shard_(shard),
-      trees_(trees),
+      comparisons_(comparisons),
       groups_(groups),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->transfer_bytes_per_second),
       turns_(shard->env.scope),
@@ -157,9 +156,9 @@ void Transfer::ProposeReady(bool ask) {
       if (receiving.ready_peers.contains(receiver)) continue;
       all = false;
       const bool tells_of_all = shard_->Supports(receiver, kRelease012Version);
-      const uint32_t shards = tells_of_all ? std::max(shard_->view()->nodes.at(receiver).shards, 1u) : kPartitionsMax;
+      const uint32_t shard = tells_of_all ? shard_->ShardAt(receiver, partition) : partition;
       // Also nodes that are marked down: the call is cheap, and one that answers is up.
-      if (ask && asked.emplace(receiver, partition % shards).second) AskWhetherReady(partition, receiver);
+      if (ask && asked.emplace(receiver, shard).second) AskWhetherReady(partition, receiver);
     }
     if (all) covered.push_back(partition);
   }
@@ -347,8 +346,7 @@ Async<Result<Transfer::Copied>> Transfer::Copy(ReplicaRange range, NodeId donor)
   const Result<bool> little = co_await HoldsLittle(range.partition);
   if (!little) co_return Fail(little.error());
   if (!*little) {
-    TreeExchange exchange(shard_, trees_, &throttle_, Urgency::kAwaited, range, donor);
-    auto leaves = co_await exchange.DifferingLeaves();
+    auto leaves = co_await comparisons_->DifferingLeaves(range, donor, &throttle_);
     if (!leaves) co_return Fail(leaves.error());
     // Continues an interrupted copy, which goes from the first leaf to the last. Earlier leaves that differ again,
     // because of new writes, are left to the comparison, which fetches just the objects that differ.
@@ -390,19 +388,13 @@ Async<Result<bool>> Transfer::HoldsLittle(PartitionId partition) {
 }
 
 Async<Result<std::set<LeafIndex>>> Transfer::Compare(ReplicaRange range, NodeId owner) {
-  std::set<LeafIndex> unreadable;
-  for (std::optional<LeafIndex> next = 0; next;) {
-    TreeExchange exchange(shard_, trees_, &throttle_, Urgency::kAwaited, range, owner);
-    const Result<ExchangeResult> result = co_await exchange.Run(*next);
-    if (!result) co_return Fail(result.error());
-    // Objects that the owner rejects are left to anti-entropy.
-    if (result->keys_missed > 0) co_return Fail(Errc::kUnavailable, "not all objects could be compared");
-    unreadable.insert(result->unreadable.begin(), result->unreadable.end());
-    next = result->next;
-  }
+  Result<Differences> found = co_await comparisons_->CompareAll(range, owner, Urgency::kAwaited, &throttle_);
+  if (!found) co_return Fail(std::move(found.error()));
+  // Objects that the owner rejects are left to anti-entropy.
+  if (found->keys_missed > 0) co_return Fail(Errc::kUnavailable, "not all objects could be compared");
   const Status synced = co_await shard_->store.SyncAll();
   if (!synced) co_return Fail(synced.error());
-  co_return unreadable;
+  co_return std::move(found->unreadable);
 }
 
 }  // namespace dynamo

@@ -18,7 +18,7 @@
 #include "node/core/transfer/copy_progress.h"
 #include "node/core/transfer/coverage.h"
 #include "node/env/async/job.h"
-#include "node/service/antientropy/merkle_trees.h"
+#include "node/service/antientropy/comparisons.h"
 #include "node/service/background/throttle.h"
 #include "node/service/consistent/groups.h"
 #include "node/service/transfer/range_copy.h"
@@ -30,7 +30,7 @@ namespace dynamo {
 class Transfer {
  public:
   // All outlive it.
-  Transfer(LocalShard* shard, MerkleTrees* trees, consistent::Groups* groups, PeerHandlers* handlers);
+  Transfer(LocalShard* shard, Comparisons* comparisons, consistent::Groups* groups, PeerHandlers* handlers);
 
   // Call it once the shard serves. Needs a topology, as all below.
   void Start() { job_.Wake(); }
@@ -104,7 +104,7 @@ class Transfer {
   void OnStatus(NodeId from, peer::TransferStatus status, PeerReply<peer::TransferReady> reply);
 
   LocalShard* shard_;
-  MerkleTrees* trees_;
+  Comparisons* comparisons_;
   consistent::Groups* groups_;
   Throttle throttle_;
   BulkTurns turns_;

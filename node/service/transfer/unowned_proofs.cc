@@ -2,15 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
 
+#include "node/core/antientropy/hash_tree.h"
 #include "node/core/values/encoded_value.h"
+#include "node/service/base/range_scan.h"
 #include "node/service/base/sorted_reads.h"
 
 namespace dynamo {
 
-UnownedProofs::UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers)
-    : shard_(shard), trees_(trees) {
+UnownedProofs::UnownedProofs(LocalShard* shard, PeerHandlers* handlers) : shard_(shard) {
   handlers->Add(this, &UnownedProofs::OnProof);
 }
 
@@ -57,15 +59,26 @@ Async<Status> UnownedProofs::CompareObjects(std::vector<LeafEntry> entries, peer
                                 shard_->config->background_page_bytes, compare);
 }
 
-// The new owner has to hash the leaves anyway for its first comparison with the others, and these have done so.
+// This node may have far more under the leaves than the asking one. Leaves that it does not reach count as lacking.
 Async<Status> UnownedProofs::CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved) {
-  const Status hashed = co_await trees_->Refresh(range, Urgency::kAwaited, leaves.front().first, leaves.back().first);
-  if (!hashed) co_return hashed;
-  std::vector<LeafIndex> indices;
-  for (const auto& [leaf, hash] : leaves) indices.push_back(leaf);
-  const std::vector<Hash128> here = trees_->Nodes(range, kTreeLevels - 1, indices);
+  const uint32_t partitions = shard_->topology().partitions;
+  const size_t page_bytes = shard_->config->transfer_chunk_bytes;
+  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
+                 LeafKeyRange(range.partition, partitions, leaves.front().first, leaves.back().first));
+  constexpr int kPagesMax = 4;
+  std::map<LeafIndex, LeafHash> here;
+  for (int pages = 0; pages < kPagesMax && !scan.at_end(); ++pages) {
+    const auto page = co_await scan.Next(kProofKeysMax, page_bytes);
+    if (!page) co_return Fail(page.error());
+    for (const KeyValue& stored : *page) {
+      const Result<ObjectKey> key = ParseStorageKey(stored.key);
+      if (!key || shard_->NOf(*key) != range.n_val || !DecodeValueHeader(stored.value)) continue;
+      here[LeafOfStorageKey(stored.key, partitions)].Add(stored.key, DigestOf(stored.value));
+    }
+    co_await shard_->background_admission.Spend(BytesOf(*page), Urgency::kAwaited);
+  }
   for (uint32_t index = 0; index < leaves.size(); ++index) {
-    if (here[index] != leaves[index].second) proved->add_lacking(index);
+    if (here[leaves[index].first].value() != leaves[index].second) proved->add_lacking(index);
   }
   co_return Status{};
 }

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "node/protocol/transfer_messages.h"
-#include "node/service/antientropy/merkle_trees.h"
 #include "node/service/base/typed_call.h"
 #include "node/service/replica/replica_calls.h"
 
@@ -13,7 +12,7 @@ namespace dynamo {
 class UnownedProofs {
  public:
   // All outlive it.
-  UnownedProofs(LocalShard* shard, MerkleTrees* trees, PeerHandlers* handlers);
+  UnownedProofs(LocalShard* shard, PeerHandlers* handlers);
 
  private:
   void OnProof(NodeId from, peer::UnownedProof proof, PeerReply<peer::UnownedProved> reply);
@@ -23,7 +22,6 @@ class UnownedProofs {
   Async<Status> CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved);
 
   LocalShard* shard_;
-  MerkleTrees* trees_;
 };
 
 }  // namespace dynamo

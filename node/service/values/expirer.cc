@@ -119,7 +119,8 @@ Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
 Async<size_t> Expirer::Examine(DueKey* due_key) {
   const KeyPtr key = due_key->key;
   const WallMicros now = shard_->CorrectedWallTime();
-  const bool leads = commands_->RunsCommandsOf(*key);
+  // The first owner of an item may be behind, and then leaves its group to another one.
+  const bool leads = commands_->RunsCommandsOf(*key) || tables_->Leads(*key);
   if (!leads && now < due_key->due + kLeaderTakes) co_return 0;
   due_key->verdict = Verdict::kWaits;
   // A clock that is ahead would delete keys that live.
@@ -128,6 +129,8 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   if (!stored) co_return 0;
   const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
   if (!work) due_key->verdict = Verdict::kServed;
+  // The first owner may lack the key, or may have removed it without this one.
+  if (work && !leads && shard_->IsOwner(shard_->self, *key)) shard_->journal.NoteAgain(*key);
   if (!work || !leads) co_return stored->size();
   const Reaper::Lead lead = reaper_->lead_of(key->key.type);
   if (lead == Reaper::Lead::kClockAhead || (lead == Reaper::Lead::kOtherSite && now < due_key->due + kSameWithin))

@@ -200,6 +200,18 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: warning}
             exp_annotations: {summary: "shop/demo-a-0 has not completed an anti-entropy exchange for an hour"}
 
+  - name: a member is down for more than a day
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_reap_stopped{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '1x1500'}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: DynamoReapingWaits, exp_alerts: []}
+      - eval_time: 25h
+        alertname: DynamoReapingWaits
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: warning}
+            exp_annotations: {summary: "shop/demo has removed no tombstones for a day, because a member is down or members are changing"}
+
   - name: a transfer that gets nothing
     interval: 1m
     input_series:

@@ -96,6 +96,7 @@ SimCluster::SimCluster(SimWorld* world, SimClusterConfig config)
     node.backups = &backups_;
     node.sites = config_.sites;
     node.bug = config_.bug;
+    node.runs_other_releases = config_.runs_other_releases;
     node.drift_ppm = rng_.Between(-config_.drift_ppm_max, config_.drift_ppm_max);
     if (config_.log) {
       node.log_sink = [log = config_.log, index](LogLevel level, std::string_view line) { log(index, level, line); };
@@ -254,11 +255,14 @@ Async<Result<Reply>> SimCluster::Call(size_t node, Handler handler, Request requ
   constexpr bool kAdministrates = std::is_same_v<Request, TopologyChange> || std::is_same_v<Request, BackupsCall> ||
                                   std::is_same_v<Request, std::monostate>;
   if constexpr (!kAdministrates) shard = static_cast<ShardIndex>(rng_.Below(config_.shards));
-  if constexpr (std::is_same_v<Request, TimedCall>) shard = request.call.group.partition % config_.shards;
+
   const Duration delay(rng_.Between(20, 500));
   // As an event of the node, which waits while the node is paused and ends with it.
   world_->At(target.process(), world_->now() + delay, [&target, shard, state, handler, moved = std::move(request)] {
-    target.scope(shard).Spawn(Serve<Reply>(handler(target, shard), moved, state));
+    ShardIndex at = shard;
+    if constexpr (std::is_same_v<Request, TimedCall>)
+      at = target.service().shard(0).context().ShardOf(moved.call.group.partition);
+    target.scope(at).Spawn(Serve<Reply>(handler(target, at), moved, state));
   });
   if (!co_await WaitUntil(state->answered, client_clock_, deadline)) {
     co_return Fail(Errc::kTimeout, "no answer to the client in time");

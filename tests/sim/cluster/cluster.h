@@ -42,6 +42,7 @@ struct SimClusterConfig {
   std::string_view planted = kNoBug;  // In the service, by name.
   NetworkConfig network;
   int64_t drift_ppm_max = 0;
+  bool runs_other_releases = true;  // Between some starts of a node, a release without key index and journals runs.
   WideNetwork* sites = nullptr;
   std::string like = {};  // The address of a site.
   // Gets every log line of every node.

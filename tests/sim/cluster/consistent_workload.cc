@@ -171,7 +171,7 @@ Async<> ConsistentWorkload::Disturb(PartitionId partition, Rng* rng) {
   for (const size_t index : owners) {
     SimNode& node = cluster_->node(index);
     cluster_->world().At(node.process(), cluster_->world().now(), [&node, partition, stops, acts = index == chosen] {
-      const ShardIndex at = partition % node.config().shards;
+      const ShardIndex at = node.service().shard(0).context().ShardOf(partition);
       Shard& shard = node.service().shard(at);
       if (!shard.context().serving || !shard.groups().Has(ConsistentPlan::kType)) return;
       consistent::Group& group = shard.groups().Of({ConsistentPlan::kType, partition});

@@ -59,7 +59,8 @@ SimNode::~SimNode() {
 void SimNode::Start() {
   DYNAMO_CHECK(!run_);
   // Another start would hide from peers that a lost disk is stale.
-  if (++starts_ > 1 && releases_.Chance(kOtherReleases) && !disk_.lost()) RunReleaseWithoutNames(&disk_, &releases_);
+  if (++starts_ > 1 && config_.runs_other_releases && releases_.Chance(kOtherReleases) && !disk_.lost())
+    RunReleaseWithoutNames(&disk_, &releases_);
   stopped_itself_ = false;
   run_ = std::make_unique<Run>();
   run_->process = world_->StartProcess();

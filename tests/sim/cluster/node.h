@@ -29,6 +29,7 @@ struct SimNodeConfig {
   SimDiskConfig disk;
   PortBug bug = PortBug::kNone;  // Planted in the port that it concerns.
   int64_t drift_ppm = 0;
+  bool runs_other_releases = true;
   SimBackupFolders* backups = nullptr;  // Outlives the node.
   WideNetwork* sites = nullptr;         // Likewise. nullptr: the node has no site port.
   // nullptr: no log.

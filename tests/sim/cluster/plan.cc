@@ -154,6 +154,12 @@ Plan DrawPlan(Rng rng, bool ring_always) {
   DrawClientFaults(rng, plan.chaos, &plan);
   // Half of the seeds have no anti-entropy, which would hide missing repairs.
   cluster.service.anti_entropy_interval = rng.Chance(0.5) ? Seconds(rng, 2, 20) : Duration(0);
+  // Half of the stores count as large: walks have many slices, journals are cut short, and backups have parts.
+  if (cluster.nodes % 2 == 0) {
+    cluster.service.anti_entropy_bytes_max = 2000;
+    cluster.service.journal_bytes_min = 500;
+    cluster.service.backup_index_objects = 4;
+  }
   cluster.service.anti_entropy_rescan = Seconds(rng, 20, 200);
   if (!rng.Chance(0.5) || ring_always) DrawRingChanges(rng, &plan);
   cluster.service.reap_interval = rng.Chance(0.5) ? Seconds(rng, 1, 10) : Duration(0);
@@ -252,7 +258,7 @@ void DrawConsistent(Rng rng, bool always, Plan* plan) {
   const bool repairs = service.anti_entropy_interval > Duration(0);
   if (!(rng.Chance(2.0 / 3) && repairs) && !always) return;
   if (!repairs) service.anti_entropy_interval = std::chrono::seconds(20);
-  service.fetches_before_catch_up = rng.Chance(0.5) ? 1 : UINT32_MAX;
+  service.catches_up = rng.Chance(0.5);
   ConsistentPlan& consistent = plan->consistent;
   consistent.clients = static_cast<int>(rng.Between(3, 8));
   consistent.n_val = plan->cluster.n_val % 2 == 0 ? 3 : plan->cluster.n_val;

@@ -16,6 +16,7 @@
 #include "node/core/values/encoded_value.h"
 #include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
+#include "node/service/values/table/table_calls.h"
 
 namespace dynamo::sim {
 namespace {
@@ -78,6 +79,23 @@ bool MayBeReaped(SimCluster& cluster, const Bytes& dropped) {
   return head ? head->absent() : object && object->deleted();
 }
 
+// An entry of a feed or a stream that the node's own copy of the floor has passed.
+bool IsBelowFloor(const SimDisk& disk, const Topology& topology, const Bytes& storage_key) {
+  const Result<ObjectKey> key = ParseStorageKey(storage_key);
+  if (!key || key->type != kTablesType) return false;
+  const bool is_of_feed = table::KindOf(key->bucket) == table::BucketKind::kFeeds;
+  if (!is_of_feed && table::KindOf(key->bucket) != table::BucketKind::kStream) return false;
+  const table::KeyName name = is_of_feed ? table::Layout(topology.partitions).Fence(PartitionIn(key->bucket, key->key))
+                                         : table::KeyName{key->bucket, KeyOfPrefix(PrefixOfKey(key->key))};
+  const Bytes* stored = Find(disk.applied(ColumnFamily::kObjects),
+                             StorageKeyOf({kTablesType, name.bucket, name.key}, topology.ring_seed));
+  const Result<Bytes> floor = stored == nullptr ? Bytes() : table::ValueOfObject(*stored);
+  // A damaged floor was intact when the node read it.
+  if (!floor) return true;
+  if (is_of_feed) return key->key <= table::DecodeFence(*floor).value().Floor();
+  return key->key != name.key && (floor->empty() || key->key <= *floor);
+}
+
 std::set<NodeId> TokenHolders(const TokenMap& map) { return {map.owners().begin(), map.owners().end()}; }
 
 }  // namespace
@@ -133,7 +151,7 @@ std::vector<std::string> DroppedTooEarly(SimCluster& cluster, size_t index, cons
     if (op.kind != WriteOp::Kind::kDelete || op.family != ColumnFamily::kObjects) continue;
     // The object is gone from memory, but still on stable storage.
     const Bytes* dropped = Find(node.disk().durable(ColumnFamily::kObjects), op.key);
-    if (dropped == nullptr) continue;
+    if (dropped == nullptr || IsBelowFloor(node.disk(), *topology, op.key)) continue;
     const auto owners = OwnersOf(*topology, op.key);
     // Owners drop only what is reaped, and that must not come back (P5).
     if (std::ranges::find(owners, cluster.IdOf(index)) != owners.end() && MayBeReaped(cluster, *dropped)) continue;

@@ -28,6 +28,7 @@ Plan DrawSite(Rng rng, bool clocks_are_right) {
   cluster.disk.sync_max = rng.Chance(0.7) ? 2ms : 20ms;
   ServiceConfig& service = cluster.service;
   service.anti_entropy_interval = rng.Chance(0.5) ? 5s : 20s;
+  if (service.anti_entropy_interval == 5s) service.journal_bytes_min = 500;
   service.reap_interval = rng.Chance(0.5) ? 500ms : 3s;
   service.reap_age_min = 0s;
   service.reap_vclock_entries_max = 2;

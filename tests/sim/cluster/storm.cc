@@ -35,7 +35,7 @@ Plan DrawStorm(Rng rng) {
   service.reap_interval = DrawOf<Duration>(rng, {0s, 500ms});
   service.reap_age_min = 0s;
   service.departure_grace = 100ms;
-  service.fetches_before_catch_up = DrawOf<uint32_t>(rng, {1, UINT32_MAX});
+  service.catches_up = rng.Chance(0.5);
   plan.consistent = {.clients = 10,
                      .partitions = 1,
                      .think_max = DrawOf<Duration>(rng, {100ms, 500ms}),

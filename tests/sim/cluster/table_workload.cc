@@ -23,14 +23,14 @@ std::map<std::string, table::OwnedValue> DrawTableKey(Rng& rng) {
   return TableKey(collection, rng.Below(1 + rng.Below(kItemsOfCollection)));
 }
 
-// Those of items, indexes, feeds and prepared writes of which any disk has an object.
+// Those of items, indexes, feeds, queues and prepared writes of which any disk has an object.
 std::set<Bytes> StoredTableBuckets(SimCluster* cluster) {
   using enum table::BucketKind;
   std::set<Bytes> buckets;
   for (size_t node = 0; node < cluster->size(); ++node) {
     for (const auto& [storage_key, object] : cluster->node(node).disk().applied(ColumnFamily::kObjects)) {
       const Bytes bucket = ParseStorageKey(storage_key).value().bucket;
-      if (std::set{kItems, kLocalIndex, kGlobalIndex, kFeeds, kPrepared}.contains(table::KindOf(bucket)))
+      if (std::set{kItems, kLocalIndex, kGlobalIndex, kFeeds, kParked, kPrepared}.contains(table::KindOf(bucket)))
         buckets.insert(bucket);
     }
   }

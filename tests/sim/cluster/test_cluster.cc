@@ -5,6 +5,7 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/version/object_key.h"
+#include "node/service/journal/journal_recovery.h"
 #include "tests/sim/cluster/ring_watch.h"
 
 namespace dynamo::sim {
@@ -187,6 +188,8 @@ void TestCluster::LoseObjects(size_t index) {
   for (const auto& [key, object] : node(index).disk().applied(ColumnFamily::kObjects)) {
     ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kObjects, key, {}});
   }
+  // As with a dropped table, the next start does not trust its journals.
+  ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalLifeKey, {}});
   node(index).disk().Apply(ops);
 }
 

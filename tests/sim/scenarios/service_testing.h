@@ -28,6 +28,11 @@ inline SimClusterConfig Nodes(size_t nodes, ShardIndex shards = 1) {
   return config;
 }
 
+inline SimClusterConfig WithoutAntiEntropy(SimClusterConfig config = {}) {
+  config.service.anti_entropy_interval = Duration(0);
+  return config;
+}
+
 inline Shard& ShardOf(TestCluster& cluster, size_t node, ShardIndex index = 0) {
   return cluster.node(node).service().shard(index);
 }

@@ -5,14 +5,6 @@
 
 namespace dynamo::table {
 
-namespace {
-
-Range RangeWithPrefix(const KeyName& first) {
-  return {.bucket = first.bucket, .begin = first.key, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
-}
-
-}  // namespace
-
 Async<Status> Catalog::CheckType() {
   if (Status serving = shard_->CheckServing(); !serving) co_return serving;
   const ObjectKey type{kTablesType, {}, {}};
@@ -50,16 +42,20 @@ Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   return table;
 }
 
-Async<Result<Duration>> Catalog::Refresh() {
+Async<Result<Duration>> Catalog::Turn() {
   if (!shard_->CheckServing()) co_return kRefreshEvery;
+  co_return (co_await Refresh(kNoDeadline)).map([] { return kRefreshEvery; });
+}
+
+Async<Status> Catalog::Refresh(TimePoint deadline) {
   constexpr size_t kBytesMax = 2u << 20;  // Further definitions are read when they are used.
-  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead(), kNoDeadline);
+  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead(), deadline);
   if (!head) co_return Fail(head.error());
   const consistent::Version changed = head->records.front().version;
-  if (changed == refreshed_) co_return kRefreshEvery;
+  if (changed == refreshed_) co_return Status{};
   Range range = RangeWithPrefix(calls_->layout().DefinitionOf(""));
   for (size_t bytes = 0; bytes < kBytesMax; bytes += range.bytes_max) {
-    const Result<Records> page = co_await calls_->ReadRecords(range, kNoDeadline);
+    const Result<Records> page = co_await calls_->ReadRecords(range, deadline);
     if (!page) co_return Fail(page.error());
     for (const Record& record : page->records) {
       if (auto table = Remember(record, page->next_version - 1); !table) co_return Fail(std::move(table.error()));
@@ -69,7 +65,7 @@ Async<Result<Duration>> Catalog::Refresh() {
   }
   std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
   refreshed_ = changed;
-  co_return kRefreshEvery;
+  co_return Status{};
 }
 
 Async<Result<TablePtr>> Catalog::FindById(uint64_t id, TimePoint deadline) {
@@ -134,11 +130,20 @@ Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDef
   co_return reply.and_then(Decode<SwapDefinition::Reply>);
 }
 
+bool Catalog::IsCachedAfter(const Table& outdated) const {
+  const TablePtr cached = Cached(outdated.definition.name);
+  return cached != nullptr && cached->revision > outdated.revision;
+}
+
 Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated, TimePoint deadline) {
+  // A fence that refuses one definition may refuse all.
+  if (const Result<KeyLocks::Guard> of_all = co_await loading_.Acquire({});
+      of_all && refreshed_ <= outdated->revision && !IsCachedAfter(*outdated)) {
+    if (Status refreshed = co_await Refresh(deadline); !refreshed) co_return Fail(std::move(refreshed.error()));
+  }
   const Result<KeyLocks::Guard> turn = co_await loading_.Acquire(HashOf(outdated->definition.name));
   if (!turn) co_return Fail(turn.error());
-  if (TablePtr cached = Cached(outdated->definition.name); cached && cached->revision > outdated->revision)
-    co_return cached;
+  if (IsCachedAfter(*outdated)) co_return Cached(outdated->definition.name);
   co_return co_await Load(outdated->definition.name, deadline);
 }
 

@@ -46,7 +46,9 @@ class Catalog {
   static constexpr size_t kWaitingMax = 1u << 16;
   static constexpr Duration kRefreshEvery = std::chrono::seconds(5);
 
-  Async<Result<Duration>> Refresh();
+  Async<Result<Duration>> Turn();
+  Async<Status> Refresh(TimePoint deadline);
+  bool IsCachedAfter(const Table& outdated) const;
   Result<TablePtr> Remember(const Record& record, Revision revision);
   // Of the calls that one fence refuses, only the first reads the catalog.
   Async<Result<TablePtr>> NewerThan(TablePtr outdated, TimePoint deadline);
@@ -57,7 +59,7 @@ class Catalog {
   std::map<std::string, TablePtr> cache_;
   consistent::Version refreshed_ = 0;  // Of the catalog's head.
   FailureLog failures_{LogLevel::kWarn, "table_catalog_waits"};
-  Job refreshing_{shard_->env, {{kRefreshEvery, kRefreshEvery}, &failures_}, [this] { return Refresh(); }};
+  Job refreshing_{shard_->env, {{kRefreshEvery, kRefreshEvery}, &failures_}, [this] { return Turn(); }};
 };
 
 }  // namespace dynamo::table

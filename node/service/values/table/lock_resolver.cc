@@ -73,8 +73,7 @@ Async<Status> AwaitUnlocked(TableCalls* calls, std::vector<Lock> locks) {
 
 Result<std::vector<Lock>> LocksIn(const Records& fence) {
   if (fence.records.size() != 1) return Fail(MalformedRecord());
-  if (fence.records.front().value.empty()) return {};
-  return Decode<Fence>(fence.records.front().value).map([](Fence decoded) { return std::move(decoded.locks); });
+  return DecodeFence(fence.records.front().value).map([](Fence decoded) { return std::move(decoded.locks); });
 }
 
 void LockResolver::Review() {

@@ -1,29 +1,39 @@
 #include "node/service/values/table/relay.h"
 
-#include "node/core/table/deliveries.h"
-
 namespace dynamo::table {
 namespace {
 
-// So many delivered entries are deleted at once, and fewer within so many seconds.
-constexpr size_t kEntriesDeletedAtOnce = 64, kSecondsBetweenDeletions = 5;
+// The cursor is stored after so many entries, and after fewer within so many seconds.
+constexpr size_t kEntriesBetweenCursors = 64, kSecondsBetweenCursors = 5;
+constexpr Duration kParkedAfter = std::chrono::seconds(2);
 
 }  // namespace
 
-void Relay::DeleteSoon() {
-  deletion_due_ = to_delete_ > 0;
-  if (deletion_due_) job_.Wake();
+void Relay::StoreCursorSoon() {
+  store_due_ = unstored_ > 0;
+  if (store_due_) job_.Wake();
 }
 
 void Relay::Review() {
   job_.Review();
-  if (++reviews_ % kSecondsBetweenDeletions == 0) DeleteSoon();
+  if (++reviews_ % kSecondsBetweenCursors == 0) StoreCursorSoon();
   if (!job_.running()) oldest_us_ = 0;
+  if (!job_.running() && !calls_->TermLed(partition_)) parked_.clear();
+  const TimePoint now = calls_->shard()->Now();
+  const auto is_due = [&](const auto& target) {
+    return now >= target.second.try_at && calls_->HasMajority(target.first);
+  };
+  if (std::ranges::any_of(parked_, is_due)) job_.Wake();
+}
+
+Duration Relay::AgeOf(WallMicros written_us) const {
+  return Duration(written_us == 0 ? 0 : std::max(calls_->shard()->CorrectedWallTime(), written_us) - written_us);
 }
 
 Duration Relay::delay() const {
-  if (oldest_us_ == 0) return Duration(0);
-  return Duration(std::max(calls_->shard()->CorrectedWallTime(), oldest_us_) - oldest_us_);
+  Duration longest = cursor_delay();
+  for (const auto& [target, parked] : parked_) longest = std::max(longest, AgeOf(parked.since_us));
+  return longest;
 }
 
 Range Relay::FeedAfter(const Bytes& key) const {
@@ -33,52 +43,149 @@ Range Relay::FeedAfter(const Bytes& key) const {
   return feed;
 }
 
+void Relay::Adopt(const Fence& fence) {
+  has_cursor_ = !fence.cursors.empty() || calls_->AreAllUpgraded();
+  delivered_ = std::max(delivered_, fence.CursorOf(FeedCursor::kRelay));
+  std::erase_if(parked_, [&fence](const auto& target) { return fence.Parked(target.first) == nullptr; });
+  for (const ParkedTarget& target : fence.parked) parked_[target.target].since_us = target.parked_us;
+}
+
 Async<Result<Duration>> Relay::Turn() {
   const Range feed = FeedAfter(delivered_);
   Result<ValueRoom::Share> room = co_await calls_->shard()->memory.background.Await(
       std::max(feed.bytes_max, std::exchange(room_wanted_, 0)), calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
-  const Result<Records> page = co_await calls_->ReadRecords(feed, kNoDeadline);
-  if (!page) co_return Fail(page.error());
-  for (FeedPlace next; next.record < page->records.size();) {
-    oldest_us_ = page->records[next.record].written_us;
-    Result<Deliveries> batch = NextDeliveries(page->records, next, Deliveries::kBytesMax);
-    if (batch && !room->Grow(batch->bytes)) batch = NextDeliveries(page->records, next, room->bytes());
+  // Rule F3.
+  Result<FenceAndPage> read = co_await calls_->ReadWithFence(feed);
+  if (!read) co_return Fail(std::move(read.error()));
+  Adopt(read->fence);
+  std::vector<Record>& records = read->page.records;
+  std::erase_if(records, [this](const Record& record) { return record.key <= delivered_; });
+  for (FeedPlace next; next.record < records.size();) {
+    oldest_us_ = records[next.record].written_us;
+    Result<Deliveries> batch = NextDeliveries(records, next, Deliveries::kBytesMax);
+    if (batch && !room->Grow(batch->bytes)) batch = NextDeliveries(records, next, room->bytes());
     if (!batch) co_return Fail(batch.error());
     if (!room->Grow(batch->bytes)) {
       room_wanted_ = batch->bytes;
       co_return Job::kNoPause;
     }
-    const Status delivered = co_await calls_->RunAll(CallsOf(std::move(batch->of_targets)));
+    Bytes through = batch->next.record > 0 ? records[batch->next.record - 1].key : delivered_;
+    const Status delivered = co_await DeliverOrPark(std::move(batch->of_targets), through);
     if (!delivered) co_return Fail(delivered.error());
-    to_delete_ += batch->next.record - next.record;
+    unstored_ += batch->next.record - next.record;
     next = batch->next;
-    if (next.record > 0) delivered_ = page->records[next.record - 1].key;
+    delivered_ = std::move(through);
   }
-  if (!page->through) oldest_us_ = 0;
-  if (std::exchange(deletion_due_, false) || to_delete_ >= kEntriesDeletedAtOnce) {
-    if (Status deleted = co_await DeleteDelivered(); !deleted) co_return Fail(std::move(deleted.error()));
+  records.clear();
+  has_backlog_ = read->page.through.has_value();
+  if (!has_backlog_) oldest_us_ = 0;
+  if (std::exchange(store_due_, false) || unstored_ >= kEntriesBetweenCursors) {
+    if (Status stored = co_await StoreCursor(); !stored) co_return Fail(std::move(stored.error()));
   }
-  has_backlog_ = page->through.has_value();
+  if (!parked_.empty()) co_await DrainQueues();
   co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
 }
 
-std::vector<consistent::Call> Relay::CallsOf(std::map<PartitionId, Deliver> of_targets) const {
+Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through) {
+  Advance advance{{FeedCursor::kRelay, std::move(through)}};
   std::vector<consistent::Call> calls;
-  for (auto& [target, deliver] : of_targets)
-    calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, std::exchange(deliver, {})));
-  return calls;
+  std::vector<PartitionId> asked;
+  for (auto& [target, deliver] : of_targets) {
+    if (parked_.contains(target) || (has_cursor_ && !calls_->HasMajority(target))) {
+      advance.parkings.push_back({target, std::move(deliver)});
+    } else {
+      calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, deliver));
+      asked.push_back(target);
+    }
+  }
+  const std::vector<consistent::Reply> replies =
+      co_await calls_->RunEach(std::move(calls), has_cursor_ ? std::optional(kParkedAfter) : std::nullopt);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (!replies[i] && !has_cursor_) co_return Fail(replies[i].error());
+    if (!replies[i]) advance.parkings.push_back({asked[i], std::move(of_targets[asked[i]])});
+  }
+  if (advance.parkings.empty()) co_return Status{};
+  // Rule F2: nothing more is delivered unless this step is decided.
+  const consistent::Reply parked = co_await calls_->Run(CallOn({calls_->layout().Fence(partition_)}, advance));
+  if (!parked) co_return Fail(parked.error());
+  for (const Parking& parking : advance.parkings)
+    parked_.try_emplace(parking.target, Parked{calls_->shard()->CorrectedWallTime()});
+  co_return Status{};
+}
+
+Async<Status> Relay::StoreCursor() {
+  Status stored;
+  if (has_cursor_) {
+    const Advance advance{{FeedCursor::kRelay, delivered_}};
+    stored = (co_await calls_->Run(CallOn({calls_->layout().Fence(partition_)}, advance))).map([](const Bytes&) {});
+  } else {
+    stored = co_await DeleteDelivered();
+  }
+  if (stored) unstored_ = 0;
+  co_return stored;
 }
 
 Async<Status> Relay::DeleteDelivered() {
-  if (deleted_ == delivered_) co_return Status{};
   Range range = FeedAfter(deleted_);
   range.KeepThrough(delivered_);
   const Purge purge{range.bucket};
   if (Status swept = co_await calls_->SweepRange(CallOnRange(std::move(range), purge)); !swept) co_return swept;
   deleted_ = delivered_;
-  to_delete_ = 0;
   co_return Status{};
+}
+
+// ---- Queues
+
+Async<> Relay::DrainQueues() {
+  // More than the feed can add to a queue in one turn.
+  constexpr int kPagesOfATurn = 16;
+  LocalShard* const shard = calls_->shard();
+  std::vector<PartitionId> due;
+  for (const auto& [target, parked] : parked_) {
+    if (shard->Now() >= parked.try_at && calls_->HasMajority(target)) due.push_back(target);
+  }
+  for (const PartitionId target : due) {
+    Result<bool> emptied = false;
+    for (int pages = 0; pages < kPagesOfATurn && emptied == false; ++pages) emptied = co_await DrainPage(target);
+    // The next turn reads which targets are still parked.
+    job_.Wake();
+    if (emptied) continue;
+    Parked& parked = parked_[target];
+    parked.try_at = shard->Now() + parked.backoff.Next();
+    shard->env.log.Debug("table_target_parked partition={} target={} error={}", partition_, target,
+                         emptied.error().message);
+    break;
+  }
+}
+
+Async<Result<bool>> Relay::DrainPage(PartitionId target) {
+  const Layout layout = calls_->layout();
+  Range queue = RangeWithPrefix(layout.Queue(partition_, target));
+  const Result<Records> page = co_await calls_->ReadRecords(queue, kNoDeadline);
+  if (!page) co_return Fail(page.error());
+  Deliver deliver;
+  Unpark unpark{target};
+  size_t bytes = 0;
+  for (const Record& record : page->records) {
+    Result<FeedEntry> entry = Decode<FeedEntry>(record.value);
+    if (!entry) co_return Fail(std::move(entry.error()));
+    // Each entry has been within the limit of one delivery.
+    bytes += BytesAtTarget(*entry);
+    if (bytes > Deliveries::kBytesMax && !deliver.entries.empty()) break;
+    deliver.entries.push_back(*std::move(entry));
+    unpark.delivered.push_back(record.key);
+  }
+  if (!deliver.entries.empty()) {
+    consistent::Call call = CallOn({layout.Mark(target, partition_)}, std::exchange(deliver, {}));
+    call.deadline = calls_->shard()->DeadlineAfter(kParkedAfter, call.arguments.size());
+    if (consistent::Reply delivered = co_await calls_->Run(std::move(call)); !delivered)
+      co_return Fail(std::move(delivered.error()));
+  }
+  const bool is_all = !page->through && unpark.delivered.size() == page->records.size();
+  co_return (co_await calls_->Run(CallOnFenceAndRange(layout, std::move(queue), unpark))).map([is_all](const Bytes&) {
+    return is_all;
+  });
 }
 
 }  // namespace dynamo::table

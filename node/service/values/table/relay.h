@@ -1,42 +1,65 @@
-// Delivers the feed of one partition to the global indexes and streams, each entry once and in order (rules 6 and 7).
+// Delivers the feed of one partition to the global indexes and streams, each change once and in order. The changes of
+// a target that does not answer are parked in a queue of its own, so that no other target waits (rules F1 to F6).
 #pragma once
 
 #include <map>
 
+#include "node/core/table/deliveries.h"
 #include "node/service/values/table/leader_job.h"
 
 namespace dynamo::table {
 
 class Relay {
  public:
-  // With a longer delay, the partition refuses writes that would append to the feed.
-  static constexpr Duration kDelayMax = std::chrono::minutes(1);
+  // With a longer delay of its cursor, the partition refuses writes that would append to the feed.
+  static constexpr Duration kDelayMax{ParkedTarget::kLateMicros};
 
   // The pointers outlive it.
   Relay(TableCalls* calls, FailureLog* failures, PartitionId partition)
       : calls_(calls), partition_(partition), job_(calls, failures, partition, [this] { return Turn(); }) {}
 
   void OnAppended() { job_.Wake(); }
-  // A task waits until the delivered entries are deleted.
-  void DeleteSoon();
+  // A task waits until the fence shows what is delivered.
+  void StoreCursorSoon();
   // Call it once a second.
   void Review();
   // The age of the oldest entry that this node is delivering; 0: there is none.
+  Duration cursor_delay() const { return AgeOf(oldest_us_); }
+  // The same, with the parked changes.
   Duration delay() const;
+  size_t parked_targets() const { return parked_.size(); }
 
  private:
+  struct Parked {
+    WallMicros since_us = 0;
+    TimePoint try_at{};
+    Backoff backoff{std::chrono::milliseconds(500), std::chrono::seconds(8)};
+  };
+
+  Duration AgeOf(WallMicros written_us) const;
   Async<Result<Duration>> Turn();
-  std::vector<consistent::Call> CallsOf(std::map<PartitionId, Deliver> of_targets) const;
-  Async<Status> DeleteDelivered();
   Range FeedAfter(const Bytes& key) const;
+  void Adopt(const Fence& fence);
+  // `through`: the last entry that the batch completes, or an earlier one.
+  Async<Status> DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through);
+  Async<Status> StoreCursor();
+  Async<Status> DeleteDelivered();
+
+  // Delivers the queues of the targets that may answer, until one fails.
+  Async<> DrainQueues();
+  // False: the queue may have more.
+  Async<Result<bool>> DrainPage(PartitionId target);
 
   TableCalls* calls_;
   PartitionId partition_;
   LeaderJob job_;
-  Bytes delivered_, deleted_;  // The last such keys. Only in memory: a new leader begins with the oldest entry.
-  size_t to_delete_ = 0, room_wanted_ = 0;
-  uint32_t reviews_ = partition_;  // The partitions take turns.
-  bool deletion_due_ = false, has_backlog_ = false;
+  Bytes delivered_, deleted_;  // The last such keys. A new leader begins at the stored cursor.
+  std::map<PartitionId, Parked> parked_;
+  size_t unstored_ = 0, room_wanted_ = 0;  // Entries after the stored cursor; bytes.
+  uint32_t reviews_ = partition_;          // The partitions take turns.
+  // Before all members are upgraded there is no cursor: the relay waits for each target, and deletes what it delivers.
+  bool has_cursor_ = false;
+  bool store_due_ = false, has_backlog_ = false;
   WallMicros oldest_us_ = 0;
 };
 

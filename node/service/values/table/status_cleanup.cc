@@ -17,10 +17,9 @@ Async<Status> AddHeldAttempts(TableCalls* calls, std::map<PartitionId, Forget>* 
   std::vector<consistent::Call> looks;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition)
     looks.push_back(CallOn({layout.Fence(partition)}, Look(), peer::GroupCall::READ));
-  const Result<std::vector<Bytes>> fences = co_await calls->Collect(std::move(looks));
-  if (!fences) co_return Fail(fences.error());
-  for (const Bytes& fence : *fences) {
-    const Result<std::vector<Lock>> locks = Decode<Records>(fence).and_then(LocksIn);
+  const std::vector<consistent::Reply> fences = co_await calls->RunEach(std::move(looks));
+  for (const consistent::Reply& fence : fences) {
+    const Result<std::vector<Lock>> locks = fence.and_then(Decode<Records>).and_then(LocksIn);
     if (!locks) co_return Fail(locks.error());
     for (const Lock& lock : *locks) {
       const KeyName status = layout.StatusOf(lock.transaction.token);

@@ -16,9 +16,15 @@ consistent::Call CallOnShard(Range range, const Arguments& arguments, peer::Grou
 
 // The first record is the shard's own, with the last trimmed key.
 Async<Result<Records>> LookAtShard(TableCalls* calls, Range range, Look look, TimePoint deadline) {
+  const bool backward = range.backward;
   consistent::Call call = Until(deadline, CallOnShard(std::move(range), look, peer::GroupCall::READ));
   Result<Records> found = (co_await calls->Run(std::move(call))).and_then(Decode<Records>);
-  if (found && found->records.empty()) co_return Fail(MalformedRecord());
+  if (!found || found->records.empty()) co_return Fail(found ? MalformedRecord() : std::move(found.error()));
+  // The leader may not have deleted all records below the floor yet.
+  const Bytes floor = found->records.front().value;
+  const auto is_gone = [&floor](const Record& record) { return record.key <= floor; };
+  found->records.erase(std::remove_if(found->records.begin() + 1, found->records.end(), is_gone), found->records.end());
+  if (found->through && *found->through <= floor) found->through = backward ? std::nullopt : std::optional(floor);
   co_return found;
 }
 
@@ -34,13 +40,19 @@ Async<Result<StreamEntry>> EntryOf(Catalog* catalog, ShardCursor cursor, TimePoi
 
 // Most shards have nothing to trim, which a read shows without a synced write.
 Async<Status> TrimShard(TableCalls* calls, Range records, Trim trim) {
-  Range first = records;
-  first.keys_max = 1;
-  const Result<Records> found = co_await LookAtShard(calls, std::move(first), {.with_values = false}, kNoDeadline);
-  if (!found) co_return Fail(found.error());
-  const bool is_due = found->records.size() > 1 ? AreApart(found->records[1].written_us, trim.now, trim.age)
-                                                : found->through.has_value();
-  if (!is_due) co_return Status{};
+  for (Range first = records;;) {
+    first.keys_max = 1;
+    const Result<Records> found = co_await LookAtShard(calls, first, {.with_values = false}, kNoDeadline);
+    if (!found) co_return Fail(found.error());
+    if (found->records.size() > 1) {
+      if (!AreApart(found->records[1].written_us, trim.now, trim.age)) co_return Status{};
+      records.BeginAt(found->records[1].key);
+      break;
+    }
+    if (!found->through) co_return Status{};
+    first.KeepAfter(*found->through);
+  }
+  if (calls->AreAllUpgraded()) trim.by_floor.emplace();
   co_return co_await calls->SweepRange(CallOnShard(std::move(records), trim, peer::GroupCall::CHANGE));
 }
 

@@ -25,25 +25,49 @@ Async<Result<KeyLocks::Guard>> TableCalls::AwaitTurnIn(PartitionId partition, Ti
   co_return Fail(Errc::kOverloaded, "overload: too many large transactions wait for the partition of their items");
 }
 
-Async<> TableCalls::RunAmong(consistent::Call call, Result<std::vector<Bytes>>* all) {
-  consistent::Reply reply = co_await Run(std::move(call));
-  if (!reply) *all = Fail(std::move(reply.error()));
-  if (*all) (*all)->push_back(*std::move(reply));
+bool TableCalls::HasMajority(PartitionId partition) const {
+  const std::vector<NodeId>& owners = shard_->OwnersOf(partition, shard_->NOf({kTablesType, {}, {}}));
+  const auto is_reached = [this](NodeId owner) {
+    return shard_->IsUp(owner) || shard_->view()->reached_by_others.contains(owner);
+  };
+  // A change of members has other majorities.
+  return !shard_->topology().pending.empty() || 2 * std::ranges::count_if(owners, is_reached) > std::ssize(owners);
 }
+
+Async<> TableCalls::RunInto(consistent::Call call, consistent::Reply* reply) { *reply = co_await Run(std::move(call)); }
 
 Async<Status> TableCalls::RunAll(std::vector<consistent::Call> calls) {
-  co_return (co_await Collect(std::move(calls))).map([](const auto&) {});
+  std::vector<consistent::Reply> replies = co_await RunEach(std::move(calls));
+  for (consistent::Reply& reply : replies) {
+    if (!reply) co_return Fail(std::move(reply.error()));
+  }
+  co_return Status{};
 }
 
-Async<Result<std::vector<Bytes>>> TableCalls::Collect(std::vector<consistent::Call> calls) {
-  Result<std::vector<Bytes>> all;
+Async<std::vector<consistent::Reply>> TableCalls::RunEach(std::vector<consistent::Call> calls,
+                                                          std::optional<Duration> patience) {
+  std::vector<consistent::Reply> replies(calls.size());
   TaskGroup running(shard_->env.scope);
-  for (size_t i = 0; i < calls.size() && all; ++i) {
-    running.Spawn(RunAmong(std::move(calls[i]), &all));
+  for (size_t i = 0; i < calls.size(); ++i) {
+    if (patience) calls[i].deadline = shard_->DeadlineAfter(*patience, calls[i].arguments.size());
+    running.Spawn(RunInto(std::move(calls[i]), &replies[i]));
     co_await running.WaitBelow(kCallsAtOnce);
   }
   co_await running.WaitAll();
-  co_return all;
+  co_return replies;
+}
+
+Async<Result<FenceAndPage>> TableCalls::ReadWithFence(Range range, Look look) {
+  for (;;) {
+    Result<Records> found =
+        (co_await Run(CallOnFenceAndRange(layout(), range, look, peer::GroupCall::READ))).and_then(Decode<Records>);
+    if (!found || found->records.empty()) co_return Fail(found ? MalformedRecord() : std::move(found.error()));
+    Result<Fence> fence = DecodeFence(found->records.front().value);
+    if (!fence) co_return Fail(std::move(fence.error()));
+    found->records.erase(found->records.begin());
+    if (!found->records.empty() || !found->through) co_return FenceAndPage{*std::move(fence), *std::move(found)};
+    range.KeepAfter(*found->through);
+  }
 }
 
 Async<Status> TableCalls::SweepRange(consistent::Call call) {

@@ -4,8 +4,10 @@
 #include <functional>
 #include <vector>
 
+#include "common/base/prefix.h"
 #include "node/core/table/calls.h"
 #include "node/core/table/item/codec.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/groups.h"
 
 namespace dynamo::table {
@@ -14,6 +16,10 @@ using consistent::kNoDeadline;
 
 // Of a call that needs no turn among large values. The rest of the room is for the last object.
 inline constexpr size_t kSmallPageBytes = ValueRoom::kSmallBytes - 2 * KeyIndex::kCopiedBytesMax;
+
+inline Range RangeWithPrefix(const KeyName& first) {
+  return {.bucket = first.bucket, .begin = first.key, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};
+}
 
 // The partition is that of the first key.
 template <class Arguments>
@@ -37,6 +43,21 @@ consistent::Call CallOnRange(Range range, const Arguments& arguments,
   return call;
 }
 
+// With the fence of that partition as its key.
+template <class Arguments>
+consistent::Call CallOnFenceAndRange(const Layout& layout, Range range, const Arguments& arguments,
+                                     peer::GroupCall::Mode mode = peer::GroupCall::CHANGE) {
+  consistent::Call call = CallOnRange(std::move(range), arguments, mode);
+  call.keys = {layout.Fence(call.group.partition)};
+  return call;
+}
+
+// What one linearizable read has found.
+struct FenceAndPage {
+  Fence fence;
+  Records page;
+};
+
 class TableCalls {
  public:
   // Both outlive it.
@@ -47,21 +68,30 @@ class TableCalls {
   Layout layout() const { return Layout(shard_->topology().partitions); }
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
 
+  // Whether all members read the cursors and the revisions of tables in a fence, and delete below floors.
+  bool AreAllUpgraded() const { return CheckMembersSupport(*shard_->view(), kRelease030Version, "").has_value(); }
+  // As far as the failure detector tells.
+  bool HasMajority(PartitionId partition) const;
+
   TimePoint NewDeadline() const { return shard_->Now() + shard_->config->request_timeout; }
   // Leaves a tenth of the time for what has to follow.
   TimePoint ShortlyBefore(TimePoint deadline) const { return deadline - (deadline - shard_->Now()) / 10; }
 
   // As Groups::Run. The call of a job has no deadline, and gets a new one.
   Async<consistent::Reply> Run(consistent::Call call);
-  // Runs some at a time, and starts no more after a failure. The replies are in any order.
-  Async<Result<std::vector<Bytes>>> Collect(std::vector<consistent::Call> calls);
-  // The same without the replies.
+  // Runs some at a time. The replies are in the order of the calls. `patience`: for each call, from its beginning.
+  Async<std::vector<consistent::Reply>> RunEach(std::vector<consistent::Call> calls,
+                                                std::optional<Duration> patience = {});
+  // The same without the replies. Returns one of the errors.
   Async<Status> RunAll(std::vector<consistent::Call> calls);
   // Repeats a call whose reply is Swept for each page of its range.
   Async<Status> SweepRange(consistent::Call call);
   // Linearizable reads. The page is empty only at the end of the range's part in its first partition.
   Async<Result<Records>> ReadRecord(KeyName name, TimePoint deadline);
   Async<Result<Records>> ReadRecords(Range range, TimePoint deadline, Look look = {});
+
+  // As ReadRecords, with the fence of the partition.
+  Async<Result<FenceAndPage>> ReadWithFence(Range range, Look look = {});
 
   // For a transaction with many items in the partition. Too many of those at once would use up its locks before any has
   // all that it needs. kOverloaded.
@@ -70,8 +100,8 @@ class TableCalls {
   static constexpr size_t kCallsAtOnce = 64;
 
  private:
-  // `all` outlives the coroutine.
-  Async<> RunAmong(consistent::Call call, Result<std::vector<Bytes>>* all);
+  // `reply` outlives the coroutine.
+  Async<> RunInto(consistent::Call call, consistent::Reply* reply);
 
   LocalShard* shard_;
   consistent::Groups* groups_;

@@ -4,6 +4,7 @@
 
 #include "node/core/table/procedures.h"
 #include "node/protocol/protocol_versions.h"
+#include "node/service/values/table/floors.h"
 #include "node/service/values/table/items.h"
 #include "node/service/values/table/lock_resolver.h"
 #include "node/service/values/table/relay.h"
@@ -19,6 +20,8 @@ namespace {
 // The waiters of AWS's SDKs look a second time only after 20 s.
 constexpr Duration kTasksAwaitedFor = std::chrono::seconds(2), kLookAtTasksEvery = std::chrono::milliseconds(20);
 
+constexpr size_t kUnpaidSweepBytesMax = 1u << 20;
+
 }  // namespace
 
 struct Tables::Parts {
@@ -26,6 +29,11 @@ struct Tables::Parts {
       : calls(shard, groups),
         catalog(&calls),
         sizes(shard, &catalog),
+        floors(&calls),
+        parked(shard->env.metrics->gauge(
+            "dynamo_table_parked_targets",
+            "Number of queues in which changes wait for a partition of a global index or a stream.",
+            {{"shard", std::to_string(shard->env.link->self())}})),
 
         expired(shard->env.metrics->counter("dynamo_table_items_expired_total",
                                             "Number of items that their TTL has deleted.")),
@@ -39,6 +47,10 @@ struct Tables::Parts {
   TableCalls calls;
   Catalog catalog;
   TableSizes sizes;
+  Floors floors;
+  size_t unpaid_sweep_bytes = 0;
+
+  Gauge& parked;
 
   Counter& expired;
   Gauge &delay, &lock_age;  // Also without tables, because alerts use them.
@@ -89,18 +101,35 @@ void Tables::OnView() {
   }
   Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Review(); });
   parts_->catalog.KeepRefreshing();
+  parts_->floors.Start();
   shard_->env.scope->Spawn(KeepDeletingStatuses(&parts_->calls));
   if (parts_->tasks) shard_->env.scope->Spawn(KeepTrimmingStreams(&parts_->catalog));
 }
 
+void Tables::OnObjectWritten(const PlacedKey& key) {
+  if (started_ && IsOrdered(key.key)) parts_->floors.OnObjectWritten(key);
+}
+
+bool Tables::Leads(const PlacedKey& key) const {
+  return key.key.type == kTablesType && parts_->calls.TermLed(key.partition).has_value();
+}
+
+Async<> Tables::PayForSweep(size_t bytes) {
+  co_await shard_->background_admission.Spend(bytes, Urgency::kAwaited);
+  parts_->unpaid_sweep_bytes -= bytes;
+}
+
 void Tables::Review() {
+  int64_t parked = 0;
   Duration longest{0}, oldest{0};
   for (auto& [partition, jobs] : parts_->jobs) {
     jobs.relay.Review();
     jobs.locks.Review();
     longest = std::max(longest, jobs.relay.delay());
+    parked += static_cast<int64_t>(jobs.relay.parked_targets());
     oldest = std::max(oldest, jobs.locks.age());
   }
+  parts_->parked.Set(parked);
   parts_->lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
   parts_->delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
   if (parts_->tasks) parts_->tasks->Review();
@@ -111,7 +140,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   Surroundings surroundings{parts_->calls.layout()};
   Parts::PartitionJobs* const jobs = names.empty() ? nullptr : parts_->JobsOf(PrefixOfKey(names[0].key));
   if (jobs != nullptr) {
-    surroundings.feed_is_late = jobs->relay.delay() > Relay::kDelayMax;
+    surroundings.feed_is_late = jobs->relay.cursor_delay() > Relay::kDelayMax;
     surroundings.reap_generation = shard_->generations.Of(PartitionIn(names[0].bucket, names[0].key));
     surroundings.waiters = jobs->locks.waiters();
   }
@@ -124,11 +153,14 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
                  std::ssize(owners);
     };
   }
+  surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
+  parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
+  if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
   if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
   if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
-    probed->relay.DeleteSoon();
+    probed->relay.StoreCursorSoon();
   if (surroundings.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
   return reply;
 }

@@ -24,6 +24,9 @@ class Tables final : public TableHandler {
   // Precedes all other calls.
   void Connect(std::function<Tables*(ShardIndex)> of_shard, ChangeTopology change_topology);
   void OnView();
+  void OnObjectWritten(const PlacedKey& key);
+  // Whether the key is of the tables, and this shard leads its group.
+  bool Leads(const PlacedKey& key) const;
 
   Status CheckServing() const override { return shard_->CheckServing(); }
   TimePoint NewDeadline() const override;
@@ -59,6 +62,7 @@ class Tables final : public TableHandler {
 
   consistent::Reply RunAsLeader(std::string_view arguments, consistent::View* view);
   void Review();
+  Async<> PayForSweep(size_t bytes);
   Async<Status> CreateType();
   void DrawIds(Schema* schema);
   // `error`: nullptr if there was none.

@@ -1,12 +1,12 @@
-// Runs the tasks of the catalog, at the catalog's leader (rules 3, 5 and 8). One job raises the fences and frees names.
-// Another job walks through buckets, a part of each task in turn, so that a long walk delays no DeleteTable.
+// Runs the tasks of the catalog, at the catalog's leader (rules 3 and T3). One job raises the fences and frees names.
+// Another job gives each task's walk a turn after the other, so that a long walk delays no DeleteTable.
 #pragma once
 
 #include <map>
+#include <set>
 
-#include "node/service/background/throttle.h"
-#include "node/service/values/table/catalog.h"
 #include "node/service/values/table/leader_job.h"
+#include "node/service/values/table/task_walk.h"
 
 namespace dynamo::table {
 
@@ -20,23 +20,15 @@ class TaskRunner {
   void Review();
 
  private:
-  // What a walk keeps only in memory.
-  struct Walk {
-    enum class Stage : uint8_t { kNew, kWalking, kEnded };
-    Stage stage = Stage::kNew;
-    // The walk waits until these feeds have no entry below the version. The first look sets the version.
-    std::map<PartitionId, consistent::Version> feeds;
-  };
+  using Tasks = std::map<Bytes, Task>;  // By their keys.
 
   Async<Result<Duration>> RaiseFences();
+  // Returns the partitions in which the fence is not raised, or has older locks. The tasks outlive the call.
+  Async<std::map<PartitionId, Error>> RaiseIn(std::set<PartitionId> partitions, const Tasks* tasks);
+  Async<Status> AwaitOlderLocks(consistent::Reply raised);
+
   Async<Result<Duration>> WalkAll();
-  // The pointers outlive these calls.
-  Async<Result<Duration>> WalkOne(Bytes key, Task task, Walk* walk);
-  Async<Status> SweepSome(TablePtr table, Task* task, Walk* walk);
-  Async<Status> LookAtFeeds(Walk* walk);
-  void AwaitAllFeeds(Walk* walk) const;
-  // Reads at most one key of each range.
-  Async<std::vector<Result<Records>>> Probe(std::vector<Range> ranges);
+  Async<Result<Duration>> WalkOne(Bytes key, Task task);
 
   // nullptr: the task is no longer wanted, or needs no table.
   Async<Result<TablePtr>> TableOf(Task task);
@@ -46,11 +38,12 @@ class TaskRunner {
   TableCalls* calls_;
   Catalog* catalog_;
   LocalShard* shard_;
-  Throttle throttle_;
   Gauge& tasks_metric_;
-  FailureLog failures_{LogLevel::kWarn, "table_task_waits"};
+  FailureLog fence_failures_{LogLevel::kWarn, "table_task_waits"}, walk_failures_{LogLevel::kWarn, "table_task_waits"};
   LeaderJob fences_job_, walks_job_;
-  std::map<Bytes, Walk> walks_;  // By the key of the task.
+  // By the key of the task: the partitions whose fence is still to be raised, once all have been asked.
+  std::map<Bytes, std::set<PartitionId>> unfenced_;
+  std::map<Bytes, TaskWalk> walks_;
 };
 
 }  // namespace dynamo::table

@@ -59,6 +59,18 @@ TEST(AntiEntropy, RepairsNodeThatMissedWritesWithoutHints) {
   for (int i = 0; i < 30; ++i) EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(i))) << i;
 }
 
+TEST(AntiEntropy, ComparesTreesWithOwnersThatKeepNoJournals) {
+  SimClusterConfig config = WithoutHints();
+  config.protocol_version = kRelease020Version;
+  TestCluster cluster(config);
+  WriteWithoutTheLast(cluster, 30);
+  EXPECT_EQ(RepairAndWait(cluster, 2, PartitionOfKey(cluster, NumberedKey(0))).exchanges_done, 2u);
+  EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(0)));
+  cluster.RunFor(6min);
+  for (int i = 0; i < 30; ++i) EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(i))) << i;
+  EXPECT_TRUE(ShardOf(cluster, 2).context().journal.StateOf(0).cursors.empty());
+}
+
 TEST(AntiEntropy, RepairsBothOwnersAndKeepsSiblings) {
   TestCluster cluster(WithoutHints());
   for (const size_t node : {0, 1}) cluster.CutOff({node});
@@ -153,7 +165,7 @@ TEST(AntiEntropy, CountsUnreachablePeerAndComparesTheOthers) {
   EXPECT_EQ(cluster.Sample("dynamo_anti_entropy_exchanges_failed_total"), 16u);
 }
 
-TEST(AntiEntropy, RepairOnDemandContinuesPastOneExchange) {
+TEST(AntiEntropy, RepairOnDemandContinuesPastOneSlice) {
   SimClusterConfig config = OnDemand();
   config.service.anti_entropy_bytes_max = 1;
   TestCluster cluster(config);
@@ -315,6 +327,9 @@ TEST(AntiEntropy, RejectsAndCountsMalformedRequests) {
   bad.back().mutable_leaf_get()->set_leaf(kTreeLeaves);
   bad.emplace_back().mutable_leaf_get()->mutable_range()->set_n_val(3);
   bad.back().mutable_leaf_get()->set_after("\xff of another leaf");
+  bad.emplace_back().mutable_walk_get()->mutable_range()->set_n_val(3);
+  bad.back().mutable_walk_get()->mutable_range()->set_partition(1'000'000);
+  bad.emplace_back().mutable_journal_get()->mutable_range()->set_n_val(1'000'000);
   for (const peer::Request& request : bad) {
     const auto refused = SendAs(cluster, cluster.IdOf(0), 1, request);
     ASSERT_FALSE(refused.has_value()) << request.ShortDebugString();

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "node/service/shard/shard.h"
 #include "tests/sim/cluster/test_cluster.h"
 #include "tests/sim/cluster/trees.h"
 
@@ -23,6 +24,14 @@ Async<> WriteOften(TestCluster* cluster, uint64_t seed, TimePoint until) {
   }
 }
 
+Async<> HashOften(TestCluster* cluster, size_t node, TimePoint until) {
+  Shard& shard = cluster->node(node).service().shard(0);
+  for (PartitionId partition = 0; cluster->now() < until; ++partition) {
+    static_cast<void>(co_await shard.anti_entropy().Roots(partition % cluster->config().partitions));
+    co_await shard.context().env.Sleep(std::chrono::milliseconds(5));
+  }
+}
+
 // Slow scans, constant writes and crashes; then the differences between trees and disks at rest.
 std::vector<std::string> WriteWhileTreesAreScanned(std::string_view planted, uint64_t seed) {
   SimClusterConfig config;
@@ -37,6 +46,8 @@ std::vector<std::string> WriteWhileTreesAreScanned(std::string_view planted, uin
     for (uint64_t client = 0; client < 4; ++client) {
       cluster.clients().Spawn(WriteOften(&cluster, 10 * round + client, until));
     }
+    for (size_t node = 0; node < cluster.size(); ++node)
+      cluster.node(node).scope(0).Spawn(HashOften(&cluster, node, cluster.now() + std::chrono::seconds(10)));
     cluster.RunFor(std::chrono::seconds(4));
     // Marks are in memory only, so a start must mark everything again.
     cluster.node(round).Crash();

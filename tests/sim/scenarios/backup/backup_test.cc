@@ -52,6 +52,32 @@ std::vector<BackupSummary> ListBackups(TestCluster& cluster, size_t at = 0) {
   return Must(cluster.Await(cluster.node(at).service().backups().List(kBackups))).backups;
 }
 
+TEST(Backup, OfLargePartitionsHasSmallIndexesAndItsIncrementOnlyWhatHasChanged) {
+  constexpr int kMany = 600;
+  SimClusterConfig config;
+  config.partitions = 8;
+  config.service.backup_index_objects = 10;
+  TestCluster cluster(config);
+  PutBase(cluster, kMany);
+  const BackupProgress full = RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate, "monday"));
+  Must(cluster.Replace(0, BaseKey(1), "new"));
+  Must(cluster.Delete(0, BaseKey(2)));
+  const BackupProgress increment = RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate, "tuesday"));
+  EXPECT_LT(increment.bytes_written, full.bytes_written);
+  const BackupContent content = ReadBackup(FilesOf(cluster), "tuesday");
+  EXPECT_THAT(content.twice, IsEmpty());
+  for (const peer::BackedUpTree& part : content.manifest.trees()) EXPECT_LE(part.objects(), 20u);
+  EXPECT_EQ(VerifyBackup(cluster, "tuesday").error, "");
+
+  TestCluster other;
+  FilesOf(other) = FilesOf(cluster);
+  const BackupProgress restored = RunJob(other, 0, JobOf(BackupJob::Kind::kRestore));
+  EXPECT_EQ(restored.error, "");
+  EXPECT_EQ(restored.objects, kMany - 1u);
+  EXPECT_THAT(other.Read(0, BaseKey(1)), ElementsAre("new"));
+  EXPECT_THAT(other.Read(0, BaseKey(2)), IsEmpty());
+}
+
 TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
   TestCluster cluster(SlowlyMoving(4));
   PutBase(cluster, kKeys);

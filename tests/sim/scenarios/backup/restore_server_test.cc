@@ -467,7 +467,8 @@ TEST_F(RestoreTest, RepeatedAMajorityHasWhatOneOwnerHad) {
     const std::vector<size_t> walk = cluster_.WalkOf(key);
     const KeyPtr placed = PlaceOnRing(key, *cluster_.NewestTopology());
     const auto remove_at = [&](size_t place) {
-      LocalStore& store = ShardOf(cluster_, walk[place], placed->partition % 2).context().store;
+      const ShardIndex index = ShardOf(cluster_, walk[place]).context().ShardOf(placed->partition);
+      LocalStore& store = ShardOf(cluster_, walk[place], index).context().store;
       const Bytes stored = *cluster_.StoredAt(walk[place], key);
       EXPECT_EQ(cluster_.Await(store.RemoveAll({{placed, stored}}, [](const PlacedKey&) { return true; })),
                 std::vector{Removal::kRemoved});

@@ -80,13 +80,14 @@ TEST(ShortMemory, HintsBeyondTheListInMemoryAreReadAndDelivered) {
   read_all();
 }
 
-TEST(ShortMemory, ARepairWithoutMemoryForItsTreesNamesTheLimit) {
+TEST(ShortMemory, ARepairNeedsNoMemoryForTrees) {
   SimClusterConfig config;
   config.service.merkle_trees_max = 1;
   TestCluster cluster(config);
-  const Result<RepairProgress> repair = cluster.node(0).service().admin().StartRepair("repair", std::nullopt);
-  ASSERT_FALSE(repair);
-  EXPECT_THAT(repair.error().message, ::testing::HasSubstr("has the memory for 1 Merkle trees"));
+  AdminHandler& admin = cluster.node(0).service().admin();
+  Must(admin.StartRepair("repair", std::nullopt));
+  ASSERT_TRUE(cluster.RunUntil([&admin] { return admin.Repair("repair")->state == RepairProgress::State::kDone; }));
+  EXPECT_EQ(admin.Repair("repair")->exchanges_done, 2 * config.partitions);
 }
 
 TEST(ShortMemory, AcknowledgedWritesStayAndRefusedOnesHaveNoEffect) {

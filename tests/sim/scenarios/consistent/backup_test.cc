@@ -20,7 +20,8 @@ SimClusterConfig ReadingObjectsOneByOne(std::string_view bug) {
   SimClusterConfig config = ConsistentCluster::Config();
   config.planted = bug;
   config.service.background_page_bytes = 1;
-  config.service.fetches_before_catch_up = UINT32_MAX;
+  config.service.catches_up = false;
+  config.service.catches_up = false;
   return config;
 }
 
@@ -55,8 +56,10 @@ TEST(ConsistentBackup, HasEachChangeWholeOrNotAtAll) {
 constexpr size_t kSeatsOfABackup = 100;
 
 size_t SeatsInABackupAfterAnOutage(std::string_view bug) {
-  ConsistentCluster cluster(ReadingObjectsOneByOne(bug));
-  // The backup of an ordinary type with the same N would repair the leader.
+  SimClusterConfig config = ReadingObjectsOneByOne(bug);
+  // The pulls for the backup of an ordinary type would repair the leader.
+  config.n_val = 1;
+  ConsistentCluster cluster(config);
   Must(CreateType(&cluster, {"wide", {ConflictPolicy::kConsistent, 5}}));
   cluster.Crash({0});
   for (size_t seat = 0; seat < kSeatsOfABackup; ++seat)

@@ -67,7 +67,6 @@ class OneGroup : public ConsistentCluster {
     SimClusterConfig config = Config();
     config.planted = bug;
     config.disk.memory_misses = 0;
-    config.service.fetches_before_catch_up = 1;
     config.service.reap_interval = config.service.anti_entropy_interval = reap_interval;
     config.service.reap_age_min = 0s;
     return config;

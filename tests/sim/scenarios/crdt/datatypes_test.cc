@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/core/crdt/crdt_codec.h"
+#include "node/service/journal/journal_records.h"
 #include "node/service/records/crdt_records.h"
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/convergence.h"
@@ -164,7 +165,8 @@ TEST(DataTypes, NamesComeAndGoWithCountersAndSets) {
   const auto names = [&cluster] {
     size_t count = 0;
     for (size_t i = 0; i < cluster.size(); ++i) {
-      count += cluster.node(i).disk().applied(ColumnFamily::kNames).size();
+      const SimDisk::Family& all = cluster.node(i).disk().applied(ColumnFamily::kNames);
+      count += static_cast<size_t>(std::distance(all.begin(), all.lower_bound(Bytes(1, kAboveKeyIndexes))));
     }
     return count;
   };

@@ -343,6 +343,7 @@ TEST(DiskFaults, FallbacksAloneAcknowledgeNoCommandWhileAllOwnersAreFull) {
 // hints are held up.
 int64_t NumberAfterTwoFullDisks(int fields, std::string_view bug) {
   SimClusterConfig config;
+  config.service.anti_entropy_interval = Duration(0);
   config.nodes = 5;
   config.planted = bug;
   RedisKeyOnDisks cluster(config);

@@ -35,7 +35,7 @@ class MembershipExchange : public testing::Test {
     return ids;
   }
 
-  TestCluster cluster_{Nodes(5)};
+  TestCluster cluster_{WithoutAntiEntropy(Nodes(5))};
 };
 
 TEST_F(MembershipExchange, EqualTablesExchangeOnlyHashes) {

@@ -106,12 +106,13 @@ std::set<ptrdiff_t> CountsWhileKeysExpire(const Command& write) {
   const auto left = [&] {
     return std::ranges::count_if(keys, [&](const ObjectKey& key) { return cluster.StoredAt(first, key) != nullptr; });
   };
-  // A round takes longer than a step of this loop.
+  // A round takes longer than two steps of this loop, and its removals less than one.
   cluster.network().config().delay_min = cluster.network().config().delay_max = std::chrono::milliseconds(40);
   std::set<ptrdiff_t> counts;
-  for (int step = 0; step < 300 && !counts.contains(0); ++step) {
-    cluster.RunFor(std::chrono::milliseconds(200));
-    counts.insert(left());
+  for (int step = 0; step < 600 && !counts.contains(0); ++step) {
+    const ptrdiff_t before = left();
+    cluster.RunFor(std::chrono::milliseconds(100));
+    if (left() == before) counts.insert(before);
   }
   return counts;
 }
@@ -136,6 +137,7 @@ class KeyAboveTheLimitOfAStep : public testing::TestWithParam<size_t> {
   static SimClusterConfig Config() {
     SimClusterConfig config = FiveNodes(kNoBug);
     config.service.step_memory_bytes_max = 200'000;
+    config.service.anti_entropy_interval = Duration(0);
     return config;
   }
   std::string Do(std::vector<Command> commands) { return cluster_.Do(at_, kKeyName, std::move(commands)); }

@@ -36,6 +36,7 @@ class RedisParts : public testing::Test {
   static SimClusterConfig Config() {
     SimClusterConfig config;
     config.nodes = kNodes;
+    config.disk.memory_misses = 0;
     config.partitions = 8;
     config.service.anti_entropy_interval = Duration(0);
     return config;
@@ -135,13 +136,16 @@ TEST_F(RedisParts, TakingManyMembersReadsTheSetOnceAndSendsOnlyThose) {
 }
 
 TEST_F(RedisParts, AHugeCountForAKeyWithoutRecordsDoesNotWaitForOtherReads) {
-  NodeAt(0).disk().SetSlowness(20);
+  NodeAt(0).disk().SetSlowness(200);
   const auto slow = cluster_.Begin(Send(0, {"srandmember", "", "900"}));
-  cluster_.RunFor(std::chrono::milliseconds(20));
+  ASSERT_TRUE(cluster_.RunUntil([this] { return TakeScanned() > 0; }));
+  std::vector<Answer<Result<CommandsReply>>> others;
   for (int key = 0; key < 4; ++key) {
     CommandsRequest request{redis::ObjectOf(0, fmt::format("absent{}", key)), {{"srandmember", "", "1000000"}}, 2, {}};
-    EXPECT_TRUE(cluster_.Await(NodeAt(0).service().redis_requests(0).Execute(std::move(request))));
+    others.push_back(cluster_.Begin(NodeAt(0).service().redis_requests(0).Execute(std::move(request))));
   }
+  for (const auto& other : others)
+    EXPECT_TRUE(cluster_.RunUntil([&other] { return other->has_value(); }) && other->value());
   EXPECT_FALSE(slow->has_value());
 }
 

@@ -502,6 +502,7 @@ TEST(Redis, ALargeHashKeepsEachFieldWhileNodesAreAway) {
 // An owner comes back after a field has changed, and is sent the next change of another one. No node keeps a hint.
 std::string FieldAfterAnAbsence(std::string_view bug) {
   SimClusterConfig config = FiveNodes(bug);
+  config.service.anti_entropy_interval = Duration(0);
   config.service.hint_bytes_max = 0;
   RedisCluster cluster(config);
   const std::vector<size_t> walk = cluster.WalkOf(redis::ObjectOf(0, kHash));

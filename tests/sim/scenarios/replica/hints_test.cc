@@ -157,7 +157,7 @@ TEST(HintsOfCoordinators, SurviveARestart) {
 }
 
 TEST(HintsOfCoordinators, AreMergedIntoTheOwnReplicaByReads) {
-  TestCluster cluster;
+  TestCluster cluster(WithoutAntiEntropy());
   cluster.node(2).Pause();
   // Node 0 cannot store the object itself, but has space again when it stores the hint for the hanging node.
   cluster.node(0).disk().SetFull(true);

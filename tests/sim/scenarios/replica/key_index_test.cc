@@ -1,5 +1,6 @@
 // The directory of names: each way in which an object comes and goes, and a new directory.
 #include "node/core/values/key_text.h"
+#include "node/service/journal/journal_records.h"
 #include "tests/sim/names.h"
 #include "tests/sim/scenarios/transfer/transfer_testing.h"
 
@@ -52,7 +53,8 @@ TEST(KeyIndex, AreWrittenOnlyWhenTheValueComesOrGoes) {
     int written = 0;
     DiskWatch watch;
     watch.visible = [&written](const WriteOps& ops) {
-      for (const WriteOp& op : ops) written += op.family == ColumnFamily::kNames ? 1 : 0;
+      for (const WriteOp& op : ops)
+        written += op.family == ColumnFamily::kNames && op.key.front() != kAboveKeyIndexes ? 1 : 0;
     };
     for (size_t node = 0; node < 3; ++node) cluster.node(node).disk().Watch(watch);
     for (size_t i = 0; i < 9; ++i) Must(cluster.Put(i % 3, kKey, "milk"));
@@ -134,6 +136,7 @@ class NewDirectory : public testing::Test {
     config.partitions = 8;
     config.service.background_page_bytes = 300;
     config.service.transfer_bytes_per_second = 20'000;
+    config.service.anti_entropy_interval = Duration(0);
     return config;
   }
   NewDirectory() : cluster_(InSmallPages()) {

@@ -22,6 +22,7 @@ class SharedSites : public SiteGroup {
     uint32_t n_val = 3;
     Headroom headroom_of_b = {};
     uint64_t seed = 1;
+    bool pulls = true;
   };
   static constexpr Duration kForGood = 100h;
 
@@ -35,6 +36,8 @@ class SharedSites : public SiteGroup {
     config.service.reap_age_min = 0s;
     config.service.object_cache_bytes = 0;
     config.service.site_timeout = 3s;
+    config.runs_other_releases = false;
+    if (!setup.pulls) config.service.anti_entropy_interval = Duration(0);
     config.service.site_compare_interval = setup.compare_interval;
     for (int i = 0; i < setup.sites; ++i) {
       config.service.headroom = i == 1 ? setup.headroom_of_b : Headroom();

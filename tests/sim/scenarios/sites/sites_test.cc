@@ -46,7 +46,7 @@ TEST(Sites, WriteThatItsCoordinatorCannotReadCrosses) {
 }
 
 TEST(Sites, OwnerThatLacksWritesFetchesThemBeforeItCompares) {
-  SitesHoldOnlyWithout("comparison-without-gathering", {}, [](SharedSites& group) {
+  SitesHoldOnlyWithout("comparison-without-gathering", {.pulls = false}, [](SharedSites& group) {
     group.network.cuts = {{"a", "b"}};
     group["a"].node(1).Crash();
     for (int i = 0; i < 10; ++i) group.Put("a", SharedSites::Key(i));

@@ -85,7 +85,7 @@ class OrdersCluster : public TestCluster {
   static SimClusterConfig ConfigWith(std::string_view bug, size_t members, size_t spares) {
     SimClusterConfig config = ConsistentCluster::Config(members, spares);
     config.planted = bug;
-    config.service.fetches_before_catch_up = UINT32_MAX;
+    config.service.catches_up = false;
     config.service.stream_retention = std::chrono::minutes(2);
     return config;
   }

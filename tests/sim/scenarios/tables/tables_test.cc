@@ -95,7 +95,7 @@ TEST(Tables, EntryThatArrivesAfterDeleteTableIsDeleted) {
       cluster.CutLink(source, cluster.WalkOf(entry)[0]);
       cluster.Write(item);
       cluster.DeleteTable();
-      cluster.RunFor(5s);
+      cluster.RunFor(10s);
       cluster.network().HealAll();
       cluster.RunFor(30s);
       if (cluster.Stores(entry)) return false;
@@ -106,7 +106,8 @@ TEST(Tables, EntryThatArrivesAfterDeleteTableIsDeleted) {
     }
     return true;
   };
-  TablesHoldOnlyWithout("purge-before-feeds", holds, /*n_val=*/1);
+  for (const char* bug : {"purge-before-feeds", "parked-counts-as-delivered"})
+    TablesHoldOnlyWithout(bug, holds, /*n_val=*/1);
 }
 
 TEST(Tables, LeaderThatMissedManyChangesReadsWholePages) {
@@ -123,20 +124,6 @@ TEST(Tables, LeaderThatMissedManyChangesReadsWholePages) {
     const table::PageRequest by_twos{cluster.orders->layout.Segment(cluster.orders->schema(), nullptr), {}, 2};
     return Must(cluster.On(ReadAllPages(&cluster.tables(), cluster.orders, by_twos))) == large;
   });
-}
-
-TEST(Tables, LateFeedRefusesWritesUntilItIsDelivered) {
-  OrdersCluster cluster(kNoBug, 3, /*n_val=*/1);
-  const table::Item item = cluster.Order(1, cluster.TagElsewhere());
-  cluster.at = cluster.WalkOf(cluster.KeyOf(item))[0];
-  cluster.Crash({cluster.WalkOf(cluster.KeyOf(item, cluster.global()))[0]});
-  EXPECT_EQ(cluster.Write(item), table::Written::Outcome::kDone);
-  cluster.RunFor(70s);
-  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kIndexesBehind);
-  cluster.StartAll();
-  cluster.RunFor(10s);
-  EXPECT_EQ(cluster.Scan(cluster.global()), std::vector{item});
-  EXPECT_EQ(cluster.Write(cluster.Order(2)), table::Written::Outcome::kDone);
 }
 
 TEST(Tables, MinorityAnswersOnlyReadsThatNeedNotBeConsistent) {

@@ -163,22 +163,6 @@ TEST(HashTree, KeepsTheMarkOfAWriteDuringAScan) {
   EXPECT_EQ(tree.NodeAt(2, 3), (Hash128{1, 2}));
 }
 
-TEST(HashTree, MarkAllAsksForAnotherCheck) {
-  HashTree tree;
-  EXPECT_TRUE(tree.IsUnchecked(3));
-  const HashTree::MarkCount early = tree.Now();
-  tree.SetChecked(3, early);
-  EXPECT_FALSE(tree.IsUnchecked(3));
-  tree.Mark(3);
-  EXPECT_FALSE(tree.IsUnchecked(3));
-  tree.MarkAll();
-  EXPECT_TRUE(tree.IsUnchecked(3));
-  tree.SetChecked(3, early);
-  EXPECT_TRUE(tree.IsUnchecked(3)) << "the scan began before";
-  tree.SetChecked(3, tree.Now());
-  EXPECT_FALSE(tree.IsUnchecked(3));
-}
-
 TEST(HashTree, FindsRunsOfMarkedLeaves) {
   HashTree tree = Rebuilt({});
   for (const LeafIndex leaf : {5u, 6u, 7u, 1000u, kTreeLeaves - 1}) tree.Mark(leaf);

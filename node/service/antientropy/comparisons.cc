@@ -1,0 +1,121 @@
+#include "node/service/antientropy/comparisons.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/protocol/protocol_versions.h"
+#include "node/service/antientropy/pull.h"
+#include "node/service/antientropy/tree_exchange.h"
+#include "node/service/antientropy/walk.h"
+
+namespace dynamo {
+
+Comparisons::Comparisons(LocalShard* shard)
+    : shard_(shard),
+      scheduled_(&shard->env, &shard->background_admission, Urgency::kScheduled,
+                 shard->config->anti_entropy_bytes_per_second),
+      awaited_(&shard->env, &shard->background_admission, Urgency::kAwaited, /*bytes_per_second=*/0),
+      corrupt_keys_(shard, &scheduled_),
+      trees_(shard, &scheduled_, &awaited_),
+      server_(shard, &trees_, [this](Urgency urgency) { return ReaderFor(urgency); }),
+      turns_(shard->env.scope, shard->config->key_waiters_max) {
+  trees_.OnCorrupt([this](const Bytes& storage_key) { corrupt_keys_.Add(storage_key); });
+}
+
+bool Comparisons::HasJournals(NodeId peer) const { return shard_->Supports(peer, kRelease030Version); }
+
+SliceReader Comparisons::ReaderFor(Urgency urgency) {
+  return {shard_, urgency == Urgency::kAwaited ? &awaited_ : &scheduled_,
+          [this](const Bytes& storage_key) { corrupt_keys_.Add(storage_key); }};
+}
+
+Comparison Comparisons::Begin(ReplicaRange range, NodeId peer, Urgency urgency) {
+  return {shard_, ReaderFor(urgency), urgency, range, peer};
+}
+
+Comparison Comparisons::BeginWithin(ReplicaRange range, NodeId peer, Urgency urgency, Throttle* throttle) {
+  Comparison comparison = Begin(range, peer, urgency);
+  if (throttle != nullptr) comparison.reader.throttle = throttle;
+  for (const auto& [name, type] : shard_->topology().types) {
+    if (PlacedBy(type) != range.n_val) comparison.excluded.insert(name);
+  }
+  comparison.goes_on_when_full = true;
+  return comparison;
+}
+
+Async<Status> Comparisons::ExchangeTrees(Comparison* comparison) {
+  Differences& found = comparison->found;
+  for (std::optional<LeafIndex> next = 0; next;) {
+    TreeExchange exchange(shard_, &trees_, comparison->reader.throttle, comparison->urgency, comparison->range,
+                          comparison->peer);
+    const Result<ExchangeResult> part = co_await exchange.Run(*next);
+    if (!part) co_return Fail(part.error());
+    found.leaves_differing += part->leaves_differing;
+    found.keys_repaired += part->keys_repaired;
+    found.keys_failed += part->keys_failed;
+    found.keys_missed += part->keys_missed;
+    found.unreadable.insert(part->unreadable.begin(), part->unreadable.end());
+    next = part->next;
+  }
+  co_return Status{};
+}
+
+Async<Result<Differences>> Comparisons::CompareAll(ReplicaRange range, NodeId peer, Urgency urgency, Throttle* throttle,
+                                                   std::function<bool()> wanted) {
+  Comparison comparison = BeginWithin(range, peer, urgency, throttle);
+  const Status done =
+      co_await (HasJournals(peer) ? WalkPartition(&comparison, std::move(wanted)) : ExchangeTrees(&comparison));
+  co_return done.map([&comparison] { return std::move(comparison.found); });
+}
+
+Async<Result<std::vector<LeafIndex>>> Comparisons::DifferingLeaves(ReplicaRange range, NodeId peer,
+                                                                   Throttle* throttle) {
+  Comparison comparison = BeginWithin(range, peer, Urgency::kAwaited, throttle);
+  if (HasJournals(peer)) co_return co_await FindDifferingLeaves(&comparison);
+  TreeExchange exchange(shard_, &trees_, throttle, Urgency::kAwaited, range, peer);
+  co_return co_await exchange.DifferingLeaves();
+}
+
+Async<bool> Comparisons::FetchAllOf(ReplicaRange range, NodeId peer) {
+  if (HasJournals(peer)) {
+    Comparison comparison = Begin(range, peer, Urgency::kAwaited);
+    Pull pull(&comparison, &turns_);
+    Status done = co_await pull.ReadJournal();
+    if (done) done = co_await pull.WalkOwed();
+    shard_->metrics->keys_repaired.Add(comparison.found.keys_repaired);
+    if (done) {
+      const std::map<NodeId, JournalCursor>& cursors = shard_->journal.StateOf(range.partition).cursors;
+      const bool excludes_the_range = std::ranges::any_of(shard_->topology().types, [&](const auto& type) {
+        return PlacedBy(type.second) == range.n_val && comparison.excluded.contains(type.first);
+      });
+      co_return !excludes_the_range && cursors.contains(peer) && cursors.at(peer).owed.empty();
+    }
+    if (done.error().code != Errc::kNotFound) co_return false;
+  }
+  const Result<Differences> found = co_await CompareAll(range, peer, Urgency::kAwaited);
+  co_return found && found->lacks_nothing();
+}
+
+Async<Result<Differences>> Comparisons::PullJournal(ReplicaRange range, NodeId peer) {
+  // What this node has missed is in the journals of all other owners, and should be fetched from only one of them.
+  constexpr Duration kLookEvery = std::chrono::milliseconds(20), kRepairsBeginWithin = std::chrono::seconds(1);
+  for (const TimePoint until = shard_->Now() + kRepairsBeginWithin; pulls_.contains(range.partition);) {
+    if (pulls_.at(range.partition)->found.keys_repaired > 0) co_return Differences();
+    if (shard_->Now() >= until) break;
+    co_await shard_->env.Sleep(kLookEvery);
+  }
+  Comparison comparison = Begin(range, peer, Urgency::kScheduled);
+  const bool is_first = pulls_.emplace(range.partition, &comparison).second;
+  Pull pull(&comparison, &turns_);
+  const Status read = co_await pull.ReadJournal();
+  if (is_first) pulls_.erase(range.partition);
+  co_return read.map([&comparison] { return std::move(comparison.found); });
+}
+
+Async<Result<Differences>> Comparisons::WalkOwed(ReplicaRange range, NodeId peer) {
+  Comparison comparison = Begin(range, peer, Urgency::kScheduled);
+  Pull pull(&comparison, &turns_);
+  co_return (co_await pull.WalkOwed()).map([&comparison] { return std::move(comparison.found); });
+}
+
+}  // namespace dynamo

@@ -1,0 +1,69 @@
+#include "node/service/antientropy/slice.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/core/values/encoded_value.h"
+#include "node/service/base/range_scan.h"
+
+namespace dynamo {
+namespace {
+
+void AddToSlice(const SliceReader& reader, const SliceWanted& wanted, const KeyValue& stored, Slice* slice) {
+  JournalEntry entry{NameIn(stored.key)};
+  if (!wanted.excluded.empty() && wanted.excluded.contains(std::string(TypeOfName(entry.name)))) return;
+  if (DecodeValueHeader(stored.value)) {
+    entry.digest = ShortDigest(DigestOf(stored.value));
+  } else {
+    reader.on_corrupt(stored.key);
+  }
+  const uint64_t salt = entry.digest == JournalEntry::kNoDigest ? reader.shard->self.value : 0;
+  slice->items.push_back({PointOf(stored.key), entry.fingerprint() + salt});
+  if (wanted.with_entries) AppendEntry(entry, &slice->entries);
+}
+
+}  // namespace
+
+uint64_t Slice::SumOf(Span span) const {
+  uint64_t sum = 0;
+  auto item = std::ranges::lower_bound(items, span.first, {}, &Item::point);
+  for (; item != items.end() && item->point <= span.last; ++item) sum += item->fingerprint;
+  return sum;
+}
+
+Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
+  constexpr size_t kObjectsOfAPage = 4096, kEntryBytesMax = 512u << 10;
+  ShardContext* const shard = reader.shard;
+  const uint32_t partitions = shard->topology().partitions;
+  RangeScan scan(shard->env.storage, ColumnFamily::kObjects, partitions, KeyRangeOf(wanted.span));
+  Slice slice;
+  slice.last = wanted.span.last;
+  uint64_t bytes = 0, point = 0;
+  for (bool full = false, ended = false; !ended && !scan.at_end();) {
+    const auto page =
+        co_await scan.Next(std::min(kObjectsOfAPage, wanted.keys_max + 1), shard->config->background_page_bytes);
+    if (!page) co_return Fail(page.error());
+    for (const KeyValue& stored : *page) {
+      // The objects of one point stay together.
+      ended = std::exchange(point, PointOf(stored.key)) != PointOf(stored.key) && full;
+      if (ended) break;
+      AddToSlice(reader, wanted, stored, &slice);
+      bytes += stored.key.size() + stored.value.size();
+      full |=
+          slice.items.size() >= wanted.keys_max || bytes >= wanted.bytes_max || slice.entries.size() >= kEntryBytesMax;
+    }
+    if (ended) slice.last = point - 1;
+    co_await (wanted.until == TimePoint::max() ? reader.throttle->Spend(BytesOf(*page))
+                                               : reader.throttle->SpendForPeer(BytesOf(*page), wanted.until));
+    full |= shard->Now() >= wanted.until;
+  }
+  slice.unreadable = scan.unreadable_leaves();
+  std::erase_if(slice.unreadable, [&](LeafIndex leaf) { return leaf > LeafOf({slice.last, 0}, partitions); });
+  if (!slice.unreadable.empty()) {
+    shard->env.log.Error("leaf_not_readable partition={} leaf={} leaves={}", PartitionOf({slice.last, 0}, partitions),
+                         slice.unreadable.front(), slice.unreadable.size());
+  }
+  co_return slice;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,121 @@
+#include "node/service/values/table/floors.h"
+
+#include "node/service/base/range_scan.h"
+
+namespace dynamo::table {
+
+void Floors::OnObjectWritten(const PlacedKey& key) {
+  const BucketKind kind = KindOf(key.key.bucket);
+  if (kind != BucketKind::kFences && kind != BucketKind::kFeeds && kind != BucketKind::kStream) return;
+  if (deleting_.contains(key.position)) return;
+  KeyName floor = kind == BucketKind::kStream ? KeyName{key.key.bucket, KeyOfPrefix(PrefixOfKey(key.key.key))}
+                                              : calls_->layout().Fence(key.partition);
+  const auto known = sequences_.find(floor);
+  if (known != sequences_.end() && kind != BucketKind::kFences && key.key.key != floor.key) {
+    if (key.key.key > known->second.floor) return;
+    known->second.from = std::min(known->second.from, key.key.key);
+  }
+  due_.insert(std::move(floor));
+  job_.Wake(kPause);
+}
+
+Async<Result<Duration>> Floors::Turn() {
+  if (!shard_->serving) co_return kPause;
+  Status all;
+  if (!searched_) all = co_await FindSequences();
+  searched_ = all.has_value();
+  for (const KeyName& floor : std::exchange(due_, {})) {
+    if (Status deleted = co_await DeleteBelow(floor); !deleted) {
+      due_.insert(floor);
+      all = std::move(deleted);
+    }
+  }
+  if (!all) co_return Fail(std::move(all.error()));
+  // A turn that has just been woken again begins after the pause, too.
+  co_return due_.empty() ? Job::kUntilWoken : kPause;
+}
+
+Bytes Floors::NamesOf(const Bytes& bucket) const {
+  return shard_->key_index.prefix() + StorageKeyOf({kTablesType, bucket, {}}, 0).substr(kHash128Bytes);
+}
+
+Async<Status> Floors::FindSequences() {
+  if (shard_->key_index.incomplete() > 0) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
+  const Layout layout = calls_->layout();
+  const auto is_here = [this](PartitionId partition) { return shard_->ShardOf(partition) == shard_->env.link->self(); };
+  for (PartitionId partition = 0; partition < layout.partitions(); ++partition) {
+    if (is_here(partition)) due_.insert(layout.Fence(partition));
+  }
+  // The buckets of all streams have names of one length, which end with the id.
+  const Bytes example = layout.Shard(0, 0).bucket;
+  const Bytes streams = NamesOf(example).substr(0, NamesOf(example).size() - sizeof(uint64_t));
+  for (Bytes begin = streams;;) {
+    const auto first = co_await shard_->env.storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(streams), 1, 1);
+    if (!first || first->empty()) co_return first.map([](const auto&) {});
+    ByteReader rest(std::string_view(first->front().key).substr(streams.size()));
+    KeyName floor{layout.Shard(rest.U64(), 0).bucket, Bytes(rest.Raw(kPrefixBits / 8))};
+    begin = rest.ok() ? EndOfPrefix(NamesOf(floor.bucket) + floor.key) : first->front().key + '\0';
+    if (rest.ok() && is_here(PartitionIn(floor.bucket, floor.key))) due_.insert(std::move(floor));
+    co_await shard_->background_admission.Spend(BytesOf(*first));
+  }
+}
+
+Async<Status> Floors::DeleteBelow(KeyName floor) {
+  const KeyPtr key = PlaceOnRing({kTablesType, floor.bucket, floor.key}, shard_->topology());
+  const Result<Bytes> stored = co_await shard_->store.GetCached(key);
+  if (stored && stored->empty()) sequences_.erase(floor);
+  if (stored && stored->empty()) co_return Status{};
+  const Result<Bytes> value = stored.and_then(ValueOfObject);
+  if (!value) co_return Fail(value.error());
+  if (!shard_->key_index.complete(key->partition)) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
+  const bool is_of_feed = KindOf(floor.bucket) == BucketKind::kFences;
+  const Result<Bytes> through =
+      is_of_feed ? DecodeFence(*value).map([](const Fence& fence) { return fence.Floor(); }) : value;
+  if (!through) co_return Fail(through.error());
+  Range range{is_of_feed ? calls_->layout().Bucket(BucketKind::kFeeds) : floor.bucket, floor.key + '\0',
+              EndOfPrefix(floor.key)};
+  // The floor of a stream is deleted with the stream.
+  if (!is_of_feed && through->empty()) {
+    sequences_.erase(floor);
+    co_return co_await DeleteRange(std::move(range));
+  }
+  Sequence& sequence = sequences_[floor];
+  sequence.floor = *through;
+  const Bytes from = std::exchange(sequence.from, *through + '\0');
+  range.BeginAt(from);
+  range.KeepThrough(*through);
+  Status deleted = co_await DeleteRange(std::move(range));
+  if (!deleted) sequence.from = std::min(sequence.from, from);
+  co_return deleted;
+}
+
+Async<Status> Floors::DeleteRange(Range range) {
+  constexpr size_t kKeysAtOnce = 256;
+  const Bytes names = NamesOf(range.bucket);
+  LocalStore& store = shard_->store;
+  while (!range.empty()) {
+    NamesScan scan{names + range.begin, range.end.empty() ? EndOfPrefix(names) : names + range.end, /*backward=*/false,
+                   kKeysAtOnce, shard_->config->background_page_bytes};
+    const auto page = co_await shard_->env.storage->ScanNames(std::move(scan));
+    if (!page) co_return Fail(page.error());
+    LocalStore::Batch batch;
+    for (const KeyValue& name : *page) {
+      const KeyPtr key = PlaceOnRing({kTablesType, range.bucket, name.key.substr(names.size())}, shard_->topology());
+      std::optional<KeyLocks::Guard> guard = store.locks().TryAcquire(key->position);
+      if (!guard) continue;
+      deleting_.insert(key->position);
+      store.Add(key, *std::move(guard), {{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key->storage_key, {}}},
+                {/*before=*/true, /*after=*/false}, &batch);
+    }
+    const bool has_all = batch.objects.size() == page->size();
+    const Status written = co_await store.WriteBatch(std::move(batch));
+    deleting_.clear();
+    if (!written) co_return written;
+    if (!has_all) co_return Fail(Errc::kUnavailable, "an entry is being written");
+    if (!IsFull(*page, kKeysAtOnce, shard_->config->background_page_bytes)) break;
+    range.KeepAfter(page->back().key.substr(names.size()));
+  }
+  co_return Status{};
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,52 @@
+// Deletes this node's copies of the entries of feeds and the records of streams that lie below their floors.
+//
+// The keys of such a *sequence* only ascend, so one decided object says which of them are gone: the fence of a feed,
+// and the shard's own key of a stream. Readers begin above the floor, so no tombstone is needed. An entry that arrives
+// late is stored like any object, and deleted again.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "node/env/async/job.h"
+#include "node/service/values/table/table_calls.h"
+
+namespace dynamo::table {
+
+// One for each shard.
+class Floors {
+ public:
+  // `calls` outlives it.
+  explicit Floors(TableCalls* calls) : calls_(calls), shard_(calls->shard()) {}
+
+  // Looks at all sequences, since the last start may have left work.
+  void Start() { job_.Wake(kPause); }
+  // The key is of the type of tables.
+  void OnObjectWritten(const PlacedKey& key);
+
+ private:
+  static constexpr Duration kPause = std::chrono::seconds(1);
+
+  struct Sequence {
+    Bytes floor;  // As last read.
+    Bytes from;   // This node has no earlier key.
+  };
+
+  Async<Result<Duration>> Turn();
+  Async<Status> FindSequences();
+  // Where the key index has the keys of the bucket.
+  Bytes NamesOf(const Bytes& bucket) const;
+  // `floor`: the name of the object that has the floor.
+  Async<Status> DeleteBelow(KeyName floor);
+  Async<Status> DeleteRange(Range range);
+
+  TableCalls* calls_;
+  LocalShard* shard_;
+  bool searched_ = false;
+  std::map<KeyName, Sequence> sequences_;  // Those with a floor.
+  std::set<KeyName> due_;
+  std::set<Hash128> deleting_;
+  Job job_{shard_->env, [this] { return Turn(); }};
+};
+
+}  // namespace dynamo::table

@@ -1,0 +1,155 @@
+#include "node/service/values/table/task_walk.h"
+
+#include "node/env/async/task_group.h"
+
+namespace dynamo::table {
+namespace {
+
+// A backfill appends no more than this to a feed before it waits for the relay, so that it makes no feed late.
+constexpr size_t kBytesOfAPartsTurn = 1u << 20;
+constexpr Duration kFailedPartWaits = std::chrono::seconds(1);
+
+}  // namespace
+
+TaskWalk::TaskWalk(Catalog* catalog, Task task) : catalog_(catalog), calls_(catalog->calls()), task_(std::move(task)) {
+  // Rules 11 and 8.
+  const bool closes = task_.kind == Task::Kind::kCloseStream;
+  const bool purges_index = task_.kind == Task::Kind::kPurge && KindOf(task_.bucket) == BucketKind::kGlobalIndex;
+  BeginStage(closes ? Stage::kLastFeeds : purges_index ? Stage::kFirstFeeds : Stage::kSweeps);
+}
+
+size_t TaskWalk::PartsAtOnce() const {
+  constexpr size_t kPartsOfAMember = 4, kPartsMax = 512;
+  return std::clamp(kPartsOfAMember * calls_->shard()->view()->up.size(), TableCalls::kCallsAtOnce, kPartsMax);
+}
+
+void TaskWalk::BeginStage(Stage stage) {
+  stage_ = stage;
+  next_ = calls_->layout().partitions();
+  if (stage == Stage::kSweeps) {
+    for (const Bytes& key : task_.earlier_keys) parts_[PartitionIn(task_.bucket, key)].next_key = key;
+    next_ = PartitionIn(task_.bucket, task_.next_key);
+    parts_[next_++].next_key = std::max(task_.next_key, FirstKeyIn(task_.bucket, 0));
+  } else if (stage == Stage::kFirstFeeds || task_.kind == Task::Kind::kBuildIndex ||
+             task_.kind == Task::Kind::kCloseStream) {
+    for (PartitionId partition = 0; partition < next_; ++partition)
+      parts_[partition] = {.awaited = kVersionUnknown, .ended = true};
+  }
+}
+
+bool TaskWalk::WritePositions(Task* task) const {
+  if (stage_ != Stage::kSweeps) return false;
+  std::vector<Bytes> keys;
+  for (const auto& [partition, part] : parts_) keys.push_back(part.next_key);
+  if (next_ < calls_->layout().partitions()) keys.push_back(FirstKeyIn(task_.bucket, next_));
+  if (keys.empty()) return false;
+  // Release 0.2.0 knows only one position.
+  if (!calls_->AreAllUpgraded()) keys.resize(1);
+  Bytes last = std::move(keys.back());
+  keys.pop_back();
+  const bool differs = last != task->next_key || keys != task->earlier_keys;
+  task->next_key = std::move(last);
+  task->earlier_keys = std::move(keys);
+  return differs;
+}
+
+std::vector<PartitionId> TaskWalk::ChooseParts(const std::set<PartitionId>& unfenced) {
+  const auto works = [&](PartitionId partition) {
+    return !unfenced.contains(partition) && calls_->HasMajority(partition);
+  };
+  size_t working = 0;
+  for (const auto& [partition, part] : parts_) working += works(partition) && !part.failed ? 1 : 0;
+  for (; working < PartsAtOnce() && next_ < calls_->layout().partitions(); ++next_) {
+    parts_[next_].next_key = FirstKeyIn(task_.bucket, next_);
+    if (works(next_)) ++working;
+  }
+  std::vector<PartitionId> due;
+  for (const auto& [partition, part] : parts_) {
+    if (works(partition) && calls_->shard()->Now() >= part.try_at && due.size() < PartsAtOnce())
+      due.push_back(partition);
+  }
+  return due;
+}
+
+Async<Result<Duration>> TaskWalk::Turn(TablePtr table, std::set<PartitionId> unfenced) {
+  LocalShard* const shard = calls_->shard();
+  const std::vector<PartitionId> due = ChooseParts(unfenced);
+  std::vector<Async<Result<bool>>> work;
+  work.reserve(due.size());
+  for (const PartitionId partition : due) work.push_back(Advance(table, partition, &parts_.at(partition)));
+  const std::vector<Result<bool>> results = co_await AwaitAll(shard->env.scope, std::move(work));
+  for (size_t i = 0; i < due.size(); ++i) {
+    Part& part = parts_.at(due[i]);
+    part.failed = !results[i];
+    if (results[i] == true) part.backoff.Reset();
+    if (results[i] != true) part.try_at = shard->Now() + (part.failed ? kFailedPartWaits : part.backoff.Next());
+    if (part.ended && !part.awaited) parts_.erase(due[i]);
+  }
+  if (parts_.empty() && next_ == calls_->layout().partitions() && stage_ != Stage::kLastFeeds)
+    BeginStage(stage_ == Stage::kFirstFeeds ? Stage::kSweeps : Stage::kLastFeeds);
+  if (!results.empty() && std::ranges::none_of(results, [](const Result<bool>& result) { return result.has_value(); }))
+    co_return Fail(results.front().error());
+  if (!due.empty() || done()) co_return Duration(0);
+  TimePoint next = shard->Now() + kFailedPartWaits;
+  for (const auto& [partition, part] : parts_) {
+    if (part.try_at > shard->Now()) next = std::min(next, part.try_at);
+  }
+  co_return next - shard->Now();
+}
+
+Async<Result<bool>> TaskWalk::Advance(TablePtr table, PartitionId partition, Part* part) {
+  if (part->awaited) {
+    const Result<bool> delivered = co_await LookAtFeed(partition, part);
+    if (delivered != true || part->ended) co_return delivered;
+  }
+  Result<bool> swept = co_await SweepSome(std::move(table), partition, part);
+  // The leader gives way to its clients.
+  co_return !swept && swept.error().code == Errc::kOverloaded ? false : swept;
+}
+
+// Rule F6.
+Async<Result<bool>> TaskWalk::LookAtFeed(PartitionId partition, Part* part) {
+  const Layout layout = calls_->layout();
+  const KeyName end = layout.FeedEntry(partition, *part->awaited);
+  const Range last{end.bucket,     FirstKeyIn(end.bucket, partition), end.key, /*backward=*/true,
+                   /*keys_max=*/1, ValueRoom::kUncountedBytes};
+  const Result<FenceAndPage> read = co_await calls_->ReadWithFence(last, {.with_values = false});
+  if (!read) co_return Fail(read.error());
+  part->awaited = std::min(*part->awaited, read->page.next_version);
+  const std::vector<Record>& records = read->page.records;
+  if (!read->fence.HasDelivered(records.empty() ? Bytes() : records.front().key, end.key)) co_return false;
+  part->awaited.reset();
+  co_return true;
+}
+
+Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, Part* part) {
+  Range range = Range{task_.bucket, part->next_key}.Within(partition);
+  // Most partitions of a small table are empty, which a read shows for less than a change.
+  if (!part->has_keys) {
+    const Range first{range.bucket,       range.begin,    range.end,
+                      /*backward=*/false, /*keys_max=*/1, ValueRoom::kUncountedBytes};
+    const Result<Records> probe = co_await calls_->ReadRecords(first, kNoDeadline, {.with_values = false});
+    if (!probe) co_return Fail(probe.error());
+    part->has_keys = !probe->records.empty();
+    part->ended = !part->has_keys;
+  }
+  range.bytes_max = kSmallPageBytes;
+  for (size_t bytes = 0; !part->ended && bytes < kBytesOfAPartsTurn;) {
+    const consistent::Call call =
+        table == nullptr ? CallOnRange(range, Purge{range.bucket}) : CallOnRange(range, Sweep{task_.index_id});
+    Async<consistent::Reply> sweep =
+        table == nullptr ? calls_->Run(call) : catalog_->RunFenced(table, &call, task_.index_id);
+    const Result<Swept> swept = (co_await std::move(sweep)).and_then(Decode<Swept>);
+    if (!swept) co_return Fail(swept.error());
+    bytes += swept->bytes;
+    // The last stage waits for the entries of a small partition.
+    if (task_.kind == Task::Kind::kBuildIndex && (swept->through || bytes > kSmallPageBytes))
+      part->awaited = kVersionUnknown;
+    part->ended = !swept->through;
+    if (swept->through) range.KeepAfter(*swept->through);
+    part->next_key = range.begin;
+  }
+  co_return true;
+}
+
+}  // namespace dynamo::table
