@@ -109,8 +109,22 @@ def index(cluster: Cluster, items: int) -> None:
         list(threads.map(write, range(0, items, 25)))
     began = time.monotonic()
     client.add_index("large", table_load.INDEX, tag="S")
-    wait_until(lambda: client.indexes_are_active("large"), every=0.2, minutes=30)
-    print(f"an index of {items} items is built in {time.monotonic() - began:.1f} s", flush=True)
+    refused, longest = 0, 0.0
+
+    def is_built() -> bool:
+        nonlocal refused, longest
+        asked = time.monotonic()
+        try:
+            return client.indexes_are_active("large")
+        except Refused:
+            refused += 1
+            return False
+        finally:
+            longest = max(longest, time.monotonic() - asked)
+
+    wait_until(is_built, every=0.2, minutes=30)
+    seconds = time.monotonic() - began
+    print(f"an index of {items} items is built in {seconds:.1f} s; the longest DescribeTable takes {longest:.2f} s, and {refused} fail", flush=True)
 
 
 def main() -> int:

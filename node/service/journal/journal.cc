@@ -27,7 +27,8 @@ Async<Status> Journal::Load() {
   if (!states && states.error().code != Errc::kCorrupt) co_return Fail(std::move(states.error()));
   loaded_ = shard_->Now();
   time_at_load_ = shard_->env.clock->WallNow();
-  std::map<PartitionId, JournalState> stored = std::move(states).value_or(std::map<PartitionId, JournalState>());
+  std::map<PartitionId, JournalState> stored;
+  if (states) stored.swap(*states);
   for (const auto& [partition, state] : stored) time_at_load_ = std::max(time_at_load_, state.latest() + 1);
   parts_.assign(shard_->topology().partitions, {});
   changed_.clear();

@@ -18,9 +18,27 @@ TaskWalk::TaskWalk(Catalog* catalog, Task task) : catalog_(catalog), calls_(cata
   BeginStage(closes ? Stage::kLastFeeds : purges_index ? Stage::kFirstFeeds : Stage::kSweeps);
 }
 
-size_t TaskWalk::PartsAtOnce() const {
+// A part of a backfill sends to all partitions, so a fixed number of parts would overload some clusters and leave
+// others idle.
+void TaskWalk::AdaptPartsAtOnce(size_t completed) {
   constexpr size_t kPartsOfAMember = 4, kPartsMax = 512;
-  return std::clamp(kPartsOfAMember * calls_->shard()->view()->up.size(), TableCalls::kCallsAtOnce, kPartsMax);
+  constexpr Duration kQueueingMax = std::chrono::milliseconds(40);
+  const int64_t calls = std::exchange(answered_calls_, 0);
+  if (calls == 0) return;
+  const Duration mean = std::exchange(time_of_calls_, {}) / calls;
+  lowest_mean_ = std::min(lowest_mean_, mean);
+  const bool is_congested = mean > 3 * lowest_mean_ + kQueueingMax;
+  was_congested_ |= is_congested;
+  const size_t wanted = is_congested ? parts_at_once_ / 2
+                                     : parts_at_once_ + (was_congested_ ? std::min<size_t>(completed, 1) : completed);
+  parts_at_once_ =
+      std::clamp(wanted, kPartsMin,
+                 std::clamp(kPartsOfAMember * calls_->shard()->view()->up.size(), TableCalls::kCallsAtOnce, kPartsMax));
+}
+
+void TaskWalk::OnAnswered(TimePoint asked) {
+  ++answered_calls_;
+  time_of_calls_ += calls_->shard()->Now() - asked;
 }
 
 void TaskWalk::BeginStage(Stage stage) {
@@ -59,13 +77,13 @@ std::vector<PartitionId> TaskWalk::ChooseParts(const std::set<PartitionId>& unfe
   };
   size_t working = 0;
   for (const auto& [partition, part] : parts_) working += works(partition) && !part.failed ? 1 : 0;
-  for (; working < PartsAtOnce() && next_ < calls_->layout().partitions(); ++next_) {
+  for (; working < parts_at_once_ && next_ < calls_->layout().partitions(); ++next_) {
     parts_[next_].next_key = FirstKeyIn(task_.bucket, next_);
     if (works(next_)) ++working;
   }
   std::vector<PartitionId> due;
   for (const auto& [partition, part] : parts_) {
-    if (works(partition) && calls_->shard()->Now() >= part.try_at && due.size() < PartsAtOnce())
+    if (works(partition) && calls_->shard()->Now() >= part.try_at && due.size() < parts_at_once_)
       due.push_back(partition);
   }
   return due;
@@ -77,14 +95,20 @@ Async<Result<Duration>> TaskWalk::Turn(TablePtr table, std::set<PartitionId> unf
   std::vector<Async<Result<bool>>> work;
   work.reserve(due.size());
   for (const PartitionId partition : due) work.push_back(Advance(table, partition, &parts_.at(partition)));
+  std::set<PartitionId> awaiting;
+  std::ranges::copy_if(due, std::inserter(awaiting, awaiting.end()),
+                       [this](PartitionId partition) { return parts_.at(partition).awaited.has_value(); });
   const std::vector<Result<bool>> results = co_await AwaitAll(shard->env.scope, std::move(work));
+  size_t completed = 0;
   for (size_t i = 0; i < due.size(); ++i) {
     Part& part = parts_.at(due[i]);
     part.failed = !results[i];
     if (results[i] == true) part.backoff.Reset();
+    if (results[i] == true && (awaiting.contains(due[i]) || !part.awaited)) ++completed;
     if (results[i] != true) part.try_at = shard->Now() + (part.failed ? kFailedPartWaits : part.backoff.Next());
     if (part.ended && !part.awaited) parts_.erase(due[i]);
   }
+  AdaptPartsAtOnce(completed);
   if (parts_.empty() && next_ == calls_->layout().partitions() && stage_ != Stage::kLastFeeds)
     BeginStage(stage_ == Stage::kFirstFeeds ? Stage::kSweeps : Stage::kLastFeeds);
   if (!results.empty() && std::ranges::none_of(results, [](const Result<bool>& result) { return result.has_value(); }))
@@ -113,8 +137,10 @@ Async<Result<bool>> TaskWalk::LookAtFeed(PartitionId partition, Part* part) {
   const KeyName end = layout.FeedEntry(partition, *part->awaited);
   const Range last{end.bucket,     FirstKeyIn(end.bucket, partition), end.key, /*backward=*/true,
                    /*keys_max=*/1, ValueRoom::kUncountedBytes};
+  const TimePoint asked = calls_->shard()->Now();
   const Result<FenceAndPage> read = co_await calls_->ReadWithFence(last, {.with_values = false});
   if (!read) co_return Fail(read.error());
+  OnAnswered(asked);
   part->awaited = std::min(*part->awaited, read->page.next_version);
   const std::vector<Record>& records = read->page.records;
   if (!read->fence.HasDelivered(records.empty() ? Bytes() : records.front().key, end.key)) co_return false;
@@ -128,8 +154,10 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
   if (!part->has_keys) {
     const Range first{range.bucket,       range.begin,    range.end,
                       /*backward=*/false, /*keys_max=*/1, ValueRoom::kUncountedBytes};
+    const TimePoint asked = calls_->shard()->Now();
     const Result<Records> probe = co_await calls_->ReadRecords(first, kNoDeadline, {.with_values = false});
     if (!probe) co_return Fail(probe.error());
+    OnAnswered(asked);
     part->has_keys = !probe->records.empty();
     part->ended = !part->has_keys;
   }
@@ -139,12 +167,12 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
         table == nullptr ? CallOnRange(range, Purge{range.bucket}) : CallOnRange(range, Sweep{task_.index_id});
     Async<consistent::Reply> sweep =
         table == nullptr ? calls_->Run(call) : catalog_->RunFenced(table, &call, task_.index_id);
+    const TimePoint asked = calls_->shard()->Now();
     const Result<Swept> swept = (co_await std::move(sweep)).and_then(Decode<Swept>);
     if (!swept) co_return Fail(swept.error());
+    OnAnswered(asked);
     bytes += swept->bytes;
-    // The last stage waits for the entries of a small partition.
-    if (task_.kind == Task::Kind::kBuildIndex && (swept->through || bytes > kSmallPageBytes))
-      part->awaited = kVersionUnknown;
+    if (task_.kind == Task::Kind::kBuildIndex) part->awaited = kVersionUnknown;
     part->ended = !swept->through;
     if (swept->through) range.KeepAfter(*swept->through);
     part->next_key = range.begin;

@@ -40,7 +40,9 @@ class TaskWalk {
     Backoff backoff{std::chrono::milliseconds(10), std::chrono::seconds(2)};
   };
 
-  size_t PartsAtOnce() const;
+  // `completed`: the parts of the last turn whose work has reached its targets.
+  void AdaptPartsAtOnce(size_t completed);
+  void OnAnswered(TimePoint asked);
   void BeginStage(Stage stage);
   // The parts that are due, with new ones.
   std::vector<PartitionId> ChooseParts(const std::set<PartitionId>& unfenced);
@@ -49,12 +51,19 @@ class TaskWalk {
   Async<Result<bool>> LookAtFeed(PartitionId partition, Part* part);
   Async<Result<bool>> SweepSome(TablePtr table, PartitionId partition, Part* part);
 
+  static constexpr size_t kPartsMin = 2;
+
   Catalog* catalog_;
   TableCalls* calls_;
   const Task task_;
   Stage stage_ = Stage::kFirstFeeds;
   std::map<PartitionId, Part> parts_;
   PartitionId next_ = 0;  // This and all later partitions are not begun.
+
+  size_t parts_at_once_ = kPartsMin;
+  bool was_congested_ = false;
+  int64_t answered_calls_ = 0;  // In this turn.
+  Duration time_of_calls_{0}, lowest_mean_ = std::chrono::hours(1);
 };
 
 }  // namespace dynamo::table
