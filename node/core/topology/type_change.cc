@@ -150,8 +150,8 @@ Status CheckConsistentTypes(const Topology& topology) {
   constexpr uint32_t kConsistentNMax = 7;
   for (const auto& [name, type] : topology.types) {
     if (!type.consistent() || type.deleted()) continue;
-    const auto needs = [&name](std::string_view what) {
-      return Fail(Errc::kInvalidArgument, fmt::format("the consistent bucket type {} needs {}", name, what));
+    const auto needs = [&type_name = name](std::string_view what) {
+      return Fail(Errc::kInvalidArgument, fmt::format("the consistent bucket type {} needs {}", type_name, what));
     };
     if (type.durability != BucketType::Durability::kSync) return needs("the durability sync");
     for (const bool moved : {false, true}) {
