@@ -27,8 +27,8 @@ class SiteContacts : public SiteHandler {
   struct Contact {
     bool greeted = false;
     Status outcome = Fail(Errc::kUnavailable, "no answer yet");
-    peer::SiteState state;
-    uint64_t era = 0, hash_of_types = 0;  // See SiteCursors.  // The last one.
+    peer::SiteState state;                // The last one.
+    uint64_t era = 0, hash_of_types = 0;  // See SiteCursors.
     Duration clock_ahead{0};
     TimePoint received_through = kSinceEver, last_greeting = kSinceEver;
   };
